@@ -68,6 +68,7 @@ Maintainer: The Strongroom authors <strongroom@localhost>
 Installed-Size: $(du -sk "$tree/usr" | cut -f 1)
 Depends: $needs, adduser
 Recommends: chrony | time-daemon, ffmpeg, fontconfig, fonts-noto-cjk, fonts-noto-core, genisoimage, poppler-utils
+Suggests: python3-opencv
 Section: admin
 Priority: optional
 Description: keeps law-enforcement footage as evidence

@@ -141,6 +141,7 @@ if needs test; then
     if ! has go || [ ! -d /usr/share/gocode/src/golang.org/x/mod ]; then missing+=(golang-go golang-golang-x-mod-dev); fi
     if [ -z "$(fc-list :lang=zh-cn 2>/dev/null)" ]; then missing+=(fontconfig fonts-noto-cjk); fi
     if ! has ffmpeg; then missing+=(ffmpeg); fi
+    if ! /usr/bin/python3 -I -c 'import cv2' 2>/dev/null; then missing+=(python3-opencv); fi
     if ! has firefox-esr && ! has firefox; then missing+=(firefox-esr); fi
 fi
 if needs machines; then

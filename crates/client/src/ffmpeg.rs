@@ -4,13 +4,18 @@
 //! Positions are those that a player shows: from the file's first timestamp, pauses included. What a result shows is
 //! measured, and that is stated in place of what was asked for.
 
+mod check;
+mod confine;
 mod derived;
+pub mod desk;
 mod mask;
 mod offset;
 mod recogniser;
 mod run;
+mod sound;
 mod still;
 mod streams;
+mod tracks;
 pub mod viewing;
 
 use std::fs::File;
@@ -18,20 +23,28 @@ use std::path::{Path, PathBuf};
 
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
-use strongroom_types::{Message, msg};
+use strongroom_types::{Joint, Message, msg};
+use tokio::sync::OnceCell;
 
 use crate::Failure;
 use crate::report::Reporter;
+pub use confine::{Confinement, confinement};
 pub use mask::{Mask, MovingBox, Stretch};
 pub use offset::Offset;
 pub use recogniser::recogniser;
 use run::{Job, Micros};
+use sound::Heard;
 use streams::Streams;
+pub use tracks::{Choice, Track, Tracks};
 
 const PLAYABLE: &str = "-c:v libx264 -preset veryfast -crf 20 -pix_fmt yuv420p -c:a aac -movflags +faststart";
 const EVEN_SIDES: &str = "pad=ceil(iw/2)*2:ceil(ih/2)*2";
+/// Sound that only the container of its camera holds.
+const SOUND_OF_DISCS: [&str; 4] = ["pcm_bluray", "pcm_dvd", "s302m", "aac_latm"];
 /// Of the original's name, so that the new one fits a file system.
 const NAME_LETTERS_MAX: usize = 48;
+/// Of the options that are sealed with a result.
+const TOOL_BYTES_MAX: usize = 3000;
 /// Positions are typed in milliseconds, and timestamps are finer.
 const HALF_A_MILLISECOND: Micros = Micros(500);
 
@@ -48,39 +61,60 @@ pub struct Film<'a> {
     path: PathBuf,
     item: &'a Item,
     streams: Streams,
+    /// Of each sound that plays, once a work needs it.
+    heard: OnceCell<Vec<Heard>>,
     /// Of ffmpeg.
     version: String,
 }
 
 /// How a work is done.
-struct Plan {
+struct Plan<'a> {
     method: Method,
     /// Of the file's name.
     ending: &'static str,
     input: String,
     output: String,
-    /// The original's timestamp of the first picture, or of the first sound where there is none.
+    /// The text of the file [`mask::SCRIPT`].
+    script: String,
+    /// The original's timestamp at which the result begins. In a clip it is that of the first picture, or else of the first sound.
     first: Micros,
+    /// The position at which it ends, unless it goes to the end.
+    end: Option<Micros>,
+    /// The tracks that go into it.
+    pictures: Vec<&'a Track>,
+    sounds: Vec<(&'a Track, &'a Heard)>,
+    fills_pauses: bool,
+    /// What it leaves out or changes.
+    notes: Vec<Message>,
 }
 
 impl<'a> Film<'a> {
-    pub async fn open(path: &Path, item: &'a Item) -> Result<Self, Failure> {
+    /// # Errors
+    /// Also where none of its tracks plays, or not the chosen one.
+    pub async fn open(path: &Path, item: &'a Item, choice: Choice) -> Result<Self, Failure> {
         let path = std::path::absolute(path).map_err(Failure::file("read", path))?;
-        Ok(Self { version: run::version().await?, streams: Streams::of(&path).await?, path, item })
+        let (version, streams) = (run::version().await?, Streams::of(&path, choice).await?);
+        if streams.tracks.chosen() == Choice::default() {
+            let message = msg!("tracks-none-playable", tracks = Joint::Semicolon.of(streams.tracks.unplayable()));
+            return Err(Failure::failed(message).hint(msg!("hint-import-derived-file")));
+        }
+        Ok(Self { path, item, streams, heard: OnceCell::new(), version })
     }
 
     /// Refuses a position that is ambiguous or after the end: ffmpeg would give other pictures than the item is said to show.
     pub fn check(&self, work: Work<'_>) -> Result<(), Failure> {
         let last = match work {
-            Work::Clip(start, end) if end <= start => return Err(Failure::usage(msg!("clip-end-not-after-start"))),
+            Work::Clip(start, end) | Work::Masked(&Mask { start: Some(start), end: Some(end), .. }) if end <= start => {
+                return Err(Failure::usage(msg!("clip-end-not-after-start")));
+            }
             Work::Clip(_, last) | Work::Still(last) => last,
-            Work::Masked(mask) => mask.last_start(self.streams.has_pictures())?,
+            Work::Masked(mask) => mask.last_start(&self.streams.tracks)?,
             Work::Playable => return Ok(()),
         };
         if !self.streams.has_timeline {
             return Err(Failure::failed(msg!("derive-timeline-unknown")).hint(msg!("hint-derive-playable-or-import")));
         }
-        match self.streams.length.map(Offset::of) {
+        match self.streams.tracks.length.map(Offset::of) {
             Some(length) if last > length => {
                 Err(Failure::usage(msg!("recording-position-past-end", length, position = last)))
             }
@@ -91,17 +125,19 @@ impl<'a> Film<'a> {
 
     pub async fn make(&self, reporter: &dyn Reporter, work: Work<'_>, folder: &Path) -> Result<Made, Failure> {
         let plan = match work {
-            Work::Clip(start, end) => self.clip(start, end),
-            Work::Masked(mask) => self.masked(mask),
-            Work::Playable => self.playable(),
+            Work::Clip(start, end) => self.clip(start, end).await?,
+            Work::Masked(mask) => self.masked(mask).await?,
+            Work::Playable => self.playable().await?,
             Work::Still(at) => self.still(at).await?,
         };
-        let stem: String =
-            self.path.file_stem().unwrap_or_default().to_string_lossy().chars().take(NAME_LETTERS_MAX).collect();
         let draft = tempfile::Builder::new().suffix(&format!(".{}", plan.ending)).tempfile_in(folder);
         let draft = draft.map_err(Failure::file("write", folder))?;
+        let scripts = tempfile::tempdir_in(folder)
+            .and_then(|scripts| std::fs::write(scripts.path().join(mask::SCRIPT), &plan.script).map(|()| scripts))
+            .map_err(Failure::file("write", folder))?;
 
-        let total = self.streams.length.map_or(0, |length| u64::from(Offset::of(length).0 / 1000));
+        let Tracks { zero, length, .. } = self.streams.tracks;
+        let total = plan.end.or(length).map_or(0, |end| u64::from(Offset::of(end - (plan.first - zero)).0 / 1000));
         let bar = reporter.count("seconds", total);
         let (input, output) = (
             format!("-y -progress pipe:1 -abort_on empty_output {}", plan.input),
@@ -113,158 +149,190 @@ impl<'a> Film<'a> {
             }
         };
         // It passes over what it cannot read, as at the end of a file whose camera lost its power.
-        let had_errors = self.job(&input, &output, Some(draft.path())).run(follow).await?;
+        let job = Job { to: Some(draft.path()), scripts: Some(scripts.path()), ..self.job(&input, &output) };
+        let had_errors = job.run(follow).await?;
         let had_errors = self.decode(work, draft.path()).await? || had_errors;
+        let check::Checked { part, notes } = self.compare(work, &plan, draft.path(), had_errors).await?;
         drop(bar);
-        let part = self.shown(work, &plan, draft.path()).await?;
-        let holds = match (work, part) {
-            (Work::Clip(..), Some((start, end))) => format!("{start}-{end}"),
-            (Work::Still(_), Some((at, _))) => at.to_string(),
-            (Work::Masked(_), _) => {
-                let mask = blake3::Hasher::new().update(&self.item.item_id).update(plan.output.as_bytes()).finalize();
-                format!("遮挡件-{}", &mask.to_hex()[..8])
-            }
-            (Work::Playable, _) => "h264".to_owned(),
-            (Work::Clip(..) | Work::Still(_), None) => "part".to_owned(),
-        };
-        // A party's name may stand in the original's.
-        let stem = if matches!(work, Work::Masked(_)) { String::new() } else { stem + "." };
-        let file = folder.join(format!("{stem}{}.{}", holds.replace(':', ""), plan.ending));
 
-        let notes = [
+        let own_notes = [
             had_errors.then(|| msg!("ffmpeg-reported-errors")),
             (!self.streams.has_timeline).then(|| msg!("derive-timeline-made-up")),
-            match (work, part) {
-                (Work::Still(asked), Some((shown, _))) => {
-                    (asked != shown).then(|| msg!("derive-frame-is-elsewhere", asked, shown))
-                }
-                _ => (self.streams.others > 0).then(|| msg!("derive-tracks-left-out", count = self.streams.others)),
-            },
         ];
-        let notes: Vec<_> = notes.into_iter().flatten().collect();
+        let notes: Vec<_> = own_notes.into_iter().flatten().chain(plan.notes.iter().cloned()).chain(notes).collect();
         notes.iter().for_each(|note| reporter.note(&reporter.say(note)));
 
+        let file = folder.join(self.name(work, &plan, part));
         // One that is there may be of a run whose upload broke off.
         if !file.exists() || digest_of(reporter, &file)? != digest_of(reporter, draft.path())? {
             crate::file::put_new(draft, &file).map_err(Failure::file("write", &file))?;
         }
         let (original, remark) = (hex::encode(&self.item.item_id), if had_errors { " (with errors)" } else { "" });
-        // A mask's filters are longer than a record may be.
-        let output = if let Work::Masked(mask) = work { mask.summary() } else { output };
+        // Filters can be longer than a record may be.
+        let output = match work {
+            Work::Masked(mask) => format!("{} {}", plan.maps(), mask.summary(&self.streams.tracks)),
+            _ if output.len() > TOOL_BYTES_MAX => format!("{} (filters left out) {}", plan.maps(), plan.ending),
+            _ => output,
+        };
         let tool = format!("ffmpeg {} {} -i {original} {output}{remark}", self.version, plan.input);
         Ok(Made { file, method: plan.method.name().to_owned(), tool, part, notes })
     }
 
+    fn name(&self, work: Work<'_>, plan: &Plan<'_>, part: Option<(Offset, Offset)>) -> String {
+        let holds = match (work, part) {
+            (Work::Clip(..), Some((start, end))) => format!("{start}-{end}"),
+            (Work::Still(_), Some((at, _))) => match self.streams.tracks.chosen().picture {
+                Some(number @ 2..) => format!("{at}.{number}"),
+                Some(_) | None => at.to_string(),
+            },
+            // A party's name may stand in the original's.
+            (Work::Masked(_), _) => {
+                let mask =
+                    blake3::hash(&[&self.item.item_id[..], plan.output.as_bytes(), plan.script.as_bytes()].concat());
+                return format!("遮挡件-{}.{}", &mask.to_hex()[..8], plan.ending);
+            }
+            (Work::Playable, _) => "h264".to_owned(),
+            (Work::Clip(..) | Work::Still(_), None) => "part".to_owned(),
+        };
+        let stem: String =
+            self.path.file_stem().unwrap_or_default().to_string_lossy().chars().take(NAME_LETTERS_MAX).collect();
+        format!("{stem}.{}.{}", holds.replace(':', ""), plan.ending)
+    }
+
+    /// Every track that plays, with nothing to do yet.
+    async fn plan(&self, method: Method) -> Result<Plan<'_>, Failure> {
+        let tracks = &self.streams.tracks;
+        let sounds = || tracks.sounds.iter().filter(|track| track.is_playable);
+        let listen = async || {
+            let mut all = Vec::new();
+            for track in sounds() {
+                all.push(Heard::of(self.job("", ""), tracks, track, "").await?);
+            }
+            Ok::<_, Failure>(all)
+        };
+        let heard = if method == Method::Still { &[][..] } else { self.heard.get_or_try_init(listen).await? };
+        let others = (tracks.others > 0).then(|| msg!("derive-tracks-left-out", count = tracks.others));
+        let timestamps = if self.streams.has_timeline { " -copyts" } else { "" };
+        Ok(Plan {
+            method,
+            ending: "mp4",
+            input: tracks.input(heard.iter().any(Heard::changes_format)) + timestamps,
+            output: String::new(),
+            script: String::new(),
+            first: tracks.zero,
+            end: None,
+            pictures: tracks.pictures.iter().filter(|track| track.is_playable).collect(),
+            sounds: sounds().zip(heard).collect(),
+            fills_pauses: true,
+            notes: tracks.unplayable().into_iter().chain(others).collect(),
+        })
+    }
+
     /// Copies packets from the last key frame before the start. It reads from the beginning, because seeking is not exact
     /// in a file without an index.
-    fn clip(&self, start: Offset, end: Offset) -> Plan {
+    async fn clip(&self, start: Offset, end: Offset) -> Result<Plan<'_>, Failure> {
+        let (mut plan, format) = (self.plan(Method::Clip).await?, self.streams.tracks.format.as_str());
         let (from, to) = (self.timestamp(start), self.timestamp(end));
-        let keys = self.streams.keys_up_to(from + HALF_A_MILLISECOND);
-        let (first, skip) = match keys {
+        let (first, skip) = match self.streams.keys_up_to(from + HALF_A_MILLISECOND) {
             [] => (from, format!("-ss {from} ")),
             [only] => (only.shown, String::new()),
             [.., key] => (key.shown, format!("-ss {} ", key.stored - HALF_A_MILLISECOND)),
         };
-        let container = self.streams.container_for_copy();
-        // The original's timecode would be wrong for a part.
-        let no_timecode = if container == "mkv" { "" } else { " -write_tmcd 0" };
-        let times = if self.streams.is_avi() { " -bsf:v setts=pts=DTS" } else { "" };
-        // Without `make_zero`, the pictures from the key frame to the start would be in the file and hidden.
-        let output =
-            format!("{skip}-to {to} -map 0:V? -map 0:a? -c copy -avoid_negative_ts make_zero{no_timecode}{times}");
-        Plan {
-            method: Method::Clip,
-            ending: container,
-            input: format!("{} -copyts", self.streams.input()),
-            output,
-            first,
+        let (mut codecs, mut decoded) =
+            (Vec::from_iter(plan.pictures.iter().map(|it| it.codec.as_str())), String::new());
+        for (at, (track, heard)) in plan.sounds.iter().enumerate() {
+            if track.is_misread || heard.changes_format() || SOUND_OF_DISCS.contains(&track.codec.as_str()) {
+                let rate = if heard.changes_format() { format!(" -ar:a:{at} 48000") } else { String::new() };
+                decoded += &format!(" -c:a:{at} pcm_s24le{rate}");
+                plan.notes.push(msg!("derive-clip-sound-decoded", codec = track.codec));
+                codecs.push("pcm_s24le");
+            } else {
+                codecs.push(&track.codec);
+            }
         }
+        // Matroska takes every codec, but loses the rotation.
+        let ending = if codecs.iter().all(|codec| ["h264", "hevc", "aac"].contains(codec)) {
+            "mp4"
+        } else if format != "mov" {
+            "mkv"
+        } else if codecs.iter().any(|codec| ["av1", "flac", "opus", "vp9"].contains(codec)) {
+            "mp4"
+        } else {
+            "mov"
+        };
+        // The original's timecode would be wrong for a part.
+        let no_timecode = if ending == "mkv" { "" } else { " -write_tmcd 0" };
+        let times = if format == "avi" { " -bsf:v setts=pts=DTS" } else { "" };
+        // Without `make_zero`, the pictures from the key frame to the start would be in the file and hidden.
+        let copy = format!("-c copy{decoded} -map_chapters -1 -avoid_negative_ts make_zero{no_timecode}{times}");
+        let output = format!("{skip}-to {to} {} {copy}", plan.maps());
+        Ok(Plan { ending, output, first, end: Some(end.micros()), fills_pauses: false, ..plan })
     }
 
     /// Pictures keep their times, and pauses in the sound become silence.
-    fn playable(&self) -> Plan {
-        let first = self.streams.zero;
-        let (input, filters) = if self.streams.has_timeline {
-            (" -copyts", self.timed_filters("", ""))
-        } else {
-            ("", format!("-vf {EVEN_SIDES}"))
-        };
-        let output = format!("-map 0:V? -map 0:a? {filters} {PLAYABLE} -write_tmcd 0");
-        Plan {
-            method: Method::Transcode,
-            ending: "mp4",
-            input: format!("{}{input}", self.streams.input()),
-            output,
-            first,
-        }
+    async fn playable(&self) -> Result<Plan<'_>, Failure> {
+        let plan = self.plan(Method::Transcode).await?;
+        Ok(Plan { output: self.encoding(&plan, "", ""), ..plan })
     }
 
-    /// The first film and the first sound track, encoded anew from what is left, with no other data of the original.
-    fn masked(&self, mask: &Mask) -> Plan {
-        let filters = self.timed_filters(&mask.picture_filters(&self.streams), &mask.sound_filters());
-        let only = "-map 0:V:0? -map 0:a:0? -map_metadata -1 -map_chapters -1";
-        Plan { method: Method::Masked, output: format!("{only} {filters} {PLAYABLE} -write_tmcd 0"), ..self.playable() }
+    /// The chosen picture and the chosen sound, encoded anew from what is left, with no other data of the original.
+    async fn masked(&self, mask: &Mask) -> Result<Plan<'_>, Failure> {
+        let (mut plan, tracks) = (self.plan(Method::Masked).await?, &self.streams.tracks);
+        plan.pictures = tracks.picture().into_iter().collect();
+        plan.sounds.retain(|(track, _)| Some(*track) == tracks.sound());
+        plan.notes.extend(tracks.not_chosen());
+        let (pictures, script) = mask.picture_filters(&self.streams);
+        let output = format!("{} -map_metadata -1", self.encoding(&plan, &pictures, &mask.sound_filters()));
+        let first = self.timestamp(mask.start.unwrap_or_default());
+        Ok(Plan { output, script, first, end: mask.end.map(Offset::micros), ..plan })
     }
 
     /// Further filters, each after a comma, see the positions that a player shows.
-    fn timed_filters(&self, of_pictures: &str, of_sound: &str) -> String {
-        let first = self.streams.zero;
+    fn encoding(&self, plan: &Plan<'_>, of_pictures: &str, of_sound: &str) -> String {
+        let (zero, is_timed, mut options) = (self.streams.tracks.zero, self.streams.has_timeline, plan.maps());
         // Of two pictures with one time, the second would be dropped.
-        let pictures = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({first})/TB){of_pictures}");
-        let sound = format!("asetpts=PTS-({first})/TB,aresample=async=1:min_hard_comp=0.03:first_pts=0{of_sound}");
-        format!("-vf {pictures},{EVEN_SIDES} -af {sound} -fps_mode:v passthrough -enc_time_base:v 1:90000")
-    }
-
-    /// Decodes a result to its end, and answers whether it has errors. Only a clip may: it copies those of its original.
-    async fn decode(&self, work: Work<'_>, result: &Path) -> Result<bool, Failure> {
-        let input = if matches!(work, Work::Still(_)) { "-format_whitelist png_pipe -f png_pipe" } else { "" };
-        let output = "-abort_on empty_output -map 0:V? -map 0:a? -fps_mode vfr -af asetpts=N -f null -";
-        let has_errors = Job { file: result, ..self.job(input, output, None) }.run(|_| {}).await?;
-        if has_errors && !matches!(work, Work::Clip(..)) {
-            return Err(Failure::failed(msg!("derive-result-damaged")));
+        let timed = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({zero})/TB){of_pictures},");
+        for (at, track) in plan.pictures.iter().enumerate() {
+            options +=
+                &format!(" -filter:v:{at} {}{}{EVEN_SIDES}", track.colours(), if is_timed { &timed } else { "" });
         }
-        Ok(has_errors)
-    }
-
-    /// The part of the original that a result shows. A clip of another shape is refused.
-    async fn shown(&self, work: Work<'_>, plan: &Plan, result: &Path) -> Result<Option<(Offset, Offset)>, Failure> {
-        let mut start = plan.first - self.streams.zero;
-        if matches!(work, Work::Still(_)) {
-            return Ok(Some((Offset::of(start), Offset::of(start))));
-        }
-        let made = Streams::of(result).await?;
-        if matches!(work, Work::Clip(..)) {
-            if self.streams.has_pictures() && !made.has_pictures() {
-                return Err(Failure::failed(msg!("derive-no-picture")));
+        for (at, (_, heard)) in plan.sounds.iter().enumerate().filter(|_| is_timed) {
+            options += &format!(" -filter:a:{at} asetpts=PTS-({zero})/TB,{}{of_sound}", heard.in_step());
+            if heard.changes_format() {
+                options += &format!(" -ar:a:{at} 48000");
             }
-            if !made.is_part_of(&self.streams) {
-                let message = msg!("derive-clip-differs", made = made.shape(), original = self.streams.shape());
-                return Err(Failure::failed(message).hint(msg!("hint-derive-playable-or-import")));
-            }
-            // Sound may begin before the first picture.
-            start = made.keys_up_to(made.zero).first().map_or(start, |key| start - (key.shown - made.zero));
         }
-        let length = made.length.filter(|_| self.streams.has_timeline);
-        Ok(length.map(|length| (Offset::of(start), Offset::of(start + length))))
+        let timing = if is_timed { " -fps_mode:v passthrough -enc_time_base:v 1:90000" } else { "" };
+        format!("{options}{timing} {PLAYABLE} -map_chapters -1 -write_tmcd 0")
     }
 
     fn timestamp(&self, at: Offset) -> Micros {
-        self.streams.zero + at.micros()
+        self.streams.tracks.zero + at.micros()
     }
 
-    fn job<'b>(&'b self, input: &'b str, output: &'b str, to: Option<&'b Path>) -> Job<'b> {
-        Job { program: "ffmpeg", input, file: &self.path, output, to, length: self.streams.length }
+    fn job<'b>(&'b self, input: &'b str, output: &'b str) -> Job<'b> {
+        let Tracks { length, sounds, .. } = &self.streams.tracks;
+        let has_misread_sound = sounds.iter().any(|sound| sound.is_misread);
+        Job { input, output, length: *length, has_misread_sound, ..Job::on(&self.path) }
     }
 }
 
-/// Converts a film or sound for browsers, at a bounded rate. The result is for viewing, and is not sealed.
+impl Plan<'_> {
+    fn maps(&self) -> String {
+        let tracks = self.pictures.iter().chain(self.sounds.iter().map(|(track, _)| track));
+        tracks.map(|track| format!("-map 0:{}", track.index)).collect::<Vec<_>>().join(" ")
+    }
+}
+
+/// Converts a film or sound for browsers, at a bounded rate. The result is for viewing, and is not sealed. Answers what it
+/// leaves out.
 ///
 /// # Errors
 /// Where ffmpeg fails, or the result is larger than `bytes_max`. Nothing is left then.
-pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<(), Failure> {
+pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<Vec<Message>, Failure> {
     let item = Item::default();
-    let (film, folder) = (Film::open(file, &item).await?, to.parent().unwrap_or(to));
-    let plan = film.playable();
+    let (film, folder) = (Film::open(file, &item, Choice::default()).await?, to.parent().unwrap_or(to));
+    let plan = film.playable().await?;
     // The same name each time, so that a run that was killed leaves nothing which the next one trips over.
     let draft = folder.with_extension("part");
     let (input, output) = (
@@ -272,17 +340,21 @@ pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<
         format!("{} -maxrate 4M -bufsize 8M -bitexact -f mp4", plan.output),
     );
     let made = async {
-        film.job(&input, &output, Some(&draft)).run(|_| {}).await?;
+        File::create(&draft).map_err(Failure::file("write", &draft))?;
+        let had_errors = Job { to: Some(&draft), ..film.job(&input, &output) }.run(|_| {}).await?;
+        film.compare(Work::Playable, &plan, &draft, had_errors).await?;
         if draft.metadata().map_err(Failure::file("read", &draft))?.len() > bytes_max {
             return Err(Failure::failed(msg!("playable-copy-too-large")));
         }
         let synced = std::fs::create_dir_all(folder).and_then(|()| std::fs::File::open(&draft)?.sync_all());
-        synced.and_then(|()| std::fs::rename(&draft, to)).map_err(Failure::file("write", to))
+        synced.and_then(|()| std::fs::rename(&draft, to)).map_err(Failure::file("write", to))?;
+        Ok(film.streams.tracks.unplayable())
     };
     made.await.inspect_err(|_| drop(std::fs::remove_file(&draft)))
 }
 
 /// A file that was made of an original.
+#[derive(Clone)]
 pub struct Made {
     pub file: PathBuf,
     pub method: String,

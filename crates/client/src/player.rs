@@ -23,6 +23,7 @@ use crate::{Client, ClientError, Failure, media};
 /// The server for one item of a session.
 pub struct Server {
     address: String,
+    port: u16,
     listener: TcpListener,
     app: axum::Router,
 }
@@ -42,8 +43,8 @@ impl Server {
         let app = axum::Router::new().route(&path, axum::routing::get(serve)).with_state(shown);
         let bound = |error| Failure::caused_by(msg!("player-listen-failed"), with_causes!(error));
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(bound)?;
-        let address = format!("http://{}{path}", listener.local_addr().map_err(bound)?);
-        Ok(Self { address, listener, app })
+        let local = listener.local_addr().map_err(bound)?;
+        Ok(Self { address: format!("http://{local}{path}"), port: local.port(), listener, app })
     }
 
     /// Makes it answer only as a proxy with a password, and returns the value of `http_proxy` for that. Other users of this
@@ -69,6 +70,10 @@ impl Server {
     /// The URL to open in a player.
     pub fn address(&self) -> &str {
         &self.address
+    }
+
+    pub(crate) const fn port(&self) -> u16 {
+        self.port
     }
 
     /// Serves until it is dropped.

@@ -1,78 +1,225 @@
-// Draws boxes on a film and previews the mask. The form's fields are the only state, so they can be typed as well.
+// The masking desk: its buttons and keys, stepping by the film's own frames, and a box that follows its target.
 
+import { Stage, Timeline, byId } from "./desk.js";
 import { Film } from "./film.js";
+import { Box, Mask, Span, written } from "./mask.js";
 
-/** @param {string} id */
-const byId = (id) => /** @type {HTMLInputElement} */ (document.getElementById(id));
+/** A position this far into a frame is surely not the frame before, in seconds. */
+const INTO_FRAME = 0.001;
+/** The console lists the frames so far to each side of a position, and a little further. */
+const FRAMES_AROUND = 10;
+/** A followed box is larger by this part at each side, because a tracker is never exact. */
+const FOLLOW_MARGIN = 0.12;
+
 /** @param {string} name */
 const field = (name) => byId(`field-${name}`);
 const video = /** @type {HTMLVideoElement} */ (document.getElementById("film"));
-const stage = byId("stage"), place = byId("place"), boxes = field("boxes"), muted = field("muted");
-const film = new Film(video, 0, () => { byId("unplayable").hidden = false; });
-/** @type {number[] | null} Where a drag began, and where it is, in percent. */
-let drag = null;
-let from = "0.00";
+const form = /** @type {HTMLFormElement} */ (field("boxes").form), said = byId("desk").dataset, place = byId("place");
+const choice = () => ["picture", "sound"].map((name) => field(name)?.value ? `&${name}=${field(name).value}` : "").join("");
+/** @param {string} what @param {string} query */
+const address = (what, query = "") => `${video.dataset.address}/${what}?${query}${choice()}`;
 
-/** @param {string} position */
-const seconds = (position) => position.normalize("NFKC").split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
-/** @param {string} line */
-const keysOf = (line) => line.split(/\s+/).filter((text) => text.includes("@")).map((text) => (
-  { text, at: seconds(text.split("@")[0]), sides: text.split("@")[1].split(/[,，]/).map(Number) }
-));
-/** @param {number[]} corners */
-const sidesOf = ([x, y, x2, y2]) => [Math.min(x, x2), Math.min(y, y2), Math.abs(x2 - x), Math.abs(y2 - y)];
+video.dataset.choice = choice();
+const film = new Film(video, 0, () => tell(said.unplayable));
+const mask = new Mask({ boxes: field("boxes"), muted: field("muted"), start: field("start"), end: field("end") }, Number(place.max));
+let shown = "", changes = 0, isSent = false;
+/** @type {import("./desk.js").Desk} */
+const desk = { mask, film, chosen: null, change: () => { changes++; }, commit: () => { mask.commit(); changes++; } };
+const stage = new Stage(desk), timeline = new Timeline(desk);
+/** @type {{ around: number, times: number[] } | null} */
+let frames = null;
+/** @type {AbortController | null} */
+let following = null;
+let stepping = Promise.resolve();
 
-/** @param {PointerEvent} event */
-function pointOf(event) {
-  const { left, top, width, height } = video.getBoundingClientRect();
-  return [(event.clientX - left) / width, (event.clientY - top) / height].map((part) => 100 * Math.max(0, Math.min(1, part)));
-}
-
-/** @param {string} line */
-function sidesNow(line) {
-  const keys = keysOf(line), now = film.time;
-  const one = keys.filter(({ at }) => at <= now + 0.01).pop(), next = keys.find(({ at }) => at >= now - 0.01);
-  if (!one || !next) return [];
-  const part = next.at > one.at ? (now - one.at) / (next.at - one.at) : 0;
-  return [one.sides.map((side, index) => side + (next.sides[index] - side) * part)];
+/** @param {string} [words] */
+function tell(words = "") {
+  byId("told").textContent = words;
 }
 
 function show() {
-  const all = [...boxes.value.split("\n").flatMap(sidesNow), ...drag ? [sidesOf(drag)] : []];
-  byId("drawn").replaceChildren(...all.map((sides) => {
-    const box = document.createElement("div");
-    for (const [index, name] of ["left", "top", "width", "height"].entries()) box.style.setProperty(name, `${sides[index]}%`);
-    return box;
-  }));
-  video.muted = muted.value.split("\n").map((line) => line.split(/[-－~～–—]+/).map(seconds)).some(([start, end]) => start <= film.time && film.time <= end);
-  place.value = byId("at").value = film.time.toFixed(2);
   requestAnimationFrame(show);
+  const now = `${film.time} ${changes} ${video.paused} ${innerWidth}`, { chosen } = desk;
+  if (now === shown) return;
+  shown = now;
+  stage.show();
+  timeline.show();
+  video.muted = mask.muted.some((span) => span.holds(film.time));
+  [place.value, byId("at").value] = [`${film.time}`, `${written(film.time)} / ${written(mask.length)}`];
+  byId("sight").textContent = `${written(timeline.sight.from)} – ${written(timeline.sight.to)}`;
+  byId("follow").disabled = !(chosen instanceof Box);
+  [byId("follow").hidden, byId("halt").hidden] = [Boolean(following), !following];
+  byId("remove").disabled = !chosen || chosen === mask.part;
+  [byId("undo").disabled, byId("redo").disabled] = [!mask.past.length, !mask.future.length];
+  for (const line of spoken()) line.checked = Boolean(mutedFor(line));
 }
 
-stage.onpointerdown = (event) => {
+/** @param {number} by 1 or -1. */
+async function step(by) {
   video.pause();
-  stage.setPointerCapture(event.pointerId);
-  drag = [...pointOf(event), ...pointOf(event)];
+  const now = film.time;
+  if (!frames || Math.abs(frames.around - now) > FRAMES_AROUND) {
+    const answer = await fetch(address("frames", `at=${now.toFixed(3)}`));
+    if (!answer.ok) return tell(await answer.text());
+    frames = { around: now, times: await answer.json() };
+  }
+  const onScreen = frames.times.filter((at) => at <= now + INTO_FRAME / 2).length - 1;
+  // In a pause, and in sound alone, there is no frame near.
+  film.seek((frames.times[onScreen + by] ?? now + by * (frames.times.length ? 0 : 1) - INTO_FRAME) + INTO_FRAME);
+}
+
+/** @param {Box} box */
+async function follow(box) {
+  video.pause();
+  const from = film.time, sides = box.sidesAt(from), before = box.keys.filter(({ at }) => at < from - 0.01);
+  let count = 0, rest = "", outcome = said.lost;
+  following = new AbortController();
+  tell(said.following);
+  try {
+    const answer = await fetch(address("follow", `at=${from.toFixed(3)}&box=${sides.map((side) => side.toFixed(2))}`), { signal: following.signal });
+    const reader = answer.ok ? answer.body?.pipeThrough(new TextDecoderStream()).getReader() : null;
+    if (!reader) return tell(await answer.text());
+    [box.keys, box.from] = [[...before, { at: from, sides }], Math.min(box.from, from)];
+    for (let piece = await reader.read(); piece.value !== undefined; piece = await reader.read()) {
+      const lines = (rest + piece.value).split("\n");
+      rest = lines.pop() ?? "";
+      for (const [left, top, width, height] of lines.map((line) => line.split(",").map(Number))) {
+        const at = from + count++ / Number(said.boxesPerSecond), [x, y] = [width * FOLLOW_MARGIN, height * FOLLOW_MARGIN];
+        box.put(at, [left - x, top - y, width + 2 * x, height + 2 * y]);
+        box.end(at);
+      }
+      // A conversion begins anew at each position, which would take the tracker's processor.
+      if (!film.isConverted && !video.seeking) film.seek(box.to);
+      desk.change();
+      if (box.to >= mask.part.to) break;
+    }
+  } catch {
+    outcome = following.signal.aborted ? said.halted : said.brokenOff;
+  } finally {
+    following.abort();
+    following = null;
+    desk.change();
+  }
+  // A stated length may be a little more than the pictures last.
+  if (count && outcome === said.lost && box.to > mask.part.to - 1.5) [outcome, box.to] = [said.followed, Math.max(box.to, mask.part.to)];
+  box.thin(from);
+  film.seek(outcome === said.followed ? from : box.to);
+  tell(outcome?.replace("{}", written(box.to)));
+  desk.commit();
+}
+
+const spoken = () => /** @type {HTMLInputElement[]} */ ([...document.querySelectorAll("#spoken input")]);
+/** @param {HTMLInputElement} line */
+const mutedFor = ({ dataset }) => mask.muted.find((span) => span.holds(Number(dataset.from)) && span.holds(Number(dataset.to)));
+for (const line of spoken()) {
+  line.onchange = () => {
+    const was = mutedFor(line), span = new Span(Number(line.dataset.from), Number(line.dataset.to));
+    // A longer stretch keeps what it mutes of other lines.
+    const left = was ? [new Span(was.from, span.from), new Span(span.to, was.to)].filter(({ from, to }) => to - from > 0.02) : [span];
+    mask.muted = [...mask.muted.filter((other) => other !== was), ...left];
+    film.seek(span.from);
+    desk.commit();
+  };
+}
+
+/** @param {() => void} work Changes the mask, and ends a following. */
+const edit = (work) => () => {
+  following?.abort();
+  work();
+  desk.commit();
 };
-stage.onpointermove = (event) => drag?.splice(2, 2, ...pointOf(event));
-stage.onpointerup = () => {
-  const sides = sidesOf(drag ?? [0, 0, 0, 0]), now = film.time.toFixed(2), lines = boxes.value.split("\n");
-  drag = null;
-  if (sides[2] < 0.5 || sides[3] < 0.5) return;
-  const keys = keysOf(lines.pop() ?? "").filter(({ at }) => at !== Number(now));
-  keys.push(...keysOf(`${now}@${sides.map((side) => side.toFixed(1))}`));
-  boxes.value = [...lines, keys.sort((one, next) => one.at - next.at).map(({ text }) => text).join(" ")].join("\n");
+/** @param {"past" | "future"} from @param {"past" | "future"} to */
+const travel = (from, to) => () => {
+  if (following) return following.abort();
+  mask.travel(mask[from], mask[to]);
+  desk.chosen = null;
+  desk.change();
 };
+/** @param {number} by */
+const stepper = (by) => () => { stepping = stepping.then(() => step(by)).catch(() => tell(said.unplayable)); };
+/** @param {Span[]} all @param {Span} span */
+const add = (all, span) => {
+  all.push(span);
+  desk.chosen = span;
+};
+
+/** @type {Record<string, () => unknown>} */
+const buttons = {
+  toggle: () => film.toggle(),
+  back: stepper(-1),
+  forth: stepper(1),
+  nearer: () => timeline.zoom(3),
+  further: () => timeline.zoom(1 / 3),
+  another: edit(() => add(mask.boxes, new Box([{ at: film.time, sides: [40, 35, 20, 30] }], mask.length))),
+  mute: edit(() => add(mask.muted, new Span(film.time, Math.min(mask.length, film.time + 2) + 0.02))),
+  follow: () => desk.chosen instanceof Box && follow(desk.chosen),
+  halt: () => following?.abort(),
+  from: edit(() => (desk.chosen ?? mask.part).begin(film.time)),
+  to: edit(() => (desk.chosen ?? mask.part).end(film.time)),
+  remove: edit(() => {
+    [mask.boxes, mask.muted] = [mask.boxes.filter((box) => box !== desk.chosen), mask.muted.filter((span) => span !== desk.chosen)];
+    desk.chosen = null;
+  }),
+  undo: travel("past", "future"),
+  redo: travel("future", "past"),
+};
+for (const [id, work] of Object.entries(buttons)) byId(id).onclick = work;
+
+/** @type {Record<string, string>} */
+const keys = { " ": "toggle", ",": "back", ".": "forth", ArrowLeft: "back", ArrowRight: "forth", Delete: "remove", "+z": "undo", "+y": "redo", "+Z": "redo" };
+document.addEventListener("keydown", (event) => {
+  const target = /** @type {HTMLElement} */ (event.target), id = keys[(event.ctrlKey || event.metaKey ? "+" : "") + event.key];
+  const isTaken = target.matches(event.key === " " ? "button, a, summary, input, textarea, select" : "input[type=text], input[type=search], textarea, select");
+  if (!id || isTaken || event.altKey) return;
+  event.preventDefault();
+  byId(id).click();
+});
+
+function listen() {
+  if (!byId("sound").hidden) timeline.listen(address("loudness"), Number(said.loudnessPerSecond)).catch(() => tell(said.noWave));
+}
+
 place.oninput = () => film.seek(Number(place.value));
-byId("toggle").onclick = () => video.paused ? video.play().catch(() => {}) : video.pause();
-byId("another").onclick = () => { boxes.value += "\n"; };
-byId("from").onclick = () => {
-  from = film.time.toFixed(2);
-  if (field("method").value !== "masked") field("start").value = from;
-};
-byId("to").onclick = () => {
-  if (field("method").value === "masked") muted.value = `${muted.value}\n${from}-${film.time.toFixed(2)}`.trim();
-  else field("end").value = film.time.toFixed(2);
-};
-boxes.form?.addEventListener("submit", () => { byId("working").hidden = false; });
+for (const typed of Object.values(mask.fields)) {
+  typed.addEventListener("change", () => {
+    mask.read();
+    mask.note();
+    desk.chosen = null;
+    desk.change();
+  });
+}
+for (const name of ["picture", "sound"]) {
+  field(name)?.addEventListener("change", () => {
+    [video.dataset.choice, frames] = [choice(), null];
+    film.load(film.time);
+    listen();
+  });
+}
+for (const button of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-words]:is(button)"))) {
+  button.onclick = () => {
+    byId("words").value = button.dataset.words ?? "";
+    form.requestSubmit();
+  };
+}
+
+form.addEventListener("submit", (event) => {
+  if (following) {
+    event.preventDefault();
+    return tell(said.stillFollowing);
+  }
+  isSent = true;
+  if (byId("words").value) return;
+  const method = field("method").value;
+  if (method === "still") field("start").value = film.time.toFixed(3);
+  if (method === "clip") [field("start").value, field("end").value] = [mask.part.from, mask.part.to].map((at) => `${Math.floor(at * 1000) / 1000}`);
+  byId("working").hidden = false;
+  byId("working").scrollIntoView({ block: "nearest" });
+  setInterval(async () => {
+    const { done, total } = await (await fetch(address("progress"))).json();
+    if (total) byId("done").value = `${done / total}`;
+  }, 1000);
+});
+addEventListener("pageshow", (event) => { if (event.persisted) location.reload(); });
+addEventListener("beforeunload", (event) => { if (!isSent && mask.past.length) event.preventDefault(); });
+listen();
 show();

@@ -56,9 +56,9 @@ export class Film {
 
   /** @param {number} seconds */
   seek(seconds) {
-    const at = Math.max(0, Math.min(seconds, (this.length || Infinity) - 0.05));
+    const at = Math.max(0, Math.min(seconds, (this.length || Infinity) - (this.isConverted ? 0.02 : 0)));
     if (!this.isConverted) {
-      this.video.currentTime = at;
+      if (this.wanted === null) this.video.currentTime = at; else this.wanted = at;
       return;
     }
     [this.wanted, this.retries] = [at, 0];
@@ -91,11 +91,11 @@ export class Film {
 
   /** @param {number} at */
   load(at) {
-    const { video } = this, { address } = video.dataset;
+    const { video } = this, { address, choice = "" } = video.dataset;
     if (!video.error) this.plays = !video.paused;
     video.defaultPlaybackRate = video.playbackRate;
     [this.wanted, this.offset] = [at, this.isConverted ? at : 0];
-    video.src = this.isConverted ? `${address}/converted?at=${at.toFixed(3)}` : `${address}/footage`;
+    video.src = this.isConverted ? `${address}/converted?at=${at.toFixed(3)}${choice}` : `${address}/footage`;
     if (this.plays) video.play().catch(() => {});
   }
 }

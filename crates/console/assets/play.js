@@ -65,7 +65,12 @@ if (footage instanceof HTMLVideoElement) {
     seek.max = film.length || 0;
     seek.value = film.time;
     seek.ariaValueText = byId("position").textContent = `${length(film.time)} / ${length(film.length)}`;
-    byId("broken").querySelector("a").search = `at=${Math.floor(film.time)}`;
+    byId("broken").querySelector("a").search = `at=${Math.floor(film.time)}${footage.dataset.choice}`;
+    for (const link of document.querySelectorAll(".tracks a")) {
+      const query = new URLSearchParams(link.search);
+      query.set("at", film.time.toFixed(2));
+      link.search = query;
+    }
   };
   footage.ontimeupdate = footage.onplay = footage.onpause = footage.ondurationchange = show;
   play.onclick = player.querySelector(".picture").onclick = toggle;

@@ -26,6 +26,8 @@ assets! {
     "play.js"
     "film.js"
     "editor.js"
+    "desk.js"
+    "mask.js"
     "transcript.js"
     "import.js"
     "progress.js"

@@ -73,7 +73,7 @@ impl Form {
     /// Stops with the form's page until it was sent with every field that it requires.
     pub(crate) fn filled(self, v: &Visit) -> Result<(), Stop> {
         if !v.is_sent() {
-            return Err(Stop::Shown(Reply::Page(Box::new(self.page(v)))));
+            return Err(Stop::Shown(self.reply(v)));
         }
         let empty = self.fields.iter().find(|field| field.is_required && v.get(&field.name).is_empty());
         let missing = empty.map(|Field { label, .. }| v.mistake(t!(v, "请填写：{label}", "Please fill in: {label}")));
@@ -82,6 +82,11 @@ impl Form {
         let page = self.page(v);
         v.notes().form = Some(SentForm { page, labels });
         missing.map_or(Ok(()), Err)
+    }
+
+    /// Its page, with what was sent.
+    pub(crate) fn reply(self, v: &Visit) -> Reply {
+        Reply::Page(Box::new(self.page(v)))
     }
 
     fn page(self, v: &Visit) -> Page {

@@ -24,9 +24,9 @@ mod assets;
 
 mod session;
 
-mod viewings;
-
 mod workshop;
+
+mod viewings;
 
 mod console;
 

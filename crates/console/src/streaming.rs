@@ -49,7 +49,8 @@ pub(crate) async fn read(v: &Visit, viewing: Arc<Viewing>, index: usize, range: 
         Ok::<_, ClientError>(reading.next().await?.map(|piece| (piece, reading)))
     });
     let mut digest = (range == (0..viewing.items[index].size_bytes)).then(|| Context::new(&SHA256));
-    let mut at = range.start;
+    // A player at the masking desk saves nothing.
+    let (mut at, is_saved) = (range.start, v.header("sec-fetch-dest") != "video");
     let mut checked = move |piece: bytes::Bytes| {
         let granted = &viewing.items[index];
         at += piece.len() as u64;
@@ -59,7 +60,7 @@ pub(crate) async fn read(v: &Visit, viewing: Arc<Viewing>, index: usize, range: 
                 tracing::error!(item_id = %item, "a node sent other bytes than were sealed");
                 return Err(ClientError::Protocol { detail: msg!("stream-digest-mismatch") });
             }
-            viewing.sent().insert(index);
+            viewing.sent().extend(is_saved.then_some(index));
         }
         Ok(piece)
     };

@@ -10,9 +10,14 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use strongroom_client::Client;
+use strongroom_client::ffmpeg::{Made, viewing::Probed};
+use strongroom_client::transcript::Transcript;
 use strongroom_proto::access::{EndSessionRequest, GrantedItem};
+use strongroom_proto::catalog::Item;
 use strongroom_types::{ErrorKind, ItemId, SessionId, UnixMillis};
 use tokio::time::Instant;
+
+use crate::workshop::Job;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -37,25 +42,39 @@ pub(crate) struct Viewing {
     pub(crate) sent: Mutex<BTreeSet<usize>>,
     /// How a view's item is shown, once that is known.
     pub(crate) shown: tokio::sync::OnceCell<Shown>,
-    /// The last masked copy that was made under a copy, for its maker to watch.
-    pub(crate) masked: Mutex<Option<Masked>>,
+    pub(crate) desk: Mutex<Desk>,
 }
 
-/// Its file is open and has no name, so it is gone with the session, and after a crash.
-#[derive(Clone)]
-pub(crate) struct Masked {
-    pub(crate) item: ItemId,
-    pub(crate) original: ItemId,
-    pub(crate) file: Arc<std::fs::File>,
+/// What is made of originals under a copy.
+#[derive(Default)]
+pub(crate) struct Desk {
+    /// By the item's index.
+    pub(crate) probed: BTreeMap<usize, Probed>,
+    /// The last work, masked copy and transcript.
+    pub(crate) job: Option<Job>,
+    pub(crate) draft: Option<Arc<Draft>>,
+    pub(crate) written: Option<(ItemId, Transcript)>,
+}
+
+/// A masked copy that waits for its maker's review.
+pub(crate) struct Draft {
+    pub(crate) id: String,
+    /// The address and the fields of the form that made it.
+    pub(crate) desk: String,
+    pub(crate) fields: Vec<(String, String)>,
+    pub(crate) original: Item,
+    pub(crate) made: Made,
+    /// It is open and has no name, so it is gone with the session, and after a crash.
+    pub(crate) file: std::fs::File,
     pub(crate) size_bytes: u64,
 }
 
 /// What a viewed item is, by its content.
 pub(crate) enum Shown {
-    Media(strongroom_client::ffmpeg::viewing::Probed),
+    Media(Probed),
     /// A PDF with so many pages.
     Pages(u32),
-    Transcript(strongroom_client::transcript::Transcript),
+    Transcript(Transcript),
 }
 
 /// The session of a view is never good for a download.
@@ -119,8 +138,8 @@ impl Viewings {
 }
 
 impl Viewing {
-    pub(crate) fn masked(&self) -> MutexGuard<'_, Option<Masked>> {
-        self.masked.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn desk(&self) -> MutexGuard<'_, Desk> {
+        self.desk.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn sent(&self) -> MutexGuard<'_, BTreeSet<usize>> {

@@ -63,8 +63,9 @@ pub(crate) struct Told {
     pub(crate) failure: Option<Failure>,
 }
 
+/// Takes what a run tells.
 #[derive(Clone)]
-struct Job {
+pub(crate) struct Job {
     lang: Lang,
     told: Arc<Mutex<Told>>,
 }
@@ -101,7 +102,7 @@ impl Workshop {
     }
 
     pub(crate) fn told(&self, folder: &Path) -> Told {
-        lock(&self.jobs).get(folder).map(|job| lock(&job.told).clone()).unwrap_or_default()
+        lock(&self.jobs).get(folder).map(Job::told).unwrap_or_default()
     }
 
     pub(crate) fn stage(&self, folder: &Path) -> Stage {
@@ -135,10 +136,7 @@ impl Workshop {
         if jobs.get(&package.to).is_some_and(|job| lock(&job.told).is_running) {
             return Ok(());
         }
-        let (job, make) = (
-            Job { lang, told: Arc::new(Mutex::new(Told { is_running: true, ..Told::default() })) },
-            Arc::clone(&self.make),
-        );
+        let (job, make) = (Job::new(lang), Arc::clone(&self.make));
         jobs.insert(package.to.clone(), job.clone());
         // Not a blocking task of the runtime: a console that stops would wait for it.
         let runtime = tokio::runtime::Handle::current();
@@ -252,6 +250,16 @@ impl Workshop {
 impl Scratch {
     pub(crate) fn path(&self) -> &Path {
         self.folder.path()
+    }
+}
+
+impl Job {
+    pub(crate) fn new(lang: Lang) -> Self {
+        Self { lang, told: Arc::new(Mutex::new(Told { is_running: true, ..Told::default() })) }
+    }
+
+    pub(crate) fn told(&self) -> Told {
+        lock(&self.told).clone()
     }
 }
 

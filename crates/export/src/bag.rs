@@ -145,7 +145,8 @@ impl<R: BagRecords> Assembly<'_, R> {
         for item in part.items.iter().filter(|item| playable::bytes_max(item) > 0) {
             note(msg!("package-making-playable-copy", path = item.path));
             match playable::make(&files.folder, item).await {
-                Ok(path) => {
+                Ok((path, left_out)) => {
+                    left_out.into_iter().for_each(note);
                     let file = files.folder.join(&path);
                     let read = std::fs::File::open(&file).and_then(|mut file| FileDigests::of(&mut file));
                     let found = read.map_err(Failure::file("read", &file))?;

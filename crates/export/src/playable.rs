@@ -5,7 +5,7 @@ use std::path::Path;
 
 use strongroom_client::{Failure, ffmpeg};
 use strongroom_package::bag::{self, ContentsItem};
-use strongroom_types::UnixMillis;
+use strongroom_types::{Message, UnixMillis};
 
 /// A copy stays below this rate, with its sound, so that discs can be planned.
 const BYTES_PER_SECOND_MAX: u64 = 600_000;
@@ -50,11 +50,13 @@ pub(crate) fn bytes_max(item: &ContentsItem) -> u64 {
     BYTES_MIN + by_length.map_or(by_size, |seconds| by_size.min(seconds.saturating_mul(BYTES_PER_SECOND_MAX)))
 }
 
-/// Makes the copy in this bag, unless an earlier run has. Answers its path there.
-pub(crate) async fn make(folder: &Path, item: &ContentsItem) -> Result<String, Failure> {
+/// Makes the copy in this bag, unless an earlier run has. Answers its path there, and what it leaves out.
+pub(crate) async fn make(folder: &Path, item: &ContentsItem) -> Result<(String, Vec<Message>), Failure> {
     let path = bag::playable_path(item.item);
-    if !folder.join(&path).exists() {
-        ffmpeg::copy_for_viewing(&folder.join(&item.path), &folder.join(&path), bytes_max(item)).await?;
+    if folder.join(&path).exists() {
+        return Ok((path, Vec::new()));
     }
-    Ok(path)
+    let left_out =
+        Box::pin(ffmpeg::copy_for_viewing(&folder.join(&item.path), &folder.join(&path), bytes_max(item))).await?;
+    Ok((path, left_out))
 }

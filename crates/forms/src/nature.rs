@@ -36,6 +36,7 @@ pub(crate) fn of_item(item: &Item, original: Option<&Item>) -> Values {
         None => "人工上传件".to_owned(),
     };
     nature.push_str(if item.loss.is_some() { "（已灭失或损毁）" } else { "" });
+    nature.push_str(if item.withdrawn_record_seq > 0 { "（已作废）" } else { "" });
     let made = METHODS.iter().find(|(code, ..)| *code == item.derivation_method).map(|(_, _, how)| {
         let digest = original.map(|original| format!("（SHA-256 {}）", hex::encode(&original.sha256)));
         let digest = digest.unwrap_or_default();
@@ -53,8 +54,9 @@ fn span(item: &Item, original: Option<&Item>) -> String {
         let original = original.filter(|original| !is_corrected(original) && !is_corrected(item))?;
         u64::try_from(unix_ms.checked_sub(original.recorded_start_unix_ms)?).ok().map(length)
     };
+    let is_masked_part = item.derivation_method == "masked" && item.derivation_tool.contains(", a part");
     match (
-        item.derivation_method.as_str(),
+        if is_masked_part { "clip" } else { item.derivation_method.as_str() },
         at(item.recorded_start_unix_ms),
         at(item.recorded_end_unix_ms.saturating_add(999)),
     ) {
@@ -73,7 +75,8 @@ fn span(item: &Item, original: Option<&Item>) -> String {
 fn masks(tool: &str) -> String {
     let count = |after: &str| tool.split_once(after)?.1.split([',', ')']).next()?.parse::<u32>().ok();
     let counts = count("(black boxes: ").zip(count("muted stretches: "));
-    counts.map(|(boxes, muted)| format!("，遮挡 {boxes} 处，消音 {muted} 段")).unwrap_or_default()
+    let track = count("picture track: ").map(|number| format!("，仅含第 {number} 路画面")).unwrap_or_default();
+    counts.map(|(boxes, muted)| format!("{track}，遮挡 {boxes} 处，消音 {muted} 段")).unwrap_or_default()
 }
 
 /// What a form says of these rows, where its usual words hold only for recordings that are whole.
@@ -177,12 +180,14 @@ mod tests {
     #[test]
     fn only_recordings_are_called_unedited_and_equal_to_the_original() {
         let ours = format!("ffmpeg 5.1 -i {} (black boxes: 2, muted stretches: 1)", "ab".repeat(16));
+        let part = ours.replace(')', ", a part, picture track: 2)");
         let original = row(1, "D1", ("", ""));
         assert!(claims(std::slice::from_ref(&original)).is_empty());
         for (made, expected) in [
             (("clip", ours.as_str()), "范围为原始记录的 00:00:02 至 00:00:05"),
             (("still", &ours), "取自原始记录 00:00:02 处"),
             (("masked", &ours), "全长，遮挡 2 处，消音 1 段"),
+            (("masked", &part), "00:00:02 至 00:00:05，仅含第 2 路画面，遮挡 2 处，消音 1 段"),
             (("masked", "剪映"), "未经系统核实"),
             (("", ""), "由经办人员上传"),
         ] {

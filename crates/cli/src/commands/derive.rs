@@ -11,7 +11,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::ffmpeg::{Film, Made, Mask, MovingBox, Offset, Stretch, Work, digest_of};
+use strongroom_client::ffmpeg::{Choice, Film, Made, Mask, MovingBox, Offset, Stretch, Work, digest_of};
 use strongroom_client::{Client, Failure, IngestOptions, IngestProgress};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_profile::derived::Method;
@@ -55,6 +55,18 @@ pub(crate) enum Derive {
         /// Stretch to mute, such as 0:02-0:04 (repeatable)
         #[arg(long = "mute", value_name = "TEXT")]
         muted: Vec<Stretch>,
+        /// Start position in the recording, such as 1:30
+        #[arg(long, value_name = "TIME")]
+        start: Option<Offset>,
+        /// End position in the recording
+        #[arg(long, value_name = "TIME")]
+        end: Option<Offset>,
+        /// Which picture track to take, from 1; by default the first that plays
+        #[arg(long, value_name = "NUMBER")]
+        picture: Option<usize>,
+        /// Which sound track to take, from 1; by default the first that plays
+        #[arg(long, value_name = "NUMBER")]
+        sound: Option<usize>,
     },
     /// Extracts still images, each captioned with its time and its original
     Stills {
@@ -63,9 +75,18 @@ pub(crate) enum Derive {
         /// Position in the recording, such as 1:30.5 (repeatable)
         #[arg(long, value_name = "TIME", required = true)]
         at: Vec<Offset>,
+        /// Which picture track to take, from 1; by default the first that plays
+        #[arg(long, value_name = "NUMBER")]
+        picture: Option<usize>,
     },
     /// Has the speech recogniser write a transcript, which is marked as machine-made
-    Transcript(CopiedOut),
+    Transcript {
+        #[command(flatten)]
+        source: CopiedOut,
+        /// Which sound track to take, from 1; by default the first that plays
+        #[arg(long, value_name = "NUMBER")]
+        sound: Option<usize>,
+    },
     /// Imports a file made with another tool, such as a masked copy or a transcript
     ///
     /// Example: strongroom derive import masked.mp4 --from 5f0c… --request REQ-1 --method masked --tool "Kdenlive 24.08"
@@ -110,21 +131,27 @@ impl Derive {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(Usual::Archivist)?;
         let mask;
+        let mut choice = Choice::default();
         let (source, works) = match self {
             Self::Clip { start, end, .. } if end <= start => {
                 return Err(Failure::usage(msg!("clip-end-not-after-start")));
             }
             Self::Clip { source, start, end } => (source, vec![Work::Clip(start, end)]),
-            Self::Masked { source, boxes, muted } => {
-                mask = Mask { boxes, muted };
+            Self::Masked { source, boxes, muted, start, end, picture, sound } => {
+                (mask, choice) = (Mask { boxes, muted, start, end }, Choice { picture, sound });
                 (source, vec![Work::Masked(&mask)])
             }
             Self::Playable(source) => (source, vec![Work::Playable]),
-            Self::Stills { source, at } => (source, BTreeSet::from_iter(at).into_iter().map(Work::Still).collect()),
-            Self::Transcript(source) => {
+            Self::Stills { source, at, picture } => {
+                choice.picture = picture;
+                (source, BTreeSet::from_iter(at).into_iter().map(Work::Still).collect())
+            }
+            Self::Transcript { source, sound } => {
+                choice.sound = sound;
                 let original = source.original(globals.output(), &client).await?;
                 fs::create_dir_all(&source.to).map_err(Failure::file("create", &source.to))?;
-                let draft = Box::pin(async { Film::open(&source.file, &original).await?.recognise(&source.to).await });
+                let draft =
+                    Box::pin(async { Film::open(&source.file, &original, choice).await?.recognise(&source.to).await });
                 let made = signals::unless_ended(draft).await?.made(&original.file_name, &source.to)?;
                 return show(globals.output(), &[source.grant.bring_in(globals, &client, &original, made).await?]);
             }
@@ -136,7 +163,7 @@ impl Derive {
         };
         let original = source.original(globals.output(), &client).await?;
         let all = Box::pin(async {
-            let (film, mut items) = (Film::open(&source.file, &original).await?, Vec::new());
+            let (film, mut items) = (Film::open(&source.file, &original, choice).await?, Vec::new());
             works.iter().try_for_each(|work| film.check(*work))?;
             fs::create_dir_all(&source.to).map_err(Failure::file("create", &source.to))?;
             for work in works {

@@ -12,7 +12,8 @@ use strongroom_types::media_facts::{Finding, MediaFacts, Source};
 use strongroom_types::{DeviceId, ItemId, RequestId, UnixMillis};
 use tokio::io::AsyncWriteExt as _;
 
-use super::{Film, Made, Work, viewing};
+use super::{Choice, Film, Made, viewing};
+use crate::report::Reporter;
 use crate::transcript::{self, Transcript};
 use crate::{Client, ClientError, Failure, IngestOptions, Original, Station, VerifyReceipt, card, file_name};
 
@@ -46,7 +47,7 @@ impl Made {
         };
         let of_original =
             original.media.clone().and_then(|media| MediaFacts::try_from(media).ok()).unwrap_or(MediaFacts::UNKNOWN);
-        let inherited = [Finding::TimesDisagree, Finding::ZoneAssumed]
+        let inherited = [Finding::TimesDisagree, Finding::ZoneAssumed, Finding::FirstChapterTime]
             .into_iter()
             .filter(|finding| of_original.findings.contains(finding));
         let facts = MediaFacts {
@@ -91,15 +92,14 @@ impl Made {
 }
 
 impl viewing::Source<'_> {
-    /// Does the work on the original in an empty folder, which the caller deletes.
-    pub async fn derive(&self, work: Work<'_>, original: &Item, folder: &Path) -> Result<Made, Failure> {
-        let film = self.fetch(original, folder).await?;
-        film.check(work)?;
-        film.make(&viewing::Log::default(), work, folder).await
-    }
-
-    /// Fetches the original into such a folder.
-    pub async fn fetch<'a>(&self, original: &'a Item, folder: &Path) -> Result<Film<'a>, Failure> {
+    /// Fetches the original into an empty folder, which the caller deletes.
+    pub async fn fetch<'a>(
+        &self,
+        reporter: &dyn Reporter,
+        (original, choice): (&'a Item, Choice),
+        folder: &Path,
+    ) -> Result<Film<'a>, Failure> {
+        let bar = reporter.bytes("", self.granted.size_bytes);
         let path = folder.join(&crate::copy_out::name::plan(std::slice::from_ref(self.granted))[0]);
         let item = convert::fixed("item_id", &self.granted.item_id)?;
         let mut reading = self.client.read(self.session, item, 0..self.granted.size_bytes);
@@ -107,13 +107,14 @@ impl viewing::Source<'_> {
         let mut digest = blake3::Hasher::new();
         while let Some(piece) = reading.next().await? {
             digest.update(&piece);
+            bar.inc(piece.len() as u64);
             file.write_all(&piece).await.map_err(Failure::file("write", &path))?;
         }
         file.flush().await.map_err(Failure::file("write", &path))?;
         if digest.finalize() != original.blake3[..] {
             return Err(Failure::failed(strongroom_types::msg!("derive-fetched-other-bytes")));
         }
-        Film::open(&path, original).await
+        Film::open(&path, original, choice).await
     }
 
     /// None for an item that is no WebVTT or SRT of a transcript's size.

@@ -7,20 +7,27 @@ use std::str::FromStr;
 use strongroom_types::message::MessageError;
 use strongroom_types::msg;
 
-use super::{Offset, streams::Streams};
+use super::{Offset, Tracks, run::Micros, streams::Streams};
 use crate::Failure;
 
-/// Key frames and stretches in all. Their filters must fit one argument of a program.
-const KEYS_MAX: usize = 100;
+/// The file that moves the boxes, in the folder where ffmpeg runs.
+pub(super) const SCRIPT: &str = "boxes";
+/// Boxes and stretches in all. Their filters must fit one argument of a program.
+const PARTS_MAX: usize = 500;
+const KEYS_MAX: usize = 20_000;
 /// A box moves in steps, and in each covers all that it passes.
-const STEPS: u32 = 8;
+const STEP: Micros = Micros(100_000);
 /// Each step and each stretch begins this much earlier and ends this much later.
-const MARGIN_S: f64 = 0.25;
+const MARGIN: Micros = Micros(250_000);
 
 #[derive(Clone, Debug, Default)]
 pub struct Mask {
     pub boxes: Vec<MovingBox>,
     pub muted: Vec<Stretch>,
+    /// The copy holds nothing before this position.
+    pub start: Option<Offset>,
+    /// Nor from this one on.
+    pub end: Option<Offset>,
 }
 
 /// At least two key frames in order, written `POSITION@LEFT,TOP,WIDTH,HEIGHT` in percent of the picture as it is shown.
@@ -32,57 +39,123 @@ pub struct MovingBox(Vec<(Offset, [f64; 4])>);
 pub struct Stretch(Offset, Offset);
 
 impl Mask {
-    /// The latest position at which something begins to be hidden.
-    pub(super) fn last_start(&self, has_pictures: bool) -> Result<Offset, Failure> {
-        if !has_pictures && !self.boxes.is_empty() {
+    /// The latest position at which something begins.
+    pub(super) fn last_start(&self, tracks: &Tracks) -> Result<Offset, Failure> {
+        if tracks.picture().is_none() && !self.boxes.is_empty() {
             return Err(Failure::failed(msg!("derive-no-picture")));
         }
-        let count = self.boxes.iter().map(|one| one.0.len()).sum::<usize>() + self.muted.len();
-        let starts = self.boxes.iter().map(|one| one.0[0].0).chain(self.muted.iter().map(|one| one.0));
-        starts.max().filter(|_| count <= KEYS_MAX).ok_or_else(|| Failure::usage(msg!("mask-size", max = KEYS_MAX)))
+        let keys: usize = self.boxes.iter().map(|one| one.0.len()).sum();
+        let fits = keys <= KEYS_MAX && self.boxes.len() + self.muted.len() <= PARTS_MAX;
+        let starts = self.boxes.iter().map(|one| one.span().0).chain(self.muted.iter().map(|one| one.0));
+        let last = starts.max().filter(|_| fits).map(|last| last.max(self.start.unwrap_or_default()));
+        last.ok_or_else(|| Failure::usage(msg!("mask-size", max = PARTS_MAX, keys = KEYS_MAX)))
     }
 
     /// A box that hides nothing is a mistake in its positions, and what it was meant for would be seen.
     pub(super) fn check_boxes(&self, streams: &Streams) -> Result<(), Failure> {
-        let mut spans = self.boxes.iter().map(|one| (one.0[0].0, one.0[one.0.len() - 1].0));
-        let idle = spans.find(|(from, to)| !streams.has_picture_between(from.micros(), to.micros()));
-        idle.map_or(Ok(()), |(from, to)| Err(Failure::usage(msg!("mask-box-covers-nothing", from, to))))
+        let mut spans = self.boxes.iter().map(MovingBox::span);
+        if let Some((from, to)) = spans.find(|(from, to)| !streams.has_picture_between(from.micros(), to.micros())) {
+            return Err(Failure::usage(msg!("mask-box-covers-nothing", from, to)));
+        }
+        // Somebody who counts from the start of the part would get a copy that shows everything.
+        let mut spans = self.boxes.iter().map(MovingBox::span).chain(self.muted.iter().map(|one| (one.0, one.1)));
+        let is_outside = |(from, to): &(Offset, Offset)| {
+            self.start.is_some_and(|start| *to <= start) || self.end.is_some_and(|end| *from >= end)
+        };
+        spans.find(is_outside).map_or(Ok(()), |(from, to)| Err(Failure::usage(msg!("mask-outside-part", from, to))))
     }
 
-    pub(super) fn picture_filters(&self, streams: &Streams) -> String {
+    /// The filters, and the text of [`SCRIPT`].
+    pub(super) fn picture_filters(&self, streams: &Streams) -> (String, String) {
         // Side data holds captions. With colour in every pixel, none is shared across the edge of a box.
-        let mut filters = ",sidedata=delete,format=yuv444p".to_owned();
-        for pair in self.boxes.iter().flat_map(|one| one.0.windows(2)) {
-            let ((from, first), (to, last)) = (pair[0], pair[1]);
-            let at = |step: u32| {
-                let between = |first: f64, last: f64| first + (last - first) * f64::from(step) / f64::from(STEPS);
-                let [left, top, width, height] = [0, 1, 2, 3].map(|side| between(first[side], last[side]) / 100.0);
-                (
-                    Offset(from.0 + (to.0 - from.0) / STEPS * step + (to.0 - from.0) % STEPS * step / STEPS),
-                    [left, top, left + width, top + height],
-                )
-            };
-            for step in 0..STEPS {
-                let ((from, one), (to, next)) = (at(step), at(step + 1));
-                // In a slow film, the picture on the screen has begun long before.
-                let from = streams.on_screen(from.micros()).map_or(from, Offset::of);
-                let (left, top) = (one[0].min(next[0]), one[1].min(next[1]));
-                let (width, height) = (one[2].max(next[2]) - left, one[3].max(next[3]) - top);
-                let place = format!("iw*{left:.4}-2:ih*{top:.4}-2:iw*{width:.4}+5:ih*{height:.4}+5");
-                write!(filters, ",drawbox={place}:black:fill:{}", during(from, to)).expect("memory takes it");
-            }
+        let (mut filters, mut script) = (format!(",{},sidedata=delete,format=yuv444p", self.trim()), String::new());
+        if !self.boxes.is_empty() {
+            filters += &format!(",sendcmd=f={SCRIPT}");
         }
-        filters
+        for (number, one) in self.boxes.iter().enumerate() {
+            let (from, to) = (one.span().0.micros(), one.span().1.micros());
+            // In a slow film, the picture on the screen has begun long before.
+            let from = streams.on_screen(from).unwrap_or(from) - MARGIN;
+            let to = streams.tracks.length.map_or(to, |length| to.min(length)) + MARGIN;
+            // Until it is told its place, it covers the whole picture.
+            filters += &format!(",drawbox@b{number}=0:0:iw:ih:black:fill:enable=between(t\\,{from}\\,{to})");
+            one.write_steps(&format!("drawbox@b{number}"), (from, to), streams, &mut script);
+        }
+        (filters + &format!(",setpts={}", self.shift()), script)
     }
 
     pub(super) fn sound_filters(&self) -> String {
-        let mute = |one: &Stretch| format!(",volume=0:{}", during(one.0, one.1));
+        let mute = |one: &Stretch| {
+            format!(",volume=0:enable=between(t\\,{}\\,{})", one.0.micros() - MARGIN, one.1.micros() + MARGIN)
+        };
+        let muted: String = self.muted.iter().map(mute).collect();
         // A filter is switched on for whole frames of sound, which can be longer than the margin.
-        [",asetnsamples=256:0".to_owned()].into_iter().chain(self.muted.iter().map(mute)).collect()
+        format!(",asetnsamples=256:0{muted},a{},asetpts={}", self.trim(), self.shift())
     }
 
-    pub(super) fn summary(&self) -> String {
-        format!("(black boxes: {}, muted stretches: {})", self.boxes.len(), self.muted.len())
+    /// Forms read these words.
+    pub(super) fn summary(&self, tracks: &Tracks) -> String {
+        let part = if self.start.is_some() || self.end.is_some() { ", a part" } else { "" };
+        let track = tracks.chosen().picture.filter(|_| tracks.pictures.len() > 1);
+        let track = track.map(|number| format!(", picture track: {number}")).unwrap_or_default();
+        format!("(black boxes: {}, muted stretches: {}{part}{track})", self.boxes.len(), self.muted.len())
+    }
+
+    fn trim(&self) -> String {
+        let end = self.end.map(|end| format!(":end={}", end.micros())).unwrap_or_default();
+        // Timestamps are finer than positions, and a picture whose time was rounded up belongs to the part.
+        format!("trim=start={}{end}", self.start.unwrap_or_default().micros() - super::HALF_A_MILLISECOND)
+    }
+
+    fn shift(&self) -> String {
+        format!("max(0\\,PTS-{}/TB)", self.start.unwrap_or_default().micros())
+    }
+}
+
+impl MovingBox {
+    fn span(&self) -> (Offset, Offset) {
+        (self.0[0].0, self.0[self.0.len() - 1].0)
+    }
+
+    /// Writes where the filter `target` draws at each time from `from` on.
+    fn write_steps(&self, target: &str, (from, to): (Micros, Micros), streams: &Streams, script: &mut String) {
+        let mut steps: Vec<(Micros, String)> = Vec::new();
+        let mut at = from.max(Micros(0));
+        while at <= to {
+            // The step's last picture stays on the screen until the next one.
+            let next = streams.next_after(at + STEP - Micros(1));
+            let [left, top, right, bottom] = self.passes(at - MARGIN, next.unwrap_or(to) + MARGIN);
+            let (width, height) = (right - left, bottom - top);
+            let place = format!(
+                "{target} x iw*{left:.4}-2,{target} y ih*{top:.4}-2,{target} w iw*{width:.4}+5,{target} h ih*{height:.4}+5"
+            );
+            if steps.last().is_none_or(|(_, last)| *last != place) {
+                steps.push((at, place));
+            }
+            let Some(next) = next else { break };
+            // A step begins a little before its first picture, whose timestamp ffmpeg rounds.
+            at = (next - super::HALF_A_MILLISECOND).max(at + STEP - super::HALF_A_MILLISECOND);
+        }
+        let ends = steps.iter().skip(1).map(|(at, _)| *at).chain([to + STEP]);
+        for ((at, place), end) in steps.iter().zip(ends) {
+            writeln!(script, "{at}-{end} {place};").expect("memory takes it");
+        }
+    }
+
+    /// The left, top, right and bottom of all that it passes between two positions, as parts of the picture.
+    fn passes(&self, from: Micros, to: Micros) -> [f64; 4] {
+        let after = |at: Micros| self.0.partition_point(|key| key.0.micros() <= at);
+        let sides_at = |at: Micros| {
+            let next = after(at).clamp(1, self.0.len() - 1);
+            let ((from, first), (to, last)) = (self.0[next - 1], self.0[next]);
+            let part = ((at.seconds() - from.seconds()) / (to.seconds() - from.seconds())).clamp(0.0, 1.0);
+            [0, 1, 2, 3].map(|side| first[side] + (last[side] - first[side]) * part)
+        };
+        let keys = self.0[after(from)..after(to)].iter().map(|key| key.1);
+        let edges =
+            keys.chain([sides_at(from), sides_at(to)]).map(|[x, y, width, height]| [x, y, x + width, y + height]);
+        let all = edges.reduce(|a, b| [a[0].min(b[0]), a[1].min(b[1]), a[2].max(b[2]), a[3].max(b[3])]);
+        all.expect("there are two ends").map(|percent| percent / 100.0)
     }
 }
 
@@ -109,12 +182,4 @@ impl FromStr for Stretch {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         Offset::span(text).map(|(from, to)| Self(from, to)).ok_or_else(|| msg!("hint-stretch-syntax").into_error())
     }
-}
-
-fn seconds(at: Offset) -> f64 {
-    f64::from(at.0) / 1000.0
-}
-
-fn during(from: Offset, to: Offset) -> String {
-    format!("enable=between(t\\,{:.3}\\,{:.3})", seconds(from) - MARGIN_S, seconds(to) + MARGIN_S)
 }

@@ -8,7 +8,7 @@ use strongroom_types::{UnixMillis, msg};
 use super::{HALF_A_MILLISECOND, run::Micros};
 
 /// Milliseconds from the start of a recording.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Offset(pub(super) u32);
 
 impl Offset {
@@ -26,6 +26,11 @@ impl Offset {
         let (from, to) = text.split_once(['-', '~', '–', '—'])?;
         let to = to.trim_start_matches('—');
         Some((from.trim().parse().ok()?, to.trim().parse().ok()?)).filter(|(from, to)| from < to)
+    }
+
+    #[must_use]
+    pub fn seconds(self) -> f64 {
+        self.micros().seconds()
     }
 
     pub fn after(self, start: UnixMillis) -> UnixMillis {

@@ -5,11 +5,12 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use strongroom_profile::derived::Method;
 use strongroom_types::{Message, msg};
 use tokio::io::AsyncReadExt as _;
 use tokio::process::Command;
 
-use super::Film;
+use super::{Film, run::Job};
 use crate::Failure;
 use crate::transcript::{BYTES_MAX, Transcript};
 
@@ -29,11 +30,13 @@ impl Film<'_> {
         let program = recogniser().ok_or_else(|| failed(msg!("recogniser-not-named")))?;
         let sound =
             tempfile::Builder::new().suffix(".wav").tempfile_in(folder).map_err(Failure::file("write", folder))?;
-        let input = format!("-y {}", self.playable().input);
-        let timed = format!("asetpts=PTS-({})/TB,aresample=async=1:first_pts=0", self.streams.zero);
-        self.job(&input, &format!("-map 0:a:0 -af {timed} -ac 1 -ar 16000 -f wav"), Some(sound.path()))
-            .run(|_| {})
-            .await?;
+        let plan = self.plan(Method::Transcript).await?;
+        let chosen = plan.sounds.iter().find(|(track, _)| Some(*track) == self.streams.tracks.sound());
+        let (track, heard) = chosen.ok_or_else(|| Failure::failed(msg!("derive-no-sound")))?;
+        let timed = format!("asetpts=PTS-({})/TB,{}", self.streams.tracks.zero, heard.in_step());
+        let (input, output) =
+            (format!("-y {}", plan.input), format!("-map 0:{} -af {timed} -ac 1 -ar 16000 -f wav", track.index));
+        Job { to: Some(sound.path()), ..self.job(&input, &output) }.run(|_| {}).await?;
         let mut text = String::new();
         let run = async {
             let mut command = Command::new(program);

@@ -1,4 +1,4 @@
-//! Runs ffmpeg or ffprobe on a file that nobody vouches for: with no other protocol, and with limits on time and memory.
+//! Runs ffmpeg or ffprobe on a file that nobody vouches for: confined, with no other protocol, and with a limit on time.
 
 use std::fmt;
 use std::ops::{Add, Sub};
@@ -7,16 +7,15 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use strongroom_types::{msg, with_causes};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
+use super::confine::{self, MEMORY_GIB_MAX, Reach};
 use crate::Failure;
 
 /// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.
 pub(super) const FORMATS: &str = "mov,avi,matroska,mpegts,mpeg,asf,flv,dhav,h264,hevc,wav,mp3,aac,amr,ogg,flac";
-const MEMORY_GIB_MAX: u64 = 4;
 /// A run may take this long, a second more for each MB of the file, and 20 times the film's length, up to a day.
 const TIMEOUT_MIN: Duration = Duration::from_secs(600);
 const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -24,6 +23,8 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
 const ERROR_BYTES_MAX: usize = 1024;
 /// After these ffmpeg can exit with 0, though its file is not whole.
 const WRITE_ERRORS: [&str; 2] = ["Error writing trailer", "Error closing file"];
+/// What ffmpeg says while it looks at sound that it misreads. It has decoded nothing by then.
+const MISREADINGS: [&str; 2] = ["[mp2 @", "Decoder requires channel count"];
 
 /// A timestamp or a length, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,25 +36,41 @@ pub(super) struct Job<'a> {
     pub(super) input: &'a str,
     pub(super) file: &'a Path,
     pub(super) output: &'a str,
+    /// A file that is there already.
     pub(super) to: Option<&'a Path>,
+    /// A folder with files that the options name.
+    pub(super) scripts: Option<&'a Path>,
     pub(super) length: Option<Micros>,
+    pub(super) has_misread_sound: bool,
 }
 
-impl Job<'_> {
+impl<'a> Job<'a> {
+    pub(super) const fn on(file: &'a Path) -> Self {
+        Self {
+            program: "ffmpeg",
+            input: "",
+            file,
+            output: "",
+            to: None,
+            scripts: None,
+            length: None,
+            has_misread_sound: false,
+        }
+    }
+
     /// Gives each line of its output to `each`, and answers whether it reported errors that it survived.
     pub(super) async fn run(&self, mut each: impl FnMut(&str)) -> Result<bool, Failure> {
-        let (program, mut command) = (self.program, Command::new(self.program));
+        let (program, mut command) = (self.program, confine::command(self.program));
         command
             .args(["-v", "error", "-protocol_whitelist", "file", "-format_whitelist", FORMATS])
             .args(self.input.split_terminator(' '))
             .arg("-i")
-            .arg(self.file);
-        command
-            .args(self.output.split(' '))
-            .args(self.to.map(|to| std::path::absolute(to).unwrap_or_else(|_| to.to_owned())));
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-        let mut child = command.spawn().map_err(not_run)?;
-        limit_memory(&child);
+            .arg(std::path::absolute(self.file).map_err(not_run)?);
+        command.args(self.output.split(' ')).args(self.to.map(std::path::absolute).transpose().map_err(not_run)?);
+        command.current_dir(self.scripts.unwrap_or_else(|| Path::new("/")));
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let reach = Reach { reads: [self.file].into_iter().chain(self.scripts).collect(), writes: self.to, port: None };
+        let mut child = confine::spawn(&mut command, &reach).map_err(not_run)?;
         let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).expect("they are piped");
         let follow = async {
             let mut lines = BufReader::new(stdout).split(b'\n');
@@ -68,7 +85,7 @@ impl Job<'_> {
             while let Some(line) = lines.next_segment().await? {
                 if WRITE_ERRORS.iter().any(|error| line.starts_with(error.as_bytes())) {
                     (first, is_cut) = (line, true);
-                } else if first.len() < ERROR_BYTES_MAX {
+                } else if first.len() < ERROR_BYTES_MAX && !self.is_harmless(&String::from_utf8_lossy(&line)) {
                     first.extend(line.into_iter().take(ERROR_BYTES_MAX).chain(*b"\n"));
                 }
             }
@@ -88,18 +105,15 @@ impl Job<'_> {
         Err(Failure::failed(message).hint(msg!("hint-import-derived-file")))
     }
 
+    fn is_harmless(&self, error: &str) -> bool {
+        error.trim_start().starts_with("Last message repeated")
+            || (self.has_misread_sound && MISREADINGS.iter().any(|words| error.contains(words)))
+    }
+
     fn timeout(&self) -> Duration {
         let size_mb = self.file.metadata().map_or(0, |metadata| metadata.len() / 1_000_000);
         let length = Duration::from_micros(self.length.map_or(0, |length| length.0.unsigned_abs()));
         TIMEOUT_MAX.min(TIMEOUT_MIN + Duration::from_secs(size_mb) + 20 * length)
-    }
-}
-
-pub(super) fn limit_memory(child: &tokio::process::Child) {
-    if let Some(pid) = child.id().and_then(|pid| Pid::from_raw(pid.cast_signed())) {
-        let bytes = Some(MEMORY_GIB_MAX << 30);
-        // This fails only where the limit is lower already, or the program has ended.
-        let _ = prlimit(Some(pid), Resource::Data, Rlimit { current: bytes, maximum: bytes });
     }
 }
 
@@ -121,6 +135,10 @@ fn cause(errors: &str) -> String {
 }
 
 impl Micros {
+    pub(super) fn seconds(self) -> f64 {
+        self.0 as f64 / 1e6
+    }
+
     /// Seconds with six decimals, as ffprobe prints them.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (whole, fraction) = text.split_once('.').filter(|(_, fraction)| fraction.len() == 6)?;

@@ -8,15 +8,13 @@ use crate::Failure;
 
 impl Film<'_> {
     /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.
-    pub(super) async fn still(&self, at: Offset) -> Result<Plan, Failure> {
+    pub(super) async fn still(&self, at: Offset) -> Result<Plan<'_>, Failure> {
+        let (plan, tracks) = (self.plan(Method::Still).await?, &self.streams.tracks);
+        let picture = tracks.picture().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?;
         let wanted = self.timestamp(at) + HALF_A_MILLISECOND;
         let keys = self.streams.keys_up_to(wanted);
-        let until = wanted.max(
-            keys.last()
-                .filter(|_| self.streams.has_pictures())
-                .ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?
-                .shown,
-        ) + Micros(1_000_000);
+        let key = keys.last().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?;
+        let until = wanted.max(key.shown) + Micros(1_000_000);
         // From one key frame earlier, because a seek can land behind its target.
         let seek = keys
             .iter()
@@ -25,23 +23,39 @@ impl Film<'_> {
             .filter(|_| keys.len() > 2)
             .map(|key| format!(" -seek_timestamp 1 -noaccurate_seek -ss {}", key.stored));
         let list = format!(
-            "-map 0:V:0 -vf settb=AVTB,trim=end_pts={},scale=2:2 -fps_mode passthrough -enc_time_base 1:1000000 -f framecrc pipe:1",
-            until.0
+            "-map 0:{} -vf settb=AVTB,trim=end_pts={},scale=2:2 -fps_mode passthrough -enc_time_base 1:1000000 -f framecrc pipe:1",
+            picture.index, until.0
         );
         for seek in seek.into_iter().chain([String::new()]) {
-            let (input, mut found) = (format!("{} -copyts{seek}", self.streams.input()), None);
+            let (input, mut found) = (format!("{}{seek}", plan.input), None);
             let note = |line: &str| {
                 let shown = line.split(',').nth(2).and_then(|pts| pts.trim().parse().ok()).map(Micros);
                 found = shown.filter(|shown| *shown <= wanted || (found.is_none() && seek.is_empty())).or(found);
             };
             // A seek into the middle of a group of pictures causes errors that the file does not have.
-            let is_clean = !self.job(&input, &list, None).run(note).await? || seek.is_empty();
+            let is_clean = !self.job(&input, &list).run(note).await? || seek.is_empty();
             let Some(first) = found.filter(|_| is_clean) else { continue };
-            let shown = Offset::of(first - self.streams.zero);
-            let shape = if self.streams.has_square_pixels() { "" } else { "scale=iw*sar:ih,setsar=1," };
-            let filters = format!("settb=AVTB,trim=start_pts={},{shape}{}", first.0, self.mark(shown));
-            let output = format!("-map 0:V:0 -frames:v 1 -vf {filters} -fps_mode passthrough -c:v png -f image2pipe");
-            return Ok(Plan { method: Method::Still, ending: "png", input, output, first });
+            let shown = Offset::of(first - tracks.zero);
+            let shape = if picture.has_square_pixels() { "" } else { "scale=iw*sar:ih,setsar=1," };
+            let filters =
+                format!("settb=AVTB,trim=start_pts={},{}{shape}{}", first.0, picture.colours(), self.mark(shown));
+            let output = format!(
+                "-map 0:{} -frames:v 1 -vf {filters} -fps_mode passthrough -c:v png -f image2pipe",
+                picture.index
+            );
+            let (number, count) = (tracks.chosen().picture.unwrap_or(1), tracks.pictures.len());
+            let notes = [
+                (at != shown).then(|| msg!("derive-frame-is-elsewhere", asked = at, shown)),
+                (count > 1).then(|| msg!("derive-still-of-one-track", number, count)),
+            ];
+            return Ok(Plan {
+                ending: "png",
+                input,
+                output,
+                first,
+                notes: notes.into_iter().flatten().collect(),
+                ..plan
+            });
         }
         Err(Failure::failed(msg!("derive-no-picture")))
     }

@@ -1,5 +1,7 @@
 //! Films whose pictures and sound say their own time: the grey of two halves is the frame, and the pitch is the second.
 
+mod layouts;
+
 use std::process::Command;
 
 use strongroom_i18n::Lang;
@@ -50,7 +52,10 @@ fn film(file: &Path, pauses: bool, options: &str) {
 /// The time that each picture says, with the position at which a player shows it.
 async fn pictures(file: &Path) -> Vec<(u32, u32)> {
     // A still has no timeline.
-    let (zero, name) = (Streams::of(file).await.map(|streams| streams.zero).unwrap_or_default(), file.display());
+    let (zero, name) = (
+        Streams::of(file, Choice::default()).await.map(|streams| streams.tracks.zero).unwrap_or_default(),
+        file.display(),
+    );
     let each = format!("-copyts -i {name} -an -fps_mode passthrough -enc_time_base 1:1000000");
     let listed = String::from_utf8(ffmpeg(&format!("{each} -f framecrc -"))).expect("text");
     let positions = listed.lines().filter_map(|line| line.split(',').nth(2)?.trim().parse().ok());
@@ -62,7 +67,7 @@ async fn pictures(file: &Path) -> Vec<(u32, u32)> {
 
 /// The second that the sound says around a position.
 async fn second_heard(file: &Path, at_ms: u32) -> usize {
-    let zero = Streams::of(file).await.expect("reads").zero;
+    let zero = Streams::of(file, Choice::default()).await.expect("reads").tracks.zero;
     let filters = format!("asetpts=PTS-({zero})/TB,aresample=16000:async=1:first_pts=0");
     let sound = ffmpeg(&format!("-copyts -i {} -map 0:a:0 -af {filters} -ac 1 -f s8 -", file.display()));
     let window = &sound[(at_ms as usize - 250) * 16..][..8000];
@@ -83,7 +88,8 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
         let (path, made) = (folder.path().join(name), folder.path().join(name.replace('.', "-")));
         std::fs::create_dir(&made).expect("a folder");
         film(&path, pauses, &options);
-        let (original, film) = (pictures(&path).await, Film::open(&path, &item).await.expect("opens"));
+        let (original, film) =
+            (pictures(&path).await, Film::open(&path, &item, Choice::default()).await.expect("opens"));
         let position_of =
             |said: u32| original.iter().find(|picture| picture.0 == said).expect("it is of the original").1;
         let make = async |work| film.make(&Quiet, work, &made).await.expect(name);
@@ -127,7 +133,7 @@ async fn a_clip_of_sound_that_starts_in_a_pause_states_what_it_holds() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let path = folder.path().join("sound.ts");
     film(&path, true, "-vn -c:a aac");
-    let film = Film::open(&path, &item).await.expect("opens");
+    let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
     let made = film.make(&Quiet, Work::Clip(Offset(11_000), Offset(22_000)), folder.path()).await.expect("is made");
     assert_eq!(second_heard(&made.file, 20_500 - made.part.expect("a part").0.0).await, 20);
 }
@@ -144,13 +150,13 @@ async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause
         "-i {flat} -map 0 -c copy -metadata:s:v rotate=90 -timecode 08:00:00:00 {}",
         at("turned.mov").display()
     ));
-    let film = Film::open(&at("turned.mov"), &item).await.expect("opens");
+    let film = Film::open(&at("turned.mov"), &item, Choice::default()).await.expect("opens");
     for (work, shape) in [
         (Work::Clip(Offset(2000), Offset(4000)), "h264 96x64 2:1 90°, pcm_s16le, pcm_s16le"),
         (Work::Playable, "h264 64x96 1:2 0°, aac, aac"),
     ] {
         let made = film.make(&Quiet, work, folder.path()).await.expect("is made");
-        assert_eq!(Streams::of(&made.file).await.expect("reads").shape(), shape);
+        assert_eq!(Streams::of(&made.file, Choice::default()).await.expect("reads").shape(), shape);
     }
     let still = std::fs::read(film.make(&Quiet, Work::Still(Offset(0)), folder.path()).await.expect("is made").file)
         .expect("reads");
@@ -158,14 +164,14 @@ async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause
 
     let stream = ffmpeg(&format!("-i {flat} -an -c copy -f mpegts -"));
     std::fs::write(at("twice.ts"), stream.repeat(2)).expect("writes");
-    let film = Film::open(&at("twice.ts"), &item).await.expect("opens");
+    let film = Film::open(&at("twice.ts"), &item, Choice::default()).await.expect("opens");
     assert!(film.check(Work::Still(Offset(0))).is_err_and(|why| why.told(Lang::En).contains("jump back")));
     assert!(film.make(&Quiet, Work::Playable, folder.path()).await.expect("is made").part.is_none());
 
     std::fs::write(at("list.mp4"), "ffconcat version 1.0\nfile flat.mov\n").expect("writes");
     std::fs::write(at("cut.mov"), &std::fs::read(&flat).expect("reads")[..5000]).expect("writes");
     for (name, cause) in [("list.mp4", "whitelist"), ("cut.mov", "moov atom not found")] {
-        let why = Film::open(&at(name), &item).await.err().expect("is refused").told(Lang::En);
+        let why = Film::open(&at(name), &item, Choice::default()).await.err().expect("is refused").told(Lang::En);
         assert!(why.contains(cause), "{why}");
     }
 }
@@ -175,7 +181,7 @@ async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause
 async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let boxes = vec!["1@10,20,25,50 3@60,40,25,50".parse().expect("a box")];
-    let mask = Mask { boxes, muted: vec!["1.5-2.5".parse().expect("a stretch")] };
+    let mask = Mask { boxes, muted: vec!["1.5-2.5".parse().expect("a stretch")], ..Mask::default() };
     let (words, mut copies) = (folder.path().join("words.srt"), Vec::new());
     std::fs::write(&words, "1\n00:00:01,000 --> 00:00:02,000\nSECRET\n").expect("writes");
     for secret in [40, 220] {
@@ -192,7 +198,7 @@ async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
             words.display(),
             path.display()
         ));
-        let film = Film::open(&path, &item).await.expect("opens");
+        let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
         film.check(Work::Masked(&mask)).expect("it fits");
         assert!(film.check(Work::Masked(&Mask::default())).is_err());
         copies.push(film.make(&Quiet, Work::Masked(&mask), &own).await.expect("a copy").file);
@@ -228,6 +234,10 @@ fn on_file(program: &str, file: &Path, options: &viewing::Options) -> Vec<u8> {
     ran.stdout
 }
 
+fn probe(file: &Path) -> viewing::Probed {
+    viewing::Probed::of(&on_file("ffprobe", file, &viewing::Probed::options()), &std::fs::read(file).expect("reads"))
+}
+
 #[tokio::test]
 async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -241,7 +251,7 @@ async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows()
         let path = folder.path().join(name);
         film(&path, pauses, &options);
         let original = pictures(&path).await;
-        let probed = viewing::Probed::of(&on_file("ffprobe", &path, &viewing::Probed::options()));
+        let probed = probe(&path);
         let run = |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)));
         let on_screen = |of: &[(u32, u32)], at| of.iter().rfind(|picture| picture.1 <= at).unwrap_or(&of[0]).0;
         for at in [0, 11_050, 25_450] {
@@ -262,7 +272,7 @@ async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows()
         let path = folder.path().join(format);
         let stream = ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=25:d=3 {H264} -f {format} -"));
         std::fs::write(&path, stream.repeat(count)).expect("writes");
-        let probed = viewing::Probed::of(&on_file("ffprobe", &path, &viewing::Probed::options()));
+        let probed = probe(&path);
         let options = probed.film(0.0, |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)))).await;
         std::fs::write(&converted, on_file("ffmpeg", &path, &options)).expect("writes");
         let frames = ffmpeg(&format!("-i {} -vf scale=1:1,format=gray -f rawvideo -", converted.display())).len();
@@ -276,15 +286,15 @@ async fn a_box_covers_the_picture_that_is_on_the_screen_and_is_refused_in_a_paus
     let (slow, paused) = (folder.path().join("slow.mp4"), folder.path().join("paused.ts"));
     let whole = |from, to| {
         let boxes = vec![format!("{from}@0,0,100,100 {to}@0,0,100,100").parse().expect("a box")];
-        Mask { boxes, muted: Vec::new() }
+        Mask { boxes, ..Mask::default() }
     };
     film(&paused, true, &format!("{H264} -an"));
-    let film = Film::open(&paused, &item).await.expect("opens");
+    let film = Film::open(&paused, &item, Choice::default()).await.expect("opens");
     assert!(film.check(Work::Masked(&whole(7.5, 8.5))).is_err_and(|why| why.told(Lang::En).contains("no picture")));
     film.check(Work::Masked(&whole(4.5, 8.5))).expect("it fits");
 
     ffmpeg(&format!("-f lavfi -i color=white:s=96x64:r=1:d=4 {H264} {}", slow.display()));
-    let (film, mask) = (Film::open(&slow, &item).await.expect("opens"), whole(1.5, 1.7));
+    let (film, mask) = (Film::open(&slow, &item, Choice::default()).await.expect("opens"), whole(1.5, 1.7));
     film.check(Work::Masked(&mask)).expect("it fits");
     let copy = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy").file;
     let greys = ffmpeg(&format!("-i {} -fps_mode passthrough -vf scale=1:1,format=gray -f rawvideo -", copy.display()));
@@ -296,11 +306,87 @@ async fn a_result_that_is_not_whole_is_refused() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let (path, work) = (folder.path().join("film.mp4"), Work::Still(Offset(0)));
     ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10:d=1 {H264} {}", path.display()));
-    let film = Film::open(&path, &item).await.expect("opens");
-    let to_full_disk = film.job("-y", "-c copy -f matroska", Some(Path::new("/dev/full"))).run(|_| {}).await;
+    let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
+    let to_full_disk =
+        Job { to: Some(Path::new("/dev/full")), ..film.job("-y", "-c copy -f matroska") }.run(|_| {}).await;
     assert!(to_full_disk.is_err_and(|why| why.told(Lang::En).contains("No space")));
     let still = film.make(&Quiet, work, folder.path()).await.expect("is made").file;
     let whole = std::fs::read(&still).expect("reads");
     std::fs::write(&still, &whole[..whole.len() / 2]).expect("writes");
     assert!(film.decode(work, &still).await.is_err());
+}
+
+#[tokio::test]
+async fn a_result_with_another_track_or_with_sound_out_of_step_is_refused() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let (path, result) = (folder.path().join("film.mp4"), folder.path().join("result.mp4"));
+    ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10 -f lavfi -i sine -t 4 {H264} {}", path.display()));
+    let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
+    let plan = film.playable().await.expect("a plan");
+    for (options, is_damaged, outcome) in [
+        ("-c copy", false, Ok(0)),
+        ("-map 0 -map 0:0 -c copy", false, Err("2+1")),
+        ("-an -c copy", true, Err("1+0")),
+        ("-af adelay=1000 -c:v copy", true, Err("sound track of the result ends at 00:00:05")),
+        ("-vf trim=end=3 -c:a copy", false, Err("picture track of the result ends at 00:00:02.9")),
+        ("-vf trim=end=3 -c:a copy", true, Ok(1)),
+    ] {
+        ffmpeg(&format!("-y -i {} {options} {}", path.display(), result.display()));
+        let checked = film.compare(Work::Playable, &plan, &result, is_damaged).await;
+        match (checked.map(|checked| checked.notes.len()).map_err(|why| why.told(Lang::En)), outcome) {
+            (Err(why), Err(words)) => assert!(why.contains(words), "{options}: {why}"),
+            (found, wanted) => assert_eq!(found, wanted.map_err(str::to_owned), "{options}"),
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_masked_copy_holds_the_chosen_camera_and_part_and_a_box_may_have_thousands_of_keys() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let path = folder.path().join("two.mp4");
+    let rear = "color=gray:s=160x90:r=25[b];color=white:s=16x16:r=25[t];[b][t]overlay='70+60*sin(3*t)':40[out0]";
+    ffmpeg(&format!(
+        "-f lavfi -i color=white:s=96x64 -f lavfi -i {rear} -map 0 -map 1 -t 30 {H264} {}",
+        path.display()
+    ));
+    let key = |at: f64| format!("{at:.2}@{:.2},44,10,18", (69.0 + 60.0 * (3.0 * at).sin()) / 1.6);
+    let keys: Vec<_> = (200..=2600).map(|step| key(f64::from(step) / 100.0)).collect();
+    let (start, end) = (Some(Offset(2000)), Some(Offset(26_000)));
+    let mask = Mask { boxes: vec![keys.join(" ").parse().expect("a box")], muted: Vec::new(), start, end };
+    let open = async |number| Film::open(&path, &item, Choice { picture: Some(number), sound: None }).await;
+    assert!(open(3).await.is_err_and(|why| why.told(Lang::En).contains("no picture track 3")));
+    let film = open(2).await.expect("opens");
+    let elsewhere = Mask { start: Some(Offset(27_000)), end: None, ..mask.clone() };
+    assert!(film.check(Work::Masked(&elsewhere)).is_err_and(|why| why.told(Lang::En).contains("outside the part")));
+
+    let made = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy");
+    assert_eq!(made.part, start.zip(end));
+    let greys = ffmpeg(&format!("-i {} -fps_mode passthrough -pix_fmt gray -f rawvideo -", made.file.display()));
+    assert_eq!(greys.len(), 24 * 25 * 160 * 90);
+    let is_black = |grey: &&u8| **grey < 40;
+    assert!(greys.iter().all(|grey| *grey < 200) && greys.iter().filter(is_black).count() < greys.len() / 5);
+}
+
+#[tokio::test]
+async fn red_stays_red_in_a_still_and_a_conversion_of_hlg_and_of_pq() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    for transfer in ["arib-std-b67", "smpte2084"] {
+        let path = folder.path().join(format!("{transfer}.mkv"));
+        let wide =
+            format!("zscale=tin=bt709:pin=bt709:min=bt470bg:t={transfer}:p=bt2020:m=2020_ncl:npl=203,format=yuv420p10");
+        let tags = format!("-color_trc {transfer} -color_primaries bt2020 -colorspace bt2020nc");
+        ffmpeg(&format!("-f lavfi -i color=red:s=96x64:d=1 -vf {wide} {tags} -c:v ffv1 {}", path.display()));
+        let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
+        let converted = folder.path().join("converted.mp4");
+        let options = probe(&path).film(0.0, |_| std::future::ready(Ok(Vec::new()))).await;
+        std::fs::write(&converted, on_file("ffmpeg", &path, &options)).expect("writes");
+        let mut results = vec![converted];
+        for work in [Work::Still(Offset(0)), Work::Playable] {
+            results.push(film.make(&Quiet, work, folder.path()).await.expect("is made").file);
+        }
+        for file in results {
+            let pixel = ffmpeg(&format!("-i {} -frames 1 -vf crop=2:2 -pix_fmt rgb24 -f rawvideo -", file.display()));
+            assert!(pixel[0] > 180 && pixel[1] < 35 && pixel[2] < 35, "{}: {pixel:?}", file.display());
+        }
+    }
 }

@@ -9,24 +9,25 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures::{Stream, stream};
-use serde_json::Value;
 use strongroom_i18n::Lang;
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::convert::fixed;
 use strongroom_types::{Message, SessionId, msg};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::process::{Child, Command};
+use tokio::process::{Child, ChildStdout, Command};
 use tokio::task::JoinSet;
 
-use super::run::{FORMATS, Micros, limit_memory, not_run};
-use super::{HALF_A_MILLISECOND, streams};
+use super::confine::{self, Reach};
+use super::run::{FORMATS, Micros, not_run};
+use super::tracks::{self, Choice, Tracks};
+use super::{HALF_A_MILLISECOND, sound};
 use crate::player::Server;
 use crate::report::{Progress, Reporter};
 use crate::{Client, Failure};
 
 const PICTURES: &str = "jpeg_pipe,png_pipe,bmp_pipe,tiff_pipe,webp_pipe,gif";
 /// Fragments of half a second, encoded for speed.
-const FILM: &str = "-map 0:V:0? -map 0:a:0? -map_metadata -1 -c:v libx264 -preset ultrafast -tune zerolatency -crf 23 \
+const FILM: &str = "-map_metadata -1 -map_chapters -1 -c:v libx264 -preset ultrafast -tune zerolatency -crf 23 \
     -pix_fmt yuv420p -fps_mode vfr -c:a aac -ac 2 -ar 48000 -f mp4 -movflags empty_moov+default_base_moof \
     -frag_duration 500000 pipe:1";
 const FILM_SIZE: &str = "scale=-2:'2*trunc(min(720,ih)/2)':flags=fast_bilinear";
@@ -48,21 +49,11 @@ pub struct Source<'a> {
 /// What a file holds, by its content.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Probed {
-    /// Its type, where every browser shows it as it is.
+    /// Its type, where every browser shows all of it as it is.
     pub playable_as: Option<&'static str>,
     pub is_still: bool,
-    pub has_picture: bool,
     pub length_s: Option<f64>,
-    pub timing: Timing,
-}
-
-/// What a conversion must know to begin at a position.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Timing {
-    format: String,
-    /// The timestamp of position 0.
-    zero: Micros,
-    pictures_per_s: u32,
+    pub tracks: Tracks,
 }
 
 /// The options of one run, before and after its file.
@@ -72,7 +63,7 @@ pub(super) struct Options {
 }
 
 /// A running program, and the server that it reads from. Both end with this.
-struct Running {
+pub(super) struct Running {
     child: Child,
     log: Arc<Log>,
     _server: JoinSet<Result<(), Failure>>,
@@ -84,7 +75,15 @@ impl Source<'_> {
     pub async fn probe(&self) -> Result<Probed, Failure> {
         // An item whose end is lost still plays up to there, so a failed read does not count here.
         let running = Running { log: Arc::default(), ..self.start("ffprobe", Probed::options()).await? };
-        Ok(Probed::of(&output(running).await?))
+        let (json, mut head) = (running.output().await?, Vec::new());
+        if Probed::of(&json, &head).tracks.format.starts_with("mpeg") {
+            let (item, size_bytes) = (fixed("item_id", &self.granted.item_id)?, self.granted.size_bytes);
+            let mut reading = self.client.read(self.session, item, 0..size_bytes.min(tracks::HEAD_BYTES));
+            while let Some(piece) = reading.next().await? {
+                head.extend(piece);
+            }
+        }
+        Ok(Probed::of(&json, &head))
     }
 
     /// H.264 and AAC in fragmented MP4, from this position on. It is made as fast as it is taken.
@@ -97,14 +96,7 @@ impl Source<'_> {
         from_s: f64,
     ) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, Failure> {
         let options = probed.film(from_s, |options| self.ffmpeg(options)).await;
-        Ok(stream::try_unfold(self.start("ffmpeg", options).await?, |mut running| async move {
-            let mut piece = BytesMut::with_capacity(64 << 10);
-            if running.child.stdout.as_mut().expect("it is piped").read_buf(&mut piece).await? > 0 {
-                return Ok(Some((piece.freeze(), running)));
-            }
-            // A film that was cut short must not look as if it had ended.
-            if running.has_succeeded().await? { Ok(None) } else { Err(io::Error::other("ffmpeg has failed")) }
-        }))
+        Ok(self.start("ffmpeg", options).await?.pieces())
     }
 
     /// The picture at this position as JPEG, at most so wide.
@@ -138,7 +130,7 @@ impl Source<'_> {
         if self.granted.size_bytes > PDF_BYTES_MAX {
             return Err(failed(msg!("file-too-large-for-kind", max = "64 MiB")));
         }
-        let mut child = spawn(Command::new(program).args(options.split(' ')).stdin(Stdio::piped()))
+        let mut child = spawn(confine::command(program).args(options.split(' ')).stdin(Stdio::piped()), None)
             .map_err(|error| failed(Message::prose(error)))?;
         let mut input = child.stdin.take().expect("it is piped");
         let mut reading =
@@ -150,20 +142,20 @@ impl Source<'_> {
             {}
             Ok::<_, Failure>(())
         };
-        let (fed, made) = tokio::join!(feed, output(Running { child, log: Arc::default(), _server: JoinSet::new() }));
+        let (fed, made) = tokio::join!(feed, Running::of(child).output());
         fed.and_then(|()| made.map_err(|failure| failed(failure.message().clone())))
     }
 
-    async fn ffmpeg(&self, options: Options) -> Result<Vec<u8>, Failure> {
-        Box::pin(async { output(self.start("ffmpeg", options).await?).await }).await
+    pub(super) async fn ffmpeg(&self, options: Options) -> Result<Vec<u8>, Failure> {
+        Box::pin(async { self.start("ffmpeg", options).await?.output().await }).await
     }
 
-    async fn start(&self, program: &str, options: Options) -> Result<Running, Failure> {
+    pub(super) async fn start(&self, program: &str, options: Options) -> Result<Running, Failure> {
         let (item, log) = (fixed("item_id", &self.granted.item_id)?, Arc::new(Log::default()));
         let mut server =
             Server::bind(self.client.clone(), self.session, item, self.granted, Arc::<Log>::clone(&log)).await?;
-        let mut command = Command::new(program);
-        command.env("http_proxy", server.lock()).env_remove("no_proxy").stdin(Stdio::null());
+        let mut command = confine::command(program);
+        command.env("http_proxy", server.lock()).stdin(Stdio::null());
         command.args([
             "-v",
             "error",
@@ -176,12 +168,47 @@ impl Source<'_> {
         ]);
         command.arg("-format_whitelist").arg(format!("{FORMATS},{PICTURES}"));
         command.args(options.input.split_whitespace()).arg("-i").arg(server.address());
-        let child = spawn(command.args(options.output.split_whitespace())).map_err(not_run)?;
+        let child = spawn(command.args(options.output.split_whitespace()), Some(server.port())).map_err(not_run)?;
         Ok(Running { child, log, _server: JoinSet::from_iter([server.run()]) })
     }
 }
 
 impl Running {
+    /// A program that reads from no server.
+    pub(super) fn of(child: Child) -> Self {
+        Self { child, log: Arc::default(), _server: JoinSet::new() }
+    }
+
+    pub(super) fn take_output(&mut self) -> ChildStdout {
+        self.child.stdout.take().expect("it is piped")
+    }
+
+    /// Its output, as fast as that is taken.
+    pub(super) fn pieces(mut self) -> impl Stream<Item = io::Result<Bytes>> {
+        stream::try_unfold((self.take_output(), self), |(mut output, mut running)| async move {
+            let mut piece = BytesMut::with_capacity(64 << 10);
+            if output.read_buf(&mut piece).await? > 0 {
+                return Ok(Some((piece.freeze(), (output, running))));
+            }
+            // What was cut short must not look as if it had ended.
+            if running.has_succeeded().await? { Ok(None) } else { Err(io::Error::other("the program has failed")) }
+        })
+    }
+
+    pub(super) async fn output(mut self) -> Result<Vec<u8>, Failure> {
+        let mut bytes = Vec::new();
+        let whole = async {
+            self.take_output().take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes).await?;
+            self.has_succeeded().await
+        };
+        match tokio::time::timeout(TIMEOUT, whole).await {
+            Ok(Ok(true)) if !bytes.is_empty() => Ok(bytes),
+            Ok(Ok(_)) => Err(Failure::failed(msg!("viewing-format-unknown"))),
+            Ok(Err(error)) => Err(not_run(error)),
+            Err(_) => Err(Failure::failed(msg!("viewing-timed-out", duration = TIMEOUT))),
+        }
+    }
+
     /// ffmpeg takes a read that fails for the end of the file.
     async fn has_succeeded(&mut self) -> io::Result<bool> {
         let status = self.child.wait().await?;
@@ -194,38 +221,45 @@ impl Running {
 
 impl Probed {
     pub(super) fn options() -> Options {
-        let entries = "format=format_name,start_time,duration:stream=codec_type,codec_name,pix_fmt,avg_frame_rate";
-        Options { input: String::new(), output: format!("-of json -show_entries {entries}") }
+        Options { input: String::new(), output: tracks::ENTRIES.to_owned() }
     }
 
-    pub(super) fn of(json: &[u8]) -> Self {
-        let found: Value = serde_json::from_slice(json).unwrap_or_default();
-        let first = |kind: &str| found["streams"].as_array()?.iter().find(|stream| stream["codec_type"] == kind);
-        let codec = |kind| first(kind).map(|stream| stream["codec_name"].as_str().unwrap_or_default());
-        let format = found["format"]["format_name"].as_str().unwrap_or_default().split(',').next().unwrap_or_default();
-        let has_usual_colours =
-            first("video").is_none_or(|stream| ["yuv420p", "yuvj420p"].iter().any(|usual| stream["pix_fmt"] == *usual));
-        let playable_as = match (format, codec("video"), codec("audio")) {
-            ("mov", None | Some("h264"), None | Some("aac" | "mp3")) if has_usual_colours => Some("video/mp4"),
-            ("mp3", None, _) => Some("audio/mpeg"),
-            ("wav", None, Some("pcm_s16le" | "pcm_u8")) => Some("audio/wav"),
+    pub(super) fn of(json: &[u8], head: &[u8]) -> Self {
+        let tracks = Tracks::of(json, head);
+        let [picture, sound] = [tracks.picture(), tracks.sound()].map(|track| track.map(|track| track.codec.as_str()));
+        let is_usual = |track: &tracks::Track| {
+            ["yuv420p", "yuvj420p"].contains(&track.says("pix_fmt")) && track.colours().is_empty()
+        };
+        // A browser would take the first of each kind, whether or not it can play that.
+        let has_no_more = tracks.pictures.len() == picture.iter().len() && tracks.sounds.len() == sound.iter().len();
+        let playable_as = match (tracks.format.as_str(), picture, sound) {
             ("jpeg_pipe", ..) => Some("image/jpeg"),
             ("png_pipe", ..) => Some("image/png"),
+            _ if !has_no_more => None,
+            ("mov", None | Some("h264"), None | Some("aac" | "mp3")) if tracks.pictures.iter().all(is_usual) => {
+                Some("video/mp4")
+            }
+            ("mp3", None, _) => Some("audio/mpeg"),
+            ("wav", None, Some("pcm_s16le" | "pcm_u8")) => Some("audio/wav"),
             _ => None,
         };
-        let rate = first("video").and_then(|stream| fraction(stream["avg_frame_rate"].as_str()?));
-        let timing = Timing {
-            format: format.to_owned(),
-            zero: found["format"]["start_time"].as_str().and_then(Micros::parse).unwrap_or_default(),
-            pictures_per_s: rate.map_or(0, |(count, seconds)| count.div_ceil(seconds)).clamp(25, 60),
-        };
-        Self {
-            timing,
-            playable_as,
-            is_still: PICTURES.split(',').any(|known| known == format),
-            has_picture: first("video").is_some(),
-            length_s: found["format"]["duration"].as_str().and_then(|seconds| seconds.parse().ok()),
-        }
+        let is_still = PICTURES.split(',').any(|known| known == tracks.format);
+        Self { playable_as, is_still, length_s: tracks.length.map(Micros::seconds), tracks }
+    }
+
+    /// The same with other tracks shown.
+    ///
+    /// # Errors
+    /// As [`Tracks::choose`].
+    pub fn with(&self, choice: Choice) -> Result<Self, Failure> {
+        let mut probed = self.clone();
+        probed.tracks.choose(choice).map(|()| probed)
+    }
+
+    /// Whether a browser that plays it as it is counts positions as clips and masks do.
+    #[must_use]
+    pub fn keeps_positions(&self) -> bool {
+        self.playable_as == Some("video/mp4") && self.tracks.zero == Micros(0)
     }
 
     /// `ffmpeg` runs that program on the file.
@@ -234,8 +268,8 @@ impl Probed {
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
         let from = self.timestamp(from_s);
-        let sound = format!("asettb=AVTB,a{},atrim=start=0,aresample=async=1:first_pts=0", timed_from(from));
-        let output = format!("-vf {},{FILM_SIZE} -af {sound} {FILM}", self.pictures_from(from));
+        let pictures = self.tracks.picture().map(|_| self.pictures_from(from, self.rate(), FILM_SIZE));
+        let output = format!("{} {} {FILM}", pictures.unwrap_or_default(), self.sound_from(from));
         Options { input: self.seek(from, ffmpeg).await, output }
     }
 
@@ -243,38 +277,58 @@ impl Probed {
     where
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
-        let at = self.timestamp(at_s);
-        let (input, timed) = if self.is_still {
-            Default::default()
+        let (at, size) = (self.timestamp(at_s), format!("scale='min({width},iw)':"));
+        let (input, filters) = if self.is_still {
+            (String::new(), format!("-vf {size}-1"))
         } else {
-            (self.seek(at, ffmpeg).await, self.pictures_from(at) + ",")
+            (self.seek(at, ffmpeg).await, self.pictures_from(at, self.rate(), &format!("{size}-2")))
         };
-        let output =
-            format!("-frames:v 1 -vf {timed}scale='min({width},iw)':-1 -q:v 3 -c:v mjpeg -f image2pipe pipe:1");
+        let output = format!("-frames:v 1 {filters} -q:v 3 -c:v mjpeg -f image2pipe pipe:1");
         Options { input, output }
     }
 
-    fn timestamp(&self, at_s: f64) -> Micros {
-        self.timing.zero + Micros::parse(&format!("{at_s:.6}")).unwrap_or_default() + HALF_A_MILLISECOND
+    pub(super) fn timestamp(&self, at_s: f64) -> Micros {
+        self.tracks.zero + Micros::parse(&format!("{at_s:.6}")).unwrap_or_default() + HALF_A_MILLISECOND
     }
 
-    /// It begins with the picture that is on the screen by then, and holds a picture through a pause.
-    fn pictures_from(&self, from: Micros) -> String {
-        format!("settb=AVTB,{},fps={}:start_time=0:round=up", timed_from(from), self.timing.pictures_per_s.max(1))
+    /// Options for pictures of a size. They begin with the one that is on the screen by then, and hold one through a pause.
+    pub(super) fn pictures_from(&self, from: Micros, per_second: u32, size: &str) -> String {
+        let (index, colours) = self.tracks.picture().map_or((0, ""), |track| (track.index, track.colours()));
+        let timed = format!("settb=AVTB,{},fps={per_second}:start_time=0:round=up", timed_from(from));
+        format!("-map 0:{index} -vf {timed},{size},{colours}null")
+    }
+
+    /// The same for sound, which end with filters; empty where it has none.
+    pub(super) fn sound_from(&self, from: Micros) -> String {
+        let Some(track) = self.tracks.sound() else { return String::new() };
+        // A format that begins later than the track and the position is no start, but a change.
+        let start = Micros::parse(track.says("start_time")).map_or(Micros(0), |start| start.max(from) - from);
+        let begins = self.tracks.is_stream().then(|| format!("T*gt(T,{start}+0.25)"));
+        format!("-map 0:{} -af asettb=AVTB,a{},{}", track.index, timed_from(from), sound::in_step(begins.as_deref()))
+    }
+
+    pub(super) fn input(&self) -> String {
+        format!("{} -copyts", self.tracks.input(true))
+    }
+
+    /// Pictures in a second of a conversion.
+    fn rate(&self) -> u32 {
+        let rate = self.tracks.picture().and_then(|track| fraction(track.says("avg_frame_rate")));
+        rate.map_or(0, |(count, seconds)| count.div_ceil(seconds)).clamp(25, 60)
     }
 
     /// Input options with which decoding begins by this timestamp. In a file without an index, a seek lands between key frames.
-    async fn seek<F>(&self, wanted: Micros, ffmpeg: impl Fn(Options) -> F) -> String
+    pub(super) async fn seek<F>(&self, wanted: Micros, ffmpeg: impl Fn(Options) -> F) -> String
     where
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
-        let whole = format!("{} -copyts", streams::input_for(&self.timing.format));
-        let track = if self.has_picture { "V:0" } else { "a:0" };
+        let whole = self.input();
+        let track = self.tracks.picture().or_else(|| self.tracks.sound()).map_or(0, |track| track.index);
         // MPEG-PS times only some pictures, and after a seek the others are wrong until the next that it does.
-        let wanted = wanted - Micros(if self.timing.format == "mpeg" { 2_000_000 } else { 0 });
+        let wanted = wanted - Micros(if self.tracks.format == "mpeg" { 2_000_000 } else { 0 });
         for lead_s in LEADS_S {
             let from = wanted - Micros(lead_s * 1_000_000);
-            if streams::is_bare(&self.timing.format) || from - self.timing.zero < Micros(1_000_000) {
+            if self.tracks.is_bare() || from - self.tracks.zero < Micros(1_000_000) {
                 break;
             }
             let input = format!("{whole} -seek_timestamp 1 -noaccurate_seek -ss {from}");
@@ -306,27 +360,13 @@ fn fraction(text: &str) -> Option<(u32, u32)> {
     Some((above.parse().ok()?, below.parse().ok().filter(|below| *below > 0)?))
 }
 
-fn spawn(command: &mut Command) -> io::Result<Child> {
-    command.stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true).spawn().inspect(limit_memory)
-}
-
-async fn output(mut running: Running) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::new();
-    let whole = async {
-        running.child.stdout.take().expect("it is piped").take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes).await?;
-        running.has_succeeded().await
-    };
-    match tokio::time::timeout(TIMEOUT, whole).await {
-        Ok(Ok(true)) if !bytes.is_empty() => Ok(bytes),
-        Ok(Ok(_)) => Err(Failure::failed(msg!("viewing-format-unknown"))),
-        Ok(Err(error)) => Err(not_run(error)),
-        Err(_) => Err(Failure::failed(msg!("viewing-timed-out", duration = TIMEOUT))),
-    }
+fn spawn(command: &mut Command, port: Option<u16>) -> io::Result<Child> {
+    confine::spawn(command.stdout(Stdio::piped()).stderr(Stdio::null()), &Reach { port, ..Reach::default() })
 }
 
 /// Nobody watches a terminal here.
 #[derive(Default)]
-pub(super) struct Log {
+struct Log {
     /// A server has notes only of reads that failed.
     has_notes: AtomicBool,
 }
@@ -356,12 +396,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_program_that_ends_well_after_a_failed_read_has_failed() {
-        let running = || {
-            let child = spawn(&mut Command::new("echo")).expect("runs");
-            Running { child, log: Arc::default(), _server: JoinSet::new() }
-        };
+        let running = || Running::of(spawn(&mut confine::command("echo"), None).expect("runs"));
         let cut = running();
         cut.log.note("no more");
-        assert!(output(running()).await.is_ok() && output(cut).await.is_err());
+        assert!(running().output().await.is_ok() && cut.output().await.is_err());
     }
 }

@@ -73,7 +73,7 @@ async fn begin(v: &Visit) -> Answer {
         items: begun.items,
         sent: Default::default(),
         shown: Default::default(),
-        masked: Default::default(),
+        desk: Default::default(),
     };
     v.console.viewings.add(copy, LASTS);
     Ok(Reply::redirect(&format!("/copying/{session}")))

@@ -5,6 +5,7 @@
 
 mod desk;
 mod media;
+mod tracks;
 mod words;
 
 use std::collections::BTreeMap;
@@ -31,7 +32,10 @@ use crate::url::segment;
 use crate::viewings::{Purpose, Shown, Viewing};
 use crate::visit::Visit;
 use crate::{guard, streaming, time};
-pub(super) use media::stream;
+pub(super) use media::{FILMS, PICTURES, position, range, stream, turn, while_open};
+pub(super) use tracks::{
+    chosen, fields as track_fields, links as track_links, notes as track_notes, query as choice_query,
+};
 pub(super) use words::read as read_transcript;
 
 routes! {
@@ -105,7 +109,7 @@ async fn begin(v: &Visit) -> Answer {
         items: vec![convert::required("item", begun.item)?],
         sent: Default::default(),
         shown: Default::default(),
-        masked: Default::default(),
+        desk: Default::default(),
     };
     v.console.viewings.add(viewing, v.console.timing.of(SILENCE_MAX));
     Ok(Reply::redirect(&match v.optional::<SessionId>("beside")? {
@@ -136,7 +140,12 @@ async fn player(v: &Visit) -> Answer {
     let (granted, here) = (&viewing.items[0], format!("/viewing/{}", viewing.session));
     let item = v.ask(ShowItemRequest { item_id: granted.item_id.clone() }).await?.item.unwrap_or_default();
     check(v, &viewing).await?;
-    let shown = media::shown(v, &viewing).await;
+    let mut shown = media::shown(v, &viewing).await;
+    let with_choice;
+    if let Ok(Shown::Media(probed)) = shown {
+        with_choice = Shown::Media(chosen(v, probed)?);
+        shown = Ok(&with_choice);
+    }
     let is_film = matches!(&shown, Ok(Shown::Media(probed)) if !probed.is_still);
     let visit = if is_film { desk::Visited::of(v, &viewing, &item).await } else { desk::Visited::default() };
     let second = visit.second(v, &viewing).await;
@@ -164,6 +173,9 @@ async fn player(v: &Visit) -> Answer {
                     (v.t("播放中断：查阅已结束，或集群没有应答。", "It stopped: the view has ended, or the cluster does not answer. "))
                     a href=(here) { (v.t("再试一次", "Try again")) }
                 })) }
+                @if let (Ok(Shown::Media(probed)), true) = (&shown, is_film) {
+                    (tracks::notes(v, &probed.tracks)) (tracks::links(v, &probed.tracks))
+                }
                 @if let Ok(shown) = &shown { (screen(v, &viewing, shown, second)) (desk::strip(v, &here, shown)) }
                 (visit.timeline(v, &viewing))
             }

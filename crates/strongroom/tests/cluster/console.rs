@@ -11,6 +11,7 @@ mod firefox;
 mod footage;
 mod frame;
 mod identity;
+mod masking;
 mod office;
 mod playing;
 mod profiles;

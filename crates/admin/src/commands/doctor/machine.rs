@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use strongroom_bootstrap::clock;
+use strongroom_client::ffmpeg::{Confinement, confinement};
 use strongroom_client::{Context, Failure};
 use strongroom_forms::Printer;
 use strongroom_net::tls::CertificateFiles;
@@ -36,6 +37,11 @@ pub(super) async fn check(report: &mut Report) {
         }
         // A kernel without the file cannot swap.
         _ => report.note("swap", Good, msg!("doctor-swap-safe")),
+    }
+    match confinement() {
+        Confinement::Whole => report.note("programs", Good, msg!("doctor-decoders-confined")),
+        Confinement::Files => report.note("programs", Warning, msg!("doctor-decoders-can-connect")),
+        Confinement::Sockets => report.note("programs", Warning, msg!("doctor-decoders-can-read")),
     }
     let mut programs: Vec<_> = ["ffmpeg", "ffprobe", "genisoimage"].map(|name| (name, name.into(), "-version")).into();
     match Printer::find(None) {

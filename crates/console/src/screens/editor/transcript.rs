@@ -7,7 +7,7 @@ use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::Refusal;
 
-use super::{bench, seal, source};
+use super::{bench, probed, seal, source};
 use crate::form::Field;
 use crate::parts::{self, Tone};
 use crate::reply::{Answer, Page, Stop};
@@ -15,6 +15,7 @@ use crate::screens::{forms, player};
 use crate::streaming;
 use crate::viewings::{Purpose, Viewing};
 use crate::visit::Visit;
+use crate::workshop::Job;
 
 pub(super) async fn write(v: &Visit) -> Answer {
     let copy = streaming::viewing(v, Purpose::Copy)?;
@@ -23,13 +24,15 @@ pub(super) async fn write(v: &Visit) -> Answer {
     let (mut lines, mut is_by_machine) = (v.get("lines").to_owned(), v.has("machine"));
     let mut drafts = v.items(&item.derived_item_ids).await;
     drafts.retain(|one| one.derivation_method == Method::Transcript.name() && one.derivation_tool != BY_PERSON);
+    let probed = probed(v, &copy).await?;
     let work = async || {
         if let Some(draft) = drafts.iter().find(|one| hex::encode(&one.item_id) == v.get("load")) {
             return Ok(Err(Box::pin(load(v, &copy, draft)).await?));
         }
         let (_turn, folder) = bench(v)?;
         if v.has("recognise") {
-            let draft = async { source.fetch(&item, folder.path()).await?.recognise(folder.path()).await };
+            let (job, original) = (Job::new(v.lang), (&item, probed.tracks.chosen()));
+            let draft = async { source.fetch(&job, original, folder.path()).await?.recognise(folder.path()).await };
             return Ok(Err(Box::pin(draft).await.map_err(|failure| v.failed(&failure))?));
         }
         let typed = v.get("lines").parse::<Transcript>().map_err(|error| Refusal::invalid(error.0))?;
@@ -38,6 +41,7 @@ pub(super) async fn write(v: &Visit) -> Answer {
         }
         let transcript = Transcript { is_draft: v.has("machine") && !v.has("heard"), ..typed };
         let sealed = seal(v, &copy, &item, transcript.made(&item.file_name, folder.path())).await?;
+        copy.desk().written = Some((sealed, transcript.clone()));
         Ok(Ok(if v.has("print") {
             forms::transcript(v, sealed, &transcript).await
         } else {
@@ -54,11 +58,13 @@ pub(super) async fn write(v: &Visit) -> Answer {
             Err(shown) => return Err(shown),
         }
     }
-    let length_s = source.probe().await.map_err(|failure| v.failed(&failure))?.length_s;
+    let length_s = probed.length_s;
     let page = Page::new(v.t("文字记录", "Transcript")).crumb(&here, parts::item_name(&item));
     page.asset("media.css").asset("transcript.js").show(html! { .halves {
         .box.stack {
-            video #film data-address={ (here) "/edit/" (v.get("index")) } data-converted data-length=[length_s] playsinline {}
+            (player::track_notes(v, &probed.tracks))
+            (player::track_links(v, &probed.tracks))
+            video #film data-address={ (here) "/edit/" (v.get("index")) } data-choice=(player::choice_query(&probed.tracks)) data-converted data-length=[length_s] playsinline {}
             input #place type="range" min="0" max=(length_s.unwrap_or(0.0)) step="any" value="0" aria-label=(v.t("播放位置", "Position"));
             .buttons {
                 button.btn #toggle type="button" { (v.t("播放／暂停（Esc）", "Play or pause (Esc)")) }
@@ -95,8 +101,14 @@ pub(super) async fn write(v: &Visit) -> Answer {
     } })
 }
 
-/// A kept draft is footage. It is read under this copy if that grants it, and else in a view of its own.
-async fn load(v: &Visit, copy: &Viewing, draft: &Item) -> Result<Transcript, Stop> {
+/// A kept transcript is footage. It is read under this copy if that grants it, and else in a view of its own. Its writer has the
+/// one that was written last at hand, unless it is restricted.
+pub(super) async fn load(v: &Visit, copy: &Viewing, draft: &Item) -> Result<Transcript, Stop> {
+    let is_open = draft.restriction.is_empty() && draft.class != "state-secret";
+    if let Some((_, own)) = copy.desk().written.clone().filter(|(id, _)| is_open && id.as_bytes()[..] == draft.item_id)
+    {
+        return Ok(own);
+    }
     let read = match copy.items.iter().find(|granted| granted.item_id == draft.item_id) {
         Some(granted) => {
             let source = Source { client: &v.client, session: copy.session, granted };
@@ -104,5 +116,5 @@ async fn load(v: &Visit, copy: &Viewing, draft: &Item) -> Result<Transcript, Sto
         }
         None => player::read_transcript(v, draft, copy.reason.clone()).await?,
     };
-    read.ok_or_else(|| v.mistake(v.t("草稿不是 WebVTT 格式", "The draft is no WebVTT")))
+    read.ok_or_else(|| v.mistake(v.t("文字记录不是 WebVTT 或 SRT 格式", "The transcript is neither WebVTT nor SRT")))
 }

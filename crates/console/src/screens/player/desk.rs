@@ -100,9 +100,9 @@ impl Visited {
 /// Thumbnails of a film, or the pages of a PDF. Thumbnails are footage, and come under the same session.
 pub(super) fn strip(v: &Visit, here: &str, shown: &Shown) -> Markup {
     html! { @match shown {
-        Shown::Media(Probed { is_still: false, has_picture: true, length_s: Some(length_s), .. }) => .strip {
+        Shown::Media(Probed { is_still: false, tracks, length_s: Some(length_s), .. }) if tracks.picture().is_some() => .strip {
             @for at in (0..THUMBNAILS).map(|index| format!("{:.1}", length_s * f64::from(index) / f64::from(THUMBNAILS))) {
-                button type="button" data-seek=(at) { img src={ (here) "/picture?at=" (at) } alt=(t!(v, "第 {at} 秒", "At {at} s")); }
+                button type="button" data-seek=(at) { img src={ (here) "/picture?at=" (at) (super::tracks::query(tracks)) } alt=(t!(v, "第 {at} 秒", "At {at} s")); }
             }
         },
         Shown::Pages(count @ 2..) => .buttons {

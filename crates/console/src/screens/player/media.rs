@@ -1,24 +1,29 @@
 //! The bytes behind the player: the original where every browser shows it, and else a conversion that lasts as long as it is watched.
 
+use std::io;
+use std::sync::Arc;
+
 use axum::body::Body;
-use futures::StreamExt as _;
+use bytes::Bytes;
+use futures::{Stream, StreamExt as _};
 use http::{StatusCode, header};
 use maud::{Markup, html};
 use strongroom_client::ffmpeg::viewing::{Probed, Source};
 use strongroom_client::{Failure, media};
 use strongroom_proto::convert;
-use strongroom_types::{limits, msg};
-use tokio::sync::Semaphore;
+use strongroom_types::{SessionId, limits, msg};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
+use super::tracks;
 use crate::reply::{Answer, Reply, Stop};
 use crate::streaming;
 use crate::viewings::{Purpose, Shown, Viewing};
 use crate::visit::Visit;
 
 /// Each is a process for as long as its page is open.
-static FILMS: Semaphore = Semaphore::const_new(16);
+pub(crate) static FILMS: Semaphore = Semaphore::const_new(16);
 /// Each is a process for a moment. Further ones wait.
-static PICTURES: Semaphore = Semaphore::const_new(2);
+pub(crate) static PICTURES: Semaphore = Semaphore::const_new(2);
 const PICTURE_WIDTH: u32 = 2560;
 const THUMBNAIL_WIDTH: u32 = 192;
 
@@ -58,18 +63,24 @@ pub(super) fn element(v: &Visit, viewing: &Viewing, shown: &Shown, id: &str, lat
             img id=(id) alt=(alt) data-source={ (here) (if playable_as.is_some() { "/footage" } else { "/picture" }) };
         },
         Shown::Media(probed) => {
-            video id=(id) data-address=(here) data-converted[probed.playable_as.is_none()] data-picture[probed.has_picture]
+            video id=(id) data-address=(here) data-converted[probed.playable_as.is_none()] data-picture[probed.tracks.picture().is_some()]
+                data-choice=(tracks::query(&probed.tracks))
                 data-length=[probed.length_s] data-later-ms=(later_ms) playsinline disablepictureinpicture disableremoteplayback {}
         },
     } }
 }
 
-/// One range, to the end of its chunk at most: no stream stays open while a player is paused, and every range is checked anew.
 pub(super) async fn original(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
-    let granted = &viewing.items[0];
+    let probed = probed(v, &viewing).await?;
+    range(v, viewing, 0, &probed).await
+}
+
+/// One range, to the end of its chunk at most: no stream stays open while a player is paused, and every range is checked anew.
+pub(crate) async fn range(v: &Visit, viewing: Arc<Viewing>, index: usize, probed: &Probed) -> Answer {
+    let granted = &viewing.items[index];
     let mut range = streaming::asked_range(v, granted.size_bytes)?;
-    let Probed { playable_as: Some(content_type), is_still, .. } = probed(v, &viewing).await? else {
+    let Probed { playable_as: Some(content_type), is_still, .. } = probed else {
         return Err(forbidden());
     };
     match (is_still, v.header("sec-fetch-dest")) {
@@ -79,35 +90,43 @@ pub(super) async fn original(v: &Visit) -> Answer {
         (true, "image") => {}
         _ => return Err(forbidden()),
     }
-    let body = streaming::read(v, viewing.clone(), 0, range.clone()).await?;
+    let body = streaming::read(v, viewing.clone(), index, range.clone()).await?;
     let reply = Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, content_type)], body);
     Ok(streaming::ranged(v, reply, (granted.size_bytes, &hex::encode(&granted.sha256)), &range))
 }
 
 pub(super) async fn converted(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
-    stream(v, &source(v, &viewing), Some(probed(v, &viewing).await?)).await
+    stream(v, &source(v, &viewing), &probed(v, &viewing).await?).await
 }
 
-/// The film from `at` on. It has no ranges: the player seeks by asking again. An item that is not `probed` yet is probed.
-pub(crate) async fn stream(v: &Visit, source: &Source<'_>, probed: Option<&Probed>) -> Answer {
+/// The film from `at` on. It has no ranges: the player seeks by asking again.
+pub(crate) async fn stream(v: &Visit, source: &Source<'_>, probed: &Probed) -> Answer {
     if v.header("sec-fetch-dest") != "video" || !["", "bytes=0-"].contains(&v.header("range")) {
         return Err(forbidden());
     }
-    let turn = FILMS.try_acquire().map_err(|_| v.failed(&Failure::failed(msg!("console-busy-converting"))))?;
-    let probed = match probed {
-        Some(probed) => probed.clone(),
-        None => source.probe().await.map_err(|failure| v.failed(&failure))?,
-    };
-    let film = Box::pin(source.film(&probed, position(v)?)).await.map_err(|failure| v.failed(&failure))?;
-    // ffmpeg may have read the whole item by the time the view ends.
-    let (console, session, person) = (v.console.clone(), source.session, v.me.name.clone());
-    let film = film.map(move |piece| {
+    let turn = turn(&FILMS).map_err(|failure| v.failed(&failure))?;
+    let film = Box::pin(source.film(probed, position(v)?)).await.map_err(|failure| v.failed(&failure))?;
+    Ok(Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "video/mp4")], while_open(v, source.session, turn, film)))
+}
+
+pub(crate) fn turn(of: &'static Semaphore) -> Result<SemaphorePermit<'static>, Failure> {
+    of.try_acquire().map_err(|_| Failure::failed(msg!("console-busy-converting")))
+}
+
+/// A program's output, which keeps its turn. ffmpeg may have read the whole item by the time the session ends.
+pub(crate) fn while_open(
+    v: &Visit,
+    session: SessionId,
+    turn: SemaphorePermit<'static>,
+    pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static,
+) -> Body {
+    let (console, person) = (v.console.clone(), v.me.name.clone());
+    Body::from_stream(pieces.map(move |piece| {
         let _turn = &turn;
         let is_open = console.viewings.of(&person).iter().any(|one| one.session == session);
-        if is_open { piece } else { Err(std::io::Error::other("the view has ended")) }
-    });
-    Ok(Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "video/mp4")], Body::from_stream(film)))
+        if is_open { piece } else { Err(io::Error::other("the view has ended")) }
+    }))
 }
 
 /// A page of a PDF, a photo that browsers do not show, or with `at` a thumbnail.
@@ -121,7 +140,7 @@ pub(super) async fn picture(v: &Visit) -> Answer {
         Some(number) => source.page(number).await,
         None => {
             let width = if v.has("at") { THUMBNAIL_WIDTH } else { PICTURE_WIDTH };
-            Box::pin(source.picture(probed(v, &viewing).await?, position(v)?, width)).await
+            Box::pin(source.picture(&probed(v, &viewing).await?, position(v)?, width)).await
         }
     };
     Ok(Reply::raw(
@@ -131,14 +150,14 @@ pub(super) async fn picture(v: &Visit) -> Answer {
     ))
 }
 
-async fn probed<'a>(v: &Visit, viewing: &'a Viewing) -> Result<&'a Probed, Stop> {
+async fn probed(v: &Visit, viewing: &Viewing) -> Result<Probed, Stop> {
     match shown(v, viewing).await.map_err(|failure| v.failed(&failure))? {
-        Shown::Media(probed) => Ok(probed),
+        Shown::Media(probed) => tracks::chosen(v, probed),
         Shown::Pages(_) | Shown::Transcript(_) => Err(forbidden()),
     }
 }
 
-fn position(v: &Visit) -> Result<f64, Stop> {
+pub(crate) fn position(v: &Visit) -> Result<f64, Stop> {
     Ok(v.optional::<f64>("at")?.filter(|at| (0.0..1e7).contains(at)).unwrap_or(0.0))
 }
 

@@ -1,6 +1,7 @@
 //! What browsers do not play is converted for the viewing, in Chromium.
 
 use std::fs;
+use std::io::{Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
@@ -12,7 +13,7 @@ use crate::console::stories::GO;
 use crate::console::world::World;
 
 /// Red for ten seconds and then blue, with a tone.
-const SCENE: &str = "-nostdin -f lavfi -i color=red:size=320x180:rate=25:duration=20,drawbox=c=blue:t=fill:enable=gte(t\\,10) \
+pub(super) const SCENE: &str = "-nostdin -f lavfi -i color=red:size=320x180:rate=25:duration=20,drawbox=c=blue:t=fill:enable=gte(t\\,10) \
     -f lavfi -i sine=duration=20 -pix_fmt yuv420p";
 const IS_BLUE: &str = "(c => (c.drawImage(footage, 0, 0, 9, 9), c.getImageData(4, 4, 1, 1).data[2] > 200))\
     (document.createElement('canvas').getContext('2d'))";
@@ -62,12 +63,11 @@ fn what_cameras_and_scanners_write_is_shown_with_its_sound_and_marked_as_convert
     chromium.close();
 }
 
-/// An ffmpeg that ends a conversion after as many bytes as the first line of `cuts` says, and takes that line away.
+/// An ffmpeg that ends a conversion after as many bytes as the next line of the pipe `cuts` says. It can write no file.
 const CUTTING_FFMPEG: &str = r#"#!/bin/sh
 cd "${0%/*}" && PATH=${PATH#*:}
 case "$*" in *frag_duration*) read -r bytes < cuts ;; esac
 [ -n "$bytes" ] || exec ffmpeg "$@"
-sed -i 1d cuts
 ffmpeg "$@" | head -c "$bytes"
 exit 1
 "#;
@@ -79,6 +79,8 @@ fn a_conversion_that_breaks_off_goes_on_playing_and_one_that_always_does_is_give
     fs::create_dir(&programs).expect("a folder");
     fs::write(programs.join("ffmpeg"), CUTTING_FFMPEG).expect("writes");
     fs::set_permissions(programs.join("ffmpeg"), PermissionsExt::from_mode(0o755)).expect("permits");
+    assert!(Command::new("mkfifo").arg(programs.join("cuts")).status().expect("runs").success());
+    let pipe = fs::File::options().read(true).write(true).open(programs.join("cuts")).expect("opens");
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").expect("a path"));
     let mut up = cluster.command(&["dev", "up", "--dir", &cluster.dir(), "--output", "json"]);
     let places = serde_json::from_slice(&up.env("PATH", path).output().expect("runs").stdout).expect("JSON");
@@ -87,7 +89,7 @@ fn a_conversion_that_breaks_off_goes_on_playing_and_one_that_always_does_is_give
     let item = world.cluster.ingest(&film)["item"].as_str().expect("an item").to_owned();
     chromium.take_over(&world.visitor("legal"));
     let play = |cuts: &str| {
-        fs::write(programs.join("cuts"), cuts).expect("writes");
+        (&pipe).write_all((cuts.to_owned() + &"\n".repeat(50)).as_bytes()).expect("writes");
         chromium.open(&world.origins[0], &format!("/view/{item}?reason=案审"));
         chromium.follow(GO);
         chromium.click("#play");
@@ -97,7 +99,9 @@ fn a_conversion_that_breaks_off_goes_on_playing_and_one_that_always_does_is_give
     play("10000\n34000\n160000\n");
     chromium.until("!broken.hidden || !undecodable.hidden || seek.value > 11");
     assert_eq!(chromium.value("broken.hidden && undecodable.hidden"), true);
-    assert_eq!(fs::read_to_string(programs.join("cuts")).expect("reads"), "");
+    let mut left = [0; 100];
+    let count = (&pipe).read(&mut left).expect("reads");
+    assert_eq!(left[..count].trim_ascii(), b"");
 
     play(&"34000\n".repeat(9));
     chromium.until("!broken.hidden");
@@ -105,57 +109,34 @@ fn a_conversion_that_breaks_off_goes_on_playing_and_one_that_always_does_is_give
 }
 
 #[test]
-fn a_box_that_is_drawn_in_the_browser_becomes_a_masked_copy() {
+fn every_camera_of_a_file_can_be_viewed_and_what_cannot_be_played_is_named() {
     let (world, chromium) = (World::up(), Chromium::start());
-    let path = world.cluster.path("现场.avi");
-    assert!(Command::new("ffmpeg").args(SCENE.split(' ')).arg(&path).output().expect("runs").status.success());
-    let item = world.cluster.ingest(&path)["item"].as_str().expect("an item").to_owned();
-    let request = world.cluster.submit(&item);
-    world.cluster.done(&["--as", "head", "request", "approve", &request]);
-    let archivist = world.with_passkey("archivist");
-    chromium.take_over(&archivist);
-    chromium.open(&world.origins[0], &format!("/copy/{request}"));
-    chromium.follow(GO);
-    chromium.follow("a[href$='/edit/0']");
-    let editor = archivist.get(chromium.value("location.pathname").as_str().expect("a path"));
-    let cut = [("boxes", "2@9,9,50,50 6@9,9,50,50"), ("start", "2"), ("end", "6")];
-    archivist.submit(&editor, "制作并入库", &cut).says("总是全长");
-    for (position, left, button) in [(2, 0.1, "#from"), (6, 0.5, "#to")] {
-        chromium.value(&format!(
-            "(place.value = {position}, place.oninput(), stage.scrollIntoView({{ block: 'center' }}))"
-        ));
-        chromium.until(&format!("film.currentSrc.includes('at={position}.') && film.readyState > 1"));
-        for (kind, x, y) in
-            [("mousePressed", left, 0.2), ("mouseMoved", left + 0.3, 0.8), ("mouseReleased", left + 0.3, 0.8)]
-        {
-            let at = chromium.value(&format!(
-                "(r => [r.left + {x} * r.width, r.top + {y} * r.height])(film.getBoundingClientRect())"
-            ));
-            let event = serde_json::json!({ "type": kind, "x": at[0], "y": at[1], "button": "left", "clickCount": 1 });
-            chromium.devtools("Input.dispatchMouseEvent", &event);
-        }
-        chromium.click(button);
-    }
-    chromium.until("drawn.children.length === 1 && film.muted");
-    chromium.look("story-editor");
-    chromium.follow(GO);
-    chromium.until("film.readyState > 0 && film.duration > 19");
-    chromium.look("story-editor-result");
-    chromium.follow("main a.go");
-    let made = chromium.value("location.pathname.split('/')[2]").as_str().expect("an item").to_owned();
-    chromium.close();
-
-    let copy = world.cluster.copy_out(&made, "masked");
-    let is_black = |at: &str, x: usize| {
-        let words = ["-ss", at, "-frames:v", "1", "-vf", "scale=10:3,format=gray", "-f", "rawvideo", "-"];
-        Command::new("ffmpeg").arg("-i").arg(&copy).args(words).output().expect("runs").stdout[10 + x] < 20
+    let (script, folder) =
+        (concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/layouts/make.py"), world.cluster.path("all"));
+    assert!(Command::new("python3").arg("-B").arg(script).arg(&folder).status().expect("runs").success());
+    chromium.take_over(&world.visitor("legal"));
+    let view = |name: &str| {
+        let item = world.cluster.ingest(&folder.join(name))["item"].as_str().expect("an item").to_owned();
+        chromium.open(&world.origins[0], &format!("/view/{item}?reason=案审"));
+        chromium.follow(GO);
+        chromium.click("#play");
+        chromium.until("footage.currentTime > 0.2 && footage.webkitAudioDecodedByteCount > 0");
     };
-    assert_eq!([("1", 2), ("2", 2), ("2", 6), ("6", 6)].map(|(at, x)| is_black(at, x)), [false, true, false, true]);
-    archivist.submit(&editor, "/edit/", &[("method", "still"), ("start", "1"), ("muted", "1-2")]).says("不作遮挡");
-    archivist.submit(&editor, "/edit/", &[("boxes", "1@1,1,1,1")]).says("两个以上");
-    archivist.submit(&editor, "/edit/", &[("method", "still"), ("start", "1")]).ok();
-    archivist.submit(&editor, "/edit/", &[("method", "clip"), ("start", "1"), ("end", "3")]).ok();
-    assert_eq!(world.cluster.json(&["item", "show", &item])["derived_items"].as_array().map(Vec::len), Some(3));
+    view("gb-alaw_20260105083000.ps");
+    view("IMG_0005.MOV");
+    chromium.says("第 1 路声音（apac）在本机无法解码");
+    view("2026_0105_083000_two.MP4");
+    chromium.says("2 路画面");
+    chromium.click("#play");
+    chromium.until(&format!("!{IS_BLUE}"));
+    chromium.follow(".tracks a:last-child");
+    chromium.until(&format!("footage.readyState > 1 && {IS_BLUE} && seek.value > 0.1"));
+    chromium.look("story-tracks");
+    let chapter = folder.join("GH030001.MP4").display().to_string();
+    let sealed = world.cluster.json(&["--as", "station", "ingest", &chapter, "--device", "D1", "--unit", "U1"]);
+    let third = world.cluster.json(&["item", "show", sealed[0]["item"].as_str().expect("an item")]);
+    assert!(third["recorded_start"].to_string().contains("08:30:12"), "its earlier chapters lie beside it: {third:#}");
+    chromium.close();
 }
 
 /// The recogniser is a script that says how much sound it got. `make whisper` tries the real one.

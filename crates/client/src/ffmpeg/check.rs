@@ -1,0 +1,141 @@
+//! What a result is held against before it is sealed: it decodes to its end, it has the tracks that were meant and no others, and
+//! each of them ends where it does in the original.
+
+use std::ops::Range;
+use std::path::Path;
+
+use strongroom_types::{Message, msg};
+
+use super::run::{Job, Micros};
+use super::sound::Heard;
+use super::streams::Streams;
+use super::tracks::{Choice, Track};
+use super::{Film, Offset, Plan, Work};
+use crate::Failure;
+
+/// Encoders add and drop a frame at the ends.
+const TOLERANCE: Micros = Micros(300_000);
+/// A clip ends with whole packets, and pictures that are stored out of order.
+const CLIP_TOLERANCE: Micros = Micros(2_000_000);
+
+/// What was measured of a result.
+#[derive(Default)]
+pub(super) struct Checked {
+    /// The part of the original that it shows; none for all of it.
+    pub(super) part: Option<(Offset, Offset)>,
+    pub(super) notes: Vec<Message>,
+}
+
+impl Film<'_> {
+    /// Decodes a result to its end, and answers whether it has errors. Only a clip may: it copies those of its original.
+    pub(super) async fn decode(&self, work: Work<'_>, result: &Path) -> Result<bool, Failure> {
+        let input = if matches!(work, Work::Still(_)) { "-format_whitelist png_pipe -f png_pipe" } else { "" };
+        let output = "-abort_on empty_output -map 0:V? -map 0:a? -fps_mode vfr -af asetpts=N -f null -";
+        let has_errors = Job { file: result, ..self.job(input, output) }.run(|_| {}).await?;
+        if has_errors && !matches!(work, Work::Clip(..)) {
+            return Err(Failure::failed(msg!("derive-result-damaged")));
+        }
+        Ok(has_errors)
+    }
+
+    /// Of a damaged original, a track that ends early is a note. Any other difference is refused.
+    pub(super) async fn compare(
+        &self,
+        work: Work<'_>,
+        plan: &Plan<'_>,
+        result: &Path,
+        is_damaged: bool,
+    ) -> Result<Checked, Failure> {
+        let mut start = plan.first - self.streams.tracks.zero;
+        if matches!(work, Work::Still(_)) {
+            return Ok(Checked { part: Some((Offset::of(start), Offset::of(start))), ..Checked::default() });
+        }
+        let made = Streams::of(result, Choice::default()).await?;
+        if !plan.pictures.is_empty() && !made.has_pictures() {
+            return Err(Failure::failed(msg!("derive-no-picture")));
+        }
+        let is_clip = matches!(work, Work::Clip(..));
+        if is_clip {
+            let shapes = made.tracks.pictures.iter().map(Track::shape);
+            if !shapes.eq(plan.pictures.iter().map(|track| track.shape())) {
+                let message = msg!("derive-clip-differs", made = made.shape(), original = self.streams.shape());
+                return Err(Failure::failed(message).hint(msg!("hint-derive-playable-or-import")));
+            }
+            // Sound may begin before the first picture.
+            let zero = made.tracks.zero;
+            start = made.keys_up_to(zero).first().map_or(start, |key| start - (key.shown - zero));
+        }
+        let length = made.tracks.length.filter(|_| self.streams.has_timeline);
+        let mut checked =
+            Checked { part: length.map(|length| (Offset::of(start), Offset::of(start + length))), notes: Vec::new() };
+
+        let span = start..plan.end.unwrap_or(Micros(i64::MAX));
+        let (wanted, tolerance) = (self.ends(plan, &span), if is_clip { CLIP_TOLERANCE } else { TOLERANCE });
+        let found = self.ends_of(&made, result, is_clip).await?;
+        let counts = |ends: (usize, usize)| format!("{}+{}", ends.0, ends.1);
+        let (meant, has) = ((wanted[0].len(), wanted[1].len()), (found[0].len(), found[1].len()));
+        // A clip may hold a track with next to nothing in it.
+        let is_as_meant = has == meant || (is_clip && has.1 <= plan.sounds.len() && has.1 >= meant.1);
+        if !is_as_meant || made.tracks.others > 0 {
+            let message = msg!("derive-tracks-differ", made = counts(has), meant = counts(meant));
+            return Err(Failure::failed(message).hint(msg!("hint-import-derived-file")));
+        }
+        let kinds = [msg!("the-picture-track"), msg!("the-sound-track")];
+        for ((kind, wanted), found) in
+            kinds.into_iter().zip(wanted).zip(found).filter(|_| has == meant && length.is_some())
+        {
+            for (wanted, end) in wanted.into_iter().zip(found) {
+                let (end, kind) = (start + end, kind.clone());
+                let message = msg!(
+                    "derive-track-ends-elsewhere",
+                    kind,
+                    made = Offset::of(end),
+                    original = Offset::of(wanted.start)
+                );
+                let is_early = end < wanted.start - tolerance;
+                if end > wanted.end + tolerance || (is_early && !is_damaged) {
+                    return Err(Failure::failed(message).hint(msg!("hint-import-derived-file")));
+                }
+                checked.notes.extend(is_early.then_some(message));
+            }
+        }
+        Ok(checked)
+    }
+
+    /// Where each picture and each sound that has anything within a span may end there.
+    fn ends(&self, plan: &Plan<'_>, span: &Range<Micros>) -> [Vec<Range<Micros>>; 2] {
+        let count = |positions: &[Micros]| {
+            let count = positions.iter().rposition(|at| *at < span.end)? + 1;
+            // Where timestamps jump back, nothing is cut.
+            (positions[count - 1] >= span.start || !self.streams.has_timeline).then_some(count)
+        };
+        let of_picture = |track: &&Track| {
+            let positions = self.streams.positions_of(track);
+            if positions.is_empty() && !self.streams.has_timeline {
+                return Some(span.clone());
+            }
+            count(positions).map(|count| positions[count - 1]..positions[count - 1])
+        };
+        let of_sound = |(_, heard): &(&Track, &Heard)| {
+            // Silence fills a pause in which the span ends, or lies.
+            let goes_on = heard.positions.last().is_some_and(|last| *last >= span.end);
+            match count(&heard.positions) {
+                Some(count) => Some(heard.positions[count - 1]..if goes_on { span.end } else { heard.end_of(count) }),
+                None => (goes_on && plan.fills_pauses).then_some(span.start..span.end),
+            }
+        };
+        [plan.pictures.iter().filter_map(of_picture).collect(), plan.sounds.iter().filter_map(of_sound).collect()]
+    }
+
+    /// Where each track of a result ends. Sound that was encoded anew is measured as players do it: by its samples.
+    async fn ends_of(&self, made: &Streams, result: &Path, is_clip: bool) -> Result<[Vec<Micros>; 2], Failure> {
+        let last = |track| made.positions_of(track).last().copied().unwrap_or_default();
+        let (by_samples, mut sounds) = (format!("asetpts=N/SR/TB+({})/TB,", made.tracks.zero), Vec::new());
+        for track in made.tracks.sounds.iter().filter(|track| track.is_playable) {
+            let job = Job { file: result, ..self.job("", "") };
+            let heard = Heard::of(job, &made.tracks, track, if is_clip { "" } else { &by_samples }).await?;
+            sounds.push(heard.end_of(heard.positions.len()));
+        }
+        Ok([made.tracks.pictures.iter().map(last).collect(), sounds])
+    }
+}

@@ -1,0 +1,73 @@
+//! When a track has sound, and the filters that keep it in step with the picture.
+//!
+//! Pauses become silence, because players go by samples. Where the format of the sound changes, ffmpeg sets its filters up
+//! anew, and one that fills up from position 0 would do that once more.
+
+use super::run::{Job, Micros};
+use super::tracks::{Track, Tracks};
+use crate::Failure;
+
+/// A shorter gap is jitter.
+const GAP_MIN: Micros = Micros(30_000);
+/// Their expression must fit one argument of a program. A result that lacks further ones fails its check.
+const GAPS_MAX: usize = 200;
+
+/// A track, as it decodes.
+#[derive(Default)]
+pub(super) struct Heard {
+    /// The position at which each frame begins.
+    pub(super) positions: Vec<Micros>,
+    /// The frames with which another format begins.
+    changes: Vec<usize>,
+}
+
+impl Heard {
+    /// `filter` is empty, or ends with a comma.
+    pub(super) async fn of(job: Job<'_>, tracks: &Tracks, track: &Track, filter: &str) -> Result<Self, Failure> {
+        let input = format!("{} -copyts", tracks.input(true));
+        let listed = "asettb=AVTB,ametadata=add:k:1,ametadata=print:file=-";
+        let (output, mut heard) = (format!("-map 0:{} -af {filter}{listed} -f null -", track.index), Self::default());
+        let note = |line: &str| {
+            let mut numbers = line.split_whitespace().map(|word| word.split_once(':')?.1.parse::<i64>().ok());
+            let (Some(Some(frame)), Some(Some(at))) = (numbers.next(), numbers.next()) else { return };
+            if frame == 0 && !heard.positions.is_empty() {
+                heard.changes.push(heard.positions.len());
+            }
+            heard.positions.push(Micros(at) - tracks.zero);
+        };
+        Job { input: &input, output: &output, ..job }.run(note).await?;
+        Ok(heard)
+    }
+
+    pub(super) fn changes_format(&self) -> bool {
+        !self.changes.is_empty()
+    }
+
+    /// Where the first `count` frames end. The last lasts about as long as those before it.
+    pub(super) fn end_of(&self, count: usize) -> Micros {
+        let last = &self.positions[count.saturating_sub(3)..count];
+        let step = last.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
+        last.last().map_or(Micros(0), |at| *at + step)
+    }
+
+    /// The filters, for timestamps that count from position 0.
+    pub(super) fn in_step(&self) -> String {
+        if !self.changes_format() {
+            return in_step(None);
+        }
+        let gaps = [0].iter().chain(&self.changes).map(|frame| (self.positions[*frame], self.end_of(*frame)));
+        let gaps = gaps.filter(|(at, before)| *at - *before > GAP_MIN).take(GAPS_MAX);
+        let gaps: String = gaps.map(|(at, before)| format!("-lt(abs(T-{at}),0.01)*{}", at - before)).collect();
+        in_step(Some(&format!("T{gaps}")))
+    }
+}
+
+/// `begins` is for sound whose format may change: the second at which silence begins, by the second `T` of a format's first frame.
+pub(super) fn in_step(begins: Option<&str>) -> String {
+    let fill = "aresample=async=1:min_hard_comp=0.03";
+    let Some(begins) = begins else { return format!("atrim=start=0,{fill}:first_pts=0") };
+    // The first few samples go there as silence, and the resampler fills what lies between. A filter with two inputs would
+    // lose what it holds at the change.
+    let first = format!("asetnsamples=64:0,volume=0:enable='eq(n,0)',asetpts='if(N,PTS,min(PTS,({begins})/TB))'");
+    format!("{first},{fill},atrim=start=0")
+}

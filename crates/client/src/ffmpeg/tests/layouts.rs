@@ -1,0 +1,114 @@
+//! The films of `tests/layouts`: the grey of each picture and the pitch of the sound say the second.
+
+use serde_json::Value;
+
+use super::*;
+
+/// Those that every run tries, by a part of their names. With `ALL_LAYOUTS` it tries all.
+const HARDEST: [&str; 10] = [
+    "gb-alaw",
+    "gb-g7221",
+    "gb-svac-picture",
+    "ts-mulaw",
+    "16k-48k",
+    "dahua-alaw",
+    "two.MP4",
+    "odd-first",
+    "IMG_0005",
+    ".MTS",
+];
+
+/// What a result shows at its left and at its right, and the second that is heard, around each half second.
+fn seen(file: &Path, track: usize) -> Vec<[u8; 2]> {
+    let filters = "scale=8:2:flags=area,format=yuv420p,fps=2:start_time=0:round=up";
+    let greys = ffmpeg(&format!("-reinit_filter 0 -i {} -map 0:v:{track} -vf {filters} -f rawvideo -", file.display()));
+    greys.chunks(24).skip(1).step_by(2).map(|picture| [picture[1], picture[6]]).collect()
+}
+
+/// The second that is heard in each second, as a player counts samples; None for silence.
+fn heard(file: &Path) -> Vec<Option<usize>> {
+    let sound = ffmpeg(&format!("-i {} -map 0:a:0 -ar 8000 -ac 1 -f s8 -", file.display()));
+    let crossings =
+        |second: &[u8]| second[3000..5000].windows(2).filter(|pair| (pair[0] ^ pair[1]) & 0x80 != 0).count();
+    let seconds = sound.chunks(8000).filter(|second| second.len() >= 5000);
+    seconds.map(|second| (2 * crossings(second)).checked_sub(350).map(|hertz| hertz / 100)).collect()
+}
+
+/// What is wrong with a result that should show these seconds.
+fn faults(layout: &Value, what: &str, file: &Path, seconds: std::ops::Range<u8>, is_masked: bool) -> Vec<String> {
+    let mut faults = Vec::new();
+    if layout["pictures"] != 0 {
+        let shown = seen(file, 0);
+        // The greys of HLG are mapped to others.
+        let slack = if layout["about"].to_string().contains("HLG") { 25 } else { 6 };
+        let is_right = |(second, [left, right]): (u8, &[u8; 2])| {
+            right.abs_diff(40 + 25 * second) < slack && left.abs_diff(if is_masked { 16 } else { *right }) < 4
+        };
+        if shown.len() != seconds.len() || !seconds.clone().zip(&shown).all(is_right) {
+            faults.push(format!("{what} shows {shown:?}"));
+        }
+    }
+    if layout["sounds"] != 0 {
+        let wanted: Vec<_> = seconds.map(|second| Some(second.into()).filter(|_| !is_masked || second != 2)).collect();
+        faults.extend(Some(heard(file)).filter(|heard| *heard != wanted).map(|heard| format!("{what} says {heard:?}")));
+    }
+    faults
+}
+
+async fn try_layout(layout: &Value, folder: &Path) -> Result<Vec<String>, Failure> {
+    let (path, item) = (folder.join(layout["name"].as_str().expect("a name")), Item::default());
+    let made = tempfile::tempdir().expect("a folder");
+    let (film, probed) = (Film::open(&path, &item, Choice::default()).await?, probe(&path));
+    let count = |name: &str| usize::try_from(layout[name].as_u64().expect("a count")).expect("small");
+    let playing = |all: &[Track]| all.iter().filter(|track| track.is_playable).count();
+    let found = [playing(&probed.tracks.pictures), playing(&probed.tracks.sounds), probed.tracks.unplayable().len()];
+    let mut wrong =
+        Vec::from_iter((found != ["pictures", "sounds", "unplayable"].map(count)).then(|| format!("{found:?}")));
+    let seconds = u8::try_from(count("length_ms") / 1000).expect("small");
+
+    let converted = made.path().join("converted.mp4");
+    let options = probed.film(1.0, |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)))).await;
+    std::fs::write(&converted, on_file("ffmpeg", &path, &options)).expect("writes");
+    let last = seconds + u8::from(count("length_ms") % 1000 >= 600);
+    wrong.extend(faults(layout, "the conversion", &converted, 1..last, false));
+
+    let boxes = Vec::from_iter((found[0] > 0).then(|| "1@0,0,40,100 6@0,0,40,100".parse().expect("a box")));
+    let end = seconds.min(5);
+    let (start, until) = (Offset(1000), Offset(1000 * u32::from(end)));
+    let mask = Mask { boxes, muted: vec!["2.3-2.7".parse().expect("a stretch")], start: Some(start), end: Some(until) };
+    for (work, shown) in [(Work::Clip(start, until), 1..end), (Work::Masked(&mask), 1..end), (Work::Playable, 0..last)]
+    {
+        film.check(work)?;
+        let Made { file, notes, method, .. } = film.make(&Quiet, work, made.path()).await?;
+        let is_masked = matches!(work, Work::Masked(_));
+        wrong.extend(faults(layout, &method, &file, shown, is_masked));
+        let notes: Vec<_> = notes.iter().map(Message::english).collect();
+        let said = |words: &str| notes.iter().filter(|note| note.contains(words)).count();
+        let is_told = said("cannot be decoded here") == count("unplayable")
+            && said("only the chosen one") == usize::from(is_masked && found[0] > 1);
+        wrong.extend((!is_told).then(|| format!("{method} notes {notes:?}")));
+        if found[0] > 1 && !is_masked && seen(&file, 1).iter().any(|greys| greys[0] < 220) {
+            wrong.push(format!("{method} lacks the second camera"));
+        }
+    }
+    Ok(wrong)
+}
+
+#[tokio::test]
+async fn what_real_recorders_write_plays_clips_and_masks_or_names_what_is_left_out() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/layouts/make.py");
+    assert!(Command::new("python3").arg("-B").arg(script).arg(folder.path()).status().expect("runs").success());
+    let layouts = std::fs::read(folder.path().join("layouts.json")).expect("reads");
+    let (mut count, mut wrong) = (0, Vec::new());
+    for layout in serde_json::from_slice::<Vec<Value>>(&layouts).expect("JSON") {
+        let name = layout["name"].as_str().expect("a name");
+        if HARDEST.iter().any(|part| name.contains(part)) || std::env::var_os("ALL_LAYOUTS").is_some() {
+            count += 1;
+            let faults = Box::pin(try_layout(&layout, folder.path())).await;
+            let faults = faults.unwrap_or_else(|why| vec![why.told(Lang::En)]);
+            wrong.extend(faults.into_iter().map(|fault| format!("{name}: {fault}")));
+        }
+    }
+    assert!(wrong.is_empty() && count >= HARDEST.len(), "{count} layouts\n{}", wrong.join("\n"));
+}

@@ -1,0 +1,263 @@
+//! The tracks of a file, as ffprobe and our own parser find them together, and the options with which ffmpeg reads them.
+//!
+//! ffmpeg does not know the stream types of GB/T 28181, and takes all their sound for MP2. Where the file's map names a codec
+//! and ffmpeg has only guessed, the map counts.
+
+use serde_json::Value;
+use strongroom_types::{MediaType, Message, msg};
+
+use super::run::Micros;
+use crate::Failure;
+
+/// What ffprobe is asked.
+pub(super) const ENTRIES: &str = "-of json -show_entries format=format_name,start_time,duration:stream_side_data=rotation:\
+    stream=index,id,codec_type,codec_name,codec_tag_string,start_time,width,height,sample_aspect_ratio,pix_fmt,color_primaries,\
+    color_transfer,avg_frame_rate,sample_fmt,channels:stream_disposition=attached_pic";
+/// The beginning of a file, in which our parser looks for tracks.
+pub(super) const HEAD_BYTES: u64 = 2 << 20;
+/// What ffmpeg decodes once it is told.
+const G711: [&str; 2] = ["pcm_alaw", "pcm_mulaw"];
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Tracks {
+    /// In the file's order. People count them from 1.
+    pub pictures: Vec<Track>,
+    pub sounds: Vec<Track>,
+    /// How many are neither, such as subtitles or positions.
+    pub others: usize,
+    pub(super) format: String,
+    /// The timestamp that a player shows as 0.
+    pub(super) zero: Micros,
+    /// None where the file does not say.
+    pub(super) length: Option<Micros>,
+    choice: Choice,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Track {
+    pub codec: String,
+    pub is_playable: bool,
+    /// Among all that ffmpeg finds.
+    pub(super) index: u64,
+    /// Whether ffmpeg takes it for something else.
+    pub(super) is_misread: bool,
+    /// What ffprobe says of it.
+    said: Value,
+}
+
+/// The picture and the sound that are shown where only one of each can be, by their numbers. Else the first that play.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Choice {
+    pub picture: Option<usize>,
+    pub sound: Option<usize>,
+}
+
+impl Tracks {
+    /// From ffprobe's answer to [`ENTRIES`], and the file's first [`HEAD_BYTES`].
+    pub(super) fn of(json: &[u8], head: &[u8]) -> Self {
+        let json: Value = serde_json::from_slice(json).unwrap_or_default();
+        let format = text(&json["format"]["format_name"]).split(',').next().unwrap_or_default().to_owned();
+        // The dates of its frames have whole seconds, and a mask must reach the last frame.
+        let doubt = Micros(if format == "dhav" { 1_000_000 } else { 0 });
+        let mut tracks = Self {
+            zero: Micros::parse(text(&json["format"]["start_time"])).unwrap_or_default(),
+            length: Micros::parse(text(&json["format"]["duration"])).map(|length| length + doubt),
+            format,
+            ..Self::default()
+        };
+        let mut ours = if tracks.format.starts_with("mpeg") { parsed(head) } else { Vec::new() };
+        for said in json["streams"].as_array().into_iter().flatten() {
+            // ffmpeg has the start code before the id of a program stream.
+            let id = u64::from_str_radix(text(&said["id"]).trim_start_matches("0x"), 16).ok();
+            let id = id.map(|id| if tracks.format == "mpeg" && id >> 8 == 1 { id & 0xff } else { id });
+            let own = ours.iter().position(|own| own.id.is_some() && own.id == id).map(|at| ours.remove(at));
+            let kind = match text(&said["codec_type"]) {
+                _ if said["disposition"]["attached_pic"] == 1 => None,
+                "video" => Some(MediaType::Video),
+                "audio" => Some(MediaType::Audio),
+                _ => own.as_ref().map(|own| own.media_type),
+            };
+            tracks.add(kind, Track::of(said, own.map(|own| own.codec)));
+        }
+        for own in ours {
+            tracks.add(Some(own.media_type), Track { codec: own.codec, ..Track::default() });
+        }
+        // ffmpeg can be told only one codec, for all sound.
+        let told = tracks.sounds.iter().filter(|sound| sound.is_playable).min_by_key(|sound| sound.is_misread);
+        let told = told.filter(|sound| sound.is_misread).map(|sound| sound.codec.clone());
+        for sound in tracks.sounds.iter_mut().filter(|sound| sound.is_misread) {
+            sound.is_playable &= told.as_ref() == Some(&sound.codec);
+        }
+        tracks
+    }
+
+    /// # Errors
+    /// For a number that no track has, or one that does not play.
+    pub fn choose(&mut self, choice: Choice) -> Result<(), Failure> {
+        for (number, (kind, all)) in [choice.picture, choice.sound].into_iter().zip(self.kinds()) {
+            let Some(number) = number else { continue };
+            match number.checked_sub(1).and_then(|at| all.get(at)) {
+                Some(track) if track.is_playable => {}
+                Some(track) => return Err(Failure::usage(track.refusal(&kind, number))),
+                None => return Err(Failure::usage(msg!("track-unknown", kind, number, count = all.len()))),
+            }
+        }
+        self.choice = choice;
+        Ok(())
+    }
+
+    /// The numbers of the tracks that are shown.
+    #[must_use]
+    pub fn chosen(&self) -> Choice {
+        let first = |all: &[Track]| all.iter().position(|track| track.is_playable).map(|at| at + 1);
+        Choice {
+            picture: self.choice.picture.or_else(|| first(&self.pictures)),
+            sound: self.choice.sound.or_else(|| first(&self.sounds)),
+        }
+    }
+
+    #[must_use]
+    pub fn picture(&self) -> Option<&Track> {
+        self.pictures.get(self.chosen().picture? - 1)
+    }
+
+    #[must_use]
+    pub fn sound(&self) -> Option<&Track> {
+        self.sounds.get(self.chosen().sound? - 1)
+    }
+
+    /// A sentence for each track that does not play.
+    #[must_use]
+    pub fn unplayable(&self) -> Vec<Message> {
+        self.name_each(|track, kind, number| (!track.is_playable).then(|| track.refusal(kind, number)))
+    }
+
+    /// A sentence for each that plays and is not chosen.
+    pub(super) fn not_chosen(&self) -> Vec<Message> {
+        self.name_each(|track, kind, number| {
+            let is_left_out = track.is_playable && ![self.picture(), self.sound()].contains(&Some(track));
+            is_left_out.then(|| msg!("track-not-chosen", kind = kind.clone(), number))
+        })
+    }
+
+    /// The option that gives every packet a time.
+    pub(super) fn timing(&self) -> &'static str {
+        // AVI has no times for showing, and those that ffmpeg generates for it are a frame late.
+        if self.format == "avi" { "-fflags -genpts" } else { "-fflags +genpts" }
+    }
+
+    /// The options before the file. Where the sample rate changes, ffmpeg must not work out the times that a transport stream
+    /// leaves out: it would go by the first rate.
+    pub(super) fn input(&self, may_change: bool) -> String {
+        let timing = if may_change && self.format == "mpegts" { "-fflags +nofillin" } else { self.timing() };
+        let told: Vec<_> = self.sounds.iter().filter(|sound| sound.is_playable && sound.is_misread).collect();
+        let Some(Track { codec, .. }) = told.first() else { return timing.to_owned() };
+        let each: String = told.iter().map(|sound| format!(" -c:{} {codec}", sound.index)).collect();
+        // With `a` before them, these reach the decoder, and not the demuxer, which would refuse them.
+        format!("{timing} -recast_media -c:a {codec}{each} -aar 8000 -ach_layout mono")
+    }
+
+    /// Whether it is pictures without timestamps, whose rate ffmpeg guesses.
+    pub(super) fn is_bare(&self) -> bool {
+        ["h264", "hevc"].contains(&self.format.as_str())
+    }
+
+    /// Whether no header fixes the format of its sound.
+    pub(super) fn is_stream(&self) -> bool {
+        ["mpegts", "mpeg", "dhav", "flv", "aac", "mp3"].contains(&self.format.as_str())
+    }
+
+    fn add(&mut self, kind: Option<MediaType>, track: Track) {
+        match kind {
+            Some(MediaType::Video) => self.pictures.push(track),
+            Some(_) => self.sounds.push(track),
+            None => self.others += 1,
+        }
+    }
+
+    fn kinds(&self) -> [(Message, &[Track]); 2] {
+        [(msg!("the-picture-track"), &self.pictures), (msg!("the-sound-track"), &self.sounds)]
+    }
+
+    fn name_each(&self, name: impl Fn(&Track, &Message, usize) -> Option<Message>) -> Vec<Message> {
+        let of_kind = |(kind, all): (Message, &[Track])| {
+            all.iter().zip(1..).filter_map(|(track, number)| name(track, &kind, number)).collect::<Vec<_>>()
+        };
+        self.kinds().into_iter().flat_map(of_kind).collect()
+    }
+}
+
+impl Track {
+    /// `mapped` is the codec that our parser has read for it.
+    fn of(said: &Value, mapped: Option<String>) -> Self {
+        // ffprobe knows these only once a decoder has opened.
+        let decodes = |format: &str, size: &str| said[format].is_string() && said[size].as_u64() > Some(0);
+        let (found, decodes) =
+            (text(&said["codec_name"]), decodes("pix_fmt", "width") || decodes("sample_fmt", "channels"));
+        let is_guess = !decodes || ["mp2", "mp3"].contains(&found);
+        let mapped = mapped.filter(|codec| is_guess && ![found, "mp2", "mp3", "unknown"].contains(&codec.as_str()));
+        Self {
+            is_playable: mapped.as_ref().map_or(decodes && !found.is_empty(), |codec| G711.contains(&codec.as_str())),
+            is_misread: mapped.is_some(),
+            codec: mapped.unwrap_or_else(|| {
+                let tag = text(&said["codec_tag_string"]);
+                let is_word = !tag.is_empty() && tag.chars().all(|letter| letter.is_ascii_alphanumeric());
+                Some(found)
+                    .filter(|found| !found.is_empty())
+                    .or_else(|| is_word.then_some(tag))
+                    .unwrap_or("unknown")
+                    .to_owned()
+            }),
+            index: said["index"].as_u64().unwrap_or_default(),
+            said: said.clone(),
+        }
+    }
+
+    pub(super) fn says(&self, entry: &str) -> &str {
+        text(&self.said[entry])
+    }
+
+    pub(super) fn has_square_pixels(&self) -> bool {
+        self.pixel_shape() == "1:1"
+    }
+
+    /// What a clip must keep of a picture.
+    pub(super) fn shape(&self) -> String {
+        let rotation = self.said["side_data_list"].as_array().into_iter().flatten();
+        let rotation = rotation.filter_map(|data| data["rotation"].as_i64()).next().unwrap_or(0).rem_euclid(360);
+        format!("{} {}x{} {} {rotation}°", self.codec, self.said["width"], self.said["height"], self.pixel_shape())
+    }
+
+    /// Filters that give a picture of wide gamut the colours of an ordinary screen, each before a comma.
+    pub(super) fn colours(&self) -> &'static str {
+        match (self.says("color_transfer"), self.says("color_primaries")) {
+            ("smpte2084" | "arib-std-b67", _) => {
+                "zscale=t=linear:npl=203,format=gbrpf32le,zscale=p=bt709,tonemap=mobius:desat=0,\
+                 zscale=t=bt709:m=bt709:r=tv,format=yuv420p,"
+            }
+            (_, "bt2020") => "colorspace=all=bt709:iall=bt2020:format=yuv420p,",
+            _ => "",
+        }
+    }
+
+    fn pixel_shape(&self) -> &str {
+        Some(self.says("sample_aspect_ratio")).filter(|shape| !["", "0:1"].contains(shape)).unwrap_or("1:1")
+    }
+
+    fn refusal(&self, kind: &Message, number: usize) -> Message {
+        msg!("track-unplayable", kind = kind.clone(), number, codec = self.codec)
+    }
+}
+
+fn parsed(head: &[u8]) -> Vec<strongroom_media::Track> {
+    let mut read_at = |offset: u64, buffer: &mut [u8]| {
+        let from = usize::try_from(offset).map_err(std::io::Error::other)?;
+        buffer.copy_from_slice(&head[from..][..buffer.len()]);
+        Ok(())
+    };
+    strongroom_media::probe_ends(head.len() as u64, &mut read_at).tracks
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

@@ -1,0 +1,79 @@
+//! A file can hold several cameras and microphones, and a player shows one of each. So every page with a player names them all.
+
+use maud::{Markup, html};
+use strongroom_client::ffmpeg::viewing::Probed;
+use strongroom_client::ffmpeg::{Choice, Track, Tracks};
+
+use crate::form::Field;
+use crate::parts::{self, Tone};
+use crate::reply::Stop;
+use crate::url;
+use crate::visit::Visit;
+use crate::words::t;
+
+/// With the tracks that the query or the form names.
+pub(crate) fn chosen(v: &Visit, probed: &Probed) -> Result<Probed, Stop> {
+    let choice = Choice { picture: v.optional("picture")?, sound: v.optional("sound")? };
+    probed.with(choice).map_err(|failure| v.failed(&failure))
+}
+
+/// The choice, to be appended to a query.
+pub(crate) fn query(tracks: &Tracks) -> String {
+    several(tracks).filter_map(|(name, _, chosen)| Some(format!("&{name}={}", chosen?))).collect()
+}
+
+pub(crate) fn notes(v: &Visit, tracks: &Tracks) -> Markup {
+    let (pictures, sounds, others) = (tracks.pictures.len(), tracks.sounds.len(), tracks.others);
+    html! {
+        @if pictures > 1 || sounds > 1 { (parts::note(Tone::Amber, t!(
+            v,
+            "此文件含 {pictures} 路画面、{sounds} 路声音，一次只播放各一路。",
+            "This file has {pictures} picture and {sounds} sound tracks, and one of each plays at a time."
+        ))) }
+        @for note in tracks.unplayable() { (parts::note(Tone::Amber, v.say(&note))) }
+        @if others > 0 { p.small.dim { (t!(
+            v,
+            "此文件另含 {others} 路字幕或数据（如位置），这里不显示。",
+            "Tracks of subtitles or data, such as positions, are not shown here. This file has {others}."
+        )) } }
+    }
+}
+
+/// Opens the same page with another track.
+pub(crate) fn links(v: &Visit, tracks: &Tracks) -> Markup {
+    let address = |name: &str, number: usize| {
+        let of = |other| if other == name { number.to_string() } else { v.get(other).to_owned() };
+        url::address(v.path(), &[("picture", &of("picture")), ("sound", &of("sound")), ("with", v.get("with"))])
+    };
+    html! { @for (name, all, chosen) in several(tracks) { nav.tabs.tracks aria-label=(label(v, name)) {
+        @for (number, words) in playable(v, name, all) {
+            a href=(address(name, number)) aria-current=[(chosen == Some(number)).then_some("true")] { (words) }
+        }
+    } } }
+}
+
+/// The same as fields of a form, each with its name and the number that is chosen now.
+pub(crate) fn fields(v: &Visit, tracks: &Tracks) -> Vec<(&'static str, Field, String)> {
+    let field = |(name, all, chosen): (_, &[Track], Option<usize>)| {
+        let choices = playable(v, name, all).into_iter().map(|(number, words)| (number.to_string(), words));
+        Some((name, Field::choice(name, label(v, name), choices.collect()), chosen?.to_string()))
+    };
+    several(tracks).filter_map(field).collect()
+}
+
+/// The kinds of which a file has more than one track.
+fn several(tracks: &Tracks) -> impl Iterator<Item = (&'static str, &[Track], Option<usize>)> {
+    let Choice { picture, sound } = tracks.chosen();
+    [("picture", &tracks.pictures[..], picture), ("sound", &tracks.sounds[..], sound)]
+        .into_iter()
+        .filter(|(_, all, _)| all.len() > 1)
+}
+
+fn playable(v: &Visit, name: &str, all: &[Track]) -> Vec<(usize, String)> {
+    let numbers = all.iter().zip(1..).filter(|(track, _)| track.is_playable).map(|(_, number)| number);
+    numbers.map(|number| (number, format!("{} {number}", label(v, name)))).collect()
+}
+
+fn label<'a>(v: &Visit, name: &str) -> &'a str {
+    if name == "picture" { v.t("画面", "Picture") } else { v.t("声音", "Sound") }
+}

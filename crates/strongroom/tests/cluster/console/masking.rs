@@ -1,0 +1,201 @@
+//! The masking desk, with a pointer in Chromium.
+
+use std::cell::Cell;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::json;
+
+use crate::console::chromium::Chromium;
+use crate::console::playing::SCENE;
+use crate::console::visitor::Visitor;
+use crate::console::world::World;
+
+const MAKE: &str = "form > .buttons .go";
+/// A red face with eyes and a mouth walks through a grey street for a minute. It begins at 45 to 53 % and 40 to 58 %.
+const STREET: &str = "color=gray:s=80x45:r=25:d=0.04,noise=alls=70,hue=s=0,scale=640:360,loop=1499:1,setpts=N/25/TB[street];\
+    color=red:s=52x64:r=25:d=0.04,format=yuva444p,geq=\
+    lum='if(lt(hypot(abs(X-26)-11,Y-24),5)+lt(hypot((X-26)/3,Y-46),3),30,150-Y)':cb=100:cr=200:a='255*lt(hypot((X-26)/26,(Y-32)/32),1)'[face];\
+    [street][face]overlay='288+240*sin(t/2)':'144+110*sin(t/1.3)'[out0]";
+
+struct Desk {
+    world: World,
+    chromium: Chromium,
+    archivist: Visitor,
+    item: String,
+    actions: Cell<u32>,
+}
+
+impl Desk {
+    fn open(name: &str, options: &[&str]) -> Self {
+        let (world, chromium) = (World::up(), Chromium::start());
+        let path = world.cluster.path(name);
+        let made = Command::new("ffmpeg").args(options).arg(&path).output().expect("runs");
+        assert!(made.status.success(), "{made:?}");
+        let item = world.cluster.ingest(&path)["item"].as_str().expect("an item").to_owned();
+        let request = world.cluster.submit(&item);
+        world.cluster.done(&["--as", "head", "request", "approve", &request]);
+        let archivist = world.with_passkey("archivist");
+        chromium.take_over(&archivist);
+        chromium.open(&world.origins[0], &format!("/copy/{request}"));
+        chromium.follow(crate::console::stories::GO);
+        chromium.follow("a[href$='/edit/0']");
+        chromium.until("film.readyState > 1");
+        Self { world, chromium, archivist, item, actions: Cell::new(0) }
+    }
+
+    fn act(&self) -> &Chromium {
+        self.actions.set(self.actions.get() + 1);
+        &self.chromium
+    }
+
+    /// From one place of an element to another, as parts of its size.
+    fn drag(&self, css: &str, from: [f64; 2], to: [f64; 2]) {
+        let rectangle = format!("document.querySelector('{css}').getBoundingClientRect()");
+        self.act().value(&format!("document.querySelector('{css}').scrollIntoView({{ block: 'nearest' }})"));
+        let at = |[x, y]: [f64; 2]| {
+            self.chromium.value(&format!("(r => [r.left + {x} * r.width, r.top + {y} * r.height])({rectangle})"))
+        };
+        let (from, to) = (at(from), at(to));
+        for (kind, at) in [("mousePressed", &from), ("mouseMoved", &to), ("mouseReleased", &to)] {
+            let event = json!({ "type": kind, "x": at[0], "y": at[1], "button": "left", "clickCount": 1 });
+            self.chromium.devtools("Input.dispatchMouseEvent", &event);
+        }
+        self.chromium.value("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))");
+    }
+
+    fn seek(&self, second: u32) {
+        self.chromium.value(&format!("(place.value = {second}, place.oninput())"));
+        self.chromium.until(&format!("film.currentSrc.includes('at={second}.') && film.readyState > 1"));
+    }
+
+    fn derived(&self) -> Vec<serde_json::Value> {
+        self.world.cluster.json(&["item", "show", &self.item])["derived_items"].as_array().cloned().unwrap_or_default()
+    }
+
+    /// Confirms the review, and answers the new item.
+    fn keep(&self) -> String {
+        self.act().click("[type=checkbox][name=watched]");
+        self.act().follow(MAKE);
+        self.chromium.value("location.pathname.split('/')[2]").as_str().expect("an item").to_owned()
+    }
+}
+
+fn decoded(file: &Path, options: &str) -> Vec<u8> {
+    Command::new("ffmpeg").arg("-i").arg(file).args(options.split(' ')).arg("-").output().expect("runs").stdout
+}
+
+#[test]
+fn a_face_that_moves_for_a_minute_is_masked_in_ten_actions_and_no_frame_shows_it() {
+    let film =
+        ["-f", "lavfi", "-i", STREET, "-f", "lavfi", "-i", "sine,tremolo=0.4:1", "-t", "60", "-preset", "ultrafast"];
+    let desk = Desk::open("街头.mp4", &[&film[..], &["-pix_fmt", "yuv420p", "-g", "25"]].concat());
+    let (chromium, cluster) = (&desk.chromium, &desk.world.cluster);
+    desk.drag("#stage", [0.445, 0.39], [0.535, 0.59]);
+    desk.act().click("#follow");
+    chromium.until("halt.hidden && told.textContent.length > 9");
+    assert!(chromium.text("#told").contains("到结尾"), "{}", chromium.text("#told"));
+    chromium.look("story-desk-followed");
+    desk.act().follow(MAKE);
+    desk.act().value("result.play()");
+    chromium.until("result.currentTime > 0 && result.duration > 59.9");
+    chromium.look("story-desk-review");
+    assert!(desk.derived().is_empty(), "nothing is sealed before the review");
+    let made = desk.keep();
+    assert!(desk.actions.get() <= 10);
+
+    // The original has the face in every frame, and the copy in none.
+    let copy = cluster.copy_out(&made, "masked");
+    let with_red = |file: &Path| {
+        let reds = decoded(file, "-an -fps_mode passthrough -vf extractplanes=v -f rawvideo");
+        (reds.len() / (320 * 180), reds.chunks(320 * 180).filter(|frame| frame.iter().any(|red| *red > 160)).count())
+    };
+    assert_eq!([with_red(&cluster.path("街头.mp4")), with_red(&copy)], [(1500, 1500), (1500, 0)]);
+    let greys = decoded(&copy, "-an -vf scale=64:36,format=gray -f rawvideo");
+    assert!(greys.iter().filter(|grey| **grey < 20).count() < greys.len() / 5, "the street is still there");
+
+    // Its maker withdraws it, and the request that was approved for it hands out nothing.
+    let request = cluster.submit(&made);
+    cluster.done(&["--as", "head", "request", "approve", &request]);
+    chromium.follow("a[href$='/withdraw']");
+    chromium.fill("[name=reason]", "漏遮车牌");
+    chromium.follow(MAKE);
+    chromium.says("已作废");
+    let refused = cluster.run(&[
+        "--as",
+        "archivist",
+        "copy-out",
+        &request,
+        "--to",
+        cluster.path("late").to_str().expect("UTF-8"),
+    ]);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("withdrawn"), "{refused:?}");
+    let [rows, records] = ["rows", "records"].map(|name| cluster.path(name).display().to_string());
+    cluster.done(&["ledger", "rows", "--to", &rows]);
+    cluster.done(&["ledger", "export", "--to", &records]);
+    cluster.done(&["ledger", "recompute", &records, "--rows", &rows]);
+    desk.chromium.close();
+}
+
+#[test]
+fn boxes_stretches_and_the_kept_part_are_dragged_undone_and_taken_up_again() {
+    let desk = Desk::open("现场.avi", &SCENE.split(' ').chain(["-r", "10"]).collect::<Vec<_>>());
+    let (chromium, archivist) = (&desk.chromium, &desk.archivist);
+    let editor = archivist.get(chromium.value("location.pathname").as_str().expect("a path"));
+    let typed = |name: &str| chromium.value(&format!("document.getElementById('field-{name}').value"));
+    chromium.until("wave.getContext('2d').getImageData(wave.width - 9, wave.height / 2 - 3, 1, 1).data[3] > 0");
+
+    desk.seek(2);
+    ["#forth", "#forth", "#forth", "#back"].iter().for_each(|button| chromium.click(button));
+    chromium.until("at.value.startsWith('0:02.20')");
+    desk.seek(2);
+    desk.drag("#stage", [0.1, 0.2], [0.3, 0.5]);
+    desk.drag("#drawn [data-grip=se]", [0.5, 0.5], [0.5, 8.0]);
+    desk.seek(6);
+    desk.drag("#stage", [0.2, 0.3], [0.7, 0.3]);
+    chromium.click("#to");
+    let drawn = typed("boxes");
+    chromium.click("#remove");
+    assert_eq!(typed("boxes"), "");
+    chromium.click("#undo");
+    assert_eq!(typed("boxes"), drawn);
+    desk.drag("#sound", [0.15, 0.5], [0.25, 0.5]);
+    desk.drag("#lanes", [0.998, 0.08], [0.5, 0.08]);
+    desk.seek(4);
+    chromium.until("drawn.children.length === 1 && film.muted");
+    chromium.look("story-editor");
+
+    // The line that is ticked in a transcript is muted.
+    let words = archivist.get(&editor.path.replace("/edit/", "/transcript/"));
+    archivist.submit(&words, "/transcript/", &[("lines", "1-1.5 甲：你好\n8-9 乙：我叫张三")]).ok();
+    chromium.follow(MAKE);
+    chromium.until("result.duration > 9.8 && result.duration < 10.2");
+    chromium.follow("form > .buttons a");
+    assert_eq!(typed("boxes"), drawn);
+    chromium.follow("button[data-words]");
+    chromium.click("#spoken label:last-child input");
+    chromium.until("silent.children.length === 2");
+    chromium.look("story-editor-words");
+    chromium.follow(MAKE);
+    let review = archivist.get(chromium.value("location.pathname").as_str().expect("a path"));
+    archivist.submit(&review, "/review", &[]).says("请先看过");
+    let copy = desk.world.cluster.copy_out(&desk.keep(), "masked");
+
+    let is_black = |at: u32, x: usize| {
+        decoded(&copy, &format!("-ss {at} -frames:v 1 -vf scale=10:3,format=gray -f rawvideo"))[10 + x] < 20
+    };
+    assert_eq!(
+        [(1, 1), (2, 1), (2, 6), (6, 6), (8, 6)].map(|(at, x)| is_black(at, x)),
+        [false, true, false, true, false]
+    );
+    let sound = decoded(&copy, "-vn -ar 8000 -f s8");
+    let is_silent = |at: usize| sound[at * 800..][..800].iter().all(|sample| *sample == 0);
+    assert_eq!([12, 40, 70, 85].map(is_silent), [false, true, false, true]);
+
+    archivist.submit(&editor, "/edit/", &[("method", "still"), ("start", "1"), ("muted", "1-2")]).says("不作遮挡");
+    archivist.submit(&editor, "/edit/", &[("boxes", "1@1,1,1,1")]).says("两个以上");
+    archivist.submit(&editor, "/edit/", &[("method", "still"), ("start", "1")]).ok();
+    archivist.submit(&editor, "/edit/", &[("method", "clip"), ("start", "1"), ("end", "3")]).ok();
+    assert_eq!(desk.derived().len(), 4);
+    desk.chromium.close();
+}
