@@ -114,6 +114,7 @@ export class Timeline {
     this.sight = new Span(0, desk.mask.length);
     /** @type {number[]} From 0 to 1. */
     this.loudness = [];
+    this.perSecond = 0;
     /** What the waveform shows now. */
     this.drawn = "";
     const { mask, film } = desk;
@@ -198,7 +199,7 @@ export class Timeline {
     const shown = `${this.sight} ${this.loudness.length} ${canvas.clientWidth}`;
     if (!pen || shown === this.drawn) return;
     [this.drawn, canvas.width, canvas.height] = [shown, canvas.clientWidth, canvas.clientHeight];
-    const index = (/** @type {number} */ x) => Math.floor(this.secondAt(100 * x / canvas.width) * (this.perSecond ?? 0));
+    const index = (/** @type {number} */ x) => Math.floor(this.secondAt(100 * x / canvas.width) * this.perSecond);
     pen.fillStyle = getComputedStyle(canvas).color;
     for (let x = 0; x < canvas.width && index(x) < this.loudness.length; x++) {
       const loudest = this.loudness.slice(index(x), index(x + 1) + 1).reduce((one, other) => Math.max(one, other), 0);
