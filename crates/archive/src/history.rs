@@ -89,8 +89,6 @@ impl HeadName {
 }
 
 impl Lineage {
-    /// # Errors
-    /// [`RowError`] where the rows cannot be read.
     pub fn read(rows: &dyn Rows) -> Result<Self, RowError> {
         let (mut histories, mut records) = (Vec::new(), tree::size(rows)?);
         for (_, restore) in RESTORES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)? {

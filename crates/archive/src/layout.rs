@@ -163,9 +163,6 @@ impl Names {
 }
 
 /// The heads whose names begin with `heads/` and `start`, the newest first.
-///
-/// # Errors
-/// Those of the target.
 pub async fn heads(target: &dyn Source, start: &str) -> Result<Vec<(HeadName, (Object, u64))>, Refusal> {
     let listed = target.list(&format!("heads/{}", start.trim_start_matches("heads/"))).await?;
     let mut heads: Vec<_> = listed.into_iter().filter_map(|one| Some((HeadName::parse(&one.0.name)?, one))).collect();
@@ -207,9 +204,6 @@ pub async fn check_place(
 }
 
 /// None where it is not a head of this name under this key.
-///
-/// # Errors
-/// Those of the target.
 pub async fn open_head(
     target: &dyn Source,
     key: &BackupKey,

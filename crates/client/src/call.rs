@@ -303,26 +303,17 @@ impl Client {
 
     /// Asks until there is an answer, a final refusal, or patience ends. It is sent again as it is: what changes something does so
     /// once. Its idempotency key is drawn here, unless the request brings one.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn ask<Q: Call>(&self, mut request: Q) -> Result<Q::Answer, ClientError> {
         if give_key(&mut request).is_some() { self.change(request, None).await } else { self.call(request, None).await }
     }
 
     /// Like [`ask`](Self::ask), for a request that the person who decides must sign.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn decide<Q: Decision>(&self, request: Q) -> Result<Q::Answer, ClientError> {
         let assent = request.assent().map_err(ClientError::Refused)?;
         self.agree(&assent, request).await
     }
 
     /// Like [`decide`](Self::decide), for what cannot be said from the request alone.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn agree<Q: Call>(&self, assent: &DecisionText, mut request: Q) -> Result<Q::Answer, ClientError> {
         let key = give_key(&mut request).expect("what is decided changes something");
         let signature = self.sign(assent, &convert::parsed("idempotency_key", key).map_err(ClientError::Refused)?)?;
@@ -337,9 +328,6 @@ impl Client {
     }
 
     /// The first `limit` rows of a list, page after page.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn list<Q: Paged>(&self, mut request: Q, limit: usize) -> Result<Listed<Q::Row>, ClientError> {
         let (mut rows, mut token) = (Vec::new(), Bytes::new());
         loop {

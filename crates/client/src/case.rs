@@ -32,9 +32,6 @@ impl Client {
     /// [`Self::evidence_of`], each item followed by what was derived from it: transcripts, clips, stills and copies. Second, the
     /// derived items that nobody should get unasked: those that are withdrawn, lost or in quarantine, were taken out of the case, or have a
     /// restriction or class that their original lacks.
-    ///
-    /// # Errors
-    /// As there.
     pub async fn whole_case(&self, case: &str) -> Result<(Vec<Bytes>, Vec<Bytes>), ClientError> {
         let (bound, asked) =
             (self.evidence_of(case).await?, ListCaseItemsRequest { case_id: case.to_owned(), ..Default::default() });

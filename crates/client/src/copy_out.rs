@@ -277,9 +277,6 @@ impl Client {
     }
 
     /// Ends a session, saying whether everything arrived and was verified.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn end_session(
         &self,
         key: &IdempotencyKey,

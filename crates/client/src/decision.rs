@@ -310,9 +310,6 @@ fn mandate_terms(
 /// number.
 impl Client {
     /// Approves a request for footage, as one of the roles that its chain still asks for.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn approve_request(&self, request: RequestId) -> Result<request::ApproveRequestResponse, ClientError> {
         let approve = request::ApproveRequestRequest { request_id: request.to_string(), ..Default::default() };
         self.agree(&approve.assent_by(self).await?, approve).await
@@ -331,27 +328,18 @@ impl Client {
     }
 
     /// Approves a batch of disposals: the items that it shows now, each with its basis. Another list is not what was approved.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn approve_disposal(&self, batch: BatchId) -> Result<disposal::ApproveDisposalResponse, ClientError> {
         let approve = disposal::ApproveDisposalRequest { disposal_id: batch.to_string(), ..Default::default() };
         self.agree(&approve.assent_by(self).await?, approve).await
     }
 
     /// Approves a removal: the statement of what goes, and the key of who receives it.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn approve_removal(&self, removal: RemovalId) -> Result<secret::ApproveRemovalResponse, ClientError> {
         let approve = secret::ApproveRemovalRequest { removal_id: removal.to_string(), ..Default::default() };
         self.agree(&approve.assent_by(self).await?, approve).await
     }
 
     /// Executes a removal that the receiver has signed for: the point of no return.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn execute_removal(
         &self,
         removal: RemovalId,
@@ -372,9 +360,6 @@ impl Client {
     }
 
     /// Approves a node that was proposed, by the record of its proposal.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn approve_node(&self, proposal: RecordSeq) -> Result<cluster::ApproveNodeResponse, ClientError> {
         let listed = self.ask(cluster::ListAdmissionsRequest {}).await?.admissions;
         let found = listed.into_iter().find(|admission| admission.record_seq == proposal.0);
@@ -387,9 +372,6 @@ impl Client {
     }
 
     /// Approves that the keys which voters share are replaced, by the record of the proposal.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn approve_keys(
         &self,
         proposal: RecordSeq,
@@ -400,9 +382,6 @@ impl Client {
     }
 
     /// Approves that a voter is replaced, by the record of its proposal.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn approve_voter(&self, proposal: RecordSeq) -> Result<cluster::ApproveVoterResponse, ClientError> {
         let listed = self.ask(cluster::ListVoterChangesRequest {}).await?.changes;
         let change = listed.into_iter().find(|change| change.record_seq == proposal.0);

@@ -9,9 +9,6 @@ use crate::{Client, ClientError};
 
 impl Client {
     /// Every item of the selection whose retention has ended, with what the rules say to its disposal. `found` is told their number so far.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn plan_due(&self, due: DueItems, found: impl Fn(usize) + Send) -> Result<Vec<PlannedItem>, ClientError> {
         let page_size = u32::try_from(limits::DISPOSAL_ITEMS_MAX).expect("small");
         let (mut planned, mut request) =

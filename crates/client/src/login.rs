@@ -131,18 +131,12 @@ impl Client {
     }
 
     /// Whether the caller can sign `assent` where they are, and at which consoles it can be signed.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn plan_signing(&self, assent: &DecisionText) -> Result<PlanSigningResponse, ClientError> {
         let (act, subject) = (assent.act().to_owned(), assent.subject().to_owned());
         self.ask(PlanSigningRequest { act, subject, roles: assent.roles() }).await
     }
 
     /// Sends a decision that a passkey has signed. The signed text named `key` and the time in `assertion`.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn send_signed<Q: Call>(
         &self,
         mut request: Q,

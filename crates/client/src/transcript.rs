@@ -103,9 +103,6 @@ impl Transcript {
     }
 
     /// Writes it into a folder, under a name that follows from the original's and from its text.
-    ///
-    /// # Errors
-    /// Where the folder cannot be written.
     pub fn made(&self, original_name: &str, folder: &Path) -> Result<Made, Failure> {
         let stem: String =
             original_name.chars().take(40).map(|letter| if letter.is_alphanumeric() { letter } else { '_' }).collect();

@@ -253,8 +253,6 @@ impl ProposeArchive {
 }
 
 impl Register {
-    /// # Errors
-    /// [`RowError`] where the row cannot be read.
     pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
         Ok(REGISTER.read(rows, &())?.unwrap_or_default())
     }

@@ -307,9 +307,6 @@ pub fn now(rows: &(impl Rows + ?Sized)) -> Result<UnixMillis, Stop> {
 }
 
 /// What a proposal of this item would be told: everything that is checked of one item.
-///
-/// # Errors
-/// [`Stop`] with the first reason against it.
 pub fn check_proposed(
     rows: &(impl Rows + ?Sized),
     principal: &PrincipalRow,
@@ -630,9 +627,6 @@ pub fn read(rows: &(impl Rows + ?Sized), id: BatchId) -> Result<BatchRow, Stop> 
 }
 
 /// Its items, by id.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn items(rows: &(impl Rows + ?Sized), id: BatchId) -> Result<Vec<(ItemId, BatchItemRow)>, RowError> {
     let stored = DISPOSAL_ITEMS.scan(rows, &id, None, limits::DISPOSAL_ITEMS_MAX)?;
     stored.into_iter().map(|(key, row)| Ok((erasure::last_item(DISPOSAL_ITEMS.name, &key)?, row))).collect()

@@ -144,25 +144,16 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &HolderId) -> Result<HolderRow, Sto
 }
 
 /// The folders that a station or console has had, the oldest first.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_principal(rows: &(impl Rows + ?Sized), principal: &PrincipalId) -> Result<Vec<HolderRow>, RowError> {
     Ok(HOLDERS.scan(rows, principal, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, row)| row).collect())
 }
 
 /// Who keeps these bytes.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<HolderId>, RowError> {
     crate::keeping::hold::every(|after| HOLDERS_BY_BYTES.scan(rows, &blake3, after, limits::PAGE_ROWS_MAX))
 }
 
 /// The stations that people must know of: those in service, and revoked ones until two people have closed them.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn stations(rows: &(impl Rows + ?Sized), now: UnixMillis) -> Result<Vec<StationRow>, Stop> {
     let mut stations = Vec::new();
     for mut row in every(&STATIONS, rows)? {

@@ -123,9 +123,6 @@ const LISTS: &[(&str, Act, List)] = &[
 ];
 
 /// Somebody's inbox. `wall` is the clock of the node, as a command would carry it.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn of(rows: &dyn Rows, who: &PrincipalRow, wall: UnixMillis) -> Result<Inbox, Stop> {
     let mut inbox = Inbox::default();
     for (name, _, list) in LISTS.iter().filter(|(_, act, _)| act.roles().iter().any(|role| who.roles.contains(role))) {
@@ -142,9 +139,6 @@ pub fn of(rows: &dyn Rows, who: &PrincipalRow, wall: UnixMillis) -> Result<Inbox
 }
 
 /// Whether a request is in somebody's inbox.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn is_turn(rows: &dyn Rows, who: &PrincipalRow, wall: UnixMillis, request: &RequestRow) -> Result<bool, Stop> {
     let meter = Meter::new(rows);
     let mut desk = Desk::new(&meter, who, wall)?;

@@ -285,9 +285,6 @@ pub fn sheet(rows: &(impl Rows + ?Sized), of: InspectionOf) -> Result<Sheet, Sto
 }
 
 /// The entries of one item, oldest first.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn entries(rows: &(impl Rows + ?Sized), of: InspectionOf, item: ItemId) -> Result<Vec<ResultRow>, RowError> {
     let found = INSPECTION_RESULTS.scan(rows, &(of, item), None, limits::INSPECTION_ENTRIES_MAX)?;
     Ok(found.into_iter().map(|(_, row)| row).collect())

@@ -260,9 +260,6 @@ pub fn sealed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<ItemRow, Stop
 }
 
 /// The unit of an item, also of one that is gone: whose rights reach it does not change.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn unit_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<UnitId>, RowError> {
     if let Some(row) = ITEMS.read(rows, &item)? {
         return Ok(Some(row.description.unit));

@@ -217,18 +217,12 @@ pub struct ClassifyItem {
 }
 
 /// The keeping of an item; empty if nothing was set.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn read(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow, RowError> {
     Ok(KEEPING.read(rows, &item)?.unwrap_or_default())
 }
 
 /// The same, with the restriction and the class that a derived item or a companion has from its original, also after that is gone. A lower class of
 /// its own counts only if it was set later: the legal office may find that a masked copy shows nothing private.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow, RowError> {
     let own = read(rows, item)?;
     let source = ITEMS.read(rows, &item)?.map(|row| derived::source(rows, &row.description)).transpose()?;

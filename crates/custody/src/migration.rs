@@ -31,9 +31,6 @@ const DELAYS: [(&str, &str, &str); 3] = [
 ];
 
 /// Puts the reason for delay that a record gave where it is read today. Nobody has confirmed it yet.
-///
-/// # Errors
-/// [`RowError`] where the activity cannot be read.
 pub fn carry_delay(rows: &mut dyn Rows, seq: RecordSeq, record: &Record) -> Result<(), RowError> {
     if record.act != Act::ActivityMoment || record.refused.is_some() {
         return Ok(());
@@ -51,9 +48,6 @@ pub fn carry_delay(rows: &mut dyn Rows, seq: RecordSeq, record: &Record) -> Resu
 
 /// Adds the indexes that decide retention, as `replay` has them after all records. Answers whether every row that decides
 /// retention then is what the records come to.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn index_retention(rows: &mut dyn Rows, replay: &Replay) -> Result<bool, RowError> {
     let mut sum = digest::sum(rows)?;
     for (table, key, value) in replay.rows().iter().filter(|(table, ..)| version_1::lacks(*table)) {
@@ -65,9 +59,6 @@ pub fn index_retention(rows: &mut dyn Rows, replay: &Replay) -> Result<bool, Row
 }
 
 /// Adds the indexes of items by volume, by recording and by draw.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn index_items(rows: &mut dyn Rows) -> Result<(), RowError> {
     for (item, step) in manifest_steps(rows)? {
         step.runs.iter().for_each(|run| VOLUME_ITEMS.write(rows, &(run.volume, item), &()));
@@ -82,9 +73,6 @@ pub fn index_items(rows: &mut dyn Rows) -> Result<(), RowError> {
 }
 
 /// Every step of every manifest.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn manifest_steps(rows: &dyn Rows) -> Result<Vec<(ItemId, ManifestStep)>, RowError> {
     let steps = MANIFEST.scan(rows, &(), None, usize::MAX)?;
     steps.into_iter().map(|(key, step)| Ok((item_of(MANIFEST.name, &key)?, step))).collect()

@@ -818,9 +818,6 @@ pub(crate) fn check_units(decision: &Decision<'_>, who: &PrincipalRow, row: &Req
 }
 
 /// Units of a request's items, each once.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn units(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Vec<UnitId>, RowError> {
     let mut units = Vec::new();
     for id in &row.items {

@@ -157,9 +157,6 @@ pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> R
 }
 
 /// How many items these units have of each of `count` days, the last of which holds `last`. The earliest day comes first.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn days(
     rows: &dyn Rows,
     units: &[UnitId],
@@ -195,9 +192,6 @@ pub fn units(rows: &dyn Rows, who: &PrincipalRow, asked: Option<&UnitId>) -> Res
 }
 
 /// The cases that an item is evidence of now. Its card also has those that it was bound to by mistake.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn cases(rows: &dyn Rows, item: ItemId) -> Result<Vec<CaseId>, RowError> {
     let mut cases = Vec::new();
     for (case, binding) in case::ever_of_item(rows, item)? {

@@ -26,9 +26,6 @@ use crate::{
 };
 
 /// The text that the decider signs for this command; none for a command that needs no signature.
-///
-/// # Errors
-/// [`RowError`] where what it is about cannot be read.
 pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<DecisionText>, RowError> {
     Ok(Some(match command {
         Command::ApproveRequest(approve) => {

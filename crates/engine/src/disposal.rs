@@ -61,9 +61,6 @@ pub fn permit_proof(
 }
 
 /// What shows a disk that has verified `newest` the newest checkpoint of this replica; none where it has none that is newer.
-///
-/// # Errors
-/// A fault of ours.
 pub fn checkpoint_proof(rows: &dyn Rows, newest: TreeHead) -> Result<Option<CheckpointProof>, Refusal> {
     let checkpoint = CHECKPOINT.read(rows, &()).map_err(|error| broken(&error))?;
     let Some(checkpoint) = checkpoint.filter(|row| row.size > newest.size) else { return Ok(None) };

@@ -101,9 +101,6 @@ impl StoredChunk {
     }
 
     /// One chunk of an item, sealed or under way; none where the item is gone or has it in another volume.
-    ///
-    /// # Errors
-    /// [`RowError`] where the rows cannot be read.
     pub fn one_of(
         rows: &dyn Rows,
         volume: &Arc<VolumeRow>,
@@ -120,9 +117,6 @@ impl StoredChunk {
     }
 
     /// Every chunk that an item, sealed or under way, has in a volume, in order; none where the item is gone.
-    ///
-    /// # Errors
-    /// [`RowError`] where the rows cannot be read.
     pub fn all_of(rows: &dyn Rows, volume: &VolumeRow, item: ItemId) -> Result<Vec<Self>, RowError> {
         let Some(size_bytes) = upload::stored_bytes(rows, item)? else { return Ok(Vec::new()) };
         let holder = InVolume::read(rows, volume.clone(), item)?;

@@ -259,9 +259,6 @@ impl Engine {
     }
 
     /// Marks the chunks of a volume that has too few slots left. No shard is read for that.
-    ///
-    /// # Errors
-    /// Why the catalog cannot be asked or told now.
     pub async fn mark_unreadable(&self, volume: VolumeId) -> Result<(), Refusal> {
         let mut after = None;
         loop {
@@ -273,9 +270,6 @@ impl Engine {
     }
 
     /// Tries the marked chunks of every item again, and takes the mark off those that can be read.
-    ///
-    /// # Errors
-    /// Why the catalog cannot be asked or told now.
     pub async fn recheck_losses(&self) -> Result<(), Refusal> {
         let mut after = None::<Vec<u8>>;
         loop {
@@ -299,9 +293,6 @@ impl Engine {
     }
 
     /// Abandons the volumes that have lost slots and nothing left to keep, so that their nodes can be removed.
-    ///
-    /// # Errors
-    /// Why the catalog cannot be asked or told now.
     pub async fn abandon_volumes(&self) -> Result<(), Refusal> {
         let volumes = losses::with_lost_slots(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
         for (volume, _) in volumes {
@@ -314,9 +305,6 @@ impl Engine {
     }
 
     /// Lets abandoned volumes count again whose slots have returned, if there is anything in them to keep.
-    ///
-    /// # Errors
-    /// Why the catalog cannot be asked or told now.
     pub async fn revive_volumes(&self) -> Result<(), Refusal> {
         let volumes = losses::abandoned(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
         for volume in volumes {
@@ -417,17 +405,11 @@ impl Engine {
 }
 
 /// Whether the cluster's rules know losses.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn are_tracked(rows: &dyn Rows) -> Result<bool, RowError> {
     Ok(Rules::read(rows)?.tracks_losses())
 }
 
 /// The upload that can bring a lost item back.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn copy_of(rows: &dyn Rows, item: ItemId) -> Result<Option<ItemId>, RowError> {
     if LOSSES.read(rows, &item)?.is_none() {
         return Ok(None);
@@ -436,9 +418,6 @@ pub fn copy_of(rows: &dyn Rows, item: ItemId) -> Result<Option<ItemId>, RowError
 }
 
 /// Lost items of which a copy has come, each with its upload.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn recoverable(rows: &dyn Rows) -> Result<Vec<(ItemId, ItemId)>, RowError> {
     let (mut found, mut after) = (Vec::new(), None::<Vec<u8>>);
     let is_any_lost = !LOSSES.scan(rows, &(), None, 1)?.is_empty();

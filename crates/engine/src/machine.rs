@@ -178,9 +178,6 @@ pub enum Outcome {
 
 impl Outcome {
     /// As a result.
-    ///
-    /// # Errors
-    /// The refusal, where it was refused.
     pub fn into_result(self) -> Result<Answer, Refusal> {
         match self {
             Self::Done(answer) => Ok(answer),
@@ -294,9 +291,6 @@ fn give_up(rows: &mut dyn Rows, envelope: &Envelope, error: &str) -> Result<Outc
 
 /// What a caller's earlier call under this key was answered, where it is remembered. For a caller whose access ended
 /// nothing is: they are refused, and recorded, where a new call would be.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn remembered(rows: &dyn Rows, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, RowError> {
     let row = OUTCOMES.read(rows, &(scope(rows, actor)?, idempotency.key.clone()))?;
     if row.is_some() && access_ended(rows, actor)?.is_some() {

@@ -45,9 +45,6 @@ pub(crate) struct Placed {
 
 impl Engine {
     /// Whether enough nodes and disks of an open volume seem to take shards now for a chunk in it to keep the promise.
-    ///
-    /// # Errors
-    /// [`RowError`] where the rows cannot be read.
     pub fn takes_chunks(&self, rows: &dyn Rows, volume: &VolumeRow) -> Result<bool, RowError> {
         let Some(class) = read::class(rows, &volume.class)? else { return Ok(false) };
         let avoided = self.health.avoided(self.system.clock.boottime_ms());

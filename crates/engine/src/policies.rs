@@ -61,25 +61,16 @@ impl PolicyChangeRow {
 }
 
 /// Every step, oldest first.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn changes(rows: &(impl Rows + ?Sized)) -> Result<Vec<PolicyChangeRow>, RowError> {
     Ok(POLICY_CHANGES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, row)| row).collect())
 }
 
 /// How many of them are in force.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn count(rows: &(impl Rows + ?Sized)) -> Result<usize, RowError> {
     Ok(changes(rows)?.iter().filter(|change| change.counts()).count())
 }
 
 /// The record that put the keys of the last rotation in force.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn last_rotation(rows: &(impl Rows + ?Sized)) -> Result<Option<RecordSeq>, RowError> {
     fn log(policy: &str) -> Option<&str> {
         policy.lines().find(|line| line.starts_with("log "))
@@ -89,9 +80,6 @@ pub fn last_rotation(rows: &(impl Rows + ?Sized)) -> Result<Option<RecordSeq>, R
 }
 
 /// Text of the policy by which the next checkpoint is judged; none before there is a cluster.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn current(rows: &(impl Rows + ?Sized)) -> Result<Option<String>, RowError> {
     let settled = changes(rows)?.into_iter().rfind(PolicyChangeRow::counts);
     match settled {
@@ -101,17 +89,11 @@ pub fn current(rows: &(impl Rows + ?Sized)) -> Result<Option<String>, RowError> 
 }
 
 /// The step that no checkpoint of the voters before it covers yet.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn unsettled(rows: &(impl Rows + ?Sized)) -> Result<Option<PolicyChangeRow>, RowError> {
     Ok(changes(rows)?.into_iter().rfind(|change| change.settled.is_none()))
 }
 
 /// The policy once other nodes vote; none where there is none.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn with_voters(rows: &dyn Rows, before: &[NodeId], after: &[NodeId]) -> Result<Option<Policy>, RowError> {
     let Some(policy) = current(rows)? else { return Ok(None) };
     let keys = |nodes: &[NodeId], others: &[NodeId]| {
@@ -123,9 +105,6 @@ pub fn with_voters(rows: &dyn Rows, before: &[NodeId], after: &[NodeId]) -> Resu
 }
 
 /// The policy that a published checkpoint satisfied, and the steps to it from the first one.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_checkpoint(
     rows: &(impl Rows + ?Sized),
     size: u64,
@@ -141,9 +120,6 @@ pub fn of_checkpoint(
 
 /// Whether the newest checkpoint is under another of the cluster's policies than `pinned`. So it is for a moment while
 /// voters change: a disk would refuse the checkpoint although nothing is wrong.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn is_of_other_voters(rows: &dyn Rows, pinned: PolicyFingerprint) -> Result<bool, RowError> {
     let Some(checkpoint) = crate::machine::CHECKPOINT.read(rows, &())? else { return Ok(false) };
     if of_checkpoint(rows, checkpoint.size)?.1.is_none_or(|policy| policy.fingerprint() == pinned) {
@@ -181,9 +157,6 @@ pub fn chain(rows: &dyn Rows, size: u64) -> Result<Vec<Evidence>, Refusal> {
 
 /// The proof that leads a disk from the policy `pinned` to the next one. The disk has verified `newest` records. None
 /// if there is no later policy.
-///
-/// # Errors
-/// A fault of ours.
 pub fn next_for_disk(
     rows: &dyn Rows,
     pinned: PolicyFingerprint,
@@ -212,9 +185,6 @@ pub fn next_for_disk(
 
 /// Nodes whose cosignatures the next checkpoint takes, and how many of them it needs: the voters of the policy, of whom one
 /// may be about to lose its vote, or to get it.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn cosigners(rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), RowError> {
     let Some(policy) = current(rows)? else { return Ok((Vec::new(), 0)) };
     let policy = parsed(&policy)?;
@@ -224,9 +194,6 @@ pub fn cosigners(rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), RowError> {
 }
 
 /// The key by which a node cosigns, where it is registered.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn cosigner_of(rows: &dyn Rows, node: NodeId) -> Result<Option<VerifierKey>, RowError> {
     Ok(read::node(rows, node)?.and_then(|row| row.cosigner_vkey.parse().ok()))
 }

@@ -156,9 +156,6 @@ pub fn evidence(rows: &dyn Rows, seq: RecordSeq, size: u64, note: &[u8]) -> Resu
 }
 
 /// As [`evidence`], where the policy that the checkpoint satisfies is known.
-///
-/// # Errors
-/// As there.
 pub(crate) fn evidence_under(
     rows: &dyn Rows,
     seq: RecordSeq,

@@ -58,9 +58,6 @@ pub struct Searched(BTreeMap<VolumeId, (u64, Instant)>);
 
 impl Engine {
     /// Closes the narrow volumes, so that nodes empty them.
-    ///
-    /// # Errors
-    /// Why the catalog cannot be asked or told now.
     pub async fn begin_reencoding(&self, searched: &mut Searched) -> Result<(), Refusal> {
         for volume in self.read_rows(narrow::candidates)? {
             let is_searched = searched
@@ -80,9 +77,6 @@ impl Engine {
     }
 
     /// Retires the volumes that are empty, and releases those whose shards nobody needs any more.
-    ///
-    /// # Errors
-    /// Why the catalog cannot be asked or told now.
     pub async fn end_reencoding(&self) -> Result<(), Refusal> {
         for row in self.read_rows(narrow::all)? {
             let next = match row.stage {

@@ -61,9 +61,6 @@ pub fn signed(
 }
 
 /// The turn of a node's newest word; 0 before the first.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn turn(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u64, RowError> {
     Ok(TURNS.read(rows, &node)?.unwrap_or(0))
 }

@@ -32,9 +32,6 @@ use crate::{
 
 /// Copies of a removal's items that the ledger tells of, oldest first: the spool of the station that sent each, what was
 /// handed out, what another removal put on a carrier, and backups, which hold labels and keys. What it cannot know, people tell.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
     let items: Vec<ItemId> = removals::items(rows, id)?.into_iter().map(|(item, _)| item).collect();
     let mut seqs = BTreeSet::new();

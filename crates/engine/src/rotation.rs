@@ -32,9 +32,6 @@ const BATCH_ITEMS_MAX: usize = 2 * BATCH_ITEMS;
 const DOMAIN: &[u8] = b"strongroom key step v1\n";
 
 /// The keys that a node is to hold: for a voter those in force and those that are approved, for any other node none.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn due_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<NewKeys>, RowError> {
     let Some(newest) = rotation::newest(rows)? else { return Ok(Vec::new()) };
     let votes = read::voters(rows)?.contains(&node);

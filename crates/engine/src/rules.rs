@@ -19,9 +19,6 @@ pub const RAISES_WITHOUT_LOST: u32 = 3;
 const KNOWN: Table<NodeId, u32> = Table::new(214, "known_rules");
 
 /// The version by which the cluster decides now.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn version(rows: &(impl Rows + ?Sized)) -> Result<u32, RowError> {
     Ok(Rules::read(rows)?.0)
 }
@@ -48,9 +45,6 @@ pub fn refuse_unknown(rows: &(impl Rows + ?Sized)) -> Result<(), RowError> {
 }
 
 /// The newest version that a node's program knows, as it said last.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn known(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u32, RowError> {
     Ok(KNOWN.read(rows, &node)?.unwrap_or(1))
 }
@@ -72,9 +66,6 @@ pub enum Awaited {
 }
 
 /// The newer version that the awaited nodes all know, if there is one.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn next(rows: &dyn Rows, awaited: Awaited) -> Result<Option<u32>, RowError> {
     let away = if awaited == Awaited::NotLost { unreachable::away(rows)? } else { Vec::new() };
     let is_lost = |node| away.iter().any(|row| row.lost && row.part == Part { node, disk: None });

@@ -65,9 +65,6 @@ pub enum SuccessionError {
 }
 
 /// Every replacement that the voters before it have cosigned, oldest first.
-///
-/// # Errors
-/// A fault of ours.
 pub fn all(rows: &dyn Rows) -> Result<Vec<Succession>, Refusal> {
     let steps = policies::changes(rows).map_err(|error| broken(&error))?;
     steps.iter().filter(|step| step.counts()).map(|step| shown(rows, step)).collect()

@@ -58,9 +58,6 @@ impl Engine {
 }
 
 /// A checkpoint that covers `size` records: the witnesses' if it does, or else the voters' newest.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn best_checkpoint(rows: &dyn Rows, size: u64) -> Result<Option<CheckpointRow>, RowError> {
     Ok(WITNESSED.read(rows, &())?.into_iter().chain(CHECKPOINT.read(rows, &())?).find(|row| row.size >= size))
 }

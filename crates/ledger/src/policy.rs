@@ -295,17 +295,11 @@ impl Policy {
 
     /// Whether a signed checkpoint counts: canonical, of this log, every signature line known and valid, and enough
     /// of them.
-    ///
-    /// # Errors
-    /// [`VerifyError`] naming the first thing that is wrong.
     pub fn verify(&self, note: &[u8]) -> Result<VerifiedCheckpoint, VerifyError> {
         self.verify_signed(&SignedCheckpoint::parse_canonical(note)?)
     }
 
     /// [`Policy::verify`] for what is parsed already.
-    ///
-    /// # Errors
-    /// [`VerifyError`] naming the first thing that is wrong.
     pub fn verify_signed(&self, signed: &SignedCheckpoint) -> Result<VerifiedCheckpoint, VerifyError> {
         self.check_log_signature(signed)?;
         let checkpoint = signed.checkpoint();

@@ -199,9 +199,6 @@ impl TlogProof {
     }
 
     /// Whether `leaf` is in the log that `policy` speaks of.
-    ///
-    /// # Errors
-    /// [`ProofError`] naming the first thing that is wrong.
     pub fn verify(&self, leaf: &Leaf, policy: &Policy) -> Result<VerifiedCheckpoint, ProofError> {
         if self.extra.as_ref().is_some_and(|extra| *extra != leaf.to_bytes()) {
             return Err(ProofError::ExtraNotLeaf);

@@ -138,9 +138,6 @@ pub fn size(rows: &dyn Rows) -> Result<u64, RowError> {
 }
 
 /// The head of the whole tree.
-///
-/// # Errors
-/// [`RowError`] where rows cannot be read.
 pub fn head(rows: &dyn Rows) -> Result<TreeHead, RowError> {
     let size = size(rows)?;
     let root = with_hashes(rows, |hashes| tlog_tiles::tree_hash(size, hashes))?;
@@ -148,9 +145,6 @@ pub fn head(rows: &dyn Rows) -> Result<TreeHead, RowError> {
 }
 
 /// The root of the first `size` leaves.
-///
-/// # Errors
-/// [`TreeError`] where the tree is smaller or rows cannot be read.
 pub fn root(rows: &dyn Rows, size: u64) -> Result<TreeHash, TreeError> {
     check_size(rows, size)?;
     let root = with_hashes(rows, |hashes| tlog_tiles::tree_hash(size, hashes))?;
@@ -188,9 +182,6 @@ pub fn consistency_proof(rows: &dyn Rows, old_size: u64, new_size: u64) -> Resul
 }
 
 /// The leaf of record `seq`.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<Leaf>, RowError> {
     LEAVES.read(rows, &seq)
 }

@@ -121,9 +121,6 @@ impl Backup {
 }
 
 /// Makes a replica of a backup, in an empty folder; `part` opens the backup's parts. After an error the folder is of no use.
-///
-/// # Errors
-/// [`LoadError`].
 pub fn load<R: Read>(
     config: &MetastoreConfig,
     (applier, signers): (Arc<dyn Applier>, &dyn StateSigners),

@@ -329,9 +329,6 @@ pub struct ReadRows<'a> {
 
 impl ReadRows<'_> {
     /// Index of the entry after which the rows stood so; 0 before the first.
-    ///
-    /// # Errors
-    /// [`RowError`] where the store fails.
     pub fn applied_index(&self) -> Result<u64, RowError> {
         let read = || {
             let cf = self.rows.live.cf(META)?;

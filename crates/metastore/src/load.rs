@@ -36,9 +36,6 @@ impl Load {
     }
 
     /// Takes every row out of a small state, to be changed and added again.
-    ///
-    /// # Errors
-    /// [`StoreError`] where the state cannot be read or written.
     pub fn take_all(&mut self) -> Result<MemoryRows, StoreError> {
         let (mut all, mut changes) = (MemoryRows::default(), Vec::new());
         for table in (0..=u8::MAX).map(TableId) {
@@ -54,9 +51,6 @@ impl Load {
     }
 
     /// Adds rows whose keys are not in the state.
-    ///
-    /// # Errors
-    /// [`StoreError`] where the state cannot be written.
     pub fn add(&mut self, rows: &MemoryRows) -> Result<(), StoreError> {
         let mut changes = Vec::new();
         for (table, key, value) in rows.iter() {
@@ -67,9 +61,6 @@ impl Load {
     }
 
     /// Sorts everything into the last level, where old rows are in a state that has grown over years.
-    ///
-    /// # Errors
-    /// [`StoreError`] where the state cannot be written.
     pub fn finish(self) -> Result<(), StoreError> {
         self.view.live.compact_all()
     }

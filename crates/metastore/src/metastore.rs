@@ -628,9 +628,6 @@ impl Metastore {
 
     /// Reads all rows and computes their digest anew, with the entry after which they stand so. Differs from the
     /// digest that is kept only if the database is damaged.
-    ///
-    /// # Errors
-    /// [`StoreError`] where the database fails.
     pub async fn recompute_digest(&self) -> Result<(u64, StateDigest), StoreError> {
         let view = self.view();
         blocking(move || view.live.recompute_digest()).await
@@ -746,9 +743,6 @@ impl Metastore {
     // --- Handlers of MetaService, called by the node's gRPC service ---
 
     /// `Append`.
-    ///
-    /// # Errors
-    /// [`HandleError`], which turns into a status.
     pub async fn handle_append(&self, from: NodeId, request: AppendRequest) -> Result<AppendResponse, HandleError> {
         let row = encoding::from_bytes::<AppendRow>("an append", &request.request_cbor)?;
         let request = AppendEntriesRequest::from(row);
@@ -762,9 +756,6 @@ impl Metastore {
     }
 
     /// `Vote`.
-    ///
-    /// # Errors
-    /// [`HandleError`], which turns into a status.
     pub async fn handle_vote(&self, from: NodeId, request: VoteRequest) -> Result<VoteResponse, HandleError> {
         let row = encoding::from_bytes::<VoteAskRow>("a vote", &request.request_cbor)?;
         let request = openraft::raft::VoteRequest::from(row);
@@ -775,9 +766,6 @@ impl Metastore {
     }
 
     /// `SignState`: signs the state after an entry, where this node had the same.
-    ///
-    /// # Errors
-    /// [`HandleError`], which turns into a status.
     pub async fn handle_sign_state(&self, request: SignStateRequest) -> Result<SignStateResponse, HandleError> {
         let digest = StateDigest::try_from(request.digest.as_ref());
         let digest = digest.map_err(|error| EncodingError { what: "a state's digest", detail: error.to_string() })?;
@@ -787,9 +775,6 @@ impl Metastore {
     }
 
     /// `InstallSnapshot`: receives, checks, makes durable, and only then lets Raft know.
-    ///
-    /// # Errors
-    /// [`HandleError`], which turns into a status.
     pub async fn handle_install_snapshot<S>(
         &self,
         from: NodeId,
@@ -828,9 +813,6 @@ impl Metastore {
     }
 
     /// `Propose`: takes the batch if this node leads, and never sends it on.
-    ///
-    /// # Errors
-    /// [`HandleError`], which turns into a status.
     pub async fn handle_propose(&self, from: NodeId, request: ProposeRequest) -> Result<ProposeResponse, HandleError> {
         let commands = encoding::from_bytes::<OpaquesRow>("a batch", &request.batch_cbor)?.items;
         let bytes = commands.iter().map(|command| command.0.len()).sum::<usize>();
@@ -847,9 +829,6 @@ impl Metastore {
     }
 
     /// `ReadIndex`: answers if this node leads, and never asks on.
-    ///
-    /// # Errors
-    /// [`HandleError`], which turns into a status.
     pub async fn handle_read_index(&self, _: ReadIndexRequest) -> Result<ReadIndexResponse, HandleError> {
         let log_index = self.inner.reader_for_peers.read_index().await?;
         Ok(ReadIndexResponse { log_index })

@@ -166,9 +166,6 @@ pub fn is_old(folder: &Path) -> bool {
 }
 
 /// The [name](Changes::name) of the changes that a migration made this folder with; none where it made none, or did not finish.
-///
-/// # Errors
-/// [`StoreError`] where the folder cannot be read.
 pub fn mark(folder: &Path) -> Result<Option<String>, StoreError> {
     Ok(durable::read_file(&folder.join(MARK_FILE))?.map(|mark| String::from_utf8_lossy(&mark).into_owned()))
 }

@@ -80,9 +80,6 @@ impl Replica {
     }
 
     /// The newest term that it has voted in or heard of.
-    ///
-    /// # Errors
-    /// [`StoreError`] where the log cannot be read.
     pub fn term(&self) -> Result<u64, StoreError> {
         Ok(self.log.vote()?.map_or(0, |vote| vote.leader_id.term))
     }
@@ -94,9 +91,6 @@ impl Replica {
     }
 
     /// Reads all rows, and answers whether they add up to the digest that is kept of them.
-    ///
-    /// # Errors
-    /// [`StoreError`] where they cannot be read.
     pub fn has_its_digest(&self) -> Result<bool, StoreError> {
         Ok(self.state.view().live.recompute_digest()? == self.state.digest())
     }

@@ -66,15 +66,9 @@ pub trait StateSigners: Send + Sync + 'static {
     fn proof(&self, rows: &dyn Rows, state: &StateAfter, signatures: &[Vec<u8>]) -> Result<Option<Vec<u8>>, String>;
 
     /// Whether a proof shows to a node with these rows, or with none, that most voters signed a state.
-    ///
-    /// # Errors
-    /// Why not.
     fn check(&self, rows: &dyn Rows, state: &StateAfter, proof: &[u8]) -> Result<(), String>;
 
     /// Whether the ledger in `next` continues the one in `rows`, and the checkpoint (size and root) that this node cosigned last.
-    ///
-    /// # Errors
-    /// Why not.
     fn continues(&self, rows: &dyn Rows, cosigned: Option<(u64, [u8; 32])>, next: &dyn Rows) -> Result<(), String>;
 }
 

@@ -338,9 +338,6 @@ pub fn server(
 }
 
 /// As [`server`], for the port of the other nodes, whose connections may carry shards.
-///
-/// # Errors
-/// As there.
 pub fn peer_server(
     own: Arc<CertificateFiles>,
     callers: &TrustedAuthority,
@@ -375,9 +372,6 @@ pub type RegisteredKeys = Arc<dyn Fn(&str, &KeyHash) -> bool + Send + Sync>;
 
 /// As [`client`], for calls to other nodes: it takes a node only with the key that the node is registered with. An older one, or one that
 /// somebody had certified since, is another's.
-///
-/// # Errors
-/// As there.
 pub fn peer_client(
     own: Arc<CertificateFiles>,
     servers: &TrustedAuthority,

@@ -307,9 +307,6 @@ impl RawConfig {
 
 impl Config {
     /// Reads and checks a configuration file.
-    ///
-    /// # Errors
-    /// [`ConfigError`].
     pub fn load(file: &Path) -> Result<Self, ConfigError> {
         RawConfig::read(file)?.check(file)
     }

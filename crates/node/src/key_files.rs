@@ -18,18 +18,12 @@ use crate::{Config, keys::read_secret, offline};
 const PREFIX: &str = "kek-";
 
 /// Keeps a key beside the guard; durable when it returns.
-///
-/// # Errors
-/// Where the file cannot be written.
 pub fn put(guard: &Path, kek: &KeyEncryptionKey) -> Result<(), PkiError> {
     let text = Zeroizing::new(hex::encode(kek.expose()));
     pki::write_secret(&guard.with_file_name(format!("{PREFIX}{}", kek.id())), text.as_bytes())
 }
 
 /// Every key that is kept. A file that is damaged is left out: a voter gets that key again from the others.
-///
-/// # Errors
-/// Where the folder cannot be read.
 pub fn read(config: &Config) -> anyhow::Result<Vec<KeyEncryptionKey>> {
     let folder = config.keys.guard.with_file_name(".");
     let entries = match std::fs::read_dir(&folder) {

@@ -227,9 +227,6 @@ impl BagProof {
     }
 
     /// Whether the record is in the ledger, under the proof's own policies.
-    ///
-    /// # Errors
-    /// [`ReceiptError`] naming the first thing that is wrong.
     pub fn verify(&self, reader: &impl RecordFacts) -> Result<VerifiedCheckpoint, ReceiptError> {
         check_voter_changes(&self.voter_changes, &self.evidence.policy, reader)?;
         self.evidence.verify().map_err(ReceiptError::Seal)

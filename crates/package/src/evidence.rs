@@ -32,9 +32,6 @@ pub enum EvidenceError {
 
 impl Evidence {
     /// Whether the record is in the ledger of its policy.
-    ///
-    /// # Errors
-    /// [`EvidenceError`] naming the first thing that is wrong.
     pub fn verify(&self) -> Result<VerifiedCheckpoint, EvidenceError> {
         if commitment::commit(&self.salt, &self.record) != self.leaf.commitment {
             return Err(EvidenceError::OtherRecord(self.leaf.seq));

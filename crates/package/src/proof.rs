@@ -131,9 +131,6 @@ impl<T: Provable> Proof<T> {
     }
 
     /// Whether the proof holds under its own policy.
-    ///
-    /// # Errors
-    /// [`ProofError`] naming the first thing that is wrong.
     pub fn verify(&self, reader: &impl Records<T>) -> Result<T::Verdict, ProofError> {
         let mut records = Vec::<(&Evidence, T::Facts)>::new();
         let mut newest = None::<VerifiedCheckpoint>;

@@ -219,9 +219,6 @@ impl Receipt {
     }
 
     /// Whether the receipt proves, under its own policies, that the item was sealed.
-    ///
-    /// # Errors
-    /// [`ReceiptError`] naming the first thing that is wrong.
     pub fn verify(&self, reader: &impl RecordFacts) -> Result<VerifiedCheckpoint, ReceiptError> {
         let SealFacts { cluster, policy, .. } = self.facts;
         let checkpoint = self.seal.verify().map_err(ReceiptError::Seal)?;

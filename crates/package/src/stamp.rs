@@ -116,9 +116,6 @@ pub fn request(digest: &Sha256Digest, nonce: u64) -> Vec<u8> {
 }
 
 /// Verifies a `TimeStampResp` for `digest`. Whoever made the request gives its `nonce`.
-///
-/// # Errors
-/// [`StampError`] naming the first thing that is wrong.
 pub fn verify(
     reply: &[u8],
     digest: &Sha256Digest,
@@ -139,9 +136,6 @@ pub fn verify(
 }
 
 /// Like [`verify`], as rules before version 4 decide: DER only, and only certificates that webpki takes.
-///
-/// # Errors
-/// [`StampError`] naming the first thing that is wrong.
 pub fn verify_narrowly(
     reply: &[u8],
     digest: &Sha256Digest,

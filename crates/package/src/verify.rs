@@ -62,9 +62,6 @@ impl fmt::Display for Trust {
 ///
 /// `policy` must have come from somewhere else than the receipt: published, printed on a stamped letter, or kept.
 /// It may be a history of several policies.
-///
-/// # Errors
-/// [`ReceiptError`] naming the first thing that is wrong.
 pub fn verify_receipt(
     receipt: &[u8],
     file: Option<&mut dyn Read>,

@@ -126,9 +126,6 @@ pub fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
 // --- Asking ---
 
 /// Sends a request and waits for its one answer.
-///
-/// # Errors
-/// What the other side refused, or why it was not reached.
 pub async fn ask<Q: Call>(channel: Channel, request: Request<Q>) -> Result<Response<Q::Answer>, Status> {
     let answer = ask_outgoing(channel, Q::PATH, request.map(|message| Box::new(message) as Outgoing)).await?;
     let (metadata, message, extensions) = answer.into_parts();
@@ -154,9 +151,6 @@ fn ask_outgoing(
 }
 
 /// Sends a stream and waits for its one answer.
-///
-/// # Errors
-/// What the other side refused, or why it was not reached.
 pub async fn send<Q: Call>(
     channel: Channel,
     requests: Request<impl Stream<Item = Q> + Send + 'static>,
@@ -166,17 +160,11 @@ pub async fn send<Q: Call>(
 }
 
 /// Sends a request and gives the stream that it is answered with.
-///
-/// # Errors
-/// What the other side refused, or why it was not reached.
 pub async fn listen<Q: Call>(channel: Channel, request: Request<Q>) -> Result<Response<Streaming<Q::Answer>>, Status> {
     talk(channel, request.map(tokio_stream::once)).await
 }
 
 /// Sends a stream and gives the stream that it is answered with.
-///
-/// # Errors
-/// What the other side refused, or why it was not reached.
 pub async fn talk<Q: Call>(
     channel: Channel,
     requests: Request<impl Stream<Item = Q> + Send + 'static>,

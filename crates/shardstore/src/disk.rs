@@ -303,17 +303,11 @@ impl Disk {
     }
 
     /// See [`crate::ShardStore::put`].
-    ///
-    /// # Errors
-    /// As there.
     pub async fn put(&self, shard: PutShard) -> Result<(), PutError> {
         self.store(shard, OtherContent::Stays).await
     }
 
     /// See [`crate::DiskKeeper::mend`].
-    ///
-    /// # Errors
-    /// As there.
     pub async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
         self.store(shard, OtherContent::GivesWay).await
     }
@@ -332,25 +326,16 @@ impl Disk {
     }
 
     /// See [`crate::ShardStore::get`].
-    ///
-    /// # Errors
-    /// As there.
     pub async fn get(&self, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
         self.read(address, Source::Any).await
     }
 
     /// See [`crate::DiskKeeper::scrub`].
-    ///
-    /// # Errors
-    /// As there.
     pub async fn scrub(&self, address: &ShardAddress) -> Result<ShardHeader, GetError> {
         self.read(address, Source::Medium).await.map(|shard| *shard.header())
     }
 
     /// See [`crate::DiskKeeper::list`].
-    ///
-    /// # Errors
-    /// As there.
     pub async fn list(&self, after: Option<ShardAddress>, limit: usize) -> Result<Vec<ListedShard>, ListError> {
         if let Some(why) = self.why_not_yet() {
             return Err(ListError::DiskUnavailable { disk: self.shared.disk, why });
@@ -362,9 +347,6 @@ impl Disk {
     }
 
     /// See [`crate::DiskKeeper::erase`].
-    ///
-    /// # Errors
-    /// As there.
     pub async fn erase(&self, permit: &ErasePermit) -> Result<Erasure, EraseError> {
         let disk = self.shared.disk;
         match permit.disk() {

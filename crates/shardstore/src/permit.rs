@@ -227,9 +227,6 @@ impl ErasePermit {
     /// has to remember, durably, before it erases.
     ///
     /// A permit that was used before verifies again: what it names is gone, and erasing it again does nothing.
-    ///
-    /// # Errors
-    /// [`PermitError`] naming the first thing that is wrong.
     pub fn verify(trust: &DiskTrust, proof: &PermitProof) -> Result<(Self, TreeHead), PermitError> {
         let seq = proof.leaf.seq;
         let Permitted { cluster, root, count, kind } = permitted(&proof.record)?;

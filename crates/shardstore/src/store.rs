@@ -30,9 +30,6 @@ pub trait ShardStore: Send + Sync {
 #[async_trait]
 pub trait DiskKeeper: ShardStore {
     /// Reads a shard from the medium, whatever memory remembers of it, verifies it and leaves it where it is.
-    ///
-    /// # Errors
-    /// [`GetError`].
     async fn scrub(&self, disk: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError>;
 
     /// Stores a shard that was made anew out of the others. Other content under its address, which a put leaves alone, gives
@@ -43,9 +40,6 @@ pub trait DiskKeeper: ShardStore {
     async fn mend(&self, shard: PutShard) -> Result<(), PutError>;
 
     /// Up to `limit` shards of a disk in the order of their addresses, from `after` (exclusive) on.
-    ///
-    /// # Errors
-    /// [`ListError`].
     async fn list(
         &self,
         disk: DiskId,

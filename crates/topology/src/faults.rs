@@ -173,9 +173,6 @@ pub(crate) fn most_bad_in_a_chunk(
 }
 
 /// Gives the queue of data version 1 its order of urgency. Only a migration calls it.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn index_queue(rows: &mut dyn Rows) -> Result<(), RowError> {
     let queued = read::all(&REPAIRS, rows, &())?;
     if let Some(since) = queued.iter().map(|row| row.first_seen).min() {
@@ -310,9 +307,6 @@ fn of_chunk(
 }
 
 /// Slots of a chunk whose shards wait for repair.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn bad_slots(
     rows: &dyn Rows,
     volume: &VolumeRow,
@@ -323,9 +317,6 @@ pub fn bad_slots(
 }
 
 /// Up to `limit` shards that wait for repair, by volume, slot, item and chunk.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn queue(rows: &dyn Rows, limit: usize) -> Result<Vec<RepairRow>, RowError> {
     let limit = limit.min(limits::PAGE_ROWS_MAX);
     Ok(REPAIRS.scan(rows, &(), None, limit)?.into_iter().map(|(_, row)| row).collect())
@@ -342,9 +333,6 @@ pub struct Waiting {
 }
 
 /// Up to `limit` shards of a disk that wait for repair, those of chunks with the fewest spares first.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn on_disk(rows: &dyn Rows, disk: DiskId, after: Option<&[u8]>, limit: usize) -> Result<Vec<Waiting>, RowError> {
     let stored = REPAIRS_BY_DISK.scan(rows, &disk, after, limit)?;
     Ok(stored
@@ -354,9 +342,6 @@ pub fn on_disk(rows: &dyn Rows, disk: DiskId, after: Option<&[u8]>, limit: usize
 }
 
 /// Whether a shard waits for repair.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn waits(
     rows: &dyn Rows,
     volume: VolumeId,
@@ -368,25 +353,16 @@ pub fn waits(
 }
 
 /// Shards of a node that wait for repair.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn bad_on_node(rows: &dyn Rows, node: NodeId) -> Result<u64, RowError> {
     Ok(BAD_ON_NODE.read(rows, &node)?.unwrap_or(0))
 }
 
 /// Shards that wait for repair, whatever node they are on.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn queued(rows: &dyn Rows) -> Result<u64, RowError> {
     Ok(read::all(&BAD_ON_NODE, rows, &())?.into_iter().sum())
 }
 
 /// Since when something has waited for repair without a break; none where nothing does.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn repairing_since(rows: &dyn Rows) -> Result<Option<UnixMillis>, RowError> {
     REPAIRING_SINCE.read(rows, &())
 }

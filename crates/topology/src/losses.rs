@@ -25,33 +25,21 @@ use crate::{
 };
 
 /// Whether a volume is abandoned.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn is_abandoned(rows: &dyn Rows, volume: VolumeId) -> Result<bool, RowError> {
     Ok(ABANDONED.read(rows, &volume)?.is_some())
 }
 
 /// Every abandoned volume.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn abandoned(rows: &dyn Rows) -> Result<Vec<VolumeId>, RowError> {
     read::all(&ABANDONED, rows, &())
 }
 
 /// Whether any volume is abandoned.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn any_abandoned(rows: &dyn Rows) -> Result<bool, RowError> {
     Ok(!ABANDONED.scan(rows, &(), None, 1)?.is_empty())
 }
 
 /// Closed volumes with a lost slot that are not abandoned, each with whether too few slots are left to read it.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn with_lost_slots(rows: &dyn Rows) -> Result<Vec<(VolumeRow, bool)>, RowError> {
     let (standing, mut found) = (Standing::read(rows)?, Vec::new());
     read::each_volume(rows, |volume| {

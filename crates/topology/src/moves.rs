@@ -374,33 +374,21 @@ pub(crate) fn class_of(rows: &dyn Rows, volume: &VolumeRow) -> Result<ClassRow, 
 }
 
 /// Slots that are on their way, by volume.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn under_way(rows: &dyn Rows) -> Result<Vec<MoveRow>, RowError> {
     read::all(&MOVES, rows, &())
 }
 
 /// The slot of a volume that is on its way.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn of_volume(rows: &dyn Rows, volume: VolumeId) -> Result<Option<MoveRow>, RowError> {
     MOVES.read(rows, &volume)
 }
 
 /// Slots of a volume that lack what an old place may still have.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn old_places(rows: &dyn Rows, volume: VolumeId) -> Result<Vec<MoveRow>, RowError> {
     read::all(&OLD_PLACES, rows, &volume)
 }
 
 /// Everything that has to come to its new place: slots on their way, then those that lack what an old place may still have.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn coming(rows: &dyn Rows) -> Result<Vec<MoveRow>, RowError> {
     let mut coming = under_way(rows)?;
     coming.extend(read::all(&OLD_PLACES, rows, &())?);
@@ -408,44 +396,29 @@ pub fn coming(rows: &dyn Rows) -> Result<Vec<MoveRow>, RowError> {
 }
 
 /// Whether a move still stands as it was planned.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn stands(rows: &dyn Rows, row: &MoveRow) -> Result<bool, RowError> {
     Ok(MOVES.read(rows, &row.volume)? == Some(*row) || OLD_PLACES.read(rows, &row.old_place())? == Some(*row))
 }
 
 /// Whether a disk is still one of a node's, so that what it holds may be had again.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn may_return(rows: &dyn Rows, slot: &Slot) -> Result<bool, RowError> {
     let node = NODES.read(rows, &slot.node)?.filter(|node| node.state != NodeState::Removed);
     Ok(node.is_some_and(|node| node.disks.iter().any(|disk| disk.id == slot.disk)))
 }
 
 /// The slots of a volume that are not lost.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn alive_slots(rows: &dyn Rows, volume: &VolumeRow) -> Result<Vec<Slot>, RowError> {
     let standing = Standing::read(rows)?;
     Ok(volume.slots.iter().filter(|slot| standing.is_alive(slot)).copied().collect())
 }
 
 /// Losses of slots that a volume still survives; none where it cannot be read as it is, or is not there.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn spares(rows: &dyn Rows, volume: VolumeId) -> Result<Option<usize>, RowError> {
     let standing = Standing::read(rows)?;
     Ok(VOLUMES.read(rows, &volume)?.and_then(|volume| standing.spares(&volume)))
 }
 
 /// Up to `limit` places that were left and that no row names: what a permit may let disks erase.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn left(rows: &dyn Rows, limit: usize) -> Result<Vec<LeftPlace>, RowError> {
     let kept_below = META.read(rows, &())?.and_then(|meta| meta.kept_below).unwrap_or(VolumeId(0));
     let (mut left, mut after) = (Vec::new(), None::<Vec<u8>>);
@@ -502,9 +475,6 @@ impl Waiting {
 }
 
 /// Whether anything that carries slots is lost or drained.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn are_wanted(rows: &dyn Rows) -> Result<bool, RowError> {
     let standing = Standing::read(rows)?;
     let slots =
@@ -519,9 +489,6 @@ pub fn are_wanted(rows: &dyn Rows) -> Result<bool, RowError> {
 
 /// Volumes with slots that have to go elsewhere, those with the fewest spares first. `seen` says what takes nothing now; volumes that
 /// it names do not matter.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn waiting(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<Waiting>, RowError> {
     let standing = Standing::read(rows)?;
     let avoided = standing.avoided(seen);
@@ -547,9 +514,6 @@ pub fn waiting(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<Waiting>, RowErr
 }
 
 /// What the volumes of each class survive once everything has gone that can, and how many volumes still have slots that cannot stay.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn afterwards(rows: &dyn Rows, seen: &PlanMoves) -> Result<(Vec<ClassRisk>, u64), RowError> {
     let standing = Standing::read(rows)?;
     let avoided = standing.avoided(seen);
@@ -591,9 +555,6 @@ pub struct ClassRisk {
 }
 
 /// What the volumes of each class survive where these nodes and disks are away as well, and the `full` disks take nothing.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn risks(rows: &dyn Rows, without: &[Part], full: &[DiskId]) -> Result<Vec<ClassRisk>, RowError> {
     let standing = Standing::read(rows)?;
     let gone = |slot: &Slot| without.iter().any(|part| part.has(slot));

@@ -54,9 +54,6 @@ pub fn is_narrow(class: &ClassRow, volume: &VolumeRow, chunk_bytes: usize) -> bo
 }
 
 /// Volumes with footage that is narrow, or may be: one of whole chunks usually has only short ones.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn candidates(rows: &dyn Rows) -> Result<Vec<VolumeRow>, RowError> {
     let mut found = Vec::new();
     read::each_volume(rows, |volume| {
@@ -74,9 +71,6 @@ pub fn candidates(rows: &dyn Rows) -> Result<Vec<VolumeRow>, RowError> {
 }
 
 /// Bytes of originals that are known to wait, at most.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn waiting_bytes(rows: &dyn Rows) -> Result<u64, RowError> {
     let waiting = |volume: &VolumeRow| {
         Ok(match of_volume(rows, volume.id)? {
@@ -89,9 +83,6 @@ pub fn waiting_bytes(rows: &dyn Rows) -> Result<u64, RowError> {
 }
 
 /// Whether the nodes and disks that take shards now can carry the scheme of every class.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn has_width(rows: &dyn Rows, seen: &PlanMoves) -> Result<bool, RowError> {
     let standing = Standing::read(rows)?;
     let avoided = standing.avoided(seen);
@@ -99,30 +90,20 @@ pub fn has_width(rows: &dyn Rows, seen: &PlanMoves) -> Result<bool, RowError> {
     Ok(read::classes(rows)?.iter().all(|class| candidates.widest(class) == Some(class.widest)))
 }
 
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn all(rows: &dyn Rows) -> Result<Vec<Reencoding>, RowError> {
     read::all(&REENCODINGS, rows, &())
 }
 
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn of_volume(rows: &dyn Rows, volume: VolumeId) -> Result<Option<Reencoding>, RowError> {
     REENCODINGS.read(rows, &volume)
 }
 
 /// Whether a volume is empty for good.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn is_retired(rows: &dyn Rows, volume: VolumeId) -> Result<bool, RowError> {
     Ok(of_volume(rows, volume)?.is_some_and(|row| row.stage != Stage::Leaving))
 }
 
 /// Whether a permit can ever cover its places. Those from before a restore may hold footage that the rows do not know.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn is_releasable(rows: &dyn Rows, volume: VolumeId) -> Result<bool, RowError> {
     Ok(Some(volume) >= META.read(rows, &())?.and_then(|meta| meta.kept_below))
 }

@@ -17,26 +17,17 @@ use crate::{
 };
 
 /// One node, removed ones included.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn node(rows: &dyn Rows, node: NodeId) -> Result<Option<NodeRow>, RowError> {
     NODES.read(rows, &node)
 }
 
 /// Every node that was ever registered, by id.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn nodes(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
     all(&NODES, rows, &())
 }
 
 /// What plans are made for: a line for each node with its disks, for each class, and for what counts as lost. Where nodes are reached and
 /// what they are called does not matter, nor does what they hold: that changes all the time.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn shape(rows: &dyn Rows) -> Result<Vec<String>, RowError> {
     let mut shape = Vec::new();
     for node in nodes(rows)?.iter().filter(|node| node.state != NodeState::Removed) {
@@ -54,49 +45,31 @@ pub fn shape(rows: &dyn Rows) -> Result<Vec<String>, RowError> {
 }
 
 /// Whether a disk was removed from its node for good. It does not come back into service.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn is_removed_disk(rows: &dyn Rows, node: NodeId, disk: DiskId) -> Result<bool, RowError> {
     Ok(REMOVED_DISKS.read(rows, &(node, disk))?.is_some())
 }
 
 /// The voters of the metadata group, by id.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn voters(rows: &dyn Rows) -> Result<Vec<NodeId>, RowError> {
     Ok(nodes(rows)?.into_iter().filter(|node| node.voter).map(|node| node.id).collect())
 }
 
 /// One class.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn class(rows: &dyn Rows, name: &ClassName) -> Result<Option<ClassRow>, RowError> {
     CLASSES.read(rows, name)
 }
 
 /// Every class, by name.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn classes(rows: &dyn Rows) -> Result<Vec<ClassRow>, RowError> {
     all(&CLASSES, rows, &())
 }
 
 /// One volume, open or closed.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn volume(rows: &dyn Rows, volume: VolumeId) -> Result<Option<VolumeRow>, RowError> {
     VOLUMES.read(rows, &volume)
 }
 
 /// Up to `limit` volumes by id, after the one given.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn volumes(rows: &dyn Rows, after: Option<VolumeId>, limit: usize) -> Result<Vec<VolumeRow>, RowError> {
     let after = after.map(|volume| volume.to_bytes());
     Ok(VOLUMES.scan(rows, &(), after.as_deref(), limit)?.into_iter().map(|(_, volume)| volume).collect())
@@ -136,18 +109,12 @@ pub fn open_volumes_of_all_classes(rows: &dyn Rows) -> Result<Vec<VolumeRow>, Ro
 }
 
 /// How many shards of an item in a volume were found bad and wait for repair; counting ends at a page for each slot.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn bad_shards_of(rows: &dyn Rows, volume: VolumeId, item: ItemId) -> Result<usize, RowError> {
     // Nothing happened to what a chunk counted without.
     Ok(repairs_of(rows, volume, item)?.iter().filter(|shard| shard.kind != FaultKind::Absent).count())
 }
 
 /// Slots whose shards of an item wait for repair, by chunk; at most a page for each slot.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn bad_slots_of(
     rows: &dyn Rows,
     volume: VolumeId,

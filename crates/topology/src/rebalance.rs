@@ -81,17 +81,11 @@ pub(crate) fn plan(rows: &mut dyn Rows, seen: &PlanMoves) -> Outcome {
 }
 
 /// The spreading that is under way.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn read(rows: &dyn Rows) -> Result<Option<RebalanceRow>, RowError> {
     REBALANCE.read(rows, &())
 }
 
 /// Whether a slot that only spreads waits at this time: operators let it rest, or another one has to go.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn waits(rows: &dyn Rows, now: UnixMillis) -> Result<bool, RowError> {
     let rests = REBALANCE.read(rows, &())?.is_some_and(|row| row.rests(now));
     Ok(rests || moves::under_way(rows)?.iter().any(|row: &MoveRow| !row.moved && row.cause != MoveCause::Rebalance))
@@ -109,9 +103,6 @@ pub struct Ahead {
 }
 
 /// What is left to go until disks are about even; without anything on its way, all that spreading would move.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn ahead(rows: &dyn Rows, seen: &PlanMoves) -> Result<Ahead, RowError> {
     let standing = Standing::read(rows)?;
     let avoided = standing.avoided(seen);

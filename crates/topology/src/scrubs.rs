@@ -61,17 +61,11 @@ fn begun(report: &ScrubReport, finished: Option<FinishedScrub>) -> ScrubRow {
 }
 
 /// How far a disk is; none where it was never looked through.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn of_disk(rows: &dyn Rows, disk: DiskId) -> Result<Option<ScrubRow>, RowError> {
     SCRUBS.read(rows, &disk)
 }
 
 /// How far every disk is, by disk.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn all(rows: &dyn Rows) -> Result<Vec<ScrubRow>, RowError> {
     read::all(&SCRUBS, rows, &())
 }

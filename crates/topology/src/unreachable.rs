@@ -132,9 +132,6 @@ pub(crate) fn note_return(rows: &mut dyn Rows, note: &NodeReturn) -> Outcome {
 }
 
 /// Nodes and disks that do not answer, by node.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn away(rows: &dyn Rows) -> Result<Vec<UnreachableRow>, RowError> {
     read::all(&UNREACHABLE, rows, &())
 }

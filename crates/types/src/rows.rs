@@ -188,9 +188,6 @@ where
 
     /// Up to `limit` rows whose key starts with `prefix`, from byte key `after` (exclusive) where given.
     /// Each comes with its byte key, which serves as the next page's `after`.
-    ///
-    /// # Errors
-    /// [`RowError`] where the store fails or a row does not decode.
     pub fn scan(
         &self,
         rows: &(impl Rows + ?Sized),

@@ -45,18 +45,12 @@ impl<'a> Outgoing<'a> {
     }
 
     /// Gives up a session that has run out. The next [`Self::begin`] spends another use.
-    ///
-    /// # Errors
-    /// [`CopyOutError`].
     pub async fn give_up(&mut self, session: SessionId) -> Result<(), CopyOutError> {
         self.client.end_session(&self.state.end_key(), session, false).await?;
         self.state.renew()
     }
 
     /// Writes one item, verified and durable, going on from what is there. `progress` is told how many bytes are here.
-    ///
-    /// # Errors
-    /// [`CopyOutError`].
     pub async fn fetch(
         &self,
         session: SessionId,
@@ -78,9 +72,6 @@ impl<'a> Outgoing<'a> {
     }
 
     /// Ends the session as complete, and lets the folder go.
-    ///
-    /// # Errors
-    /// [`CopyOutError`].
     pub async fn finish(self, session: SessionId) -> Result<RecordSeq, CopyOutError> {
         let ended = self.client.end_session(&self.state.end_key(), session, true).await?;
         self.state.finish()?;

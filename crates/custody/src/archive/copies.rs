@@ -145,9 +145,6 @@ impl Counts {
 }
 
 /// The names of the archives that have all chunks of an item, or had them: what was missing once may be back.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn complete_in(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowError> {
     let mut names = Vec::new();
     for archive in Register::read(rows)?.archives {

@@ -99,9 +99,6 @@ pub(super) fn note(archive: &mut ArchiveRow, tips: &BTreeMap<String, Tip>) -> Ve
 }
 
 /// An archive with a history that is not given up.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn standing(rows: &dyn Rows) -> Result<Option<String>, RowError> {
     let mut archives = Register::read(rows)?.archives.into_iter();
     Ok(archives.find(|row| !row.forks.values().all(Fork::is_discarded)).map(|row| row.name))

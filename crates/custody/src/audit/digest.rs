@@ -84,17 +84,11 @@ impl Sum {
 }
 
 /// The digest row, where there is one.
-///
-/// # Errors
-/// [`RowError`] where it cannot be read.
 pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Option<DigestRow>, RowError> {
     RETENTION_DIGEST.read(rows, &())
 }
 
 /// The sum over all rows, from the rows themselves: what the kept one is compared with.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn recompute(rows: &(impl Rows + ?Sized)) -> Result<Sum, RowError> {
     let (mut sum, mut after) = (Sum::default(), Vec::new());
     loop {
@@ -132,9 +126,6 @@ pub fn of(row: &DigestRow) -> Result<Sum, RowError> {
 }
 
 /// What a command changes of the sum, from the rows before it and its changes.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub(crate) fn changed(
     rows: &dyn Rows,
     changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
@@ -159,9 +150,6 @@ pub(crate) fn changed(
 }
 
 /// Writes the sum as it is after a command, beside what the command wrote of it.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub(crate) fn write(rows: &mut dyn Rows, sum: &Sum) -> Result<(), RowError> {
     let newest = read(&*rows)?.and_then(|row| row.newest);
     put(rows, sum, newest);

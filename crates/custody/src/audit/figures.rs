@@ -54,9 +54,6 @@ pub struct Counted {
 
 /// What an activity adds to the figures, as it stands at `now`. It counts for its first officer, or else for the person
 /// who opened it.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) -> Result<Vec<Counted>, Stop> {
     let report = report::of(rows, activity, now)?;
     let one = |figure| Counted {
@@ -93,9 +90,6 @@ pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: Uni
 }
 
 /// What a recording without an activity adds to the figures. It counts for whoever had the device, or else for nobody.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<Vec<Counted>, Stop> {
     let Some(alone) = unassigned::of(rows, id, item, now)? else { return Ok(Vec::new()) };
     let one = |(figure, at, seq)| Counted {
@@ -149,9 +143,6 @@ fn item_figures(
 }
 
 /// At most `limit` records of faults and losses of devices, from `seq` back.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn incidents(rows: &dyn Rows, seq: RecordSeq, limit: usize) -> Result<Vec<RecordSeq>, Stop> {
     if RECORDS_INDEXED.read(rows, &())?.is_some() {
         let after = newest_first(seq.0.saturating_add(1)).to_bytes();
@@ -168,9 +159,6 @@ pub fn incidents(rows: &dyn Rows, seq: RecordSeq, limit: usize) -> Result<Vec<Re
 }
 
 /// What a record adds to the figures.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_record(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -> Result<Vec<Counted>, RowError> {
     let act = || record.text(Fact::RequestAct).unwrap_or_default().to_owned();
     let (figure, detail) = match (record.refused, record.act) {
@@ -254,9 +242,6 @@ fn told(
 
 /// The unit that a record counts for: the unit of its footage, else the unit that it names or draws from, else the unit
 /// of the person who acted.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn unit_of(rows: &(impl Rows + ?Sized), record: &Record) -> Result<Option<UnitId>, RowError> {
     if let Some(item) = record.items.first()
         && let Some(unit) = item::unit_of(rows, *item)?

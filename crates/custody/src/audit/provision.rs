@@ -25,9 +25,6 @@ pub struct Provision {
 }
 
 /// A line for each ratio of each unit that `asked` lets in.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn of_units(rows: &(impl Rows + ?Sized), asked: impl Fn(&UnitId) -> bool) -> Result<Vec<Provision>, Stop> {
     let mut devices: BTreeMap<(UnitId, DeviceType), u64> = BTreeMap::new();
     for device in every(&DEVICES, rows)?.into_iter().filter(|device| asked(&device.unit)) {

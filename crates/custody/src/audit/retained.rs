@@ -445,9 +445,6 @@ pub fn words(table: TableId, value: &[u8]) -> Message {
 pub type StoredRow = (Vec<u8>, Vec<u8>);
 
 /// Up to `limit` rows that count, with stored keys (table, then key) behind `after`.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn page(rows: &(impl Rows + ?Sized), after: &[u8], limit: usize) -> Result<Vec<StoredRow>, RowError> {
     let mut found = Vec::new();
     let mut tables = TABLES;

@@ -37,9 +37,6 @@ pub struct Trail {
 
 /// The trail of an item: its own records, those of its activity, and those of its device while it was recorded and until it
 /// was brought in.
-///
-/// # Errors
-/// [`Stop`] where the trail is too long or a row cannot be read.
 pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, now: UnixMillis) -> Result<Trail, Stop> {
     let mut trail = Trail::default();
     trail.add_item(rows, id)?;
@@ -56,9 +53,6 @@ pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, now: UnixMillis) -> Resu
 }
 
 /// The trail of an activity, with every item that was ever attached to it and the devices that recorded them.
-///
-/// # Errors
-/// [`Stop`] where the trail is too long or a row cannot be read.
 pub fn of_activity(rows: &(impl Rows + ?Sized), row: &ActivityRow, now: UnixMillis) -> Result<Trail, Stop> {
     let mut trail = Trail::default();
     trail.add_activity(rows, row)?;

@@ -35,9 +35,6 @@ where
 }
 
 /// Every row of a register: these are small.
-///
-/// # Errors
-/// Where a row cannot be read.
 pub fn every<K: strongroom_types::rows::Key, V>(
     table: &Table<K, V>,
     rows: &(impl Rows + ?Sized),

@@ -130,9 +130,6 @@ impl ClockRow {
 }
 
 /// The clock as it stands.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn read(rows: &(impl Rows + ?Sized)) -> Result<ClockRow, RowError> {
     Ok(CLOCK.read(rows, &())?.unwrap_or_default())
 }
@@ -172,9 +169,6 @@ pub fn is_over(end: UnixMillis, term_ms: i64, now: UnixMillis) -> bool {
 /// Advances T by the readings of voters. Returns the length of an outage that this tick found, if it found one.
 ///
 /// `readings` holds at most one verified reading of each voter; others must have been left out.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn tick(rows: &mut dyn Rows, readings: &[Reading], voters: usize) -> Result<Option<i64>, RowError> {
     let mut clock = read(rows)?;
     let majority = voters / 2 + 1;
@@ -213,9 +207,6 @@ pub fn tick(rows: &mut dyn Rows, readings: &[Reading], voters: usize) -> Result<
 
 /// Lets `by_ms` pass at once, for the cluster whose clocks are only tried out. Every reading moves along, so that
 /// the next tick measures no more than what really passed.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub(crate) fn advance(rows: &mut dyn Rows, by_ms: i64) -> Result<(), RowError> {
     let mut clock = read(rows)?;
     clock.t = clock.t.plus_ms(by_ms);

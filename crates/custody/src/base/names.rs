@@ -46,9 +46,6 @@ macro_rules! names {
 names!(CaseId: Case, DeviceId: Device, UnitId: Unit, PrincipalId: Principal, ActivityId: Activity, HoldId: Hold);
 
 /// The registered spelling of a name. It stays as it is where it is registered itself, or looks like none or several.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn registered<N: Name, V>(rows: &(impl Rows + ?Sized), table: &Table<N, V>, name: &N) -> Result<N, RowError> {
     let other = match spellings(rows, N::REGISTER, &name.to_string())?.as_slice() {
         [only] if *only != name.to_string() && rows.read(table.id, &name.to_bytes())?.is_none() => only.parse().ok(),
@@ -75,9 +72,6 @@ pub fn with_spelling(rows: &(impl Rows + ?Sized), refusal: Refusal) -> Refusal {
 }
 
 /// The names that look alike, at most `limit` groups, and whether every name was compared.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn look_alikes(rows: &dyn Rows, limit: usize) -> Result<(Vec<Group>, bool), RowError> {
     let mut groups = Vec::new();
     for (key, register) in LOOK_ALIKES.scan(rows, &(), None, limit)? {

@@ -143,9 +143,6 @@ impl Rules {
     }
 
     /// The version by which the cluster decides now.
-    ///
-    /// # Errors
-    /// [`RowError`] where the row cannot be read.
     pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
         Ok(Self(VERSION.read(rows, &())?.unwrap_or(1)))
     }

@@ -368,9 +368,6 @@ pub fn keys_message(cluster: ClusterId, node: NodeId, word: &AttestKeys) -> Vec<
 }
 
 /// Orders after `after`, in order.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn orders(
     rows: &(impl Rows + ?Sized),
     after: Option<RecordSeq>,
@@ -382,17 +379,11 @@ pub fn orders(
 }
 
 /// The last order that a disk has followed.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn followed(rows: &(impl Rows + ?Sized), disk: DiskId) -> Result<Option<RecordSeq>, RowError> {
     DISK_PROGRESS.read(rows, &disk)
 }
 
 /// What each keeper did for a batch: disks by id, then replicas.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn parts(
     rows: &(impl Rows + ?Sized),
     batch: BatchId,
@@ -405,9 +396,6 @@ pub fn parts(
 }
 
 /// All parts of a batch: one for each disk and replica.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn all_parts(rows: &(impl Rows + ?Sized), batch: BatchId) -> Result<Vec<(Keeper, PartRow)>, RowError> {
     let mut all: Vec<(Keeper, PartRow)> = Vec::new();
     loop {
@@ -420,9 +408,6 @@ pub fn all_parts(rows: &(impl Rows + ?Sized), batch: BatchId) -> Result<Vec<(Kee
 }
 
 /// What a keeper has not done, oldest first: orders and their batches.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn pending(
     rows: &(impl Rows + ?Sized),
     keeper: Keeper,

@@ -319,9 +319,6 @@ pub struct DestroyedRow {
 }
 
 /// What a proposal of this item would be told: everything that is checked of one item.
-///
-/// # Errors
-/// [`Stop`] with the first reason against it.
 pub fn check_proposed(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) -> Result<ItemRow, Stop> {
     let item = sealed(rows, id)?;
     within_unit(principal, &item.description.unit)?;
@@ -750,9 +747,6 @@ pub fn read(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<RemovalRow, St
 }
 
 /// The removal that has a number of the sequence that it shares with batches; none where a batch has it.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn numbered(rows: &(impl Rows + ?Sized), number: BatchId) -> Result<Option<RemovalRow>, RowError> {
     REMOVALS.read(rows, &newest_first(number.0))
 }
@@ -764,27 +758,18 @@ pub const fn number(id: RemovalId) -> BatchId {
 }
 
 /// Its items, by id.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn items(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<Vec<(ItemId, RemovalItemRow)>, RowError> {
     let stored = REMOVAL_ITEMS.scan(rows, &id, None, limits::REMOVAL_ITEMS_MAX)?;
     stored.into_iter().map(|(key, row)| Ok((erasure::last_item(REMOVAL_ITEMS.name, &key)?, row))).collect()
 }
 
 /// The copies that it lists, in order; those that the ledger tells of are found at the execution.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn copies(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<Vec<CopyRow>, RowError> {
     let stored = SECRET_COPIES.scan(rows, &id, None, limits::COPIES_MAX)?;
     Ok(stored.into_iter().map(|(_, row)| row).collect())
 }
 
 /// The items that were under a hold when they were removed, with their removal: a hold still tells of them.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn removed_under(rows: &(impl Rows + ?Sized), hold: &HoldId) -> Result<Vec<(ItemId, RemovalId)>, RowError> {
     let (name, mut found) = (msg!("the-hold", hold).frozen(), Vec::new());
     for (_, row) in REMOVALS.scan(rows, &(), None, limits::PAGE_ROWS_MAX)? {
@@ -795,9 +780,6 @@ pub fn removed_under(rows: &(impl Rows + ?Sized), hold: &HoldId) -> Result<Vec<(
 }
 
 /// What the receiver signs.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn statement_of(
     rows: &(impl Rows + ?Sized),
     cluster: strongroom_types::ClusterId,
@@ -820,9 +802,6 @@ pub fn statement_of(
 }
 
 /// Everything that keeps an item, as it would follow the bytes.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn obligations(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<Obligation>, RowError> {
     let kept = retention::kept(rows, id, item)?;
     let named: Vec<_> = kept.iter().map(|one| name_of(&one.by).frozen()).collect();

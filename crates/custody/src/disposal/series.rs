@@ -62,9 +62,6 @@ pub struct CarryOutSeries {
 }
 
 /// The batches of a series; none of a row that is a batch itself.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn members(rows: &dyn Rows, row: &BatchRow) -> Result<Vec<BatchRow>, Stop> {
     row.list.iter().flat_map(|list| &list.batches).map(|id| disposal::read(rows, *id)).collect()
 }

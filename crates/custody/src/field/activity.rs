@@ -330,9 +330,6 @@ pub fn own_of(
 }
 
 /// The first activity that an item is a recording of. A station may have named one of another unit.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn first_of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Option<ActivityRow>, RowError> {
     for number in current_activities(rows, id, item)? {
         if let Some(row) = ACTIVITIES.read(rows, &number)?

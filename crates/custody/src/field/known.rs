@@ -23,9 +23,6 @@ use crate::{
 pub const UNKNOWN: &str = "不明";
 
 /// The known labels of an item, under the names that profiles have for them.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTreeMap<&'static str, String>, RowError> {
     let (about, times) = (&item.description, activity::times(rows, id)?);
     let [start, end] = [about.recorded_start, about.recorded_end].map(|at| times.corrected(at).to_string());
@@ -71,9 +68,6 @@ pub struct Untyped {
 
 /// The labels that the profile requires and that were not typed, neither under the field's name nor under its words. A
 /// value such as 无特定相对人 counts as typed, a blank does not.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn untyped(
     rows: &(impl Rows + ?Sized),
     rules: &IngestDeadlines,

@@ -55,9 +55,6 @@ impl Late {
 }
 
 /// Whether an activity's footage is late at `now`, and how; none where it came in time, or may still.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) -> Result<Option<Late>, Stop> {
     Ok(of_report(activity, &report::of(rows, activity, now)?, now))
 }

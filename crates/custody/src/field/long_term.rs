@@ -123,9 +123,6 @@ pub(crate) fn look(
 }
 
 /// The prompts of an item and its activities that are not answered yet.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn prompts_of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<Prompt>, Stop> {
     let mut asked = waiting(rows, None, Some(id))?;
     for activity in shared::activities_of(rows, id, item)? {
@@ -135,17 +132,11 @@ pub fn prompts_of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) 
 }
 
 /// The prompts of an activity that are not answered yet.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn prompts_of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<Vec<Prompt>, Stop> {
     told_all(rows, waiting(rows, Some(activity), None)?)
 }
 
 /// What a notice asks about, as far as it is not answered.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn told(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<Vec<Prompt>, Stop> {
     told_all(rows, notice.questions().into_iter().map(|question| (notice.clone(), question)).collect())
 }

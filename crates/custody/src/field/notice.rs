@@ -167,9 +167,6 @@ pub(crate) fn ask(decision: &mut Decision<'_>, unit: &UnitId, question: Question
 }
 
 /// Whether somebody still has to look at it.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn waits(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<bool, RowError> {
     if notice.finding == delay::TO_CONFIRM {
         return delay::waits(rows, notice);
@@ -183,9 +180,6 @@ pub fn waits(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<bool, Ro
 }
 
 /// Notices that wait for the head of a unit, or of any, newest first in each unit: of a thousand.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn waiting(rows: &(impl Rows + ?Sized), unit: Option<&UnitId>) -> Result<Vec<NoticeRow>, RowError> {
     let found = match unit {
         Some(unit) => NOTICES.scan(rows, unit, None, limits::PAGE_ROWS_MAX)?,
@@ -201,9 +195,6 @@ pub fn waiting(rows: &(impl Rows + ?Sized), unit: Option<&UnitId>) -> Result<Vec
 }
 
 /// The commands that answer it, where seeing it is not enough.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn next(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<Vec<String>, Stop> {
     match &notice.activity {
         Some(activity) if notice.finding == delay::TO_CONFIRM => Ok(vec![delay::confirmation(activity, notice.seq)]),

@@ -40,9 +40,6 @@ pub fn started(item: &ItemRow, times: &ItemTimesRow) -> Option<UnixMillis> {
 }
 
 /// None for an item that counts for an activity, or is no recording.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn of(
     rows: &(impl Rows + ?Sized),
     id: ItemId,

@@ -31,9 +31,6 @@ named! {
 }
 
 /// The holders that had to erase by this record.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn of(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<(HolderRow, PartState)>, Stop> {
     let part = |(id, left): (HolderId, u64)| {
         let holder = holders::read(rows, &id)?;

@@ -65,9 +65,6 @@ pub(crate) fn release_quarantine(decision: &mut Decision<'_>, command: &ReleaseQ
 }
 
 /// The releases that are missing before an item leaves quarantine, each with the role that can give it.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn release_missing(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<Message>, RowError> {
     if !ITEMS.read(rows, &item)?.is_some_and(|row| row.quarantined) {
         return Ok(Vec::new());

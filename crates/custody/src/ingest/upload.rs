@@ -795,9 +795,6 @@ pub(super) fn count(rows: &mut dyn Rows, change: impl FnOnce(&mut CountersRow)) 
 
 /// How many bytes of an item its manifest covers: all of a sealed original, or what is committed of an upload. None
 /// where the item is gone.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn stored_bytes(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<u64>, RowError> {
     if let Some(sealed) = ITEMS.read(rows, &item)? {
         return Ok(Some(sealed.original.size_bytes));
@@ -806,9 +803,6 @@ pub fn stored_bytes(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<
 }
 
 /// The committed run that holds a chunk of an item, where there is one.
-///
-/// # Errors
-/// [`RowError`] where a step cannot be read.
 pub fn run_of(rows: &(impl Rows + ?Sized), item: ItemId, chunk: ChunkIndex) -> Result<Option<ManifestRun>, RowError> {
     // A step has at most so many chunks: one that begins this far before the chunk ends before it.
     let behind = chunk.0.checked_sub(limits::PROGRESS_CHUNKS as u64);
@@ -818,9 +812,6 @@ pub fn run_of(rows: &(impl Rows + ?Sized), item: ItemId, chunk: ChunkIndex) -> R
 }
 
 /// The volumes that hold an item, and how many steps say so; none where there are more steps than `steps_max`.
-///
-/// # Errors
-/// [`RowError`] where a step cannot be read.
 pub fn volumes_of(
     rows: &(impl Rows + ?Sized),
     item: ItemId,

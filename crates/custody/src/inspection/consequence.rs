@@ -84,9 +84,6 @@ impl EnterConsequence {
 }
 
 /// Records of what was decided after a fault in this activity.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<Vec<RecordSeq>, RowError> {
     let found = CONSEQUENCES.scan(rows, &About::Activity(activity.clone()), None, limits::PAGE_ROWS_MAX)?;
     let seq = |(key, ()): (Vec<u8>, ())| match key.last_chunk() {

@@ -170,17 +170,11 @@ pub fn read(rows: &(impl Rows + ?Sized), id: DrawId) -> Result<DrawRow, Stop> {
 }
 
 /// The items that a draw selects from, sorted.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn population(rows: &(impl Rows + ?Sized), id: DrawId) -> Result<Vec<ItemId>, RowError> {
     count::listed(rows, &DRAW_POPULATION, &id)
 }
 
 /// What a completed draw selected, in the order of the ranks; nothing while it is not completed.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn drawn(rows: &(impl Rows + ?Sized), row: &DrawRow) -> Result<Vec<ItemId>, RowError> {
     let DrawState::Completed(seed, _) = row.state else { return Ok(Vec::new()) };
     let size = usize::try_from(row.sample).unwrap_or(usize::MAX);
@@ -188,9 +182,6 @@ pub fn drawn(rows: &(impl Rows + ?Sized), row: &DrawRow) -> Result<Vec<ItemId>, 
 }
 
 /// Draws that may still be drawn.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn open(rows: &(impl Rows + ?Sized)) -> Result<Vec<DrawRow>, RowError> {
     let listed = DRAWS_OPEN.scan(rows, &(), None, limits::DRAWS_OPEN_MAX)?;
     listed.into_iter().map(|(_, id)| known(rows, id)).collect()
@@ -198,9 +189,6 @@ pub fn open(rows: &(impl Rows + ?Sized)) -> Result<Vec<DrawRow>, RowError> {
 
 /// Whether this person drew this item, or a complaint that they look into names it. Where the text has several offices
 /// inspect together 会同, whoever is of one of them also sees what another one drew.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn covers(
     rows: &(impl Rows + ?Sized),
     who: &PrincipalRow,

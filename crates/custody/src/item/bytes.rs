@@ -45,9 +45,6 @@ pub const fn are_telling(size_bytes: u64, is_companion: bool) -> bool {
 }
 
 /// The items that have or had these bytes; at most a page.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn items_with(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<ItemId>, RowError> {
     Ok(ITEMS_BY_BYTES.scan(rows, &blake3, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, item)| item).collect())
 }

@@ -34,9 +34,6 @@ pub struct Derivation {
 }
 
 /// The items that were made of an original; at most a page.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn made_of(rows: &(impl Rows + ?Sized), original: ItemId) -> Result<Vec<ItemId>, RowError> {
     Ok(DERIVED_ITEMS.scan(rows, &original, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, item)| item).collect())
 }

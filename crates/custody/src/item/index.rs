@@ -95,9 +95,6 @@ impl Period {
 }
 
 /// Whether every item is in the indexes, so that lists may rely on them.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn is_whole(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
     Ok(INDEXED.read(rows, &())? == Some(Indexed::All))
 }

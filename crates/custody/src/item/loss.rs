@@ -102,17 +102,11 @@ impl FromIterator<ChunkIndex> for Chunks {
 }
 
 /// Whether a chunk is marked as lost.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn is_lost(rows: &(impl Rows + ?Sized), item: ItemId, chunk: ChunkIndex) -> Result<bool, RowError> {
     Ok(LOSSES.read(rows, &item)?.is_some_and(|row| row.chunks.contains(chunk)))
 }
 
 /// Up to `limit` items whose loss is not written off.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn open(rows: &(impl Rows + ?Sized), limit: usize) -> Result<Vec<ItemId>, RowError> {
     let (mut items, mut after) = (Vec::new(), None::<Vec<u8>>);
     while items.len() < limit {

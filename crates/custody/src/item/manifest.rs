@@ -136,9 +136,6 @@ pub(crate) fn sweep(rows: &mut dyn Rows, item: ItemId, limit: usize) -> Result<u
 }
 
 /// Up to `limit` items with chunks in a volume, by id, after the one given.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn in_volume(
     rows: &(impl Rows + ?Sized),
     volume: VolumeId,

@@ -46,18 +46,12 @@ pub struct HoldQuery {
 
 impl HoldQuery {
     /// Whether it covers an item, by the activity that it was sent with.
-    ///
-    /// # Errors
-    /// [`RowError`] where a row cannot be read.
     pub fn covers(&self, rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
         self.matches(rows, item, item.description.activity.iter(), str::eq)
     }
 
     /// Whether it covers an item of these activities. Where clocks disagree about when it was recorded, or a name or a label
     /// is spelled in another way, it does.
-    ///
-    /// # Errors
-    /// [`RowError`] where a row cannot be read.
     pub fn covers_within<'a>(
         &self,
         rows: &(impl Rows + ?Sized),

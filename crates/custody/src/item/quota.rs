@@ -213,9 +213,6 @@ impl Standing {
 }
 
 /// Every account: principals by name, then units.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn standings(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<Standing>, RowError> {
     let defaults = DEFAULTS.read(rows, &())?.unwrap_or_default();
     Ok(ACCOUNTS

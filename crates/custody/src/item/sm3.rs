@@ -38,25 +38,16 @@ pub struct NoteSm3 {
 }
 
 /// The digest of an item, once it is recorded.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<Sm3Row>, RowError> {
     DIGESTS.read(rows, &item)
 }
 
 /// Whether an item still waits for its digest.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn is_awaited(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<bool, RowError> {
     Ok(QUEUE.read(rows, &item)?.is_some())
 }
 
 /// The next item that waits.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn next(rows: &(impl Rows + ?Sized), after: Option<ItemId>) -> Result<Option<ItemId>, RowError> {
     let after = after.map(|item| Key::to_bytes(&item));
     Ok(QUEUE.scan(rows, &(), after.as_deref(), 1)?.pop().map(|(_, (item, _))| item))

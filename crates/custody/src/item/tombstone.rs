@@ -222,9 +222,6 @@ impl PermitKind {
 }
 
 /// What remains of an item or upload that is gone.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn tombstone(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Tombstone>, RowError> {
     TOMBSTONES.read(rows, &id)
 }

@@ -69,9 +69,6 @@ pub(crate) struct Going {
 }
 
 /// None for an id that never was an item.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn read(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Counted>, RowError> {
     if let Some(item) = ITEMS.read(rows, &id)? {
         return Ok(Some(Counted { item, gone: None }));

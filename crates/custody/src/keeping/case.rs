@@ -329,9 +329,6 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseRow, Stop> {
 }
 
 /// Until when a case keeps its items at time `t`; none where it has no end.
-///
-/// # Errors
-/// [`RowError`] where a correction cannot be read.
 pub fn until(rows: &(impl Rows + ?Sized), case: &CaseRow, t: UnixMillis) -> Result<Option<UnixMillis>, RowError> {
     if !matches!(case.state, CaseState::Archived) {
         return Ok(None);
@@ -356,9 +353,6 @@ fn archived_until(
 }
 
 /// Every case that an item was ever bound to, and its binding.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn ever_of_item(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<(CaseRow, BindingRow)>, RowError> {
     let (mut cases, mut after) = (Vec::new(), None::<Vec<u8>>);
     loop {
@@ -378,9 +372,6 @@ pub fn ever_of_item(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<(Ca
 
 /// A case that this person opened, that is not archived, and to which another person bound the item. A binding by this
 /// person does not count: people cannot open footage to themselves.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn own_of(rows: &(impl Rows + ?Sized), who: &PrincipalId, item: ItemId) -> Result<Option<CaseId>, RowError> {
     for (_, id) in CASES_BY_ITEM.scan(rows, &item, None, limits::PAGE_ROWS_MAX)? {
         let binding = CASE_ITEMS.read(rows, &(id.clone(), item))?;

@@ -17,9 +17,6 @@ use crate::{
 };
 
 /// The rule with the approvals that the classes of these items add to it.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub(crate) fn raised(
     rows: &(impl Rows + ?Sized),
     profile: &Profile,

@@ -19,9 +19,6 @@ use crate::{
 };
 
 /// Those of these items that were disposed of or removed, each with what became of it.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn among(rows: &(impl Rows + ?Sized), items: &[ItemId]) -> Result<BTreeMap<ItemId, Refusal>, RowError> {
     let mut gone = BTreeMap::new();
     for item in items {
@@ -36,9 +33,6 @@ pub fn among(rows: &(impl Rows + ?Sized), items: &[ItemId]) -> Result<BTreeMap<I
 }
 
 /// The activities of the items of a hold that are gone, as far as `who` reaches them. Their other items are held all the same.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn activities(
     rows: &(impl Rows + ?Sized),
     scope: &HoldScope,

@@ -176,18 +176,12 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, Stop> {
 }
 
 /// Holds by query that stand; read once for many items.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn by_query(rows: &(impl Rows + ?Sized)) -> Result<Vec<HoldRow>, RowError> {
     let ids = QUERY_HOLDS.scan(rows, &(), None, limits::QUERY_HOLDS_MAX)?;
     ids.into_iter().map(|(_, id)| listed(rows, &id)).collect()
 }
 
 /// Holds that stand over an item of these activities and cases.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn over(
     rows: &(impl Rows + ?Sized),
     by_query: &[HoldRow],
@@ -218,9 +212,6 @@ pub fn over(
 }
 
 /// Whether one of these queries covers an item of these activities.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn any_covers(
     rows: &(impl Rows + ?Sized),
     queries: &[HoldQuery],

@@ -42,9 +42,6 @@ pub struct JumpRow {
 }
 
 /// The jump of the last days, if there was one.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn recent(rows: &dyn Rows) -> Result<Option<JumpRow>, RowError> {
     let t = clock::read(rows)?.t;
     Ok(JUMP.read(rows, &())?.filter(|row| t.since_ms(row.t) < NEWS_MS))

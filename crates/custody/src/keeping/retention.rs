@@ -114,17 +114,11 @@ pub struct Keepers<'a, R: ?Sized> {
 
 impl<'a, R: Rows + ?Sized> Keepers<'a, R> {
     /// Reads what all items share.
-    ///
-    /// # Errors
-    /// [`RowError`] where a row cannot be read.
     pub fn load(rows: &'a R) -> Result<Self, RowError> {
         Ok(Self { rows, t: clock::read(rows)?.t, by_query: hold::by_query(rows)? })
     }
 
     /// Everything that keeps an item, the floor first and holds last.
-    ///
-    /// # Errors
-    /// [`RowError`] where a row cannot be read.
     pub fn of(&self, id: ItemId, item: &ItemRow) -> Result<Vec<Kept>, RowError> {
         let mut kept = self.own(id, item)?;
         kept.extend(self.with_footage(id)?);
@@ -208,9 +202,6 @@ impl<'a, R: Rows + ?Sized> Keepers<'a, R> {
     }
 
     /// Whether a hold stands over an item, and which.
-    ///
-    /// # Errors
-    /// [`RowError`] where a row cannot be read.
     pub fn holds(&self, id: ItemId, item: &ItemRow) -> Result<Vec<HoldId>, RowError> {
         let cases = case::ever_of_item(self.rows, id)?.into_iter().map(|(case, _)| case.id);
         let activities = self.activities(id, item)?;
@@ -272,9 +263,6 @@ fn taken(
 }
 
 /// Everything that keeps an item.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<Kept>, RowError> {
     Keepers::load(rows)?.of(id, item)
 }
@@ -402,9 +390,6 @@ fn listed(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<ItemRow, RowError> 
 }
 
 /// What keeps the item, in words.
-///
-/// # Errors
-/// [`RowError`] where the profile that sealed it cannot be read.
 pub fn explain(rows: &(impl Rows + ?Sized), item: &ItemRow, kept: Vec<Kept>) -> Result<Vec<KeepReason>, RowError> {
     kept.into_iter().map(|one| told(rows, item, one)).collect()
 }

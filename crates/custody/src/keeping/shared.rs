@@ -67,9 +67,6 @@ pub struct Detached {
 }
 
 /// Activities that an item was ever part of.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn activities_of(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
@@ -80,9 +77,6 @@ pub fn activities_of(
 }
 
 /// Activities that an item is in now: those that it was sent with or attached to, and not taken out of.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn current_activities(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
@@ -98,9 +92,6 @@ pub fn current_activities(
 }
 
 /// The keeping of an activity; empty if nothing was set.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn read(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<ActivityKeepingRow, RowError> {
     Ok(ACTIVITY_KEEPING.read(rows, activity)?.unwrap_or_default())
 }

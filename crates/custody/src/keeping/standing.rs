@@ -42,9 +42,6 @@ pub enum Limit {
 }
 
 /// None for an id that was never sealed.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Standing>, RowError> {
     if let Some(item) = ITEMS.read(rows, &id)? {
         let limit = limit(rows, id, &item)?;
@@ -62,9 +59,6 @@ pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Standing>, R
 }
 
 /// The standing of some bytes, with the item that has it. None for bytes that were never sealed.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Option<(Standing, ItemId)>, RowError> {
     let mut greatest = None;
     for id in bytes::items_with(rows, blake3)? {
@@ -87,9 +81,6 @@ pub(crate) fn removed_with(
 }
 
 /// What is made of a secret, or lies beside it, is one too, whatever restriction it has of its own.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Limit, RowError> {
     let (said, original) = match derived::source(rows, &item.description)? {
         Some(source) => (keeping::in_effect(rows, id)?, keeping::read(rows, source)?.restriction),

@@ -295,9 +295,6 @@ pub(crate) fn divide(
 }
 
 /// What became of every offer of a case, oldest first; the one that waits comes last.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_case(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<Vec<TransferRow>, RowError> {
     let (mut transfers, mut after) = (Vec::new(), None::<Vec<u8>>);
     loop {

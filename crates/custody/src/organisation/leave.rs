@@ -146,9 +146,6 @@ pub(crate) fn stay(decision: &mut Decision<'_>, command: &StayPrincipal) -> Resu
 }
 
 /// Checks that this person can leave and name that successor. Gives the date.
-///
-/// # Errors
-/// [`Stop`] with the first reason against it.
 fn check(
     rows: &(impl Rows + ?Sized),
     by: &PrincipalId,

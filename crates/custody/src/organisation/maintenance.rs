@@ -57,9 +57,6 @@ pub struct AnnounceMaintenance {
 }
 
 /// When the maintenance ends that a node is in at this time.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn end_of(rows: &dyn Rows, node: NodeId, now: UnixMillis) -> Result<Option<UnixMillis>, RowError> {
     Ok(MAINTENANCES.read(rows, &node)?.filter(|row| (row.from..row.until).contains(&now)).map(|row| row.until))
 }

@@ -74,25 +74,16 @@ pub struct DisposeOrphans {
 }
 
 /// Whether one person has signed a decision of this act, and the second has not.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn awaits_second(rows: &dyn Rows, act: Act) -> Result<bool, RowError> {
     Ok(FIRST_SIGNED.read(rows, &signed_key(act))?.is_some())
 }
 
 /// Whether a disk still has to be looked through.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn is_due(rows: &dyn Rows, node: NodeId, disk: DiskId) -> Result<bool, RowError> {
     Ok(restore::last(rows)?.map(|row| row.seq) > SEARCHED.read(rows, &(node, disk))?)
 }
 
 /// Whether the metadata knows an item: as sealed, under way or gone.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn is_known(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
     Ok(ITEMS.read(rows, &item)?.is_some()
         || UPLOADS.read(rows, &item)?.is_some()
@@ -100,9 +91,6 @@ pub fn is_known(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
 }
 
 /// As many slots as one decision takes. Those of a volume come together.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn slots(rows: &dyn Rows) -> Result<Vec<OrphanSlot>, RowError> {
     let mut slots: Vec<_> =
         ORPHAN_SLOTS.scan(rows, &(), None, ORPHANS_MAX)?.into_iter().map(|(_, slot)| slot).collect();
@@ -113,9 +101,6 @@ pub fn slots(rows: &dyn Rows) -> Result<Vec<OrphanSlot>, RowError> {
 }
 
 /// As many items as one decision takes. A small original is stored a moment before it is sealed: it may have been noted, and is left out.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn items(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError> {
     let (mut items, mut after) = (Vec::new(), None::<Vec<u8>>);
     loop {

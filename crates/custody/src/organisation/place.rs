@@ -112,9 +112,6 @@ pub(crate) fn refuse_ending_by_console(decision: &Decision<'_>, whom: &Principal
 }
 
 /// Where the assent with this act, subject and roles may be signed now.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of(rows: &dyn Rows, act: &str, subject: &str, roles: &[String]) -> Result<Place, RowError> {
     let Some(&act) = Act::ALL.iter().find(|known| known.name() == act) else { return Ok(Place::Anywhere) };
     let given: Vec<Role> = match act {

@@ -201,9 +201,6 @@ pub struct RestoreRow {
 }
 
 /// The last time that the cluster began anew.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn last(rows: &(impl Rows + ?Sized)) -> Result<Option<RestoreRow>, RowError> {
     Ok(RESTORES.scan(rows, &(), None, 1)?.into_iter().map(|(_, row)| row).next())
 }
@@ -312,9 +309,6 @@ impl RestoreOrder {
     }
 
     /// Refuses the signature of somebody who may not decide it: with it, no others would count.
-    ///
-    /// # Errors
-    /// Why not.
     pub fn check_signature(
         &self,
         cluster: ClusterId,
@@ -413,9 +407,6 @@ pub(crate) fn return_node(decision: &mut Decision<'_>, command: &ReturnNode) -> 
 }
 
 /// Nodes that were set aside.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn set_aside(rows: &(impl Rows + ?Sized)) -> Result<BTreeSet<NodeId>, RowError> {
     let number = |(key, _): (Vec<u8>, RecordSeq)| {
         let number = key.as_slice().try_into().map(u64::from_be_bytes);

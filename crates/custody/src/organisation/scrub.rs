@@ -68,9 +68,6 @@ pub(crate) fn steer(decision: &mut Decision<'_>, command: &SteerScrub) -> Result
 }
 
 /// What operators want now.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn read(rows: &(impl Rows + ?Sized)) -> Result<ScrubOrders, RowError> {
     Ok(SCRUB_ORDERS.read(rows, &())?.unwrap_or_default())
 }

@@ -150,9 +150,6 @@ pub fn identify(rows: &(impl Rows + ?Sized), key: &KeyHash) -> Result<PrincipalR
 }
 
 /// The principal of this name with everything that its rights reach, revoked or not.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn principal(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<Option<PrincipalRow>, RowError> {
     let Some(mut row) = PRINCIPALS.read(rows, id)? else { return Ok(None) };
     if let Some(unit) = &row.unit {

@@ -91,17 +91,11 @@ pub struct ForgetFolder {
 }
 
 /// Every folder.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn folders(rows: &(impl Rows + ?Sized)) -> Result<Vec<FolderRow>, RowError> {
     Ok(BACKUP_FOLDERS.scan(rows, &(), None, FOLDERS_MAX)?.into_iter().map(|(_, row)| row).collect())
 }
 
 /// The newest complete backup in any folder.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn newest(rows: &(impl Rows + ?Sized)) -> Result<Option<Taken>, RowError> {
     Ok(folders(rows)?.iter().filter_map(|row| row.complete).max())
 }

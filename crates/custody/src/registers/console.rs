@@ -67,9 +67,6 @@ impl Console {
 }
 
 /// The list in force; an empty one where none was set.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<SetConsoles, RowError> {
     if let Some(set) = CONSOLES.read(rows, &())? {
         return Ok(set);

@@ -34,9 +34,6 @@ pub struct FreezeRow {
 }
 
 /// The freeze, while it is in force.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read.
 pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<FreezeRow>, RowError> {
     Ok(FREEZE.read(rows, &())?.filter(|row| row.signatures.len() < OFFICES.len()))
 }

@@ -138,18 +138,12 @@ pub fn check(rows: &dyn Rows, caller: &KeyHash, assent: &DecisionText, signed: &
 }
 
 /// The passkeys of a person that are not revoked, oldest first.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_person(rows: &dyn Rows, person: &PrincipalId) -> Result<Vec<PasskeyRow>, RowError> {
     let keys = PASSKEYS_BY_PERSON.read(rows, person)?.unwrap_or_default();
     keys.iter().filter_map(|key| PASSKEYS.read(rows, key).transpose()).collect()
 }
 
 /// The passkey that browsers know by this name.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn of_credential(rows: &dyn Rows, credential: &[u8]) -> Result<Option<PasskeyRow>, RowError> {
     let Some(key) = PASSKEYS_BY_CREDENTIAL.read(rows, &Sha256Digest::new(sha256(credential)))? else { return Ok(None) };
     PASSKEYS.read(rows, &key)

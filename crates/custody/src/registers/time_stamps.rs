@@ -89,17 +89,11 @@ pub struct StampCheckpoint {
 pub type StampRow = (RecordSeq, StampCheckpoint);
 
 /// The authority, where one is named.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn authority(rows: &(impl Rows + ?Sized)) -> Result<Option<TimeAuthority>, RowError> {
     AUTHORITY.read(rows, &())
 }
 
 /// Time-stamps from before a record, newest first.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn stamps(rows: &dyn Rows, before: Option<RecordSeq>, limit: usize) -> Result<Vec<StampRow>, RowError> {
     let after = before.map(|seq| Key::to_bytes(&newest_first(seq.0)));
     Ok(STAMPS.scan(rows, &(), after.as_deref(), limit)?.into_iter().map(|(_, row)| row).collect())

@@ -104,9 +104,6 @@ pub fn current(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop
 }
 
 /// Whether two short names stand for the powers of one unit.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn same(rows: &(impl Rows + ?Sized), one: &UnitId, other: &UnitId) -> Result<bool, RowError> {
     if one == other {
         return Ok(true);
@@ -128,27 +125,18 @@ fn heir(rows: &(impl Rows + ?Sized), mut row: UnitRow) -> Result<UnitRow, RowErr
 }
 
 /// Every unit whose powers this one has besides its own.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn formers(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<BTreeSet<UnitId>, RowError> {
     let found = UNIT_FORMERS.scan(rows, id, None, limits::UNITS_OF_CHANGE_MAX)?;
     Ok(found.into_iter().map(|(_, former)| former).collect())
 }
 
 /// Names that a unit had, oldest first.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn former_names(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<Vec<FormerName>, RowError> {
     let found = UNIT_NAMES.scan(rows, id, None, limits::PAGE_ROWS_MAX)?;
     Ok(found.into_iter().map(|(_, name)| name).collect())
 }
 
 /// The main successors of a unit one after the other, each with when and under which profile it took over.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn ends(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<Vec<UnitEnd>, RowError> {
     let (mut ends, mut next) = (Vec::new(), Some(id.clone()));
     while let Some(unit) = next {

@@ -89,9 +89,6 @@ pub struct NoteWitness {
 }
 
 /// Every witness, by its verifier key.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn all(rows: &(impl Rows + ?Sized)) -> Result<BTreeMap<String, WitnessRow>, RowError> {
     Ok(WITNESSES.read(rows, &())?.unwrap_or_default())
 }

@@ -314,9 +314,6 @@ pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeMandate) -> Re
 
 /// The mandates that end when somebody leaves: those that they hold, and delegations of their own rights, each with its
 /// holder.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub(crate) fn of_leaver(
     rows: &(impl Rows + ?Sized),
     person: &PrincipalId,

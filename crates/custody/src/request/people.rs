@@ -52,9 +52,6 @@ pub(crate) fn refuse_stuck(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, no
 }
 
 /// Who holds several roles and must leave one step to others, because nobody would be left for the next.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn warnings(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<Vec<Message>, Stop> {
     if request::standing(row, rule, now) != Standing::Pending {
         return Ok(Vec::new());

@@ -96,9 +96,6 @@ pub(super) fn is_stamped(field: &str) -> bool {
 }
 
 /// What the cluster knows now of these items of a request.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub(super) fn enter(rows: &(impl Rows + ?Sized), row: &RequestRow, items: &[ItemId]) -> Result<Entered, RowError> {
     let mut entered = Entered::default();
     entered.of_request.insert("slip_no".to_owned(), row.id.to_string());
@@ -183,9 +180,6 @@ fn length(ms: i64) -> String {
 }
 
 /// Fields of the register that are still empty: the cluster does not know them, and neither the request nor `given` has them.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn missing(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,

@@ -66,9 +66,6 @@ pub(crate) fn note(rows: &mut dyn Rows, seq: RecordSeq) {
 
 /// The line that a session under this request has in its register, with the fields of the papers that go along and room for
 /// signatures. None if the profile names no register for the act.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn line(rows: &(impl Rows + ?Sized), row: &RequestRow, used: &Use<'_>) -> Result<Option<Line>, Stop> {
     let rule = request::rule_of(rows, &row.profile, row.version, row.act, &row.fields)?;
     let Some(register) = rule.register else { return Ok(None) };

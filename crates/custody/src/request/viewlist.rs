@@ -185,9 +185,6 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<
 }
 
 /// The newest open list that hands the item to the viewer.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn open_with(
     rows: &(impl Rows + ?Sized),
     viewer: &PrincipalId,

@@ -105,25 +105,16 @@ pub fn versions(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<Ve
 }
 
 /// End of the floor of an item; none where it has no end.
-///
-/// # Errors
-/// [`RowError`] where the versions of its profile cannot be read.
 pub fn until(rows: &(impl Rows + ?Sized), retention: &Retention) -> Result<Option<UnixMillis>, RowError> {
     Ok(governing(rows, retention)?.until)
 }
 
 /// The version whose floor decides how long an item is kept.
-///
-/// # Errors
-/// [`RowError`] where the versions of its profile cannot be read.
 pub fn governing(rows: &(impl Rows + ?Sized), retention: &Retention) -> Result<Governing, RowError> {
     versions(rows, &retention.profile)?.governing(retention).ok_or_else(|| missing(&retention.profile))
 }
 
 /// Appends a version that takes effect now.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub(crate) fn append(rows: &mut dyn Rows, profile: &ProfileName, version: VersionRow) -> Result<(), RowError> {
     let mut row = PROFILE_VERSIONS.read(rows, profile)?.unwrap_or_default();
     assert!(row.versions.len() < limits::PROFILE_VERSIONS_MAX, "a proposal beyond the last version was refused");

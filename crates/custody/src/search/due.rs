@@ -42,9 +42,6 @@ impl Due {
 }
 
 /// A page of the items of these units that nothing keeps beyond `by`, and where the next page begins.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn list(
     rows: &dyn Rows,
     units: &[UnitId],

@@ -96,9 +96,6 @@ impl Key for Text {
 }
 
 /// Whether every item is filed.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read.
 pub fn is_whole(rows: &dyn Rows) -> Result<bool, RowError> {
     Ok(FILED.read(rows, &())? == Some(Indexed::All))
 }

@@ -46,9 +46,6 @@ pub struct Visit {
 }
 
 /// The visits of what this person recorded, the earliest first, and whether there may be more.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn of(rows: &dyn Rows, who: &PrincipalRow, now: UnixMillis) -> Result<(Vec<Visit>, bool), Stop> {
     let period = Period { from: Some(search::day_of(now).plus_ms(-DAYS * DAY_MS)), to: None };
     let page = Page::new(Position::default(), limits::PAGE_ROWS_MAX);
@@ -68,9 +65,6 @@ pub fn of(rows: &dyn Rows, who: &PrincipalRow, now: UnixMillis) -> Result<(Vec<V
 }
 
 /// Names for each visit the newest activity of this person that overlaps it.
-///
-/// # Errors
-/// [`Stop`] where a row cannot be read.
 pub fn match_activities(rows: &dyn Rows, who: &PrincipalRow, visits: &mut [Visit]) -> Result<(), Stop> {
     let units: std::collections::BTreeSet<_> = visits.iter().map(|visit| visit.unit.clone()).collect();
     for unit in units {

@@ -250,9 +250,6 @@ pub(super) fn registration_of(
 }
 
 /// What custody has to know of voters to let one be replaced by another, or their number change.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn voters_now(rows: &dyn Rows, replaced: (NodeId, NodeId), wanted: &[NodeId]) -> Result<VotersNow, RowError> {
     let (nodes, voters) = (topology::read::nodes(rows)?, topology::read::voters(rows)?);
     let policy = policies::with_voters(rows, &voters, &voters::after(replaced, wanted, &voters))?;

@@ -238,9 +238,6 @@ fn machine_commands(rows: &dyn Rows, told: &ChangeMachine) -> Result<Vec<topolog
 
 /// The committed time by which it is counted how long a node is away: compliance time, without what a trial cluster's clock was
 /// set ahead.
-///
-/// # Errors
-/// [`RowError`] where the clock cannot be read.
 pub fn machine_time(rows: &dyn Rows) -> Result<UnixMillis, RowError> {
     let clock = clock::read(rows)?;
     Ok(clock.t.plus_ms(clock.trial_ms.saturating_neg()))

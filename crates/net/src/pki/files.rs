@@ -17,9 +17,6 @@ pub fn write_private(path: &Path, key: &PrivateKeyPem) -> Result<(), PkiError> {
 }
 
 /// As [`write_private`], for any other secret.
-///
-/// # Errors
-/// As there.
 pub fn write_secret(path: &Path, secret: &[u8]) -> Result<(), PkiError> {
     replace(path, secret, 0o600).map_err(|source| PkiError::Write { path: path.to_owned(), source })
 }

@@ -17,9 +17,6 @@ pub struct OwnKey(KeyPair);
 
 impl OwnKey {
     /// Draws one.
-    ///
-    /// # Errors
-    /// [`PkiError`] where the library below cannot.
     pub fn create() -> Result<Self, PkiError> {
         Ok(Self(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?))
     }
@@ -45,9 +42,6 @@ impl OwnKey {
     }
 
     /// A request for a certificate (PKCS #10) in PEM, as `openssl req -new` makes it.
-    ///
-    /// # Errors
-    /// [`PkiError`] where the library below cannot.
     pub fn request(&self, name: &str) -> Result<String, PkiError> {
         let mut params = CertificateParams::default();
         params.distinguished_name = DistinguishedName::new();

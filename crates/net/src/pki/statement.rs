@@ -16,9 +16,6 @@ pub struct StatementKey(KeyPair);
 
 impl StatementKey {
     /// Draws one.
-    ///
-    /// # Errors
-    /// [`PkiError`] where the library below cannot.
     pub fn create() -> Result<Self, PkiError> {
         Ok(Self(KeyPair::generate_for(&PKCS_ED25519)?))
     }
@@ -53,9 +50,6 @@ impl StatementKey {
     }
 
     /// Signs.
-    ///
-    /// # Errors
-    /// [`PkiError`] where the library below cannot.
     pub fn sign(&self, statement: &[u8]) -> Result<Vec<u8>, PkiError> {
         Ok(self.0.sign(statement)?)
     }

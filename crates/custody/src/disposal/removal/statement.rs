@@ -67,9 +67,6 @@ impl Statement {
     }
 
     /// Reads a statement, and only exactly the bytes that [`Self::to_bytes`] gives.
-    ///
-    /// # Errors
-    /// [`NotAStatement`].
     pub fn parse_canonical(bytes: &[u8]) -> Result<Self, NotAStatement> {
         let text = std::str::from_utf8(bytes).map_err(|_| NotAStatement)?;
         let mut lines = text.lines();

@@ -56,9 +56,6 @@ pub struct RenumberCase {
 }
 
 /// The number that a case has now, where this one was wrong and no other case has it.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
 pub fn current(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseId, RowError> {
     let mut id = id.clone();
     while CASES.read(rows, &id)?.is_none() {
