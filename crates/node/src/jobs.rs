@@ -1,5 +1,5 @@
-//! Background work. Every job has an owner that notices its end: one that panics, or ends although it should not, is
-//! a mistake of ours, and the process aborts rather than go on without it.
+//! Background jobs. Each is supervised: a job that panics or exits unexpectedly is a bug, and the process aborts rather
+//! than continue without it.
 
 mod archives;
 mod bootstrap;
@@ -63,17 +63,17 @@ impl Jobs {
         Self { stop, on_fatal }
     }
 
-    /// For jobs that end in an orderly way of their own.
+    /// The stop signal, for jobs that shut down gracefully by themselves.
     pub(crate) fn stop_signal(&self) -> watch::Receiver<bool> {
         self.stop.clone()
     }
 
-    /// Runs a job that never ends by itself; it is dropped where it stands when the node stops.
+    /// Runs a job that never returns. It is cancelled when the node stops.
     pub(crate) fn spawn(&self, name: &'static str, job: impl Future<Output = ()> + Send + 'static) {
         self.start(name, false, Box::pin(job));
     }
 
-    /// Runs a job that may come to its end.
+    /// Runs a job that may return.
     pub(crate) fn once(&self, name: &'static str, job: impl Future<Output = ()> + Send + 'static) {
         self.start(name, true, Box::pin(job));
     }
@@ -100,7 +100,7 @@ impl Jobs {
     }
 }
 
-/// Starts everything that a node does besides answering.
+/// Starts all background jobs of a node.
 pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: HealthReporter) {
     jobs.once("bootstrap", bootstrap::run(Arc::clone(node), Arc::clone(&jobs.on_fatal)));
     jobs.once("rollback", rollback::run(Arc::clone(node), Arc::clone(&jobs.on_fatal)));

@@ -1,4 +1,4 @@
-//! Lends this node to the off-site archives.
+//! Runs the off-site archives' work on this node.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub(super) async fn run(node: Arc<Node>) {
     strongroom_archive::run(host).await;
 }
 
-/// The nodes that answer.
+/// The reachable nodes, this one included.
 pub(crate) fn members(node: &Node) -> Vec<Member> {
     let answers = |id| id == node.id || node.beats.fresh(id, node.boottime_ms()).is_some();
     let nodes = node.directory.nodes();

@@ -1,6 +1,6 @@
-//! The first minutes of a node, and of a cluster. A node without metadata finds out whether it ever voted before it
-//! takes any part. The first voter creates the Raft group, and its leader proposes the genesis. Every step may be taken
-//! again after a crash without changing anything.
+//! Bootstraps a node and a new cluster. A node without metadata finds out whether it ever voted before it takes part in
+//! Raft. The first voter creates the Raft group, and its leader proposes the genesis. Every step is safe to repeat
+//! after a crash.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -17,13 +17,12 @@ use crate::{
     voter_history::{Verdict, VoterHistory},
 };
 
-/// Between two looks.
 const INTERVAL: Duration = Duration::from_millis(100);
-/// After a command that was refused: the same again changes little, and each refusal is a record.
+/// The backoff after a refused command: an immediate retry would fail too, and each refusal is a record.
 const AFTER_REFUSAL: Duration = Duration::from_secs(5);
-/// A node is asked what it knows; one that does not answer in this time does not.
+/// The timeout of one ping.
 const ASK_DEADLINE: Duration = Duration::from_secs(1);
-/// Rounds of asking after which the log says again whom this node waits for.
+/// The nodes that this one waits for are logged once in this many rounds.
 const ROUNDS_TO_SAY: usize = 100;
 
 pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
@@ -56,37 +55,37 @@ pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
     }
 }
 
-/// What this node did before it started.
+/// This node's history as a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Past {
-    /// Its metadata says it.
+    /// The node has its metadata.
     Known,
-    /// It never voted, and there is no cluster yet.
+    /// The node never voted, and there is no cluster yet.
     NoCluster,
-    /// It never voted in the cluster that there is, or has lost its vote since.
+    /// The node never voted in the existing cluster, or has lost its vote since.
     New,
-    /// It voted, and has forgotten it.
+    /// The node voted, and has lost its Raft state.
     HasVoted {
-        /// Who knows that.
+        /// The node that reports this.
         witness: NodeId,
     },
 }
 
-/// Asks the others until it is certain whether this node, which has no metadata, was ever a voter.
+/// Asks the other nodes until it is certain whether this node, which has no metadata, was ever a voter.
 async fn find_past(node: &Node) -> Past {
     let history = VoterHistory::new(node.id, &node.genesis);
     let mut history = if node.begins_anew { history.after_restore() } else { history };
     let mut round = 0_usize;
     loop {
         if node.ready.is_turned_away() {
-            // Nobody answers a node that is not approved yet, and each call would be noted as a stranger's.
+            // Peers reject a node that is not approved yet, and would count each call as an unknown caller's.
             tokio::time::sleep(INTERVAL).await;
             continue;
         }
         let others = node.directory.others(node.id);
         history.believe(others.iter().filter(|other| other.voter).map(|other| other.id));
         let others = others.into_iter().map(|other| (other.id, other.peer_address));
-        // Where a voter is said to be may be a lie, and where it was may be out of date.
+        // Ask at both addresses: a reported one may be false, and a known one may be stale.
         let asked: BTreeSet<_> = others.chain(history.addresses().cloned()).collect();
         let answers = asked.iter().map(|(other, address)| ask(node, *other, address));
         for ((other, _), answer) in asked.iter().zip(join_all(answers).await) {
@@ -129,7 +128,7 @@ fn is_first_voter(node: &Node) -> bool {
     node.genesis.voters.iter().min() == Some(&node.id)
 }
 
-/// Only this node makes the group.
+/// Creates the Raft group. Only the first voter does this.
 async fn initialize(node: &Node, on_fatal: &FatalHook) {
     let address = |voter: &NodeId| Some((*voter, node.directory.node(*voter)?.peer_address));
     let voters = node.genesis.voters.iter().filter_map(address).collect();

@@ -1,5 +1,5 @@
-//! Has the certificate renewed in time that this node shows clients, and takes up renewed ones without a restart.
-//! While the authority of nodes is replaced, it tells the cluster how far this node is.
+//! Renews this node's server certificate before it expires, and reloads renewed certificates without a restart. While
+//! the peer CA is being replaced, it reports this node's progress to the cluster.
 
 use std::{
     sync::Arc,
@@ -23,9 +23,10 @@ use strongroom_types::UnixMillis;
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(60);
-/// After an attempt that failed, while the certificate is still good.
+/// The delay before retrying a failed renewal, and between checks of the peer CAs.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Clocks that have jumped are most often set right soon. After this long they may be right, and the certificate may really end.
+/// Clocks that have jumped are usually corrected soon. After this long they may be right, and the certificate may
+/// really be expiring.
 const DOUBTED_FOR: Duration = Duration::from_secs(3600);
 const DEADLINE: Duration = Duration::from_secs(10);
 
@@ -43,7 +44,7 @@ async fn tell_of_authorities(node: &Node) {
     }
 }
 
-/// Says nothing until some node trusts two authorities, and from then on every change.
+/// Reports nothing until some node trusts two peer CAs, and from then on every change.
 async fn note_authorities(node: &Node) -> anyhow::Result<()> {
     let [_, own] = &node.certificates;
     let all = pki::issuers_among(&node.peers_pem, &own.certificate_pem())?;
@@ -102,7 +103,7 @@ async fn renew_in_time(node: &Node) {
     }
 }
 
-/// Puts the next certificate in place.
+/// Obtains and installs a new certificate with a new key.
 async fn renew(node: &Node, files: &Arc<CertificateFiles>, now: UnixMillis) -> Result<(), String> {
     let said = |error: &dyn std::error::Error| error.to_string();
     let (shown, key) = (files.certificate_pem(), OwnKey::create().map_err(|error| said(&error))?);
@@ -117,7 +118,7 @@ async fn renew(node: &Node, files: &Arc<CertificateFiles>, now: UnixMillis) -> R
     Ok(())
 }
 
-/// Makes it where this node is able to, or asks one voter after the other.
+/// Issues the certificate locally if this node can, and otherwise asks each voter in turn.
 async fn ask(node: &Node, shown: &str, key: &[u8]) -> Result<String, String> {
     if node.renewing.is_able() {
         return node.renew(node.id, shown, key).await.map_err(|refusal| refusal.to_string());

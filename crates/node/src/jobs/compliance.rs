@@ -1,4 +1,4 @@
-//! The leader ticks the compliance clock with what a majority of voters read and signed (rule C2).
+//! The leader ticks the compliance clock with signed readings from a majority of the voters (rule C2).
 
 use std::{
     sync::Arc,
@@ -15,7 +15,8 @@ use strongroom_topology::NodeRow;
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Between two looks for a voter whose clock was never read: until it is, nothing says that this voter has taken part.
+/// How often to check for a voter whose clock was never read: until it is, nothing shows that this voter has taken
+/// part.
 const LOOK: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -29,7 +30,7 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-/// Whether commands wait for a tick, and it can be made.
+/// Whether commands are waiting for a tick, and a majority of the voters has a reading for it.
 fn is_awaited(node: &Node) -> bool {
     let nodes = node.directory.nodes();
     let voters = || nodes.iter().filter(|row| row.voter);
@@ -40,7 +41,7 @@ fn is_awaited(node: &Node) -> bool {
 fn is_first_reading_due(node: &Node) -> bool {
     let read = node.clocks_read().unwrap_or_default();
     let nodes = node.directory.nodes();
-    // The first tick of all waits for the cluster to be created.
+    // The cluster's first tick is not brought forward: it waits for the cluster to be created.
     !read.is_empty()
         && nodes.iter().filter(|row| row.voter && !read.contains(&row.id.0)).any(|voter| reading(node, voter).is_some())
 }
@@ -60,11 +61,11 @@ async fn tick(node: &Node) {
     }
 }
 
-/// What a voter read a moment ago for the next tick, where its signature is good. Every replica looks again.
+/// A voter's recent reading for the next tick, if its signature is valid. Every replica verifies it again.
 fn reading(node: &Node, voter: &NodeRow) -> Option<Bytes> {
     let signed =
         if voter.id == node.id { node.reading() } else { node.beats.fresh(voter.id, node.boottime_ms())?.reading_cbor };
-    // A voter that does not know yet what it signed before signs nothing.
+    // A voter that does not know its own history yet sends no reading.
     if signed.is_empty() {
         return None;
     }
@@ -76,6 +77,6 @@ fn reading(node: &Node, voter: &NodeRow) -> Option<Bytes> {
     let reading = readings::verify(voter.id, &vkey, &signed)
         .inspect_err(|error| tracing::error!(peer_id = %voter.id, %error, "clock reading of a node does not verify"))
         .ok()?;
-    // It answered before it heard of the newest tick: its next answer counts.
+    // Skip a reading from before the newest tick; the voter's next answer will count.
     (reading.tick == node.ticks().ok()?).then_some(signed)
 }

@@ -1,6 +1,6 @@
 //! Compares this replica's state with the others'. Identical logs must give identical rows. If the rows of this node
-//! differ from those of a majority of the voters, it stops, because its rows can no longer be trusted. Fewer voters, or
-//! nodes without a vote, cannot stop it.
+//! differ from those of a majority of the voters, the node aborts, because its rows can no longer be trusted. Fewer
+//! voters, or nodes without a vote, cannot stop it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -46,7 +46,7 @@ enum Verdict {
     Alone,
 }
 
-/// What all `known` digests after an entry, this replica's among them, say of its own.
+/// Judges this replica's digest against all `known` digests of the same entry, which include its own.
 fn verdict(own: &StateDigest, known: &[(NodeId, StateDigest)], voters: &BTreeSet<NodeId>) -> Verdict {
     if known.iter().all(|(_, digest)| digest == own) {
         return Verdict::Agreed;
@@ -78,7 +78,7 @@ mod tests {
             (3, vec![a, a, b], Verdict::Agreed),
             (3, vec![a, b, b], Verdict::Alone),
             (3, vec![a, b, c], Verdict::Differ),
-            // Two that lie are most of those that were heard, and not most of the voters.
+            // Two lying voters are a majority of those that answered, but not of all voters.
             (5, vec![a, b, b], Verdict::Differ),
             (5, vec![a, b, b, b], Verdict::Alone),
             // Nodes without a vote, however many, count for nothing.
@@ -91,7 +91,7 @@ mod tests {
             let voters = (1..=voters).map(NodeId).collect();
             assert_eq!(verdict(&a, &known, &voters), expected, "{count} known");
         }
-        // A node without a vote stops where most voters differ from it, but not at the word of one.
+        // A node without a vote stops if most voters differ from it, but never because of a single voter.
         let known = [(NodeId(9), a), (NodeId(1), b), (NodeId(2), b)];
         assert_eq!(verdict(&a, &known, &(1..=3).map(NodeId).collect()), Verdict::Alone);
         assert_eq!(verdict(&a, &known[..2], &BTreeSet::from([NodeId(1)])), Verdict::Differ);

@@ -1,7 +1,8 @@
-//! Disks come and go while the node runs. It opens what `node.toml` comes to name, and tells the cluster. It closes what the file
-//! names no more and what the cluster has removed, so that the disk can be unmounted. Nothing on a disk is deleted here.
+//! Adds and removes disks while the node runs. It opens disks that appear in `node.toml`, and tells the cluster. It
+//! closes disks that disappear from the file or that the cluster has removed, so that they can be unmounted. Nothing on
+//! a disk is deleted here.
 //!
-//! A disk that the cluster counts on and that the file does not name is shown as failed, and treated as one.
+//! A registered disk that the file does not name is reported and treated as failed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +23,7 @@ use super::join;
 use crate::{Config, metrics, node::Node, run::expected_marker};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// After the cluster refused a disk: each refusal is a record.
+/// The backoff after the cluster refused a disk: each refusal is a record.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const NOT_NAMED: &str = "node.toml does not name it";
 
@@ -30,7 +31,7 @@ const NOT_NAMED: &str = "node.toml does not name it";
 type Entry = (PathBuf, Option<DiskId>);
 
 pub(super) async fn run(node: Arc<Node>, config: Config) {
-    // Apart, so that disks come and go also while the cluster does not answer.
+    // Two separate loops, so that disks are opened and closed even while the cluster is unreachable.
     tokio::join!(follow_file(&node, config), tell_of_new(&node));
 }
 
@@ -50,14 +51,14 @@ async fn follow_file(node: &Node, config: Config) {
 }
 
 struct Disks {
-    /// As it was at the start.
+    /// The configuration as read at startup.
     config: Config,
     last_read: BTreeMap<Entry, DiskConfig>,
     /// Entries that the node has a disk for.
     taken: BTreeSet<Entry>,
     /// Disks that the file does not name.
     unnamed: BTreeSet<DiskId>,
-    /// Folders whose disks were still being closed when this look began.
+    /// Folders whose disks were still being closed when this round began.
     closing: Vec<(PathBuf, JoinHandle<()>)>,
 }
 
@@ -66,7 +67,7 @@ impl Disks {
         self.closing.retain(|(_, task)| !task.is_finished());
         let file = self.config.file.clone();
         let named = entries(&tokio::task::spawn_blocking(move || Config::load(&file)).await??);
-        // An editor may have written half of the file: what counts was read twice.
+        // An editor may have written half of the file, so act only when two reads in a row agree.
         if std::mem::replace(&mut self.last_read, named.clone()) != named {
             return Ok(());
         }
@@ -87,7 +88,7 @@ impl Disks {
     }
 
     async fn open(&mut self, node: &Node, entry: Entry, disk: DiskConfig) -> anyhow::Result<()> {
-        // RocksDB locks an index by its path, so the new disk would fail for good.
+        // RocksDB locks an index by its path, so the new disk would fail permanently.
         if self.closing.iter().any(|(folder, _)| *folder == entry.0) {
             tracing::info!(path = %entry.0.display(), "a disk waits until the one before it in its folder is closed");
             return Ok(());
@@ -127,7 +128,7 @@ fn entries(config: &Config) -> BTreeMap<Entry, DiskConfig> {
 
 fn close(node: &Node, disk: DiskId, why: &'static str) -> Option<(PathBuf, JoinHandle<()>)> {
     let open = node.local.0.take_out(disk, why)?;
-    // Not waited for: a disk that hangs must not keep one in another folder from being taken up.
+    // Not awaited: a disk that hangs must not block opening a disk in another folder.
     let task = tokio::spawn(async move {
         open.release().await;
         tracing::info!(%disk, why, "a disk was closed");
@@ -159,7 +160,7 @@ async fn tell(node: &Node) -> Result<(), Refusal> {
     if !has_new()? {
         return Ok(());
     }
-    // The rows here may only have been behind.
+    // The local rows may just be stale, so catch up with the leader and check again.
     node.catalog.read().await?;
     let now = Registration { disks: disks.clone(), ..registration.clone() };
     if has_new()?

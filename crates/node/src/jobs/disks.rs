@@ -1,4 +1,4 @@
-//! What works on every disk of the node at once.
+//! Runs a job on every disk of the node concurrently.
 
 use std::{collections::BTreeSet, future::Future, time::Duration};
 
@@ -8,10 +8,10 @@ use strongroom_types::DiskId;
 
 use crate::node::Node;
 
-/// Between two looks for disks that are new.
+/// How often to check for new disks.
 const POLL_EVERY: Duration = Duration::from_secs(10);
 
-/// Runs work that never ends for each disk, also for those that come later.
+/// Runs `work`, which never returns, for each disk, including disks that are added later.
 pub(super) async fn each<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskId) -> W) {
     let (mut known, mut running) = (BTreeSet::new(), FuturesUnordered::new());
     loop {
@@ -24,7 +24,7 @@ pub(super) async fn each<W: Future<Output = ()>>(node: &Node, work: impl Fn(Disk
     }
 }
 
-/// How a disk is, where it is read and written.
+/// A disk's statistics, if it is in service or full, and not removed.
 pub(super) fn in_service(node: &Node, disk: DiskId) -> Option<DiskStat> {
     let stat = node.local.stat().into_iter().find(|stat| stat.disk == disk).filter(|_| !node.is_removed(disk))?;
     match stat.state {
@@ -33,7 +33,7 @@ pub(super) fn in_service(node: &Node, disk: DiskId) -> Option<DiskStat> {
     }
 }
 
-/// Whether uploads or reads need this node now, so that its own work gives way.
+/// Whether uploads or reads are using this node now, so that background work must yield.
 pub(super) fn are_needed(node: &Node) -> bool {
     node.engine.is_busy() || node.local.is_written()
 }

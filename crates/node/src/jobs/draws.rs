@@ -1,8 +1,8 @@
-//! This voter's part in draws 抽样: commits to a share, and reveals it when commitments stand.
+//! This voter's part in draws 抽样: it commits to a share, and reveals it once the commitments are closed.
 //!
-//! The share is on disk before its commitment leaves, and goes only when this replica knows that the draw has ended: a
-//! restart in between finds it. It is revealed only when a checkpoint that a majority cosigned covers the record by
-//! which commitments stand. Otherwise an attacker could show this node a false history and get its share early.
+//! The share is on disk before its commitment is sent, and is deleted only when this replica knows that the draw has
+//! ended, so it survives a restart. It is revealed only when a checkpoint that a majority cosigned covers the record
+//! that closed the commitments. Otherwise an attacker could show this node a false history and get its share early.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,10 +21,9 @@ use strongroom_types::{DrawShare, ErrorKind, Refusal, rows::RowError};
 use crate::{draw_shares::ShareError, node::Node};
 
 const INTERVAL: Duration = Duration::from_millis(500);
-/// After a step that failed for a reason that does not pass by itself.
+/// The backoff after a failure that is not transient.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Why this voter did not take its part.
 #[derive(Debug, thiserror::Error)]
 enum Failure {
     #[error("the share is not kept: {0}")]
@@ -43,7 +42,7 @@ pub(super) async fn run(node: Arc<Node>) {
             Err(Failure::Refused(refusal)) if refusal.reason.kind() == ErrorKind::TryAgain => {
                 tracing::debug!(error = %refusal, "a step of a draw waits");
             }
-            // Such as a commitment that came when commitments stood already: the draw goes on without it.
+            // For example a commitment that arrived after they were closed: the draw goes on without it.
             Err(Failure::Refused(refusal)) if refusal.reason.kind() == ErrorKind::RefusedByPolicy => {
                 tracing::warn!(error = %refusal, "a step of a draw was refused");
                 tokio::time::sleep(TIMEOUT).await;
@@ -75,7 +74,7 @@ async fn take_part(node: &Arc<Node>) -> Result<(), Failure> {
     forget_ended(node)
 }
 
-/// Draws that are under way, and how many records are cosigned, as far as this replica knows.
+/// The open draws and the number of cosigned records, according to this replica.
 fn under_way(node: &Node) -> Result<(Vec<DrawRow>, u64), RowError> {
     let view = node.metastore.view();
     let rows = view.rows();
@@ -85,7 +84,7 @@ fn under_way(node: &Node) -> Result<(Vec<DrawRow>, u64), RowError> {
 
 async fn commit(node: &Arc<Node>, row: &DrawRow) -> Result<(), Failure> {
     let (keeper, id, digest) = (Arc::clone(node), row.id, row.digest);
-    // It syncs: other tasks of this thread must not wait for the disk.
+    // `keep` fsyncs, which must not block the runtime's thread.
     let kept =
         tokio::task::spawn_blocking(move || keeper.draw_shares.keep(id, digest, DrawShare::new(keeper.system.draw())));
     let share = kept.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
@@ -112,7 +111,7 @@ async fn submit(node: &Node, command: custody::Command) -> Result<(), Refusal> {
     node.catalog.submit(Actor::Node(node.id), command.into(), None).await.map(|_| ())
 }
 
-/// Forgets shares of draws that this replica knows to have ended. One that it does not know may only be new to it.
+/// Deletes the shares of draws that have ended. The share of an unknown draw stays: this replica may be behind.
 fn forget_ended(node: &Node) -> Result<(), Failure> {
     for (id, digest) in node.draw_shares.kept()? {
         let known = draw::read(&*node.metastore.view().rows(), id);

@@ -1,4 +1,4 @@
-//! Work that goes on for each disk by itself, so that a disk that hangs holds up no other.
+//! Runs work for each disk independently, so that a disk that hangs blocks no other.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,10 +12,11 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use crate::node::Node;
 
-/// Between two looks for disks that were added.
+/// How often to check for new disks.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Begins `work` once for every disk that the node has or gets. It goes on while its disk is taken out, which may come back.
+/// Starts `work` once for every disk that the node has or gets. The work keeps running while its disk is taken out,
+/// because the disk may come back.
 pub(super) async fn run<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskId) -> W) {
     let (mut begun, mut running) = (BTreeSet::new(), FuturesUnordered::new());
     loop {
@@ -31,8 +32,8 @@ pub(super) async fn run<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskI
     }
 }
 
-/// Whose turn it is to show a disk a proof. A proof begins at the checkpoint that the disk has verified, so no other job may
-/// move that meanwhile.
+/// A lock per disk for showing it a proof. A proof starts at the checkpoint that the disk has verified, so no other job
+/// may advance that checkpoint meanwhile.
 #[derive(Default)]
 pub(crate) struct ProofTurns(Mutex<BTreeMap<DiskId, Arc<Mutex<()>>>>);
 

@@ -1,8 +1,9 @@
-//! Follows what was committed to be erased, on the disks of this node.
+//! Carries out committed erase orders on the disks of this node.
 //!
-//! Each disk is taken through the orders in their order: the permit is built from this replica's rows, verified by the
-//! disk itself, and only then erased against; what was done is signed and committed. A disk that was away goes on where
-//! it stopped. A disk that comes back from an older image follows the orders that it has forgotten again. A permit that does not verify is refused by the disk, recorded, and tried again later: nothing goes.
+//! Each disk follows the orders in sequence. The permit is built from this replica's rows, and the disk verifies it
+//! before it erases; the result is signed and committed. A disk that was offline resumes where it stopped. A disk that
+//! comes back from an older image repeats the orders that it has lost. If a permit does not verify, the disk erases
+//! nothing; the refusal is recorded, and the order is retried later.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -33,16 +34,16 @@ use super::{
 use crate::{metrics, node::Node};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// After a refused permit, or an erase that failed: whatever is wrong is not mended in a second.
+/// The backoff after a refused permit or a failed erase: neither is fixed in a second.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// After the cluster asked to try again.
+/// The backoff after a transient refusal from the cluster.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// A look for rows to sweep passes all that were swept and are not compacted yet, a million after a large disposal. So a rest
-/// of so many times its length follows.
+/// A scan for rows to sweep passes over all swept rows that are not compacted yet, a million after a large disposal. So
+/// the pause after a scan is this many times its duration.
 const REST_TIMES: u32 = 50;
-/// A look may also be slow because the disk stalled once.
+/// Caps that pause, because a scan may also be slow when the disk stalls once.
 const REST_MAX: Duration = Duration::from_secs(60);
-/// Orders that one look takes.
+/// The most orders in one round.
 const ORDERS_PER_LOOK: usize = 64;
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -59,7 +60,7 @@ async fn keep_following(node: &Node, disk: DiskId) {
     let (mut unsaid, mut is_compared, mut searched) = (Unsaid::new(), false, None);
     loop {
         tokio::time::sleep(INTERVAL).await;
-        // The cluster takes no word of a disk that it has not been told of yet.
+        // The cluster accepts no report about a disk that is not registered yet.
         if !node.directory.node(node.id).is_some_and(|own| own.disks.iter().any(|known| known.id == disk)) {
             continue;
         }
@@ -76,7 +77,7 @@ async fn keep_following(node: &Node, disk: DiskId) {
                 }
                 .await
             }
-            // What comes back under this id may be an older image.
+            // The disk that comes back under this id may be an older image.
             DiskState::Rebuilding | DiskState::Failed { .. } => {
                 is_compared = false;
                 Ok(())
@@ -97,13 +98,13 @@ async fn keep_following(node: &Node, disk: DiskId) {
 /// count.
 type Unsaid = BTreeMap<RecordSeq, Erasure>;
 
-/// Why a disk did not get on.
+/// Why a disk made no progress.
 enum Failure {
     /// The disk refused the permit.
     Permit(RecordSeq, PermitError),
     /// The disk could not erase.
     Erase(RecordSeq, String),
-    /// The cluster could not be asked or told.
+    /// A read or a command of the cluster failed.
     Cluster(Refusal),
 }
 
@@ -136,7 +137,7 @@ async fn follow(node: &Node, stat: &DiskStat, unsaid: &mut Unsaid) -> Result<(),
     let last = orders.last().map(|(seq, ..)| *seq);
     for (seq, order, is_awaited) in orders {
         let Some(now) = erase(node, stat.disk, seq, &order).await? else { return Ok(()) };
-        // One note covers all orders before it that nobody awaits of this disk.
+        // One note also covers all earlier orders in which no batch waits for this disk.
         if !is_awaited && Some(seq) != last {
             continue;
         }
@@ -156,7 +157,7 @@ fn next_orders(rows: &dyn Rows, stat: &DiskStat) -> Result<Vec<(RecordSeq, Erase
     let (followed, keeper) = (erasure::followed(rows, stat.disk)?, erasure::Keeper::Disk(stat.disk));
     let mut orders = erasure::orders(rows, followed, ORDERS_PER_LOOK)?;
     if followed.is_none() && stat.shards == 0 && erasure::pending(rows, keeper, 1)?.is_empty() {
-        // A new disk: what was erased before it came was never on it. The last order tells where it begins.
+        // A new disk never held the shards of earlier orders, so it starts at the last order.
         while let Some(last) = orders.pop() {
             orders = erasure::orders(rows, Some(last.0), limits::PAGE_ROWS_MAX)?;
             if orders.is_empty() {
@@ -172,23 +173,23 @@ fn next_orders(rows: &dyn Rows, stat: &DiskStat) -> Result<Vec<(RecordSeq, Erase
     orders.into_iter().map(with_part).collect()
 }
 
-/// Which orders a disk is asked about.
+/// Which orders to check for erasures that a disk has lost.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Compare {
-    /// Those behind the last one that it remembers: a disk follows orders in sequence.
+    /// Orders after the last one that the disk remembers: a disk follows orders in sequence.
     Newest,
-    /// An older image may have followed newer orders before anybody looked.
+    /// All orders: an older image may have followed newer orders before it was checked.
     Every,
 }
 
-/// When the newest scrub of a disk began, if it found shards that nothing names.
+/// When the newest scrub of a disk began, if it found unreferenced shards.
 fn scrub_with_extra(node: &Node, disk: DiskId) -> Result<Option<UnixMillis>, Refusal> {
     let pass = scrubs::of_disk(&*node.catalog.read_here()?, disk).map_err(|error| broken(&error))?;
     Ok(pass.filter(|pass| pass.counts.extra > 0).map(|pass| pass.began))
 }
 
-/// Erases again by the orders that the cluster counts as followed and that the disk does not remember. Answers whether
-/// that is done.
+/// Repeats the orders that the cluster counts as followed and that the disk does not remember. Returns whether that is
+/// finished.
 async fn follow_forgotten(node: &Node, stat: &DiskStat, compare: Compare) -> Result<bool, Failure> {
     let (disk, read) = (stat.disk, |error: RowError| broken(&error));
     let followed = erasure::followed(&*node.catalog.read().await?, disk).map_err(read)?;
@@ -227,7 +228,7 @@ async fn follow_forgotten(node: &Node, stat: &DiskStat, compare: Compare) -> Res
     Ok(true)
 }
 
-/// Whether a disk refuses the shards that an order erased; none where the order is about other disks only.
+/// Whether a disk reports an order's shards as erased; `None` if the order concerns only other disks.
 async fn remembers(node: &Node, disk: DiskId, order: &EraseOrderRow) -> Option<bool> {
     let any = ShardAddress {
         item: ItemId::new([0; 16]),
@@ -249,12 +250,12 @@ async fn remembers(node: &Node, disk: DiskId, order: &EraseOrderRow) -> Option<b
     Some(matches!(node.local.0.scrub(disk, &address).await, Err(GetError::Erased { .. })))
 }
 
-/// Erases one order on one disk; nothing where no cosigned checkpoint covers it yet.
+/// Carries out one order on one disk; `None` if no cosigned checkpoint that the disk can verify covers it yet.
 async fn erase(node: &Node, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow) -> Result<Option<Erasure>, Failure> {
     let disks = &node.local.0;
     let turn = node.proving.wait(disk).await;
     let newest = disks.trusted(disk).map_err(|error| Failure::Permit(seq, error))?;
-    // An order of today's voters means nothing to a disk that still believes those before.
+    // A disk that still trusts earlier voters cannot verify an order of the current ones.
     let newest = rollback::lead(node, disk, newest).await.map_err(|error| match error {
         LeadError::Refused(refusal) => Failure::from(refusal),
         LeadError::Permit(error) => Failure::Permit(seq, error),
@@ -279,7 +280,7 @@ async fn erase(node: &Node, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow)
     disks.erase(disk, &permit).await.map(Some).map_err(|error| Failure::Erase(seq, error.to_string()))
 }
 
-/// What this node says of an erasure, signed.
+/// This node's signed report of an erasure.
 fn receipt(node: &Node, disk: DiskId, order: RecordSeq, erased: &Erasure) -> NoteErasure {
     let mut note = NoteErasure {
         disk,
@@ -319,7 +320,7 @@ async fn record_refused_permit(node: &Node, disk: DiskId, order: RecordSeq, erro
     }
 }
 
-/// Has rows swept that disposed items left, a bounded number at a time. Answers how long it took to look for them.
+/// Submits a bounded sweep of the rows that disposed items left. Returns how long the scan for them took.
 async fn sweep(node: &Node) -> Duration {
     let began = tokio::time::Instant::now();
     let waits = UNSWEPT.scan(&*node.metastore.view().rows(), &(), None, 1).is_ok_and(|rows| !rows.is_empty());

@@ -8,7 +8,7 @@ use strongroom_engine::Catalog;
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(3600);
-/// Uploads that one command expires at most.
+/// The most uploads that one command expires.
 const LIMIT: u32 = 500;
 
 pub(super) async fn run(node: Arc<Node>) {

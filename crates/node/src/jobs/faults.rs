@@ -1,19 +1,19 @@
-//! Brings the bad shards that reading found on this node into the repair queue, apart from any read, and forgets them once
-//! they are good.
+//! Adds the bad shards that this node's reads found to the repair queue, off the read path, and forgets them once they
+//! are repaired.
 
 use std::{sync::Arc, time::Duration};
 
 use crate::node::Node;
 
-/// Between two tries where the cluster cannot be told now.
+/// The delay before retrying a failed report.
 const AGAIN: Duration = Duration::from_secs(1);
-/// Between two looks at which of them are good again.
+/// How often to check which shards are repaired, while no new fault arrives.
 const FORGET_EVERY: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(node: Arc<Node>) {
     let faults = Arc::clone(node.engine.faults());
     loop {
-        // None comes for long: then there is time to look.
+        // Time out, so that repaired faults are forgotten even if no new fault arrives.
         let _ = tokio::time::timeout(FORGET_EVERY, faults.added()).await;
         while let Err(refusal) = node.engine.report_faults().await {
             tracing::warn!(error = %refusal, waiting = faults.unsaid_count(), "bad shards are not queued for repair yet");

@@ -1,4 +1,4 @@
-//! What changes without an event: Raft's position, the disks, the metadata's room and the repair queue.
+//! Polls the gauges that no event updates, such as Raft's position, the disks, metadata space and the repair queue.
 
 use std::{sync::Arc, time::Duration};
 
@@ -55,7 +55,7 @@ fn health(node: &Node) -> Result<(), Stop> {
     let is_undone = strongroom_custody::keeping::jump::JUMP.read(&*rows, &())?.is_some_and(|jump| jump.back.is_some());
     metrics::clocks(node.clock.offset_ms(), clock.unexplained_ms(), is_undone);
     metrics::checkpoint_lag(crate::handlers::checkpoint_lag_ms(node, &*rows)?);
-    // Without a majority there are no ticks, and a maintenance ends all the same.
+    // Without a quorum there are no ticks, but a maintenance window must still end.
     let now = node.known_wall(&*rows)?.plus_ms(clock.trial_ms);
     for row in node.directory.nodes().iter() {
         metrics::maintenance(row.id, maintenance::end_of(&*rows, row.id, now)?.is_some());
@@ -120,7 +120,7 @@ fn cameras(node: &Node) -> Result<(), Stop> {
     Ok(())
 }
 
-/// `named` are the archives that have gauges. Those of a removed one go to 0, so that it raises no alert.
+/// `named` lists the archives that have gauges. A removed archive's gauges go to 0, so that they raise no alert.
 fn archives(node: &Node, named: &mut Vec<String>) -> Result<(), Stop> {
     let view = node.metastore.view();
     let rows = view.rows();

@@ -1,4 +1,5 @@
-//! Slots that come to this node: each is worked off from wherever it stands, several at once. What footage needs goes first.
+//! Runs the moves of slots to this node, several at once, resuming each where it stopped. Uploads and reads have
+//! priority.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -22,16 +23,15 @@ use tokio::task::JoinSet;
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Volumes that are worked at side by side.
 const VOLUMES_AT_ONCE: usize = 4;
-/// After something that passes, such as a node that does not answer.
+/// The backoff after a transient failure, such as an unreachable node.
 const AGAIN: Duration = Duration::from_secs(5);
-/// After a look that found shards which nobody can make now.
+/// The backoff after a pass that hung or found shards that cannot be rebuilt now.
 const LATER: Duration = Duration::from_secs(60);
-/// Over so long a time the rate is measured.
+/// The window over which the rate is measured.
 const LATELY: Duration = Duration::from_secs(30);
 
-/// What comes to this node, for people who ask.
+/// The progress of moves to this node, for status reports.
 #[derive(Default)]
 pub(crate) struct IncomingMoves {
     known: Mutex<Known>,
@@ -40,14 +40,14 @@ pub(crate) struct IncomingMoves {
 #[derive(Default)]
 struct Known {
     under_way: BTreeMap<VolumeId, Arc<Progress>>,
-    /// Bytes of moves that are over.
+    /// Bytes transferred by moves that have ended.
     finished: u64,
-    /// Bytes that were brought by then.
+    /// The total bytes transferred, at each sampled instant.
     samples: VecDeque<(Instant, u64)>,
 }
 
 impl IncomingMoves {
-    /// How far each move is.
+    /// The progress of each move, for a ping response.
     pub(crate) fn told(&self) -> Vec<PingMove> {
         let told = |(volume, progress): (&VolumeId, &Arc<Progress>)| PingMove {
             volume_id: volume.0,
@@ -57,7 +57,7 @@ impl IncomingMoves {
         self.lock().under_way.iter().map(told).collect()
     }
 
-    /// Bytes a second, lately.
+    /// The transfer rate over the last [`LATELY`].
     pub(crate) fn bytes_per_second(&self) -> u64 {
         let known = self.lock();
         let (Some(first), Some(last)) = (known.samples.front(), known.samples.back()) else { return 0 };
@@ -65,7 +65,7 @@ impl IncomingMoves {
         (last.1 - first.1).saturating_mul(1000).checked_div(ms).unwrap_or(0)
     }
 
-    /// Whether the newest look at a volume found shards that nobody can make.
+    /// Whether the last pass over a volume found shards that cannot be rebuilt.
     fn is_stalled(&self, volume: VolumeId) -> bool {
         self.lock().under_way.get(&volume).is_some_and(|progress| progress.unmade() > 0)
     }
@@ -96,7 +96,7 @@ impl IncomingMoves {
 
 impl Known {
     fn sample(&mut self, now: Instant, brought: u64) {
-        // Time in which nothing was to come says nothing of how fast it comes.
+        // Idle time must not lower the measured rate.
         if self.under_way.is_empty() {
             self.samples.clear();
             return;
@@ -108,7 +108,7 @@ impl Known {
 
 pub(super) async fn run(node: Arc<Node>) {
     let busy = Arc::clone(&node);
-    // The disks themselves, past the stopwatch: what is written through that is footage that comes in.
+    // Bypass `MeasuredShards`, which counts every write as an upload.
     let disks = Arc::clone(&node.local.0) as Arc<dyn DiskKeeper>;
     let place = Arc::new(Workplace::new(disks, move || busy.engine.is_busy() || busy.local.is_written()));
     let mut working = JoinSet::new();
@@ -143,14 +143,16 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-/// Stalled volumes, the longest untried first, take turns at one worker. They get more only where no other volume needs it.
+/// Stalled volumes take turns at one worker, the least recently tried first. They get more workers only if no other
+/// volume needs them.
 fn in_turn(mut coming: Vec<VolumeId>, stalled: &[VolumeId]) -> Vec<VolumeId> {
     let Some((next, others)) = stalled.split_first() else { return coming };
     coming.retain(|volume| !stalled.contains(volume));
     [&[*next], &coming[..], others].concat()
 }
 
-/// Volumes of which something is to come to this node: those with the fewest spares first, and what only spreads last, if now at all.
+/// Volumes with a slot moving to this node, the least remaining redundancy first. Among equals, rebalancing comes last,
+/// and its copying is left out while rebalancing is paused or other moves are pending.
 fn coming(node: &Node) -> Vec<VolumeId> {
     let view = node.metastore.view();
     match volumes_to(&*view.rows(), node.id) {
@@ -169,7 +171,7 @@ fn volumes_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<VolumeId>, RowError> 
     }
     let mut ranked = Vec::new();
     for row in coming {
-        // Little can be done for a volume that cannot be read.
+        // An unreadable volume goes last: little can be done for it.
         ranked.push((moves::spares(rows, row.volume)?.unwrap_or(usize::MAX), row.cause, row.volume));
     }
     ranked.sort_unstable();
@@ -178,12 +180,12 @@ fn volumes_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<VolumeId>, RowError> 
     Ok(volumes)
 }
 
-/// Says what became of a move, and how long it is left alone.
+/// Logs the outcome of a move, gives it up if the target disk failed, and returns the backoff.
 async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -> Duration {
     match outcome {
         Ok(true) => {
             tracing::info!(%volume, "a slot of a volume has come to this node");
-            // This node's own rows may not show it yet.
+            // This node's own rows may not show the finished move yet.
             INTERVAL
         }
         Ok(false) => {

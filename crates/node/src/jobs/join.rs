@@ -1,5 +1,5 @@
-//! A node that is not in the genesis file asks to be taken in, and a known one tells of new addresses and disks. The
-//! node signs these messages, because the node that passes them on is not trusted (`docs/dev/design/consensus.md`).
+//! A node that is not in the genesis file asks to join, and a known node reports new addresses and disks. The node
+//! signs these messages, because the node that forwards them is not trusted (`docs/dev/design/consensus.md`).
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,11 +13,10 @@ use strongroom_types::{
 
 use crate::node::Node;
 
-/// Between two rounds of asking.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// After the cluster found a disk or key to be another node's: each refusal is a record.
+/// The backoff after the cluster found that a disk or key belongs to another node: each refusal is a record.
 const AFTER_CONFLICT: Duration = Duration::from_secs(60);
-/// One call.
+/// The timeout of one call.
 const DEADLINE: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -50,7 +49,7 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-/// What this node says now; nothing before the cluster knows it by its genesis, where it is in there.
+/// This node's signed request to join. A node of the genesis file sends none until the genesis has registered it.
 pub(super) fn request(node: &Node, registration: &Registration) -> Result<Option<JoinRequest>, RowError> {
     let view = node.metastore.view();
     let rows = view.rows();
@@ -58,7 +57,7 @@ pub(super) fn request(node: &Node, registration: &Registration) -> Result<Option
     if is_first && !node.begins_anew && read::node(&*rows, node.id)?.is_none() {
         return Ok(None);
     }
-    // Later than what this node said before, also where its rows are behind, or its clock was set back.
+    // Later than this node's previous request, even if its rows are stale or its clock was set back.
     let wall = u64::try_from(node.system.clock.wall().0).unwrap_or(0);
     let turn = wall.max(registrations::turn(&*rows, node.id)? + 1);
     let cluster = node.genesis.create.cluster.cluster;
@@ -70,17 +69,17 @@ pub(super) fn request(node: &Node, registration: &Registration) -> Result<Option
     }))
 }
 
-/// What the cluster says to it.
+/// The cluster's answer to a request to join.
 enum Answer {
     TakenIn,
-    /// Why not, and who can mend it.
+    /// The reason and the remedy.
     Refused(String),
-    /// A disk or key of this node is another's.
+    /// A disk or key of this node belongs to another node.
     Conflict(String),
     Silence,
 }
 
-/// Asks one node after the other, up to the first that answers for the cluster.
+/// Asks each node in turn, until one gives a definite answer.
 async fn tell(node: &Node, request: &JoinRequest) -> Answer {
     for other in node.directory.others(node.id) {
         let Some(mut client) = node.meta_client(&other) else { continue };

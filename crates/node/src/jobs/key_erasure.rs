@@ -1,9 +1,10 @@
-//! Makes this node's replica forget the keys of disposed items, and gives its word for it.
+//! Purges the keys of disposed items from this node's replica, and attests to it.
 //!
-//! The word is given only after the log is purged past the execution, older snapshots are deleted and the column of keys
-//! is compacted to its bottom level (`Metastore::forget_through`). One look covers all batches that wait by then.
-//! That rewrites all keys, so a series waits for its last batch. It also sends absent nodes a snapshot, so a series waits a day for those.
-//! After a rotation of keys it forgets in the same way how item keys were wrapped before.
+//! The attestation is signed only after the log is purged past the execution, older snapshots are deleted and the
+//! column of keys is compacted to its bottom level (`Metastore::forget_through`). One round covers all batches that are
+//! pending by then. A purge rewrites all keys, so a series waits for its last batch. It also forces a snapshot on
+//! unreachable nodes, so a series waits up to a day for those. After a key rotation, the old wrappings of item keys are
+//! purged in the same way.
 
 use std::{
     path::{Path, PathBuf},
@@ -31,15 +32,15 @@ use strongroom_types::{BatchId, limits, rows::Rows};
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(2);
-/// One try may take so long.
+/// The timeout of one purge.
 const WITHIN: Duration = Duration::from_secs(120);
-/// After a try that failed.
+/// The backoff after a failed purge.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A series cannot close without the word of an absent node anyway.
+/// How long a series waits at most. It cannot close without an unreachable node's attestation anyway.
 const ABSENT_MS: i64 = 24 * 3600 * 1000;
 
-/// The file `rotated` names the key in force, once this replica holds nothing that an earlier one opens.
+/// The file `rotated` names the key in force, once this replica holds nothing that an earlier key unwraps.
 pub(super) async fn run(node: Arc<Node>, rotated: PathBuf) {
     loop {
         tokio::time::sleep(INTERVAL).await;
@@ -81,7 +82,7 @@ async fn forget(node: &Node) -> Result<(), String> {
     if let Some(folder) = node.room.old_folders().map_err(|error| error.to_string())?.first() {
         return Err(format!("{folder} holds the same keys: delete it"));
     }
-    // The rows show the batches as executed, so that everything up to this entry is past their keys.
+    // The rows show the batches as executed, so a purge through this entry covers their keys.
     let forgotten = node.metastore.forget_through(applied, WITHIN).await.map_err(|error| error.to_string())?;
     let cluster = node.genesis.create.cluster.cluster;
     for batch in batches {
@@ -96,7 +97,8 @@ async fn forget(node: &Node) -> Result<(), String> {
     Ok(())
 }
 
-/// The batches whose keys this replica may still hold, unless all of them can wait; and the entry after which the rows say so.
+/// The batches whose keys this replica may still hold, or none if all of them can wait; and the applied index of the
+/// rows that say so.
 fn waiting(node: &Node) -> Result<(Vec<BatchId>, u64), Stop> {
     let view = node.metastore.view();
     let rows = view.rows();
@@ -104,7 +106,7 @@ fn waiting(node: &Node) -> Result<(Vec<BatchId>, u64), Stop> {
     let batches: Vec<_> = waiting.into_iter().map(|(_, batch)| batch).collect();
     let mut patient = None;
     for batch in &batches {
-        // A removal has no such row.
+        // A removal has no disposal row, so it belongs to no series.
         let of = disposal::read(&*rows, *batch).ok().and_then(|row| row.series);
         match of {
             Some(series) if patient == of || can_wait(node, &*rows, series)? => patient = of,

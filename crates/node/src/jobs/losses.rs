@@ -1,7 +1,8 @@
-//! The leader keeps the marks of lost items true, abandons volumes that hold nothing to keep, and recovers items from copies.
+//! The leader keeps the marks of lost items up to date, abandons volumes that hold nothing to keep, and recovers items
+//! from copies.
 //!
-//! It marks what lies in volumes with too few slots left; repair marks single chunks. It tries marked chunks again whenever
-//! a node or disk comes or goes, and when somebody asks for a scrub.
+//! It marks the items in volumes with too few slots left; repair marks single chunks. It rechecks marked chunks
+//! whenever a node or disk comes or goes, and when a scrub is requested.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -22,9 +23,9 @@ use tokio::time::Instant;
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Marked chunks are tried again this often although nothing has changed.
+/// Marked chunks are rechecked this often even if nothing has changed.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(6 * 3600);
-/// After a recovery that failed.
+/// The delay after a failed round or recovery.
 const BACKOFF: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -41,7 +42,7 @@ struct Circumstances {
     scrub: Option<RecordSeq>,
 }
 
-/// What was done under the same circumstances.
+/// The work done since the circumstances last changed.
 struct Round {
     under: Circumstances,
     began: Instant,
@@ -112,7 +113,7 @@ fn circumstances(node: &Node) -> Result<Circumstances, RowError> {
     })
 }
 
-/// The leader holds the keys anyway, so no key travels.
+/// Runs on the leader, which holds the keys anyway, so no key crosses the network.
 async fn recover(node: &Node) {
     loop {
         tokio::time::sleep(INTERVAL / 2).await;

@@ -1,12 +1,13 @@
-//! The leader keeps the Raft group as the rows say: every registered node is a member, at the address of its row, and
-//! the voters of the rows have votes. When a voter is replaced, the record comes first, and the voters before cosign
-//! it. The group changes only after that, and only when the new voter has caught up.
+//! The leader keeps the Raft membership in line with the rows: every registered node is a member at its row's address,
+//! and the rows' voters have the votes. When a voter is replaced, the record comes first, and the previous voters
+//! cosign it. The group changes only after that, and only when the new voter has caught up.
 //!
 //! ```text
 //!  rows name others ─▶ this leader loses its vote? ─▶ another one leads ─┐
-//!                          └─ no ─▶ both sets decide ─▶ the new one does ◀┘ (goes on from here)
+//!                          └─ no ─▶ joint consensus ─▶ only the new set  ◀┘ (resumes here)
 //! ```
-//! Each step is in the log. A new leader goes on from the one that it finds, so no change is left half done.
+//!
+//! Each step is in the log. A new leader resumes from the last one, so no change is left half done.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -18,7 +19,7 @@ use strongroom_types::NodeId;
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_millis(500);
-/// A node that is this little behind gets its vote: there is always an entry on its way.
+/// A node this few entries behind counts as caught up: some entries are always in flight.
 const ENTRIES_BEHIND_MAX: u64 = 64;
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -39,11 +40,11 @@ async fn take_care(node: &Node) {
     if members.changing {
         return report_votes(node.metastore.finish_change().await);
     }
-    // Rows from before the newest members would undo them.
+    // Rows that are older than the newest membership would undo it.
     if node.metastore.members() != members {
         return;
     }
-    // Not the directory: it believes voters that showed themselves, which decides nothing here.
+    // Not the directory: it includes voters known only from introductions, which must not decide membership.
     let nodes = match read::nodes(&*node.metastore.view().rows()) {
         Ok(nodes) => nodes,
         Err(error) => return tracing::error!(%error, "rows could not be read"),
@@ -57,7 +58,7 @@ async fn take_care(node: &Node) {
         };
         report(row, outcome);
     }
-    // What was removed gets no metadata any more.
+    // A removed node must stop receiving metadata.
     let is_gone = |row: &&NodeRow| row.state == NodeState::Removed && members.addresses.contains_key(&row.id);
     for row in nodes.iter().filter(is_gone).filter(|row| !members.voters.contains(&row.id)) {
         match node.metastore.remove_learner(row.id).await {
@@ -80,7 +81,7 @@ async fn give_votes(node: &Node, wanted: BTreeSet<NodeId>) {
         Ok(Some(_)) => return,
         Err(error) => return tracing::error!(%error, "rows could not be read"),
     }
-    // From the first step on nothing is committed without a majority of the voters to come.
+    // Once joint consensus begins, every commit also needs a majority of the new voters.
     let ready = wanted.iter().filter(|voter| is_ready(node, &metrics, **voter)).count();
     if ready <= wanted.len() / 2 || wanted.difference(&members.voters).any(|voter| !is_ready(node, &metrics, *voter)) {
         return tracing::debug!(ready, "the voters to come have not caught up yet, or do not answer");
@@ -94,7 +95,7 @@ async fn give_votes(node: &Node, wanted: BTreeSet<NodeId>) {
     report_votes(node.metastore.change_voters(wanted).await);
 }
 
-/// Whether a node answers, and has all but the newest entries.
+/// Whether a node is reachable and has nearly caught up with the log.
 fn is_ready(node: &Node, metrics: &MetastoreMetrics, voter: NodeId) -> bool {
     let replicated = metrics.replicated.get(&voter).copied().unwrap_or_default();
     voter == node.id

@@ -1,4 +1,4 @@
-//! After a restore, looks through each disk of this node once for shards that the metadata does not know.
+//! After a restore, searches each disk of this node once for shards that the metadata does not know.
 
 use std::{sync::Arc, time::Duration};
 

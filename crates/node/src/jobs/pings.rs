@@ -1,4 +1,4 @@
-//! Asks every node how it is, once a second. Answers feed the choice of nodes for new chunks, the clock and the status.
+//! Pings every node once a second. The answers feed the choice of nodes for new chunks, the clock and the status.
 
 use std::{sync::Arc, time::Duration};
 
@@ -15,7 +15,7 @@ use crate::{
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const DEADLINE: Duration = Duration::from_secs(1);
-/// A busy node may let one call pass.
+/// A busy node may miss one ping.
 const ATTEMPTS: usize = 2;
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -26,7 +26,7 @@ pub(super) async fn run(node: Arc<Node>) {
         pace.tick().await;
         match node.directory.node(node.id) {
             Some(own) => note(&node, &own, Some(node.ping())),
-            // Nobody answers a node that was not taken in, and each call would be noted as a stranger's.
+            // Peers reject a node that has not joined, and would count each call as an unknown caller's.
             None if node.ready.is_turned_away() => continue,
             None => {}
         }
@@ -49,7 +49,8 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-/// Asks every node now, and answers who says nothing: what was heard a moment ago tells nothing of a node that has just ended.
+/// Pings every node now, and returns those that do not answer. The cached pings would miss a node that has just
+/// stopped.
 pub(crate) async fn unanswered(node: &Node) -> Vec<NodeId> {
     let mut left = node.directory.others(node.id);
     for _ in 0..ATTEMPTS {
@@ -59,7 +60,7 @@ pub(crate) async fn unanswered(node: &Node) -> Vec<NodeId> {
     left.into_iter().map(|other| other.id).collect()
 }
 
-/// Whether it answers.
+/// Pings a node, and returns whether it answered.
 async fn ask(node: &Node, other: &NodeRow) -> bool {
     let Some(mut client) = node.meta_client(other) else { return false };
     let asked_at_ms = node.boottime_ms();
@@ -73,12 +74,13 @@ async fn ask(node: &Node, other: &NodeRow) -> bool {
         }
         Ok(Err(status)) => {
             tracing::debug!(peer_id = %other.id, error = status.message(), "ping failed");
-            // Of a node that it does not know, it does not know that it votes.
+            // A peer that does not know this node does not know that it votes, either.
             (None, status.code() != Code::PermissionDenied)
         }
         Err(_) => (None, true),
     };
-    // A voter of before may take this one for a voter of before, too, and has to hear that the cluster began anew.
+    // A voter that a restore set aside may still accept this node as a voter of the old group, so it must be told of
+    // the restore.
     let answers = answer.is_some();
     let has_to_hear = answers && node.directory.is_aside(other.id);
     note(node, other, answer);
@@ -88,13 +90,13 @@ async fn ask(node: &Node, other: &NodeRow) -> bool {
     answers
 }
 
-/// A voter of an earlier release tells its time only in its reading for the next tick.
+/// A voter of an earlier release reports its time only in its reading for the next tick.
 fn wall_in_reading(voter: &NodeRow, answer: &PingResponse) -> Option<i64> {
     let reading = strongroom_engine::readings::verify(voter.id, &voter.clock_vkey.parse().ok()?, &answer.reading_cbor);
     Some(reading.ok()?.wall.0)
 }
 
-/// Shows another node that this one votes, where it does.
+/// Proves to another node that this node is a voter, if it is.
 async fn introduce(node: &Node, mut client: MetaServiceClient, to: NodeId) {
     let shown = match introduction::of(node) {
         Ok(Some(shown)) => shown,
@@ -106,7 +108,8 @@ async fn introduce(node: &Node, mut client: MetaServiceClient, to: NodeId) {
     }
 }
 
-/// A node that does not answer is avoided. A disk that takes no shards, or that its node says nothing of, is avoided alone.
+/// Updates the health that placement uses. An unreachable node is avoided as a whole; a disk that accepts no shards, or
+/// that its node does not report, is avoided by itself.
 fn note(node: &Node, of: &NodeRow, answer: Option<PingResponse>) {
     let now = node.boottime_ms();
     let health = node.engine.health();

@@ -1,6 +1,7 @@
-//! What the leader watches over: nodes and disks that do not answer, slots that have to go elsewhere or spread, and places that they left.
+//! The leader's watch over placement: unreachable nodes and disks, slots to move or rebalance, and old places to
+//! release.
 //!
-//! It only proposes. Who counts as lost, where a slot goes and what may be erased is decided by `apply`.
+//! It only proposes. `apply` decides which nodes and disks are lost, where a slot goes and what may be erased.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,13 +25,13 @@ use strongroom_types::{
 use crate::node::{FAILED, FULL, IN_SERVICE, Node};
 
 const INTERVAL: Duration = Duration::from_secs(2);
-/// What has not answered for this long is noted as away. Then its time to come back begins.
+/// A node or disk that has not answered for this long is recorded as unreachable. The countdown to lost starts then.
 const SILENT: Duration = Duration::from_secs(60);
-/// Volumes are looked through this often although nothing is lost or drained: a better place may have come.
+/// Volumes are scanned this often even if nothing is lost or draining: a better placement may have become possible.
 const POLL_EVERY: Duration = Duration::from_secs(60);
-/// Readers that began before a slot moved find its shards at the old place for about this long.
+/// How often the old places of moved slots are released. Until then, earlier readers still find the shards there.
 const RELEASE_EVERY: Duration = Duration::from_secs(20);
-/// A slot that has moved, and lacks shards that nobody can make, keeps others of its volume waiting for this long.
+/// A moved slot that lacks shards which cannot be rebuilt blocks other moves of its volume for this long.
 const STUCK: Duration = Duration::from_secs(600);
 /// The most stalled moves that one node may report. Their list goes into the log, so it needs a limit.
 const STALLED_MAX: usize = 1000;
@@ -55,7 +56,7 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-/// What this node sees of the others: who takes no slot now, and how much room disks have.
+/// This node's view for planning moves: the nodes and disks that cannot be targets now, free space, and stalled moves.
 pub(crate) fn seen(node: &Node) -> PlanMoves {
     let (mut seen, view) = (PlanMoves::default(), node.metastore.view());
     for row in node.directory.nodes().iter().filter(|row| row.state != NodeState::Removed) {
@@ -71,7 +72,7 @@ pub(crate) fn seen(node: &Node) -> PlanMoves {
         seen.stalled.extend(stalled.map(|told| VolumeId(told.volume_id)).filter(is_its_own));
         for disk in row.disks.iter().map(|disk| disk.id) {
             let told = answer.disks.iter().find(|told| told.disk_id == disk.as_bytes().as_slice());
-            // A full disk takes nothing, and has the most to give.
+            // A full disk is no target, but is the best source for rebalancing.
             if let Some(told) = told.filter(|told| [IN_SERVICE, FULL].contains(&told.state.as_str())) {
                 seen.rooms.push(DiskSpace { disk, free_bytes: told.free_bytes, total_bytes: told.total_bytes });
             }
@@ -83,18 +84,18 @@ pub(crate) fn seen(node: &Node) -> PlanMoves {
     seen
 }
 
-/// What a leader has seen since it leads.
+/// This node's observations since it became leader.
 #[derive(Default)]
 struct Watch {
-    /// When each node and disk was well last, or was looked for first.
+    /// When each node and disk was last healthy, or else first checked.
     well: BTreeMap<Part, Instant>,
-    /// Those that were well at the newest look.
+    /// The nodes and disks that were healthy in the last round.
     answering: BTreeSet<Part>,
-    /// When the answer came that each node was judged by.
+    /// When each node's last ping response arrived.
     answered_at_ms: BTreeMap<NodeId, i64>,
-    /// What is noted as away or lost, and when this leader first read that.
+    /// The nodes and disks recorded as unreachable or lost, and when this leader first read each row.
     away: BTreeMap<Part, (UnreachableRow, i64)>,
-    /// Moves that have nearly ended, since when.
+    /// The volumes whose move has nearly ended, and since when.
     moved: BTreeMap<VolumeId, Instant>,
     looked: Option<Instant>,
     released: Option<Instant>,
@@ -117,7 +118,7 @@ impl Watch {
         }
     }
 
-    /// What was removed would be reported as silent for ever, and nothing spreads while there is something to report.
+    /// A removed node or disk would be reported as unreachable forever, and pending reports block rebalancing.
     fn forget_removed(&mut self, nodes: &[NodeRow]) {
         self.well.retain(|part, _| {
             let row = nodes.iter().find(|row| row.id == part.node && row.state != NodeState::Removed);
@@ -125,11 +126,11 @@ impl Watch {
         });
     }
 
-    /// Notes how a node is: whether it answers, and which of its disks do not.
+    /// Records whether a node answers, and which of its disks have failed.
     fn note(&mut self, row: &NodeRow, answers: bool, failed: &[DiskId]) {
         let (now, whole) = (Instant::now(), Part { node: row.id, disk: None });
         if !answers {
-            // Its disks are as silent as it is, and come back with it.
+            // The disks of an unreachable node are not tracked separately: they come back with it.
             self.well.retain(|part, _| part.node != row.id || part.disk.is_none());
             self.well.entry(whole).or_insert(now);
             return;
@@ -154,7 +155,7 @@ impl Watch {
         }
     }
 
-    /// An answer counts as fresh for some seconds, so it may be from before operators said that its node is lost.
+    /// An answer counts as fresh for some seconds, so it may be from before operators declared its node lost.
     fn has_answered_since_away(&self, part: &Part) -> bool {
         let answered_at_ms = self.answered_at_ms.get(&part.node);
         self.away.get(part).is_some_and(|(_, read_at_ms)| answered_at_ms > Some(read_at_ms))
@@ -164,7 +165,7 @@ impl Watch {
         self.well.get(&Part { node, disk: None }).is_some_and(|well| well.elapsed() >= SILENT)
     }
 
-    /// Whether something is due that is done now and then, and notes that it is done.
+    /// Whether a periodic task is due. If it is, `last` is set to now.
     fn is_due(last: &mut Option<Instant>, every: Duration) -> bool {
         let is_due = last.is_none_or(|last| last.elapsed() >= every);
         if is_due {
@@ -183,7 +184,7 @@ fn proposals(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
     if is_rebalancing || moves::are_wanted(rows)? || Watch::is_due(&mut watch.looked, node.timing.of(POLL_EVERY)) {
         let seen = seen(node);
         let waiting = moves::waiting(rows, &seen)?;
-        // What has no place to go may find one because others spread.
+        // A slot without a target does not block rebalancing, which may free a target for it.
         let is_quiet = proposals.is_empty() && waiting.iter().all(|one| !one.has_place);
         proposals.extend(plan(rows, watch, &waiting, seen.clone())?);
         if is_rebalancing && is_quiet {
@@ -196,7 +197,7 @@ fn proposals(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
     Ok(proposals)
 }
 
-/// What is new of nodes and disks that do not answer, or do again.
+/// Commands that record the nodes and disks that have become unreachable or have come back.
 fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>, RowError> {
     watch.note_away(unreachable::away(rows)?, now_ms);
     let now = machine::machine_time(rows)?;
@@ -207,7 +208,7 @@ fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>
         let known = watch.away.get(part).map(|(row, _)| row);
         let is_back = watch.has_answered_since_away(part);
         let says = match watch.answering.contains(part) {
-            // A disk that does not come back with its node has been away for as long.
+            // A disk that does not come back with its node has been unreachable for as long as the node was.
             true if is_back && part.disk.is_none() => {
                 let of_node = watch.well.keys().filter(|other| other.node == part.node);
                 let without = of_node.filter(|part| !watch.answering.contains(*part)).filter_map(|part| part.disk);
@@ -226,7 +227,7 @@ fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>
     Ok(watch.well.iter().filter_map(note).collect())
 }
 
-/// The next moves, where any can be planned that are not.
+/// The command for the next moves, if any new ones can be planned.
 fn plan(rows: &dyn Rows, watch: &mut Watch, waiting: &[Waiting], seen: PlanMoves) -> Result<Option<Command>, RowError> {
     watch.moved.retain(|volume, _| moves_of(waiting).any(|row| row.moved && row.volume == *volume));
     for row in moves_of(waiting).filter(|row| row.moved) {
@@ -242,15 +243,15 @@ fn plan(rows: &dyn Rows, watch: &mut Watch, waiting: &[Waiting], seen: PlanMoves
     changing(rows, topology::Command::PlanMoves(PlanMoves { volumes, ..seen }))
 }
 
-/// The next slots that spread, while nothing else has to be made good or to go.
+/// The next rebalancing moves, if no repair is pending and no unreachable node or disk may still return.
 fn spread_further(rows: &dyn Rows, seen: PlanMoves) -> Result<Option<Command>, RowError> {
     let now = machine::machine_time(rows)?;
     let rests = rebalance::read(rows)?.is_none_or(|row| row.rests(now));
-    // Who may come back soon is not left out of the reckoning.
+    // Wait for nodes and disks that may come back soon, rather than rebalance without them.
     let away = unreachable::away(rows)?;
     let is_lost = |node: &NodeId| away.iter().any(|row| row.lost && row.part == Part { node: *node, disk: None });
     let is_awaited = away.iter().any(|row| !row.lost) || !seen.avoid.iter().all(is_lost);
-    // What cannot be repaired now waits for something else, and on a lost disk nobody repairs.
+    // Ignore repairs that are blocked by something else, and those on lost disks, which never run.
     let on_lost = |disk: DiskId, node: NodeId| {
         away.iter().any(|row| row.lost && row.part.node == node && row.part.disk.is_none_or(|lost| lost == disk))
     };
@@ -262,7 +263,7 @@ fn spread_further(rows: &dyn Rows, seen: PlanMoves) -> Result<Option<Command>, R
     changing(rows, topology::Command::RebalanceSlots(seen))
 }
 
-/// The command, where it would change anything: nothing need be said every two seconds that does not.
+/// The command, if a dry run shows that it changes rows. This keeps a no-op every two seconds out of the log.
 fn changing(rows: &dyn Rows, command: topology::Command) -> Result<Option<Command>, RowError> {
     let mut planned = Overlay::new(rows);
     let changes = topology::apply(&mut planned, &command)?.is_ok() && !planned.into_changes().is_empty();

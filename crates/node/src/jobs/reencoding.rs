@@ -1,6 +1,7 @@
 //! Every node re-encodes its share of the narrow footage, and the leader takes the volumes through their stages.
 //!
-//! Narrow footage survives as many losses as wide footage. So this yields to rebuilds, to people, and to the room that uploads need.
+//! Narrow footage survives as many losses as wide footage. So re-encoding yields to rebuilds and to client traffic, and
+//! leaves the space that uploads need.
 
 use std::{sync::Arc, time::Duration};
 
@@ -22,7 +23,7 @@ use strongroom_types::{
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(3);
-/// A disk takes nothing once less than one part in so many of it is free: the old shards stay for days.
+/// A disk is no target once less than 1/`FREE_PARTS` of it is free: the old shards stay for days.
 const FREE_PARTS: u64 = 8;
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -58,7 +59,8 @@ pub(crate) fn can_go_on(node: &Node, rows: &dyn Rows) -> Result<bool, RowError> 
         && narrow::has_width(rows, &seen)?)
 }
 
-/// It goes by the room that footage has, because a disk may share its file system.
+/// Disks with too little free space. Free bytes are compared with used bytes, not the total, because a disk may share
+/// its file system.
 fn tight_disks(node: &Node) -> Vec<DiskId> {
     let nodes = node.directory.nodes();
     let disks =

@@ -1,4 +1,4 @@
-//! Makes good what waits for repair on the disks of this node. A disk that failed is left alone.
+//! Repairs the queued shards on the disks of this node. A failed disk is skipped.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,9 +9,9 @@ use strongroom_types::DiskId;
 use super::disks;
 use crate::{metrics, node::Node};
 
-/// Between two looks where nothing waits.
+/// The poll interval while there is nothing to repair.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Where the cluster cannot be asked or told.
+/// The backoff after a read or a command of the cluster failed.
 const AGAIN: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(node: Arc<Node>) {

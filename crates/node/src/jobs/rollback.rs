@@ -1,17 +1,16 @@
-//! Compares this node's disks with its metadata, to find metadata that was set back to an older state. This works even
-//! if the metadata of every voter was set back together with the guards, because the disks still know the newer
-//! checkpoint.
+//! Detects a rollback of the metadata by comparing it with this node's disks. This works even if every voter's metadata
+//! was rolled back together with the guards, because the disks still know the newer checkpoint.
 //!
-//! Each disk is shown the newest checkpoint now and then, verifies it and remembers it. If the ledger is shorter than a
-//! disk has verified, or another one, it was set back or forked. Then the process ends, so that it neither votes nor
-//! appends nor answers. After a start, clients are sent to another node until ledger and disks were compared
+//! Each disk is periodically shown the newest checkpoint, which it verifies and stores. If the ledger is shorter than
+//! that checkpoint or has another root, it was rolled back or forked. Then the process aborts, so that it neither votes
+//! nor appends nor answers. After a start, clients are sent to another node until ledger and disks have been compared
 //! ([`crate::node::Settled`]).
 //!
 //! ```text
 //!  disk: N records, root ─┬─ ledger here has N or more: its root at N is the same ──▶ settled
-//!                         ├─ its root at N is another ──────────────────────────────▶ end
+//!                         ├─ its root at N is another ──────────────────────────────▶ abort
 //!                         └─ it has fewer ─ ask the leader ─ now it has N ──────────▶ settled
-//!                                                          └ it still has fewer ────▶ end
+//!                                                          └ it still has fewer ────▶ abort
 //! ```
 
 use std::{sync::Arc, time::Duration};
@@ -28,12 +27,12 @@ use strongroom_types::{
 use super::each_disk;
 use crate::node::Node;
 
-/// Between two looks before the first comparison: clients wait for it.
+/// The retry interval until the first comparison succeeds: clients wait for it.
 const FIRST_INTERVAL: Duration = Duration::from_millis(100);
 const INTERVAL: Duration = Duration::from_secs(1);
-/// A disk syncs what it is shown.
+/// Each checkpoint that a disk is shown costs an fsync.
 const SHOWN_EVERY: Duration = Duration::from_secs(5);
-/// After a disk that did not follow: whatever is wrong is not mended in seconds.
+/// The backoff after a disk did not accept a checkpoint: the cause is not fixed in seconds.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
@@ -54,11 +53,11 @@ fn verified(node: &Node) -> Vec<(DiskId, TreeHead)> {
     node.local.stat().iter().filter_map(|stat| Some((stat.disk, disks.trusted(stat.disk).ok()?))).collect()
 }
 
-/// Why the metadata of this node must be older than its disks, or of another past; nothing where all of them fit.
+/// Describes the suspected rollback or fork; `None` if the ledger extends every disk's checkpoint.
 async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
     let applied = tree::size(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
     if verified(node).iter().any(|(_, newest)| newest.size > applied) {
-        // What this node has not applied yet, the leader has, if anybody does. That may be a restore, too.
+        // This replica may only be behind, so catch up with the leader. The missing entries may include a restore.
         node.catalog.read().await?;
     }
     if lead_past_restore(node).await? {
@@ -80,8 +79,8 @@ async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
     Ok(None)
 }
 
-/// A cluster that began anew may lack what disks have verified, and two people decided that: disks are shown this first. Answers
-/// whether some cannot be yet.
+/// A restore, which two people approved, may drop records that disks have verified. So disks are shown its proof before
+/// the comparison. Returns whether some disk must wait because the restore is not cosigned yet.
 async fn lead_past_restore(node: &Node) -> Result<bool, Refusal> {
     let steps = policies::changes(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
     let Some(restored) = steps.into_iter().rfind(|step| step.restored == Some(true)) else { return Ok(false) };
@@ -101,13 +100,13 @@ async fn lead_past_restore(node: &Node) -> Result<bool, Refusal> {
     Ok(waits)
 }
 
-/// How a ledger stands to the newest checkpoint that a disk has verified.
+/// How a ledger compares with the newest checkpoint that a disk has verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Standing {
     Continues,
-    /// It has fewer records: so many.
+    /// The ledger has only this many records.
     Shorter(u64),
-    /// It has other records.
+    /// The ledger has different records.
     Other,
 }
 
@@ -123,7 +122,7 @@ fn standing(rows: &dyn Rows, newest: TreeHead) -> Result<Standing, RowError> {
     }
 }
 
-/// Shows each disk the newest checkpoint that the voters cosigned, again and again.
+/// Periodically shows each disk the newest checkpoint that the voters cosigned.
 pub(super) async fn show_checkpoints(node: Arc<Node>) {
     let node = &*node;
     each_disk::run(node, |disk| async move {
@@ -137,7 +136,7 @@ pub(super) async fn show_checkpoints(node: Arc<Node>) {
     .await;
 }
 
-/// Answers false where the disk should follow and does not.
+/// Returns false if the disk should have accepted a checkpoint and did not.
 async fn show(node: &Node, disk: DiskId) -> bool {
     let _turn = node.proving.wait(disk).await;
     let Ok(newest) = node.local.0.trusted(disk) else { return true };
@@ -163,26 +162,26 @@ async fn show(node: &Node, disk: DiskId) -> bool {
     };
     let disks = Arc::clone(&node.local.0);
     let followed = tokio::task::spawn_blocking(move || disks.follow(disk, &proof)).await;
-    // A full disk, for one, keeps what it had.
+    // A full disk, for example, keeps its previous checkpoint.
     followed
         .unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
         .inspect_err(|error| tracing::warn!(%disk, %error, "a disk does not follow the ledger"))
         .is_ok()
 }
 
-/// Why a disk was not led to the voters of today.
+/// Why a disk could not be advanced to the current voters.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LeadError {
     /// The proof could not be made.
     #[error("{0}")]
     Refused(#[from] Refusal),
-    /// The disk does not believe it.
+    /// The disk rejects the proof.
     #[error("{0}")]
     Permit(#[from] PermitError),
 }
 
-/// Leads a disk from the voters that it believes to those after them, one replacement after the other; answers what it
-/// has verified then.
+/// Advances a disk from the voters that it trusts to their successors, one change at a time. Returns the tree head that
+/// it has verified afterwards.
 pub(super) async fn lead(node: &Node, disk: DiskId, mut newest: TreeHead) -> Result<TreeHead, LeadError> {
     loop {
         let disks = Arc::clone(&node.local.0);

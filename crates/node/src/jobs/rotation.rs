@@ -1,5 +1,5 @@
-//! Carries out a rotation of keys that two people approved. Every voter gets the keys that it lacks; whoever leads takes the
-//! step that is due. Nothing is remembered here: where a rotation is stands in the rows.
+//! Carries out a key rotation that two people approved. Every voter fetches the keys that it lacks, and the leader
+//! takes the next step. The job is stateless: a rotation's progress is in the rows.
 
 use std::{sync::Arc, time::Duration};
 
@@ -23,11 +23,11 @@ use strongroom_types::rows::encode;
 use crate::{Config, key_files, node::Node};
 
 const INTERVAL: Duration = Duration::from_millis(500);
-/// Between two batches, so that uploads keep most of the log.
+/// The pause between two batches, so that uploads keep most of the log's throughput.
 const BATCH_GAP: Duration = Duration::from_millis(20);
-/// One call.
+/// The timeout of one call.
 const DEADLINE: Duration = Duration::from_secs(5);
-/// Voters learn of a step at different moments, so some tries fail as a rule. After so many in a row somebody is told.
+/// Voters learn of a step at different moments, so some failures are normal. This many in a row log a warning.
 const TRIES_TOLD: u64 = 30;
 
 pub(super) async fn run(node: Arc<Node>, config: Config) {
@@ -45,7 +45,7 @@ pub(super) async fn run(node: Arc<Node>, config: Config) {
     }
 }
 
-/// Does what is due, and says when to look again.
+/// Does the work that is due, and returns the delay until the next round.
 async fn look(node: &Node, config: &Config, ring: &KeyRing) -> anyhow::Result<Duration> {
     let due = rotation::due_to(&*node.catalog.read_here()?, node.id)?;
     for keys in &due {
@@ -60,7 +60,7 @@ async fn look(node: &Node, config: &Config, ring: &KeyRing) -> anyhow::Result<Du
     Ok(BATCH_GAP)
 }
 
-/// Takes a key up that an operator has brought, or that another voter gives.
+/// Obtains a key from a file that an operator has brought, or from another voter.
 async fn obtain(node: &Node, config: &Config, ring: &KeyRing, keys: &NewKeys) -> anyhow::Result<()> {
     let mut found = key_files::read(config)?.into_iter().find(|kek| key_ring::public(kek) == *keys);
     let others = node.directory.others(node.id);
@@ -72,14 +72,14 @@ async fn obtain(node: &Node, config: &Config, ring: &KeyRing, keys: &NewKeys) ->
         found = answer;
     }
     let (kek, guard) = (found.ok_or_else(|| key_ring::not_here(keys))?, config.keys.guard.clone());
-    // Durable before this voter signs that it holds it.
+    // The key must be durable before this voter signs that it holds it.
     let kek = tokio::task::spawn_blocking(move || key_files::put(&guard, &kek).map(|()| kek)).await??;
     tracing::info!(name = %kek.id(), "this voter holds a new key-encryption key");
     ring.add(kek);
     Ok(())
 }
 
-/// The key from one voter, where it answers with the one that was approved.
+/// Fetches the key from one voter, and checks that it is the approved one.
 async fn fetch(node: &Node, voter: &NodeRow, ring: &KeyRing, keys: &NewKeys) -> Option<KeyEncryptionKey> {
     let held = ring.held();
     let held_key_ids = held.iter().map(|kek| kek.id().as_bytes().to_vec().into()).collect();

@@ -1,4 +1,4 @@
-//! Notes the cluster's figures once a minute. The leader also commits the free room, from which daily quotas follow.
+//! Samples the cluster's figures once a minute. The leader also commits the free space, from which daily quotas follow.
 
 use std::{
     sync::Arc,
@@ -14,11 +14,12 @@ use strongroom_proto::cluster::Sample;
 
 use crate::{handlers, node::Node};
 
-/// By then the other nodes have answered, if they run. The leader begins as soon as all have, so that a new cluster has its quotas.
+/// The delay before the first sample, so that every running node has answered. The leader starts as soon as all have,
+/// so that a new cluster has its quotas.
 const FIRST: Duration = Duration::from_secs(15);
 const LOOK: Duration = Duration::from_millis(500);
 const INTERVAL: Duration = Duration::from_secs(60);
-/// The room is committed again when it has changed by one part in so many.
+/// The free space is committed again when it has changed by more than 1/`CHANGE_PARTS`.
 const CHANGE_PARTS: u64 = 20;
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -43,7 +44,8 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-/// A sample that fails is a gap in a plot. Other jobs raise the alarm about rows that cannot be read and disks that are full.
+/// A sample that fails is a gap in a plot. Other jobs raise the alarm about rows that cannot be read and disks that are
+/// full.
 fn note(node: &Node) -> Option<Sample> {
     let sample = handlers::sample(node, &*node.metastore.view().rows()).ok()?;
     if let Err(error) = node.samples.note(&sample) {
@@ -56,7 +58,7 @@ fn note(node: &Node) -> Option<Sample> {
 async fn note_room(node: &Node, &Sample { free_bytes, .. }: &Sample) {
     let known = DEFAULTS.read(&*node.metastore.view().rows(), &()).ok().flatten().and_then(|row| row.free_bytes);
     if known.is_none_or(|known| known.abs_diff(free_bytes) > known / CHANGE_PARTS) {
-        // The next sample says it again. Earlier rules refuse it.
+        // A failure is ignored: the next sample retries, and older rules versions refuse this command.
         let _ = node.catalog.submit(Actor::Node(node.id), Command::from(NoteRoom { free_bytes }).into(), None).await;
     }
 }

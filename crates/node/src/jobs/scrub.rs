@@ -1,4 +1,4 @@
-//! Reads every shard of this node's disks again within a month.
+//! Rereads every shard of this node's disks within a month.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,7 +9,7 @@ use strongroom_types::DiskId;
 use super::disks;
 use crate::node::Node;
 
-/// Where the disk, the cluster or this node's metadata cannot be asked.
+/// The backoff while the disk, the cluster or this node's metadata is unavailable.
 const AGAIN: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -24,7 +24,7 @@ async fn work(node: Arc<Node>, disk: DiskId) {
     loop {
         let stat = disks::in_service(&node, disk).filter(|_| node.settled.is_known());
         let Some(stat) = stat else {
-            // It may come back with less than it had.
+            // Reset the scrubber: the disk may come back with fewer shards.
             scrubber = anew();
             tokio::time::sleep(AGAIN).await;
             continue;

@@ -1,4 +1,4 @@
-//! Has the batches of executed and withdrawn series taken, one at a time, while this node leads.
+//! The leader works through the batches of executed and withdrawn series, one at a time.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,12 +21,12 @@ use tokio::time::{Instant, sleep};
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Each refusal is a record, and a clock that is not trusted takes a while to mend.
+/// A long backoff: each refusal is a record, and an untrusted clock takes a while to fix.
 const AFTER_REFUSAL: Duration = Duration::from_secs(600);
-/// A batch holds up every other command, and its erasure follows. So the pause after it is so many times its length while
-/// footage arrives, and so many times shorter than it while none does.
+/// A batch blocks every other command, and its erasure follows. So the pause after it is its duration multiplied by
+/// this while footage arrives, and divided by this otherwise.
 const PAUSE_TIMES: u32 = 4;
-/// Footage arrives until nothing was sealed or uploaded for this long.
+/// Footage counts as arriving until nothing was sealed or uploaded for this long.
 const QUIET_SECONDS: u32 = 60;
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -54,7 +54,7 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-/// A number that only seals and removals change while the series is executed, and whether an upload is moving.
+/// A number that only seals and removals change while the series is executed, and whether an upload is making progress.
 fn look(rows: &dyn Rows, series: BatchId) -> Result<(u64, bool), Stop> {
     let disposed = disposal::read(rows, series)?.execution.map_or(0, |execution| execution.disposed);
     let since = clock::read(rows)?.t.plus_ms(-1000 * i64::from(QUIET_SECONDS)).to_bytes();
@@ -69,7 +69,7 @@ struct Arrivals {
 }
 
 impl Arrivals {
-    /// After a batch that `took` so long. What could not be seen counts as arriving.
+    /// The pause after a batch that `took` so long. If `seen` is `None`, footage is assumed to be arriving.
     fn pause(&mut self, seen: Option<(u64, bool)>, took: Duration, now: Instant) -> Duration {
         if seen.is_none_or(|(sealed, is_uploading)| self.sealed.replace(sealed) != Some(sealed) || is_uploading) {
             self.at = now;

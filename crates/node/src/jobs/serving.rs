@@ -1,5 +1,5 @@
-//! Says on the health service whether this node can serve: it has the cluster's state, no older one than its disks know of,
-//! reaches a leader with a majority, knows the time, and shows clients a certificate that is good now.
+//! Reports on the health service whether this node can serve. It can if it has the cluster's state and that is no older
+//! than its disks' checkpoints, reaches a leader with a quorum, knows the time, and has a valid server certificate.
 
 use std::{
     sync::Arc,
@@ -13,7 +13,7 @@ use tonic_health::{ServingStatus, server::HealthReporter};
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_millis(200);
-/// The clock adds an entry every five seconds. A node that has applied none for longer asks whether there is a majority.
+/// The clock adds an entry every five seconds. A node that has applied none for longer checks for a quorum.
 const QUIET: Duration = Duration::from_secs(6);
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -22,7 +22,7 @@ pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
     let (mut applied, mut confirmed_at) = (node.metastore.metrics().last_applied, None::<Instant>);
     loop {
         let raft = node.metastore.metrics();
-        // Entries also come over a line that is cut in the other direction, and no call gets through then.
+        // In a one-way partition entries still arrive, but no call reaches the leader.
         let reaches_leader = raft.leader.is_some_and(|id| id == node.id || node.beats.answers(id, node.boottime_ms()));
         if std::mem::replace(&mut applied, raft.last_applied) != applied && reaches_leader {
             confirmed_at = Some(Instant::now());
@@ -43,7 +43,7 @@ pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
     }
 }
 
-/// The released wording where there is one, because `node join` translates that.
+/// Uses a message's frozen wording if it has one, because `node join` translates that wording.
 fn sentence(message: &Message) -> String {
     let frozen = message.frozen();
     if message.id().is_some_and(|id| frozen.starts_with(id)) { message.english() } else { frozen }
@@ -53,7 +53,7 @@ pub(crate) const fn status(serving: bool) -> ServingStatus {
     if serving { ServingStatus::Serving } else { ServingStatus::NotServing }
 }
 
-/// What keeps this node from serving, in words for people; nothing where it serves.
+/// Why this node does not serve yet; `None` if it can.
 fn waits_for(node: &Node) -> Option<Message> {
     let view = node.metastore.view();
     if node.metastore.metrics().leader.is_none() {
@@ -63,7 +63,7 @@ fn waits_for(node: &Node) -> Option<Message> {
         return Some(if node.history.is_known() {
             msg!("startup-awaits-voter-quorum", voters)
         } else {
-            // A node without metadata asks them whether it ever voted.
+            // A node without metadata asks the voters whether it ever voted.
             msg!("first-start-awaits-voters", voters)
         });
     }
@@ -77,7 +77,7 @@ fn waits_for(node: &Node) -> Option<Message> {
         Ok(now) => (now, node.certificates[0].facts()),
         Err(refusal) => return Some(refusal.message),
     };
-    // Clocks that have jumped say nothing about what clients make of a certificate.
+    // After a clock jump, the cluster's time does not show whether clients accept the certificate.
     let is_trusted = node.clock_row().is_ok_and(|clock| clock::trusted(&clock).is_ok());
     let (name, not_before, not_after) = (facts.subject, facts.not_before, facts.not_after);
     (is_trusted && !(not_before..=not_after).contains(&now))

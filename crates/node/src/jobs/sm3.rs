@@ -1,4 +1,5 @@
-//! The leader reads the items that wait for their SM3 digest, one chunk at a time. It holds their keys anyway, so no key travels.
+//! The leader reads the items that wait for their SM3 digest, one chunk at a time. It holds their keys anyway, so no
+//! key crosses the network.
 
 use std::{sync::Arc, time::Duration};
 
@@ -12,7 +13,7 @@ use strongroom_types::{ItemId, Refusal};
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(2);
-/// Items that could not be read are tried again after this long.
+/// The delay before retrying items that could not be read.
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>) {

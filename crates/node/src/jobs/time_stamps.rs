@@ -1,4 +1,4 @@
-//! Once a day the leader has the newest checkpoint stamped, where the cluster names an authority.
+//! Once a day the leader gets a time-stamp for the newest checkpoint, if the cluster names a time-stamp authority.
 
 use std::{sync::Arc, time::Duration};
 
@@ -18,9 +18,9 @@ use tokio::time::Instant;
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(2);
-/// Pauses after failures double up to this: an authority may charge for each request.
+/// The cap of the exponential backoff: an authority may charge for each request.
 const PAUSE_MAX: Duration = Duration::from_secs(1800);
-/// How far the authority's clock may be from this machine's.
+/// How far the authority's clock may be from this node's time.
 const SKEW_MS_MAX: u64 = 3600 * 1000;
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -58,7 +58,7 @@ async fn stamp_newest(node: &Node, authority: &TimeAuthority) -> anyhow::Result<
         StampCheckpoint { checkpoint: newest.note, reply: reply.body.to_vec().into(), size: 0, time: UnixMillis(0) };
     // Verified here too, so that a wrong reply leaves no record at each attempt.
     let stamp = verified_stamp(&*node.catalog.read_here()?, &told).map_err(refusal_of)?;
-    // The machine's clock, because that of a trial cluster can be days ahead.
+    // Compare with real time, because a trial cluster's clock can be days ahead.
     check_time(stamp.time, node.system.clock.wall())?;
     node.catalog.submit(Actor::Node(node.id), Command::Custody(stamp.into()), None).await?;
     Ok(())

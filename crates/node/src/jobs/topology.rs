@@ -1,10 +1,10 @@
-//! Follows the rows of nodes: who they are and where their shards are reached.
+//! Watches the rows of nodes, and updates the directory and the shard connections.
 
 use std::{sync::Arc, time::Duration};
 
 use crate::node::Node;
 
-/// At most one look in this time, however fast entries come.
+/// At most one refresh in this time, however fast entries are applied.
 const INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(node: Arc<Node>) {

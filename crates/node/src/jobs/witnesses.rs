@@ -1,7 +1,8 @@
 //! The leader shows the newest checkpoint to the witnesses, and publishes it again with their cosignatures
 //! (`docs/dev/design/ledger.md`).
 //!
-//! A refusal is not signed, so anybody on the way could make one up. It is recorded and shown, and it stops nothing.
+//! A refusal is not signed, so anybody on the network path could forge one. It is recorded and shown, and it stops
+//! nothing.
 
 use std::{
     collections::BTreeMap,
@@ -27,19 +28,19 @@ use strongroom_types::Refusal;
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The same checkpoint is shown again after this long, so that a witness that has gone is noticed.
+/// The same checkpoint is sent again after this long, so that an unreachable witness is noticed.
 const REFRESH: Duration = Duration::from_secs(600);
-/// A witness that did not cosign is left alone for at least this long.
+/// The least backoff for a witness that did not cosign.
 const REST: Duration = Duration::from_secs(5);
-/// The same trouble with a witness is recorded once in this time, however often it comes and goes.
+/// The same problem with a witness is recorded at most once in this time, however often it flaps.
 const RECORD_GAP: Duration = Duration::from_secs(600);
 
-/// What this leader remembers of a witness. The next one learns it anew.
+/// This leader's in-memory state for one witness. A new leader starts from scratch.
 #[derive(Default)]
 struct Known {
-    /// Records that the witness says it has cosigned.
+    /// The ledger size that the witness says it has cosigned.
     seen: u64,
-    /// Set while it does not cosign.
+    /// The end of the backoff; set while the witness does not cosign.
     rests_until: Option<Instant>,
     recorded_at: BTreeMap<Standing, Instant>,
 }
@@ -47,7 +48,7 @@ struct Known {
 #[derive(Default)]
 struct Asking {
     known: BTreeMap<String, Known>,
-    /// The checkpoint that was shown last, by its size, and when.
+    /// The size of the last checkpoint sent, and when it was sent.
     shown: Option<(u64, Instant)>,
 }
 
@@ -93,7 +94,7 @@ impl Asking {
                 witnessed = witnessed.with_cosignature(cosignature).map_err(|error| broken(&error))?;
             }
         }
-        // Right after a change of voters or keys, the newest checkpoint is still one of the policy before.
+        // Right after a change of voters or keys, the newest checkpoint is still under the previous policy.
         if witnessed != signed && policy.verify_signed(&witnessed).is_ok() {
             let publish = Command::PublishCheckpoint(witnessed.to_bytes().into());
             node.catalog.submit(Actor::Node(node.id), publish, None).await?;
@@ -108,7 +109,7 @@ impl Asking {
     }
 }
 
-/// A witness while it is asked.
+/// A request to one witness.
 struct Witness<'a> {
     node: &'a Node,
     key: &'a VerifierKey,
@@ -117,11 +118,11 @@ struct Witness<'a> {
 }
 
 impl Witness<'_> {
-    /// Asks, and records it where the answer is of another kind than before.
+    /// Asks for a cosignature, and records a change of the witness's standing.
     async fn cosignature(mut self, signed: &SignedCheckpoint) -> Result<Option<Cosignature>, Refusal> {
         let start = Instant::now();
         let answer = self.ask(signed).await?;
-        // The others wait while this one is asked, so one that hangs is asked seldom.
+        // The round waits for every witness, so a slow one gets a longer backoff.
         self.known.rests_until = answer.is_err().then(|| Instant::now() + REST + start.elapsed() * 10);
         let standing = answer.as_ref().map_or_else(|(standing, _)| *standing, |_| Standing::Cosigns);
         if self.is_news(standing) {
@@ -138,7 +139,7 @@ impl Witness<'_> {
         match (self.row.standing, standing) {
             (before, now) if before == now => false,
             (_, Standing::Cosigns) => true,
-            // Switching a witness off must not hide what it has found.
+            // Switching a witness off must not hide a rollback or fork that it has reported.
             (Standing::RolledBack | Standing::Forked, Standing::Silent | Standing::Distrusts) => false,
             _ => self.known.recorded_at.get(&standing).is_none_or(|at| at.elapsed() >= RECORD_GAP),
         }
@@ -168,7 +169,7 @@ impl Witness<'_> {
                 }
                 (409, Ok(seen)) if seen != old_size => {
                     self.known.seen = seen;
-                    // Another leader may have shown it more meanwhile, so the ledger is read anew.
+                    // Another leader may have sent the witness a newer checkpoint meanwhile, so reread the ledger.
                     if seen <= tree::size(&*self.node.catalog.read().await?).map_err(|error| broken(&error))? {
                         continue;
                     }
