@@ -1,5 +1,5 @@
-//! The services of the client port, one file each. All are thin: parse, ask the engine or the rows, answer. `service` says
-//! how one is written, and `hold` is a good one to read first.
+//! The services of the client port, one file each. All are thin: parse, ask the engine or the rows, answer. `service`
+//! says how one is written, and `hold` is a good one to read first.
 
 mod access;
 mod activity;
@@ -74,7 +74,6 @@ pub(crate) use samples::{checkpoint_lag_ms, sample};
 
 use crate::{edge::Edge, node::Node, unknown};
 
-/// Everything that the client port answers.
 pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::Result<Routes> {
     let reflection = tonic_reflection::server::Builder::configure()
         .register_encoded_file_descriptor_set(COMMENTED_DESCRIPTORS)
@@ -120,7 +119,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
     Ok(Routes::from(router).prepare())
 }
 
-/// Every answer says where the nodes are, and that of a trial cluster what it is.
+/// Adds the headers that list the nodes' addresses and mark a trial cluster.
 fn marked(node: &Node, mut response: Response) -> Response {
     let headers = response.headers_mut();
     if node.genesis.create.cluster.trial {

@@ -31,13 +31,13 @@ use crate::{
     streams::{Answers, until_stalled},
 };
 
-/// A reader who takes nothing for this long has gone, or is paused: it can read on later.
+/// A reader that takes nothing for this long has gone or is paused; it can resume later.
 const READ_STALL: Duration = Duration::from_millis(limits::READ_STALL_MS);
 
-/// The first message of a read.
+/// The size of a read's first message.
 const MESSAGE_BYTES_MIN: usize = 64 << 10;
 
-/// Room in an answer for the lengths and tags of a thousand receipts.
+/// Space in an answer for the protobuf lengths and tags of a thousand receipts.
 const FRAMING_BYTES: usize = 16 << 10;
 
 service! { AccessService, caller, asked;
@@ -84,7 +84,8 @@ async fn begin_copy_out(caller: Caller, asked: BeginCopyOutRequest) -> Result<Be
         record_seq: begun.seq.0,
         receipts_left_out: asked.without_receipts,
     };
-    // Each change of voters makes every receipt longer, and the use of the grant is spent by now.
+    // Receipts that do not fit are left out rather than fail the call, because the grant's use is already spent. Each
+    // change of voters makes every receipt longer.
     let mut room = limits::MESSAGE_BYTES_MAX.saturating_sub(prost::Message::encoded_len(&answer) + FRAMING_BYTES);
     for (granted, item) in answer.items.iter_mut().zip(&begun.items).filter(|_| !asked.without_receipts) {
         let receipt = receipt(&caller, &rows, *item)?;
@@ -187,7 +188,8 @@ pub(super) fn described(item: ItemId, row: ItemRow) -> GrantedItem {
     }
 }
 
-/// Gives copies the names that the text asks for, in the order in which the case went (R-003-5b, R-003-A2).
+/// Gives copies the names that the regulation requires, and numbers them in the order of recording (R-003-5b,
+/// R-003-A2).
 pub(super) fn name(rows: &dyn Rows, ids: &[ItemId], granted: &mut [GrantedItem]) -> Result<(), Stop> {
     let mut names = Names::default();
     let mut started = Vec::new();
@@ -208,8 +210,8 @@ pub(super) fn name(rows: &dyn Rows, ids: &[ItemId], granted: &mut [GrantedItem])
     Ok(())
 }
 
-/// A verified piece, cut to messages. Each is as long as all that the stream sent before it, up to the longest: what a
-/// link carries before it breaks is mostly whole messages.
+/// Splits a verified piece into messages. Each is as long as everything that the stream sent before it, up to the
+/// maximum, so that most bytes that arrive before a link breaks are in whole messages.
 fn in_messages(
     start: u64,
     piece: Result<(u64, Bytes), Status>,

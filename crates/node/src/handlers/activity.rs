@@ -1,5 +1,5 @@
-//! Activities and their registers: what is decided stands in `custody::field::activity` and `custody::field::interruption`, what an
-//! activity comes to in `custody::field::report`.
+//! Activities and their registers. The rules are in `custody::field::activity` and `custody::field::interruption`, and
+//! an activity's report is in `custody::field::report`.
 
 mod renamed;
 mod shown;
@@ -51,10 +51,10 @@ use super::{
 };
 use crate::edge::ReadContext;
 
-/// Steps of manifests that one look at fixity reads: of 64 MiB each.
+/// The most manifest steps, of 64 MiB each, that one fixity check reads.
 const FIXITY_STEPS_MAX: usize = 10_000;
 
-/// A report reads about so many rows for its activity, and again for each item.
+/// A report reads about this many rows for its activity, and as many again for each item.
 const REPORT_ROWS: usize = 6;
 
 service! { ActivityService, caller, asked;
@@ -193,7 +193,7 @@ fn activity_id(text: &str) -> Result<ActivityId, Refusal> {
     convert::parsed("activity_id", text)
 }
 
-/// One of a few words.
+/// Parses one of a fixed set of names.
 fn named<T>(field: &str, text: &str, from_name: fn(&str) -> Option<T>, names: &[&str]) -> Result<T, Refusal> {
     from_name(text).ok_or_else(|| {
         Refusal::invalid(msg!(
@@ -229,15 +229,15 @@ fn show(look: &ReadContext<'_>, id: ActivityId) -> Result<ShowActivityResponse, 
 /// State of the shards of an activity's items.
 #[derive(Clone, Copy)]
 enum Fixity {
-    /// No shard of theirs waits for repair.
+    /// No shard waits for repair.
     Good,
-    /// So many do.
+    /// The number of shards that wait for repair, plus one for each lost item.
     Bad(u32),
-    /// They are too many to be looked at together, or too many of their disks do not answer.
+    /// There are too many shards to check in one call, or too many of their disks are unreachable.
     Unknown,
 }
 
-/// An activity is complete only while nothing of it is lost or waits for repair (R-003-5c).
+/// An activity is complete only while none of its items is lost or waits for repair (R-003-5c).
 fn fixity(look: &ReadContext<'_>, report: &ActivityReport) -> Result<Fixity, RowError> {
     let rows = look.rows;
     let out = super::machines::out_now(look.node, &strongroom_topology::read::nodes(rows)?);

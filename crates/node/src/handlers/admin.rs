@@ -64,7 +64,7 @@ service! { AdminService, caller, asked;
     list_words(ListWordsRequest) => caller.look(Act::UnitList, asked, said).await?;
 }
 
-/// Commits a command about a principal; answers with them as they then are.
+/// Commits a command about a principal, and returns the principal's state afterwards.
 async fn registered(caller: &Caller, id: PrincipalId, command: impl Into<Command>) -> Result<Principal, Stop> {
     caller.record(command).await?;
     let row = PRINCIPALS.read(&*caller.rows().await?, &id)?;
@@ -91,7 +91,6 @@ fn shown_profile(look: &ReadContext<'_>, name: ProfileName) -> Result<ShowProfil
     Ok(ShowProfileResponse { name: name.to_string(), version: small(version), toml: row.toml.clone() })
 }
 
-/// Names of all profiles.
 fn names(rows: &dyn Rows) -> Result<Vec<ProfileName>, Stop> {
     let rows: Vec<ProfileRow> = every(&PROFILES, rows)?;
     let mut names: Vec<_> = rows.into_iter().map(|row| row.profile.name).collect();
@@ -135,7 +134,7 @@ fn floor(profile: &Profile) -> String {
     profile.floor.as_ref().map_or_else(|| "unspecified".to_owned(), |floor| format!("P{}M", floor.months))
 }
 
-/// Versions count activations of one regulation.
+/// Narrows a profile version to `u32`. A version counts the activations of one regulation.
 pub(super) fn small(version: u64) -> u32 {
     u32::try_from(version).unwrap_or(u32::MAX)
 }

@@ -1,4 +1,4 @@
-//! Off-site archives: what is decided stands in `custody::archive`, and the crate `archive` does the work.
+//! Off-site archives. The rules are in `custody::archive`, and the crate `archive` does the work.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -39,9 +39,9 @@ use crate::{
 
 /// The caller waits this long for the check of a proposed archive.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(7);
-/// An item or the metadata that waits this much longer than it should is a concern.
+/// An item or the metadata is a concern when it is this much overdue for the archive.
 const LATE_MS: i64 = 3600 * 1000;
-/// So is a hold, a removal or a disposal that is not off-site after this long.
+/// A hold, a removal or a disposal is a concern when it is not off-site after this long.
 const DECISION_LATE_MS: i64 = 5 * 60 * 1000;
 
 service! { ArchiveService, caller, asked;
@@ -63,7 +63,8 @@ service! { ArchiveService, caller, asked;
     list_archives(ListArchivesRequest) => caller.look(Act::ClusterStatus, asked, list).await?;
 }
 
-/// Tries the archive first, for a caller who may propose it. The rules refuse everybody else, and wrong settings.
+/// Tests access to the archive first, if the caller may propose it. The rules refuse other callers and invalid
+/// settings.
 async fn checked(caller: &Caller, asked: ProposeArchiveRequest) -> Result<ProposeArchive, Stop> {
     let (node, settings) = (&caller.edge.node, asked.settings.map(ArchiveSettings::from));
     let may =
@@ -98,7 +99,7 @@ async fn checked(caller: &Caller, asked: ProposeArchiveRequest) -> Result<Propos
     Ok(ProposeArchive { name: asked.name, settings, reason: asked.reason })
 }
 
-/// A drill of another cluster or history says nothing of this one.
+/// Refuses a drill of another cluster or history, which proves nothing about this one.
 async fn drilled(caller: &Caller, asked: RecordDrillRequest) -> Result<RecordDrill, Stop> {
     let rows = caller.rows().await?;
     let is_ours =
@@ -106,7 +107,7 @@ async fn drilled(caller: &Caller, asked: RecordDrillRequest) -> Result<RecordDri
     if !is_ours && access::authorize(&*rows, &caller.key, Act::ArchiveDrill).is_ok() {
         return Err(Refusal::invalid(msg!("drill-of-other-history")).into());
     }
-    // What came next after the drilled state has long been in the archive.
+    // Refuse a drill of a stale copy: one whose next record has long been in the archive.
     let lacks = super::record::read(&*rows, RecordSeq(asked.records))?.map(|(_, next)| next.wall);
     let archive = Register::read(&*rows)?.archives.into_iter().find(|row| row.id.0 == asked.archive_record_seq);
     let is_behind = |time: &UnixMillis| {
@@ -190,7 +191,7 @@ fn shown(node: &Node, row: ArchiveRow, [now, wall]: [UnixMillis; 2], rotated: Op
     }
 }
 
-/// What `cluster status` has to say of archives.
+/// The concerns about archives for `cluster status`.
 pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
     let (register, now, rotated) = (Register::read(look.rows)?, look.now()?, policies::last_rotation(look.rows)?);
     let wall = look.node.known_wall(look.rows)?;
@@ -202,7 +203,7 @@ pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError>
         .collect())
 }
 
-/// Nobody is told to destroy a place while it may have the only copy of anything.
+/// Concerns about abandoned archives. They never advise destroying one while it may hold the only copy of anything.
 fn abandoned(rows: &dyn Rows, register: &Register) -> Result<Vec<Message>, RowError> {
     let is_read_back =
         |known: archive::Verification| known.unread == 0 && (known.is_routine || known.finished_at.is_some());
@@ -220,7 +221,7 @@ fn abandoned(rows: &dyn Rows, register: &Register) -> Result<Vec<Message>, RowEr
     Ok(told.collect())
 }
 
-/// `now` is the time as rows count it, and `wall` as locks do.
+/// `now` is the time that rows use, and `wall` the real time that the archive's locks use.
 pub(crate) fn concerns_of(
     node: &Node,
     row: &ArchiveRow,
@@ -283,7 +284,7 @@ pub(crate) fn concerns_of(
     concerns
 }
 
-/// Where an item stands in each archive.
+/// An item's state in each archive.
 pub(super) fn copies(rows: &dyn Rows, item: ItemId) -> Result<Vec<ArchivedCopy>, RowError> {
     let mut copies = Vec::new();
     for archive in Register::read(rows)?.archives {

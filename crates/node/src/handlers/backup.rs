@@ -1,4 +1,4 @@
-//! Backups, and the strays that a restore leaves.
+//! Backups, and the orphaned shards that a restore leaves (`stray` in the API).
 
 use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
@@ -34,9 +34,9 @@ use crate::{
     streams::{Answers, until_stalled},
 };
 
-/// Pieces that are encrypted and not yet sent.
+/// The most encrypted pieces that wait to be sent.
 const PIECES_AHEAD: usize = 2;
-/// A weekly backup is never older.
+/// A backup this old is a concern; weekly backups stay below it.
 const OLD_DAYS: i64 = 8;
 
 service! { BackupService, caller, asked;
@@ -78,7 +78,7 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
     let node = Arc::clone(&caller.edge.node);
     caller.look(Act::BackupBegin, (), |_, ()| Ok(())).await?;
     let folder: IdempotencyKey = convert::parsed("folder_id", &asked.folder_id)?;
-    // A node without the key is refused before the record.
+    // A node without the backup key refuses before anything is recorded.
     let (_, slot) = (node.catalog.backup_key()?, caller.edge.budget.read(caller.key)?);
     // Without an idempotency key: a repeated call takes another copy, and so is another record.
     let begin = BeginBackup { folder: folder.clone(), place: asked.place, keep_ms: asked.keep_ms };
@@ -125,7 +125,7 @@ fn folder(row: FolderRow) -> BackupFolder {
 fn listed_strays(look: &ReadContext<'_>, _: ListStraysRequest) -> Result<ListStraysResponse, Stop> {
     let (mut waiting, mut absent) = (BTreeSet::new(), Vec::new());
     for node in read::nodes(look.rows)?.iter().filter(|node| node.state != NodeState::Removed) {
-        // The restored rows name disks that were taken out since, and lack those that came.
+        // The restored rows still name disks that were removed since, and lack disks that were added.
         let working = look.node.beats.fresh(node.id, look.node.boottime_ms()).map(|answer| {
             let disks = answer.disks.iter().filter(|disk| ![FAILED, REMOVED].contains(&disk.state.as_str()));
             disks.filter_map(|disk| DiskId::try_from(&disk.disk_id[..]).ok()).collect::<Vec<_>>()
@@ -149,7 +149,8 @@ fn listed_strays(look: &ReadContext<'_>, _: ListStraysRequest) -> Result<ListStr
     })
 }
 
-/// What `cluster status` has to say of strays and backups. A cluster that never had a backup is not reminded.
+/// The concerns about orphaned shards and backups for `cluster status`. A cluster that never had a backup gets no
+/// reminder.
 pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
     let mut concerns = Vec::new();
     if let count @ 1.. = orphans::slots(look.rows)?.len() {

@@ -1,4 +1,4 @@
-//! Cases: what they keep and for how long is decided in `custody::keeping::case`.
+//! Cases. `custody::keeping::case` decides which items they keep, and for how long.
 
 use strongroom_custody::{
     base::{
@@ -87,7 +87,7 @@ fn case_id(text: &str) -> Result<CaseId, Refusal> {
     convert::parsed("case_id", text)
 }
 
-/// The case, where the caller's unit covers it.
+/// The case, if the caller's unit covers it.
 fn own(look: &ReadContext<'_>, id: &CaseId) -> Result<CaseRow, Stop> {
     let row = case::read(look.rows, id)?;
     within_unit(&look.principal, &row.unit)?;
@@ -125,7 +125,7 @@ fn bindings(look: &ReadContext<'_>, asked: ListCaseItemsRequest) -> Result<ListC
     Ok(ListCaseItemsResponse { bindings, next_page_token })
 }
 
-/// The transfers of a case that the caller's unit has or had to do with, or every offer that waits.
+/// The transfers of a case that concerns or concerned the caller's unit; without a case, that unit's pending offers.
 fn transfers(look: &ReadContext<'_>, asked: ListTransfersRequest) -> Result<ListTransfersResponse, Stop> {
     let concerned = |row: &TransferRow| look.principal.covers(&row.from) || look.principal.covers(&row.to);
     let found = match convert::optional_parsed("case_id", &asked.case_id)? {
@@ -217,7 +217,7 @@ fn archive(row: &ArchiveRow) -> WireArchive {
     }
 }
 
-/// A term as it is asked for: none at all is for the rules to refuse.
+/// Parses a dossier term. A missing term is left for the rules to refuse.
 pub(super) fn term(months: u32, permanent: bool) -> Result<Option<Term>, Refusal> {
     match (months, permanent) {
         (0, false) => Ok(None),

@@ -1,4 +1,4 @@
-//! The catalogue: what is kept, why and until when. Never footage.
+//! The catalogue: which items are kept, why and until when. It never returns footage.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -191,14 +191,14 @@ fn explain(look: &ReadContext<'_>, id: ItemId) -> Result<ExplainItemResponse, St
     })
 }
 
-/// The item, where the caller's unit covers it.
+/// The item, if the caller's unit covers it.
 fn own_item(look: &ReadContext<'_>, id: ItemId) -> Result<ItemRow, Stop> {
     let row = item::sealed(look.rows, id)?;
     within_item(look.rows, &look.principal, id, &row)?;
     Ok(row)
 }
 
-/// The item as it was, where it was transferred to a classified carrier and the caller's unit covers it.
+/// The tombstone of an item that was removed to a classified carrier, if the caller's unit covers it.
 fn removed_item(look: &ReadContext<'_>, id: ItemId) -> Result<Option<Box<RemovedItem>>, Stop> {
     let Some(Tombstone::Removed(gone)) = tombstone::tombstone(look.rows, id)? else { return Ok(None) };
     reaches_item(look.rows, &look.principal, id, &gone.unit)?;
@@ -238,7 +238,7 @@ fn removed(look: &ReadContext<'_>, gone: &RemovedItem) -> Removed {
 
 type Explained = (Vec<KeepReason>, Option<UnixMillis>, Option<Removed>);
 
-/// What followed a removed item: everything that kept it when it went.
+/// The obligations that passed to the receiver of a removed item: every reason to keep it at the time of removal.
 fn followed(look: &ReadContext<'_>, id: ItemId, gone: &RemovedItem) -> Result<Explained, Stop> {
     let listed = removal::items(look.rows, gone.removal)?;
     let obligations = listed.into_iter().find(|(item, _)| *item == id).map(|(_, row)| row.obligations);
@@ -260,12 +260,12 @@ fn followed(look: &ReadContext<'_>, id: ItemId, gone: &RemovedItem) -> Result<Ex
     Ok((reasons, until, Some(removed(look, gone))))
 }
 
-/// What a list is narrowed to.
+/// The filters of an item list.
 struct Filter {
     device: Option<DeviceId>,
     activity: Option<ActivityId>,
     period: Period,
-    /// In lower case; empty fits everything.
+    /// In lower case; empty matches everything.
     text: String,
 }
 
@@ -304,7 +304,8 @@ impl Filter {
     }
 }
 
-/// Newest first within a unit: by the seal, and in a list by time without device and activity by the start of the recording.
+/// Newest first within a unit, by seal time. A list filtered by period, without device or activity, is ordered by the
+/// start of the recording.
 fn list(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListItemsResponse, Stop> {
     let (filter, unit) = (Filter::parse(&asked)?, OfUnit::asked(look, &asked.unit_id)?);
     let (keepers, mut names) = (Keepers::load(look.rows)?, Names::default());
@@ -340,7 +341,7 @@ fn list(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListItemsResp
     Ok(ListItemsResponse { items, next_page_token })
 }
 
-/// The rows of [`ITEMS_BY_UNIT`] that are of one activity; none where stations have sent too many under its number.
+/// The rows of [`ITEMS_BY_UNIT`] for one activity; `None` if stations have sent too many items under its number.
 fn by_unit_within(rows: &dyn Rows, activity: &ActivityId) -> Result<Option<MemoryRows>, RowError> {
     let attached = ACTIVITY_ITEMS.scan(rows, activity, None, limits::ACTIVITY_ITEMS_MAX + 1)?;
     if attached.len() > limits::ACTIVITY_ITEMS_MAX {
@@ -360,10 +361,10 @@ fn missing(id: ItemId) -> RowError {
     RowError::Corrupt { table: ITEMS_BY_UNIT.name, detail: format!("item {id} is listed but is not there") }
 }
 
-/// Every record of the item, or a refusal: a history that was cut would mislead.
+/// Every record of the item, or a refusal: a truncated history would mislead.
 fn history(look: &ReadContext<'_>, id: ItemId) -> Result<ListItemRecordsResponse, Stop> {
     let rows = look.rows;
-    // Records of an item can be read for good, even when the item is gone.
+    // An item's records stay readable after the item is gone.
     let unit = item::unit_of(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item = id)))?;
     reaches_item(rows, &look.principal, id, &unit)?;
     let (mut records, mut bytes, mut after) = (Vec::new(), 0, None::<Vec<u8>>);
@@ -395,7 +396,8 @@ fn history(look: &ReadContext<'_>, id: ItemId) -> Result<ListItemRecordsResponse
     }
 }
 
-/// The entry as this caller may see it: the words of a restricted item are for those of the lawful chains.
+/// An item's catalogue entry as this caller may see it. The file name, labels and other texts of a restricted item are
+/// shown only to roles that may see restricted items.
 pub(super) fn item_message(
     look: &ReadContext<'_>,
     keepers: &Keepers<'_, dyn Rows + '_>,

@@ -1,4 +1,4 @@
-//! The machines, as this node sees them.
+//! The cluster service: status, voters, admissions, keys, scrubs and the clock, as this node sees them.
 
 use std::sync::Arc;
 
@@ -65,12 +65,12 @@ use crate::{
     views::Views,
 };
 
-/// Volumes and bad shards in one answer.
+/// The most rows of each list in one answer, such as volumes or bad shards.
 const SHOWN_MAX: usize = 100;
-/// Nodes that are asked at once whether they could vote.
+/// The most nodes that are asked whether they could vote.
 const ASKED_MAX: usize = 100;
 
-/// Lost items that a status names.
+/// The most lost items that a status names.
 const LOST_NAMED_MAX: usize = 100;
 
 service! { ClusterService, caller, asked;
@@ -102,7 +102,7 @@ service! { ClusterService, caller, asked;
     apply_plan(ApplyPlanRequest) records machines::asked_plan(&caller, asked)?;
     plan_machine(PlanMachineRequest) => caller.look(Act::ClusterStatus, asked, machines::plan).await?;
     plan_stop(PlanStopRequest) => {
-        // Only those who may ask set all nodes to work.
+        // Authorize first: the probe makes every node ping every other.
         caller.look(Act::ClusterStatus, (), |_, ()| Ok(())).await?;
         let views = Views::probed(&caller.edge.node).await;
         caller.look(Act::ClusterStatus, asked, |look, asked| stopping::plan(look, asked, &views)).await?
@@ -178,8 +178,8 @@ async fn plan(caller: Caller, asked: PlanVoterRequest) -> Result<PlanVoterRespon
     Ok(planned)
 }
 
-/// Refuses voters that could not vote yet. A caller who may not approve them is left to the rules, which refuse with the
-/// right reason.
+/// Refuses new voters that could not vote yet. A caller who may not approve the change is left to the rules, which
+/// refuse with the right reason.
 async fn refuse_unready(caller: &Caller, change: RecordSeq) -> Result<(), Stop> {
     let (before, after) = {
         let rows = caller.rows().await?;
@@ -196,7 +196,7 @@ async fn refuse_unready(caller: &Caller, change: RecordSeq) -> Result<(), Stop> 
     Ok(refuse_silent(&caller.edge.node, &after)?)
 }
 
-/// Refuses voters of whom most do not answer: no further change could be cosigned, not even back.
+/// Refuses a voter set without a reachable majority: no further change could be cosigned, not even one that undoes it.
 fn refuse_silent(node: &Node, after: &[NodeId]) -> Result<(), Refusal> {
     let answering = after.iter().filter(|id| node.beats.fresh(**id, node.boottime_ms()).is_some()).count();
     if 2 * answering > after.len() || after.is_empty() {
@@ -206,7 +206,7 @@ fn refuse_silent(node: &Node, after: &[NodeId]) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::WrongState, "C3", what, msg!("hint-start-or-replace-voters")))
 }
 
-/// Who votes afterwards and did not before.
+/// The nodes that gain a vote.
 fn joining(before: &[NodeId], after: &[NodeId]) -> Vec<NodeId> {
     after.iter().filter(|node| !before.contains(node)).copied().collect()
 }
@@ -258,7 +258,7 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
 
 async fn view(caller: &Caller, _: ShowViewRequest) -> Result<ShowViewResponse, Stop> {
     if access::authorize(&*caller.rows_here()?, &caller.key, Act::ClusterStatus).is_err() {
-        // This node may be behind, and a refusal becomes a record.
+        // The local rows may be stale, and a refusal must be recorded, so check again with a linearizable read.
         caller.look(Act::ClusterStatus, (), |_, ()| Ok(())).await?;
     }
     let node = &caller.edge.node;
@@ -344,7 +344,7 @@ fn volume_status(node: &Node, rows: &dyn Rows, row: &VolumeRow) -> Result<Volume
     })
 }
 
-/// The plan of a change, the refusal if the rules do not allow it, and who would vote that did not.
+/// The plan of a voter change, the refusal if the rules do not allow it, and the nodes that would gain a vote.
 fn planned_voters(
     look: &ReadContext<'_>,
     (replaced, wanted): ((NodeId, NodeId), Vec<NodeId>),
@@ -368,7 +368,7 @@ fn planned_voters(
     Ok((planned, refusal, joining(&now.voters, &after)))
 }
 
-/// The district whose loss would stop the voters after a change, where no district's loss stops those before it.
+/// The district whose loss would break the quorum after a change, if no district's loss breaks it before.
 fn newly_decisive_district(rows: &dyn Rows, before: &[u64], after: &[u64]) -> Result<String, RowError> {
     let nodes = read::nodes(rows)?;
     let decisive = |voters: &[u64]| {
@@ -387,7 +387,7 @@ fn voter_changes(look: &ReadContext<'_>, _: ListVoterChangesRequest) -> Result<L
     let (rows, members) = (look.rows, look.node.metastore.members());
     let unsettled = policies::unsettled(rows)?.is_some();
     let group_follows = !members.changing && members.voters == read::voters(rows)?.into_iter().collect();
-    // One at a time: what is under way is the newest that was approved.
+    // Changes run one at a time, so the change in progress is the newest approved one.
     let under_way = if unsettled || !group_follows { voters::approved(rows)?.first().map(|row| row.seq) } else { None };
     let page = VOTER_CHANGES.scan(rows, &(), None, SHOWN_MAX)?;
     Ok(ListVoterChangesResponse { changes: page.iter().map(|(_, row)| voter_change(row, under_way)).collect() })
@@ -404,7 +404,7 @@ fn admission(row: AdmissionRow) -> Admission {
         Some(end) if end.withdrawn.is_some() => "withdrawn",
         Some(_) => "approved",
     };
-    // Custody took nothing that is no request.
+    // The request always decodes: custody accepted no other.
     let of = |request: NodeRequest| (request.district.to_string(), request.hosts().0, request.client_address);
     let (district, hosts, address) = NodeRequest::from_bytes(&row.request).map(of).unwrap_or_default();
     Admission {
@@ -422,8 +422,8 @@ fn admission(row: AdmissionRow) -> Admission {
     }
 }
 
-/// Settled is a promise: the machine that was replaced may be switched off. The voters before have cosigned it, and the voters of
-/// now decide alone, a majority of whom has everything.
+/// The state `settled` guarantees that the replaced machine may be switched off: the previous voters have cosigned the
+/// change, the new voters decide alone, and a majority of them has everything.
 fn voter_change(row: &VoterChangeRow, under_way: Option<RecordSeq>) -> VoterChange {
     let state = match &row.end {
         None => "waits",
@@ -474,7 +474,7 @@ fn shown_outage(row: &OutageRow) -> Outage {
     }
 }
 
-/// Whether a node answers comes before where it is in its life: somebody must look at a node that does not.
+/// `unreachable` takes precedence over draining and drained, because an operator must look at such a node.
 const fn node_state(state: NodeState, answers: bool) -> &'static str {
     match (state, answers) {
         (NodeState::Removed, _) => "removed",

@@ -1,4 +1,4 @@
-//! Corrections: who may correct what, and when it takes effect, is decided in `custody::keeping::correction`.
+//! Corrections. `custody::keeping::correction` decides who may make them, and when they take effect.
 
 use strongroom_custody::{
     Answer, Command,
@@ -55,7 +55,7 @@ service! { CorrectionService, caller, asked;
     list_corrections(ListCorrectionsRequest) => caller.look(Act::CorrectionList, asked, list).await?;
 }
 
-/// Commits one step and answers with the correction as it then stands.
+/// Commits one step, and returns the correction's state afterwards.
 async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<Correction, Stop> {
     let id = match caller.submit(command).await? {
         Answer::Correction(id, _) => id,

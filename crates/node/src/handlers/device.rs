@@ -1,4 +1,5 @@
-//! The register of devices: what is decided stands in `custody::field::device`, `custody::field::keeper` and `custody::field::clearance`.
+//! The device register. The rules are in `custody::field::device`, `custody::field::keeper` and
+//! `custody::field::clearance`.
 
 use strongroom_custody::{
     audit::provision,
@@ -153,7 +154,7 @@ fn percent(number: u32) -> Result<u8, Refusal> {
     u8::try_from(number).map_err(|_| Refusal::invalid(msg!("device-battery-field-invalid")))
 }
 
-/// The device, where the caller's unit covers it.
+/// The device, if the caller's unit covers it.
 fn own(look: &ReadContext<'_>, id: &DeviceId) -> Result<DeviceRow, Stop> {
     let row = DEVICES.read(look.rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?;
     within_unit(&look.principal, &row.unit)?;
@@ -179,7 +180,7 @@ fn entries(look: &ReadContext<'_>, asked: ListEntriesRequest) -> Result<ListEntr
     Ok(ListEntriesResponse { entries, next_page_token })
 }
 
-/// A device that was collected (R-004-16) is in the store.
+/// A collected device (R-004-16) is in the store, so `uncollected` selects the devices that a person holds.
 fn states(look: &ReadContext<'_>, asked: ListDeviceStatesRequest) -> Result<ListDeviceStatesResponse, Stop> {
     let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
     unit.iter().try_for_each(|unit| within_unit(&look.principal, unit))?;
@@ -199,7 +200,7 @@ fn states(look: &ReadContext<'_>, asked: ListDeviceStatesRequest) -> Result<List
     Ok(ListDeviceStatesResponse { devices, next_page_token })
 }
 
-/// Every page at once: this call has no pages, and its callers take the answer for whole.
+/// Reads all pages: this call is not paginated, and its callers expect a complete answer.
 fn uncollected(look: &ReadContext<'_>, asked: ListUncollectedRequest) -> Result<ListUncollectedResponse, Stop> {
     let mut asked = ListDeviceStatesRequest { unit_id: asked.unit_id, uncollected: true, ..Default::default() };
     let mut devices = Vec::new();
@@ -213,7 +214,7 @@ fn uncollected(look: &ReadContext<'_>, asked: ListUncollectedRequest) -> Result<
     }
 }
 
-/// Beside what the texts ask for.
+/// Each unit's devices and officers, beside the ratio that its regulation requires.
 fn provisions(look: &ReadContext<'_>, asked: ListProvisionsRequest) -> Result<ListProvisionsResponse, Stop> {
     let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
     unit.iter().try_for_each(|unit| within_unit(&look.principal, unit))?;
@@ -304,7 +305,7 @@ fn entry_message(number: u64, entry: &row::DeviceEntry) -> DeviceEntry {
     }
 }
 
-/// What an entry says, as one word and details for people to read.
+/// An entry's kind as one word, and its details for people to read.
 fn told(what: &What) -> (&'static str, Vec<(&'static str, String)>) {
     match what {
         What::Registered => ("registered", vec![]),

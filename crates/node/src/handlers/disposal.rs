@@ -1,4 +1,4 @@
-//! Disposal: what may go and who takes which step is decided in `custody::disposal`.
+//! Disposal. `custody::disposal` decides which items may be disposed of, and who takes which step.
 
 use bytes::Bytes;
 use strongroom_custody::disposal::replacement::ReplacePerson;
@@ -64,7 +64,7 @@ service! { DisposalService, caller, asked;
         let command = ExecuteDisposal {
             batch: batch_id(&asked.disposal_id)?,
             supervisors: supervisors(&asked.supervisors)?,
-            // The machine fills these in from the rows that the command meets.
+            // The state machine fills these in from the rows when it applies the command.
             disks: Vec::new(),
             replicas: Vec::new(),
         };
@@ -97,7 +97,7 @@ service! { DisposalService, caller, asked;
     list_disposals(ListDisposalsRequest) => caller.look(Act::DisposalList, asked, list).await?;
 }
 
-/// Commits one step and answers with the batch as that step left it.
+/// Commits one step, and returns the batch's state afterwards.
 async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<Option<Disposal>, Stop> {
     match caller.submit(command).await? {
         Answer::Disposal(row) => Ok(Some(message(&row))),
@@ -145,7 +145,7 @@ fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDispos
     })
 }
 
-/// The list begins with the youngest, so the period says where it starts and ends.
+/// The list is ordered newest first, so the period's end is the first position and its start the last.
 fn due_page(
     look: &ReadContext<'_>,
     asked: &DueItems,
@@ -167,7 +167,8 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     let items = disposal::items(rows, id)?;
     let members = series::members(rows, &row)?;
     let mut parts = if members.is_empty() { erasure::all_parts(rows, id)? } else { Vec::new() };
-    // What a disk has erased is a fact of one batch. A series names each that is waited for, or was lost, in any.
+    // Erasures belong to single batches. A series lists each disk or replica that is pending or lost in any of its
+    // batches.
     for member in &members {
         for (keeper, part) in erasure::all_parts(rows, member.id)? {
             let is_unerased = matches!(part.state, PartState::Pending | PartState::Lost { .. });
@@ -176,7 +177,7 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
             }
         }
     }
-    // With a clock that is not trusted, nothing is executed and nothing can be foretold.
+    // While the clock is not trusted, nothing is executed, so no outcome is predicted.
     let judged_at = disposal::now(rows).ok().filter(|_| !matches!(row.state, BatchState::Withdrawn(..)));
     Ok(ShowDisposalResponse {
         disposal: Some(with_members(&row, &members)),
@@ -195,7 +196,8 @@ fn certified(look: &ReadContext<'_>, id: BatchId) -> Result<FetchCertificateResp
     Ok(FetchCertificateResponse { certificate: certificate(look.rows, id)?.into() })
 }
 
-/// A batch or a removal is seen by those whose rights reach one of its units: the head of each is notified by it.
+/// A batch or a removal is visible to callers whose rights reach one of its units, because each unit's head is notified
+/// of it.
 pub(super) fn visible(principal: &PrincipalRow, units: &[UnitId]) -> Result<(), Refusal> {
     let mut outside = Ok(());
     for unit in units {
@@ -297,7 +299,7 @@ fn verdict(refusal: &Refusal) -> Verdict {
         reason: refusal.reason.name().to_owned(),
         rule: refusal.rule.clone(),
         message: refusal.message.english(),
-        // A thousand verdicts must fit into one answer, beside their English.
+        // Shortened so that a thousand verdicts fit into one answer, beside their English text.
         message_typed: typed::one(&refusal.message.clone().shortened(100)),
         remedy: refusal.remedy.english(),
         remedy_typed: typed::one(&refusal.remedy),

@@ -1,5 +1,5 @@
-//! Holds: what they cover and who ends them is decided in `custody::keeping::hold`. Counting is done here, because it is only told
-//! and decides nothing.
+//! Holds. `custody::keeping::hold` decides which items they cover and who releases them. Items are counted here,
+//! because the counts are only displayed and decide nothing.
 
 use std::collections::BTreeSet;
 
@@ -40,7 +40,7 @@ use super::{
 };
 use crate::edge::{Caller, ReadContext, unexpected};
 
-/// Items that a query is counted over; what lies behind is covered and not counted.
+/// The most items scanned to count a query. Further items are still held, but not counted.
 const COUNTED_MAX: u64 = 2_000_000;
 
 const ITEMS_SHOWN_MAX: usize = 50;
@@ -70,7 +70,7 @@ async fn preview(caller: Caller, asked: PreviewHoldRequest) -> Result<PreviewHol
 
 async fn place(caller: Caller, asked: PlaceHoldRequest) -> Result<PlaceHoldResponse, Stop> {
     let scope = scope(asked.scope)?;
-    // As the rows stand before: afterwards everything is held.
+    // Count on the rows from before the command: afterwards every item is already held.
     let before = caller.rows().await?;
     let command = PlaceHold {
         hold: hold_id(&asked.hold_id)?,
@@ -89,7 +89,7 @@ async fn release(caller: Caller, asked: ReleaseHoldRequest) -> Result<ReleaseHol
     Ok(ReleaseHoldResponse { hold, record_seq })
 }
 
-/// Commits a command; answers with the hold as it then stands, and the command's record.
+/// Commits a command, and returns the hold's state afterwards and the command's record.
 async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<(Option<Hold>, u64), Stop> {
     match caller.submit(command).await? {
         Answer::Hold(row, seq) => Ok((Some(message(&row)), seq.0)),
@@ -122,7 +122,7 @@ fn hold_id(text: &str) -> Result<HoldId, Refusal> {
     convert::parsed("hold_id", text)
 }
 
-/// Counts on a thread of its own: a case may have a hundred thousand items.
+/// Counts on a blocking thread: a case may have a hundred thousand items.
 async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>) -> Result<Counts, Stop> {
     for query in &mut scope.queries {
         aliases::query(&*rows, query)?;
@@ -135,11 +135,11 @@ async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>
     Ok(Counts { gone_item_ids, ..counted.map_err(|error| broken(&error))?? })
 }
 
-/// Items of a scope, each once, and which of them are held already.
+/// Counts the items of a scope, each once, and how many of them are already held.
 struct Count<'a> {
     rows: &'a dyn Rows,
     keepers: Keepers<'a, dyn Rows + 'a>,
-    /// Whose unit bounds what is counted; none counts everything.
+    /// Only items of this principal's unit are counted; `None` counts all.
     who: Option<&'a PrincipalRow>,
     seen: BTreeSet<ItemId>,
     counts: Counts,

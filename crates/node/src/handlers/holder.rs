@@ -1,4 +1,4 @@
-//! The register of copies: what is decided stands in `custody::holders`.
+//! The register of copies. The rules are in `custody::holders`.
 
 use std::collections::BTreeSet;
 
@@ -64,7 +64,7 @@ service! { HolderService, caller, asked;
     };
 }
 
-/// The holders of a removal's items, and after its execution what they have done.
+/// The holders of a removal's items and, after its execution, the state of each holder's part.
 pub(super) fn of_removal(rows: &dyn Rows, row: &RemovalRow) -> Result<Vec<HolderPart>, Stop> {
     let part = |id: &HolderId, state: &str| HolderPart { holder_id: id.to_string(), state: state.to_owned() };
     if let Some(execution) = &row.execution {

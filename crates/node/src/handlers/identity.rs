@@ -1,4 +1,4 @@
-//! Who calls; consoles, passkeys and logins.
+//! The caller's identity, consoles, passkeys and logins.
 
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
@@ -40,9 +40,9 @@ use super::{
 };
 use crate::edge::ReadContext;
 
-/// Who sees the passkeys of others, besides those who may confirm them.
+/// Roles that see other people's passkeys, besides the people who may confirm them.
 const KEY_KEEPERS: [Role; 2] = [Role::Security, Role::Auditor];
-/// Who is told what others have disowned.
+/// Roles that see the decisions that other people have disowned.
 const ALARMED: [Role; 3] = [Role::Head, Role::Security, Role::Auditor];
 
 service! { IdentityService, caller, asked;

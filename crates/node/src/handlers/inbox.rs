@@ -1,4 +1,4 @@
-//! The inbox: whose turn it is, is decided in `custody::inbox`. What custody cannot see is added by [`watch`].
+//! The inbox. `custody::inbox` decides whose turn it is, and [`watch`] adds the entries that custody cannot see.
 
 mod watch;
 
@@ -22,7 +22,7 @@ use super::{
 };
 use crate::edge::ReadContext;
 
-/// Of what people wrote: enough for a line. The matter itself has all of it.
+/// Free text is truncated to about a line. The request, case or other subject still has all of it.
 const TEXT_CHARS_MAX: usize = 120;
 
 service! { InboxService, caller, asked;

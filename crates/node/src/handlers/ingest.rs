@@ -1,4 +1,5 @@
-//! Writing originals. A stream takes the next message only when the engine has room: that is what slows a client down.
+//! Ingests originals. A stream reads its next message only when the engine has capacity, which gives clients
+//! backpressure.
 
 use std::time::Duration;
 
@@ -40,10 +41,10 @@ use crate::{
     streams::{Answers, Streams},
 };
 
-/// Answers of an upload stream that wait for the client. Progress that finds no room is left out: more will come.
+/// The capacity of an upload's response queue. Progress messages are dropped when it is full: more will come.
 const ANSWERS: usize = 8;
-/// A client that sends nothing for this long has gone. This is long because one message takes minutes if several
-/// uploads share a slow link. A broken connection is noticed sooner, by the connection itself.
+/// The idle timeout of an upload. It is long because one message takes minutes if several uploads share a slow link.
+/// The transport notices a broken connection sooner.
 const SILENCE_MAX: Duration = Duration::from_secs(600);
 
 type Sender = mpsc::Sender<Result<UploadResponse, Status>>;
@@ -159,7 +160,7 @@ async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<Fet
     let id = convert::fixed("item_id", &asked.item_id)?;
     let reading = Reading::of_item(Act::ReceiptFetch, id);
     if asked.check_stored {
-        // Before the check of the unit: a client takes that refusal for a sign that the item is there.
+        // This comes before the unit check, because a client takes that refusal to mean that the item is stored.
         caller.look(reading, id, |look, id| item::sealed(look.rows, id).map(drop)).await?;
         if caller.engine().check_stored(id).await? == Stored::Lost {
             return Ok(FetchReceiptResponse { receipt: Bytes::new(), lost: true });
@@ -168,9 +169,10 @@ async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<Fet
     let sealed_by = |look: &ReadContext<'_>, id| {
         let row = item::sealed(look.rows, id)?;
         if !look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role)) {
-            // A station: its unit's originals, which it could send again.
+            // A station may fetch the receipts of its unit's originals, which it could send again anyway.
             within_unit(&look.principal, &row.description.unit)?;
-            // A station that does not ask for the check would clear its card on this receipt.
+            // A station that does not ask for the check would clear its card on this receipt, although the item is
+            // lost.
             if item::loss::LOSSES.read(look.rows, &id)?.is_some() {
                 let (message, remedy) = (msg!("item-bytes-lost", item = id), msg!("hint-recover-from-this-file"));
                 return Err(Refusal::new(Reason::ShardsMissing, "G1", message, remedy).into());
@@ -197,7 +199,7 @@ async fn receipt(caller: &Caller, sealed: &Sealed) -> Result<Bytes, Refusal> {
     }
 }
 
-/// Takes the bytes of one stream and says how it ended. However that was, what is durable is committed by then.
+/// Receives one upload stream and sends its result. However the stream ends, its durable chunks are committed by then.
 async fn receive(
     caller: &Caller,
     mut stream: UploadStream,
@@ -229,7 +231,7 @@ async fn receive(
     Ok(())
 }
 
-/// What a stream asks for at its end.
+/// The seal that a stream requests at its end.
 struct Seal {
     size_bytes: u64,
     announced: Announced,
@@ -237,7 +239,7 @@ struct Seal {
 }
 
 impl Seal {
-    /// Of the upload that the stream is of.
+    /// Parses the request, which must name the stream's own item.
     fn of(item: ItemId, mut asked: SealRequest) -> Result<Self, Refusal> {
         if convert::fixed::<ItemId>("seal.item_id", &asked.item_id)? != item {
             return Err(Refusal::invalid(msg!("upload-seal-item-mismatch")));
@@ -247,7 +249,7 @@ impl Seal {
     }
 }
 
-/// Takes messages to the orderly end of the stream. Answers with the seal that it asks for.
+/// Receives messages until the stream ends normally. Returns the seal that it requests, if any.
 async fn receive_all(
     stream: &mut UploadStream,
     messages: &mut Streaming<UploadRequest>,
@@ -263,7 +265,8 @@ async fn receive_all(
     let mut told = stream.committed_bytes();
     let mut seal = None;
     loop {
-        // Nothing but waiting is broken off, and what has come is taken before an end is noticed.
+        // Only waiting is cancelled, never a push. A message that has arrived is taken before a takeover or a hang-up
+        // is noticed.
         let part = tokio::select! {
             biased;
             () = streams.stopped() => return Err(Status::unavailable("the node stops; go on at another")),
@@ -299,7 +302,7 @@ const fn response(part: Part) -> UploadResponse {
     UploadResponse { part: Some(part) }
 }
 
-/// The next part, none at the orderly end of the stream.
+/// The next part; `None` at the normal end of the stream.
 async fn next(messages: &mut Streaming<UploadRequest>) -> Result<Option<upload_request::Part>, Status> {
     let message = tokio::time::timeout(SILENCE_MAX, messages.message())
         .await
@@ -329,7 +332,7 @@ async fn offered(caller: &Caller, original: Option<OriginalDescription>) -> Resu
     if offered.description.facts.is_some() && !is_stored(caller.rows_here()?)? && !is_stored(caller.rows().await?)? {
         offered.description.facts = None;
     }
-    // No time of a device causes a refusal, so earlier rules get the nearest finding that they know.
+    // A device's time never causes a refusal, so older rules versions get the closest finding that they know.
     if let Some(facts) = &mut offered.description.facts
         && facts.findings.contains(&Finding::FirstChapterTime)
         && !Rules::read(&*caller.rows().await?).map_err(|error| broken(&error))?.knows_tracks()

@@ -1,4 +1,4 @@
-//! Inspections: what a draw selects from, how it is drawn and who may look is decided in `custody::inspection::draw`.
+//! Inspections. `custody::inspection::draw` decides a draw's population, how it is drawn and who may see it.
 
 use bytes::Bytes;
 use strongroom_custody::{
@@ -95,11 +95,12 @@ async fn record(mut caller: Caller, asked: RecordDrawRequest) -> Result<RecordDr
         query: query(asked.query)?,
         ratio_percent: ratio(asked.ratio_percent),
         reason: asked.reason,
-        // The machine fills these in from the rows that the command meets.
+        // The state machine fills these in from the rows when it applies the command.
         voters: Vec::new(),
         count: None,
     };
-    // Each command counts some more of the items. A call that is repeated finds the same commands, and goes on behind them.
+    // Each command counts some more of the items. A retried call gets the stored answers of the same commands, and
+    // continues after them.
     loop {
         match caller.submit(Box::new(command.clone())).await? {
             Answer::Counting(number) => command.count = Some(number),
@@ -110,7 +111,7 @@ async fn record(mut caller: Caller, asked: RecordDrawRequest) -> Result<RecordDr
     }
 }
 
-/// The draw, where the caller's rights reach what it drew from.
+/// The draw, if the caller's rights reach the unit that it drew from.
 fn own(look: &ReadContext<'_>, id: DrawId) -> Result<DrawRow, Stop> {
     let row = draw::read(look.rows, id)?;
     draw::reaches(&look.principal, row.query.unit.as_ref())?;
@@ -194,7 +195,7 @@ fn sheet(look: &ReadContext<'_>, of: InspectionOf) -> Result<ShowSheetResponse, 
     };
     let mut heads: Vec<InspectionHead> = Vec::new();
     for id in &sheet.subject.items {
-        // The heads of an item that is gone stand in its entries.
+        // For an item that is gone, the heads of inspection are only in its entries.
         let Ok(sealed) = item::sealed(rows, *id) else { continue };
         let (_, row) = newest_profile(rows, &sealed.retention.profile)?;
         let Some(stated) = row.profile.inspection.clone() else { continue };
@@ -260,7 +261,7 @@ fn draw_id(text: &str) -> Result<DrawId, Refusal> {
     convert::parsed("draw_id", text)
 }
 
-/// As the profile has it where none is asked for.
+/// `None` for 0, which selects the profile's ratio.
 fn ratio(percent: u32) -> Option<u32> {
     Some(percent).filter(|percent| *percent != 0)
 }

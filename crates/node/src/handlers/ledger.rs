@@ -1,4 +1,4 @@
-//! The ledger for auditors and outsiders: what it returns verifies offline.
+//! The ledger service for auditors and outsiders. Its answers can be verified offline.
 
 use bytes::Bytes;
 use prost::Message as _;
@@ -81,7 +81,7 @@ fn policy(look: &ReadContext<'_>, asked: FetchPolicyRequest) -> Result<FetchPoli
     Ok(answer)
 }
 
-/// Follows the digests back, each of which names the one before it.
+/// Walks the retention digests backwards: each names the one before it.
 fn digests(look: &ReadContext<'_>, asked: ListDigestsRequest) -> Result<ListDigestsResponse, Stop> {
     let rows = look.rows;
     let mut next = match asked.before_seq {
@@ -174,7 +174,7 @@ fn inclusion(look: &ReadContext<'_>, asked: ProveInclusionRequest) -> Result<Pro
         )
         .into());
     }
-    // The leaf alone: a proof holds although the record itself was erased.
+    // Only the leaf is needed, so a proof holds even if the record itself was erased.
     let leaf = leaf(rows, seq)?;
     let inclusion = tree::inclusion_proof(rows, seq, checkpoint.size).map_err(stop)?;
     let signed = SignedCheckpoint::parse_canonical(&checkpoint.note)

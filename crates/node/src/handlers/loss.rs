@@ -36,9 +36,9 @@ use strongroom_types::{
 use super::{page::Page, service::service, wire::texts};
 use crate::edge::{ReadContext, unexpected};
 
-/// Lost items that a status counts.
+/// The most lost items that a status counts.
 pub(crate) const COUNTED_MAX: usize = 20_000;
-/// Ranges of one item that an answer names.
+/// The most byte ranges of one item in an answer.
 const RANGES_MAX: usize = 100;
 
 service! { LossService, caller, asked;
@@ -78,7 +78,7 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
     let hold: Option<HoldId> = convert::optional_parsed("hold_id", &asked.hold_id)?;
     let (page, keepers) = (Page::of(asked.page_size, &asked.page_token), Keepers::load(look.rows)?);
     let sees_items = look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role));
-    // A filter that cannot match would look like an answer: that nothing is lost.
+    // Refuse a filter that cannot match for this caller: its empty result would suggest that nothing is lost.
     if !sees_items && (case.is_some() || hold.is_some()) {
         return Err(Refusal::invalid(msg!("loss-filter-needs-catalogue")).into());
     }
@@ -112,15 +112,15 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
     Ok(ListLossesResponse { losses, next_page_token })
 }
 
-/// The loss of an item, if it has one, without what only some may see.
+/// The loss of an item, if any, without the fields that need further rights.
 pub(super) fn of_item(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Option<Loss>, RowError> {
     Ok(LOSSES.read(rows, &id)?.map(|row| message(&row, item)))
 }
 
-/// Those of these items that are lost or damaged.
+/// The ids among `items` that are lost or damaged.
 pub(super) fn among(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<Bytes>, RowError> {
     let mut lost = Vec::new();
-    // Nearly always nothing is lost.
+    // A fast path: nearly always nothing is lost.
     if !LOSSES.scan(rows, &(), None, 1)?.is_empty() {
         for item in items {
             lost.extend(LOSSES.read(rows, item)?.map(|row| Bytes::from(row.item)));
@@ -167,7 +167,7 @@ fn frozen(look: &ReadContext<'_>, _: ShowFreezeRequest) -> Result<ShowFreezeResp
     }))
 }
 
-/// What `cluster status` has to say of losses and of a freeze.
+/// The concerns about losses and a freeze for `cluster status`.
 pub(super) fn concerns(rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
     let lost = match loss::open(rows, COUNTED_MAX)?.len() {
         0 => None,

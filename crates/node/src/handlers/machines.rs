@@ -1,4 +1,4 @@
-//! What operators ask of nodes and disks: what a change would come to, what goes elsewhere, and what is at risk.
+//! Operators' calls about nodes and disks: dry runs of changes, moves in progress, and data at risk.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,16 +46,17 @@ use crate::{
     views::Views,
 };
 
-/// Nodes that are planned at once at most.
+/// The most hypothetical nodes in one plan.
 const PLANNED_NODES_MAX: u32 = 100;
-/// Where nothing was moved lately: bytes that are taken to come to a node in a second.
+/// The assumed move rate per node when there is no recent measurement.
 const ASSUMED_BYTES_PER_SECOND: u64 = 32 << 20;
-/// A node's certificate is renewed long before. So near its end, something keeps it from that.
+/// A certificate is normally renewed long before this much time is left, so renewal must be failing.
 const RENEWED_BY_MS: i64 = 15 * 24 * 3600 * 1000;
-/// Items at risk are counted one by one, and a status must come at once also where that is millions.
+/// Items at risk are counted one by one, and a status must be fast even if there are millions.
 const ITEMS_COUNTED_MAX: usize = 20_000;
 
-/// The change that is asked for. The rules refuse it where it says lost what answers: that would be back at once.
+/// Builds the requested change. The rules refuse to declare a node or disk lost that still answers: it would come back
+/// at once.
 pub(super) fn asked(caller: &Caller, asked: ChangeMachineRequest) -> Result<Box<ChangeMachine>, Refusal> {
     let change = change_of(&asked.change, asked.lost_in_ms)?;
     let (node, disk) = (NodeId(asked.node_id), disk_of(&asked.disk_id)?);
@@ -101,7 +102,7 @@ fn refuse_answering(node: &Node, id: NodeId, disk: Option<DiskId>) -> Result<(),
     Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-run-cluster-drain")))
 }
 
-/// The plan that is to be carried out. The rules refuse it where it says lost what answers.
+/// Builds the plan to apply. The rules refuse it if it declares a node or disk lost that still answers.
 pub(super) fn asked_plan(caller: &Caller, asked: ApplyPlanRequest) -> Result<Box<ApplyPlan>, Refusal> {
     let changes = planned_changes(&asked.changes)?;
     let impossible = answering(&caller.edge.node, &changes);
@@ -121,13 +122,13 @@ fn planned_class(asked: WireClass) -> PlannedClass {
     PlannedClass { name: asked.class_name, promise: asked.promise, scheme: asked.scheme }
 }
 
-/// Why what is said to be lost is not.
+/// The refusal for the first node or disk that is declared lost but still answers.
 fn answering(node: &Node, changes: &[PlannedChange]) -> Option<Refusal> {
     let lost = changes.iter().filter(|planned| matches!(planned.change, MachineChange::LostIn(_)));
     lost.filter_map(|planned| refuse_answering(node, planned.node, planned.disk).err()).next()
 }
 
-/// What changes would come to: everything that has to go for them, and what spreads.
+/// A dry run of changes: the slots that they would move, including those moved by rebalancing.
 pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Result<PlanMachineResponse, Stop> {
     if !asked.change.is_empty() {
         let (node_id, disk_id, change) = (asked.node_id, asked.disk_id, asked.change);
@@ -182,7 +183,7 @@ pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Res
     })
 }
 
-/// Lets nodes join that are only planned.
+/// Registers a plan's hypothetical nodes in `rows`.
 fn join(rows: &mut dyn Rows, seen: &mut PlanMoves, joining: &[PlannedNodes]) -> Result<(), Stop> {
     let count = joining.iter().map(|planned| planned.node_count).fold(0, u32::saturating_add);
     if count > PLANNED_NODES_MAX {
@@ -216,7 +217,7 @@ fn join(rows: &mut dyn Rows, seen: &mut PlanMoves, joining: &[PlannedNodes]) -> 
     Ok(())
 }
 
-/// Bytes that come to their new places in a second, in the whole cluster.
+/// The move rate of the whole cluster, in bytes per second.
 fn rate(node: &Node) -> u64 {
     let of = |row: &NodeRow| node.beats.fresh(row.id, node.boottime_ms()).map_or(0, |told| told.moved_bytes_per_second);
     node.directory.nodes().iter().map(of).fold(0, u64::saturating_add)
@@ -249,7 +250,7 @@ pub(super) fn repair(node: &Node, rows: &dyn Rows) -> Result<ShowRepairResponse,
         }
         None => 0,
     };
-    // A slot that has moved is no longer among those that wait.
+    // Count only slots that are still copying: a slot that has moved is no longer in `waiting`.
     let done = sum(&mut copying().map(|one| one.done_bytes));
     let left_bytes = sum(&mut waiting.iter().map(|one| one.bytes).chain([to_spread])).saturating_sub(done);
     let rate_bytes = rate(node);
@@ -292,7 +293,7 @@ fn moving(node: &Node, rows: &dyn Rows, row: &MoveRow) -> Result<MovingSlot, Row
         }
         .to_owned(),
         size_bytes,
-        // Shards are padded.
+        // Shards are padded, so the bytes copied may exceed the slot's size.
         done_bytes: told.bytes_here.min(size_bytes),
         unmade_shards: told.unmade_shards,
     })
@@ -312,7 +313,8 @@ fn away_machine(row: &UnreachableRow) -> AwayMachine {
     }
 }
 
-/// Disks that are known to lack shards, while the repair queue does not have all of those yet.
+/// Concerns about disks on which a requested scrub is still finding missing shards, so that the repair queue is
+/// incomplete.
 pub(super) fn being_searched(rows: &dyn Rows, node: &NodeRow) -> Result<Vec<Message>, RowError> {
     let mut concerns = Vec::new();
     for disk in &node.disks {
@@ -326,7 +328,8 @@ pub(super) fn being_searched(rows: &dyn Rows, node: &NodeRow) -> Result<Vec<Mess
     Ok(concerns)
 }
 
-/// What cannot be read now: nodes that do not answer, and disks of the others that have failed or build their index.
+/// The nodes and disks that cannot be read now: unreachable nodes, and disks that have failed or are rebuilding their
+/// index.
 pub(super) fn out_now(node: &Node, nodes: &[NodeRow]) -> Vec<Part> {
     let mut unreadable = Vec::new();
     for row in nodes.iter().filter(|row| row.state != NodeState::Removed) {
@@ -350,7 +353,7 @@ pub(super) fn silent(node: &Node, nodes: &[NodeRow]) -> Vec<NodeId> {
     living.filter(|id| node.beats.fresh(*id, node.boottime_ms()).is_none()).collect()
 }
 
-/// What the volumes of each class survive without these nodes and disks.
+/// The remaining redundancy of each class's volumes without these nodes and disks.
 pub(super) fn risks(node: &Node, rows: &dyn Rows, without: &[Part]) -> Result<Vec<ClassRisk>, RowError> {
     let answers = read::nodes(rows)?.into_iter().filter_map(|row| node.beats.fresh(row.id, node.boottime_ms()));
     let unwritable = answers.flat_map(|answer| answer.disks).filter(|disk| !disk.why.is_empty());
@@ -368,7 +371,7 @@ fn class_risk(rows: &dyn Rows, risk: moves::ClassRisk) -> Result<ClassRisk, RowE
         unreadable_bytes: risk.unreadable_bytes,
         ..ClassRisk::default()
     };
-    // The weakest volumes come first, so an item that lies in several counts as what its weakest survives.
+    // The weakest volumes come first, so an item in several volumes counts under its weakest.
     let mut counted = BTreeSet::new();
     for item in strongroom_custody::item::loss::open(rows, ITEMS_COUNTED_MAX)? {
         let run = strongroom_custody::ingest::upload::run_of(rows, item, strongroom_types::ChunkIndex(0))?;
@@ -393,7 +396,7 @@ fn class_risk(rows: &dyn Rows, risk: moves::ClassRisk) -> Result<ClassRisk, RowE
     Ok(told)
 }
 
-/// What would be wrong with footage, the worst first.
+/// Concerns about unreadable volumes, then about classes that cannot be written.
 pub(super) fn concerns_of(risks: &[ClassRisk]) -> Vec<Message> {
     let mut concerns = Vec::new();
     for risk in risks.iter().filter(|risk| risk.unreadable_volumes > 0) {
@@ -499,17 +502,17 @@ pub(super) fn concerns(
     Ok(concerns)
 }
 
-/// Says so where receipts have waited for much longer than a checkpoint takes.
+/// A concern if receipts have waited much longer than a checkpoint takes.
 pub(super) fn receipts_pending(node: &Node, rows: &dyn Rows) -> Result<Option<Message>, Stop> {
     const LAG_MS_MAX: i64 = 15_000;
     let lag_ms = super::checkpoint_lag_ms(node, rows)?;
     Ok((lag_ms > LAG_MS_MAX).then(|| msg!("health-receipts-pending", length = length_text(lag_ms))))
 }
 
-/// What will stop a node soon unless somebody acts.
+/// Concerns that will soon stop a node: nearly full disks, little metadata space, an expiring certificate.
 fn running_out(id: NodeId, answer: &PingResponse, now: UnixMillis) -> Vec<Message> {
     let mut concerns = Vec::new();
-    // Of the room that footage has: a disk may share its file system.
+    // Compare free with used bytes, not the total: a disk may share its file system.
     let is_tight = |disk: &&PingDisk| disk.why.is_empty() && disk.free_bytes < disk.used_bytes / 9;
     if let count @ 1.. = answer.disks.iter().filter(is_tight).count() {
         let message = msg!("node-disks-nearly-full", count, node = id);
@@ -527,7 +530,7 @@ fn running_out(id: NodeId, answer: &PingResponse, now: UnixMillis) -> Vec<Messag
     concerns
 }
 
-/// Which releases run, where they are several: an upgrade that is not done.
+/// A concern if the nodes run several releases, which means an unfinished upgrade.
 fn mixed_releases(node: &Node, nodes: &[NodeRow]) -> Option<Message> {
     let mut releases = BTreeMap::<_, Vec<_>>::new();
     for row in nodes.iter().filter(|row| row.state != NodeState::Removed) {

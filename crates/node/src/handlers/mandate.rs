@@ -1,4 +1,4 @@
-//! Mandates: who may give them and where they count is decided in `custody::request::mandate`.
+//! Mandates. `custody::request::mandate` decides who may give them and where they apply.
 
 use strongroom_custody::{
     base::step::Stop,
@@ -51,7 +51,7 @@ service! { MandateService, caller, asked;
     list_mandates(ListMandatesRequest) => caller.look(Act::MandateList, asked, list).await?;
 }
 
-/// Of one holder, or holder after holder.
+/// Lists the mandates of one holder, or of all holders in order.
 fn list(look: &ReadContext<'_>, asked: ListMandatesRequest) -> Result<ListMandatesResponse, Stop> {
     let now = look.now()?;
     if let Some(holder) = convert::optional_parsed::<PrincipalId>("holder", &asked.holder)? {
@@ -60,7 +60,7 @@ fn list(look: &ReadContext<'_>, asked: ListMandatesRequest) -> Result<ListMandat
     }
     let page = Page::of(asked.page_size, &asked.page_token);
     let (mandates, next_page_token) = page.fill(look.rows, &MANDATES, &(), |key, row| {
-        // The key is the holder's name, which a zero byte ends.
+        // The key is the holder's name, terminated by a zero byte.
         Ok(shown(String::from_utf8_lossy(key).trim_end_matches('\0'), &row, now))
     })?;
     Ok(ListMandatesResponse { mandates, next_page_token })

@@ -1,4 +1,4 @@
-//! What becomes of units, and of people who leave: what is asked for, and what it would come to.
+//! Changes of units and departures of people: the commands, and their dry runs.
 
 use strongroom_custody::{
     base::step::Stop,
@@ -63,7 +63,7 @@ service! { OrganisationService, caller, asked;
         reason: asked.reason,
     };
     list_tasks(ListTasksRequest) => {
-        // Everybody who works here may read what waits for themselves.
+        // Everybody who works here may read their own tasks.
         let act = if asked.principal_id.is_empty() { Act::UnitList } else { Act::PrincipalTasks };
         caller.look(act, asked, tasks).await?
     };
@@ -91,7 +91,7 @@ fn tasks(look: &ReadContext<'_>, asked: ListTasksRequest) -> Result<ListTasksRes
     access::reaches(&look.principal, person.unit.as_ref())?;
     let noted = LEAVES.read(rows, &id)?;
     let decidable = leave::decidable(rows, &person)?.into_iter().map(|request| task("decide", &request, ""));
-    // What the head of a unit is told of or asked waits for each of its heads.
+    // A unit's notices are tasks of each of its heads.
     let notices = match person.roles.contains(&Role::UnitHead) {
         true => notice::waiting(rows, person.unit.as_ref())?,
         false => Vec::new(),
@@ -132,7 +132,7 @@ fn by_name(tasks: &Tasks) -> Vec<Task> {
     told
 }
 
-/// What a notice says, and the command that answers it.
+/// A notice as a task, with the command that answers it.
 fn notice_task(look: &ReadContext<'_>, row: &NoticeRow) -> Result<Task, Stop> {
     let seen = || format!("strongroom register acknowledge {} {}", row.unit, row.seq.0);
     let answer = notice::next(look.rows, row)?.into_iter().next().unwrap_or_else(seen);

@@ -1,4 +1,4 @@
-//! Packages: everything in them but the footage, and what was given to whom.
+//! Packages: all their contents but the footage, and the register of who received them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,7 +94,7 @@ fn preview(look: &ReadContext<'_>, id: RequestId) -> Result<PreviewPackageRespon
     })
 }
 
-/// What travels with an item (rule C6).
+/// The metadata that accompanies an item in a package (rule C6).
 fn about(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String, String>, Stop> {
     let (said, times) = (&row.description, activity::times(rows, item)?);
     let mut about = vec![

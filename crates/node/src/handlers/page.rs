@@ -1,4 +1,4 @@
-//! Lists, page by page: all are bounded and continued alike.
+//! Pagination: every list is bounded and continued in the same way.
 
 use std::cell::Cell;
 
@@ -16,12 +16,12 @@ use strongroom_types::{
 
 use crate::edge::ReadContext;
 
-/// Bytes of rows in one answer: the largest message, with room for what surrounds them.
+/// The most bytes of rows in one answer: half the largest message, which leaves space for the rest.
 pub(super) const BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX / 2;
-/// Rows that one page looks through; a filter that fits few of them gives short pages.
+/// The most rows that one page scans, so a selective filter gives short pages.
 pub(super) const ROWS_MAX: usize = 10 * limits::PAGE_ROWS_MAX;
 
-/// Which page of a list is asked for.
+/// A requested page of a list.
 pub(super) struct Page {
     size: usize,
     after: Option<Vec<u8>>,
@@ -31,7 +31,7 @@ pub(super) struct Page {
 }
 
 impl Page {
-    /// From the two fields that every request for a list has.
+    /// `size` and `token` are the two fields that every list request has.
     pub(super) fn of(size: u32, token: &[u8]) -> Self {
         let after = Some(token.to_vec()).filter(|token| !token.is_empty());
         Self {
@@ -43,30 +43,30 @@ impl Page {
         }
     }
 
-    /// Says that the row at hand and those behind it are no part of the list.
+    /// Ends the list before the current row.
     pub(super) fn end(&self) {
         self.is_over.set(true);
     }
 
-    /// Whether [`Self::end`] was said.
+    /// Whether [`Self::end`] was called.
     pub(super) const fn is_over(&self) -> bool {
         self.is_over.get()
     }
 
-    /// Says that the rows behind the one at hand, up to and with this key, are no part of the list.
+    /// Skips the rows after the current one, up to and including this key.
     pub(super) fn skip_through(&self, key: Vec<u8>) {
-        // So many were fetched for nothing.
+        // Charge for the rows that were fetched and are now discarded.
         self.looked_at(self.size);
         self.skipped.set(Some(key));
     }
 
-    /// Counts what `show` looks at besides its row.
+    /// Charges the scan limit for further rows that `show` reads.
     pub(super) fn looked_at(&self, rows: usize) {
         self.looked.set(self.looked.get() + rows);
     }
 
-    /// What `show` makes of the rows whose keys begin with `within`, until the page is full, and the token of the next page:
-    /// empty after the last.
+    /// Maps the rows whose keys begin with `within` through `show` until the page is full. Returns the messages and the
+    /// next page's token, which is empty after the last page.
     pub(super) fn fill<K: Key, V, M: Message, S: IntoIterator<Item = M>>(
         &self,
         rows: &dyn Rows,
@@ -78,13 +78,13 @@ impl Page {
         V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
     {
         let mut after = self.after.clone();
-        // A token from before the list would begin with rows that are not the caller's to see.
+        // A token outside the prefix could start at rows that the caller may not see.
         if after.as_ref().is_some_and(|token| !token.starts_with(&within.to_bytes())) {
             return Err(Refusal::invalid(msg!("page-token-wrong-list")).into());
         }
         let (mut shown, mut bytes) = (Vec::new(), 0);
         'scan: loop {
-            // One more than fits says whether there is a next page.
+            // One extra row shows whether there is a next page.
             let found = table.scan(rows, within, after.as_deref(), self.size + 1)?;
             let are_last = found.len() <= self.size;
             for (key, row) in found {
@@ -113,15 +113,15 @@ impl Page {
     }
 }
 
-/// Rows of one unit, or of all of them, unit after unit.
+/// A key prefix that selects one unit's rows, or all units' rows in order.
 pub(super) struct OfUnit(Option<UnitId>);
 
 impl OfUnit {
-    /// The unit that is asked for or else the caller's own; somebody of the whole agency who names none sees all.
+    /// The requested unit, or else the caller's own. An agency-wide caller who names none sees all units.
     pub(super) fn asked(look: &ReadContext<'_>, unit_id: &str) -> Result<Self, Stop> {
         let unit = convert::optional_parsed("unit_id", unit_id)?.or_else(|| look.principal.unit.clone());
         if let Some(unit) = &unit {
-            // A name that was mistyped is no empty list.
+            // A mistyped name gives an error rather than an empty list.
             UNITS.read(look.rows, unit)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit)))?;
             within_unit(&look.principal, unit)?;
         }
@@ -135,13 +135,13 @@ impl Key for OfUnit {
     }
 }
 
-/// The end of a row's key, where that is an id or a number of fixed length.
+/// The last `N` bytes of a row's key: an id or a number of fixed length.
 pub(super) fn key_end<const N: usize, K, V>(table: &Table<K, V>, key: &[u8]) -> Result<[u8; N], RowError> {
     let corrupt = || RowError::Corrupt { table: table.name, detail: "a key is too short".to_owned() };
     key.last_chunk().copied().ok_or_else(corrupt)
 }
 
-/// Page size as asked, within its limit.
+/// The requested page size, capped at the limit; 0 selects the default.
 pub(super) fn size(asked: u32) -> usize {
     const DEFAULT: usize = 100;
     match usize::try_from(asked) {
@@ -171,7 +171,7 @@ mod tests {
         rows
     }
 
-    /// Numbers of a unit that are not 3, as messages.
+    /// A page of unit b's numbers, without 3.
     fn page(size: u32, token: &[u8]) -> Result<(Vec<u64>, Bytes), Stop> {
         Page::of(size, token).fill(&rows(), &NUMBERS, &unit("b"), |_, number| Ok(Some(number).filter(|it| *it != 3)))
     }

@@ -1,4 +1,4 @@
-//! The life of a profile: proposals, approvals, and what a version would do.
+//! Profile versions: proposals, approvals and previews.
 
 use strongroom_custody::{
     base::{check::every, step::Stop},
@@ -59,7 +59,7 @@ async fn waiting(caller: &Caller, profile: &ProfileName) -> Result<Proposal, Sto
     Ok(message(&proposal::waiting(&*caller.rows().await?, profile)?))
 }
 
-/// What a preview counts is of every unit, so it is for those who are there for all of them.
+/// A preview counts the items of every unit, so only agency-wide callers may ask for one.
 fn proposed(look: &ReadContext<'_>, asked: PreviewProfileRequest) -> Result<Profile, Stop> {
     whole_agency(&look.principal)?;
     Profile::from_toml(&asked.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()).into())
@@ -69,7 +69,7 @@ fn proposals(look: &ReadContext<'_>, _: ListProposalsRequest) -> Result<ListProp
     Ok(ListProposalsResponse { proposals: every(&PROPOSALS, look.rows)?.iter().map(message).collect() })
 }
 
-/// Every stored item is looked at, page by page, in one consistent view of the rows.
+/// Scans every stored item, page by page, in one consistent snapshot.
 fn preview(rows: &Snapshot, profile: &Profile) -> Result<PreviewProfileResponse, Stop> {
     let rows: &dyn Rows = &**rows;
     let mut preview = Preview::new(rows, profile)?;

@@ -1,4 +1,4 @@
-//! Quotas and room: what is decided stands in `custody::item::quota`.
+//! Quotas and free space. The rules are in `custody::item::quota`.
 
 use strongroom_custody::{
     base::{clock, step::Stop},
@@ -16,9 +16,9 @@ use strongroom_types::{Message, Refusal, msg, rows::RowError};
 
 use crate::edge::ReadContext;
 
-/// Holders near their quota that a status names.
+/// The most holders near their quota that a status names.
 const NAMED_MAX: usize = 5;
-/// Disks that are full sooner than new ones can be bought are a concern.
+/// Disks that will be full sooner than new ones can be bought are a concern.
 const FULL_DAYS_MIN: u64 = 90;
 
 pub(super) fn asked(asked: SetQuotaRequest) -> Result<SetQuota, Refusal> {

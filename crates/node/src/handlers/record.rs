@@ -13,11 +13,11 @@ use strongroom_types::{
 
 use crate::edge::ReadContext;
 
-/// What a restriction hides of the records of an item.
+/// The facts that a restriction hides in an item's records.
 const WORDS: [Fact; 3] = [Fact::FileName, Fact::FileNameBytes, Fact::LabelValue];
 
-/// Takes file name and labels out of the facts of a record, if one of its items is restricted and the caller may not see such.
-/// Answers whether it took anything out.
+/// Removes file name and labels from a record's facts, if one of its items is restricted and the caller may not see
+/// restricted items. Returns whether it removed anything.
 pub(super) fn hide_words(
     look: &ReadContext<'_>,
     items: &[ItemId],
@@ -36,7 +36,7 @@ pub(super) fn hide_words(
     Ok(false)
 }
 
-/// A record, as it is stored and decoded; none where it was erased.
+/// A record, both as stored and decoded; `None` if it was erased.
 pub(super) fn read(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<(StoredRecord, Record)>, RowError> {
     let Some(stored) = tree::record(rows, seq)? else { return Ok(None) };
     let record = Record::from_bytes(&stored.record)
@@ -78,7 +78,7 @@ pub(super) fn messages(record: &Record) -> impl Iterator<Item = (String, Message
 }
 
 pub(super) fn typed_facts(record: &Record) -> BTreeMap<String, strongroom_proto::message::Message> {
-    // A sentence of rules version 1 would only be sent twice.
+    // Plain sentences of rules version 1 are already in the untyped facts.
     let typed = messages(record).filter(|(_, message)| !matches!(message, Message::Prose(_)));
     typed.map(|(name, message)| (name, (&message).into())).collect()
 }

@@ -1,5 +1,5 @@
-//! Registers, figures and trails: what a line says stands in `custody::request::uses`, what counts in
-//! `custody::audit::figures`, what belongs to a trail in `custody::audit::trail`.
+//! Registers, figures and trails. `custody::request::uses` defines a register's lines, `custody::audit::figures` the
+//! figures, and `custody::audit::trail` the records of a trail.
 
 mod walk;
 
@@ -56,10 +56,10 @@ service! { ReportService, caller, asked;
     list_trail(ListTrailRequest) => caller.look(Act::TrailShow, asked, trail).await?;
 }
 
-/// So many items in a line take as long as another row.
+/// This many items in a line cost as much as scanning one more row.
 const ITEMS_A_ROW: usize = 5;
 
-/// The unit that is asked for, or else the caller's own; none for everything that their rights reach.
+/// The requested unit, checked against the caller's rights; `None` selects every unit that those reach.
 fn unit_asked(look: &ReadContext<'_>, unit_id: &str) -> Result<Option<UnitId>, Refusal> {
     let unit = convert::optional_parsed("unit_id", unit_id)?;
     unit.iter().try_for_each(|unit| within_unit(&look.principal, unit))?;
@@ -102,7 +102,7 @@ fn list_of_uses(look: &ReadContext<'_>, asked: ListUsesRequest) -> Result<ListUs
     let (uses, next_page_token) = match next {
         Some(next) if next == from && RECORDS_INDEXED.read(look.rows, &())?.is_some() => (uses, Bytes::new()),
         Some(next) if next == from => {
-            // Sessions from before the index was kept stand in the ledger alone.
+            // Sessions from before the index existed are only in the ledger.
             let is_use = |record: &Record| {
                 let is_begun = record.refused.is_none() && [Act::ViewBegin, Act::CopyOutBegin].contains(&record.act);
                 is_begun && !record.facts.contains_key(&Fact::Removal)
@@ -119,7 +119,7 @@ fn list_of_uses(look: &ReadContext<'_>, asked: ListUsesRequest) -> Result<ListUs
     Ok(ListUsesResponse { uses, next_page_token })
 }
 
-/// Those items of a session that the caller's rights reach, and that are of the unit asked for.
+/// The items of a session that the caller's rights reach and that belong to the requested unit.
 fn own_items(look: &ReadContext<'_>, asked: Option<&UnitId>, items: &[ItemId]) -> Result<Vec<ItemId>, Stop> {
     if asked.is_none() && look.principal.unit.is_none() {
         return Ok(items.to_vec());
@@ -205,7 +205,7 @@ fn counted(look: &ReadContext<'_>, asked: ListFiguresRequest) -> Result<ListFigu
     Ok(ListFiguresResponse { counted, next_page_token })
 }
 
-/// Whether the caller may read what counts for this unit. What counts for none is for those who work for the whole agency.
+/// Whether the caller may read this unit's figures. Figures without a unit are for agency-wide callers.
 fn is_own(look: &ReadContext<'_>, unit: Option<&UnitId>) -> bool {
     unit.map_or_else(|| look.principal.unit.is_none(), |unit| look.principal.covers(unit))
 }
@@ -260,7 +260,7 @@ fn trail(look: &ReadContext<'_>, asked: ListTrailRequest) -> Result<ListTrailRes
     Ok(ListTrailResponse { steps, next_page_token })
 }
 
-/// A page of a trail whose records are known. What stands open is told with the first page.
+/// A page of a trail whose records are known. Open findings come with the first page.
 fn known(
     look: &ReadContext<'_>,
     trail: &Trail,
@@ -283,8 +283,8 @@ fn known(
     Ok((steps, Bytes::new()))
 }
 
-/// A page of a trail whose records are searched for in the ledger: those that hold this name, as far as the caller may read
-/// them. Something of another unit can have the same name.
+/// A page of a trail found by scanning the ledger for records that hold this name and that the caller may read. Another
+/// unit may use the same name.
 fn searched(
     look: &ReadContext<'_>,
     name: &str,
@@ -319,7 +319,7 @@ fn step(look: &ReadContext<'_>, seq: RecordSeq, record: &Record) -> Result<Trail
     let mut facts: BTreeMap<_, _> = record.facts.iter().filter_map(for_people).collect();
     facts.extend(record::messages(record).map(|(name, message)| (name, message.english())));
     record::hide_words(look, &record.items, &mut facts)?;
-    // A form is told field by field.
+    // A form is split into one fact per field.
     if let Some(form) = facts.remove(Fact::Form.name()) {
         let fields = form.lines().filter_map(|line| line.split_once('='));
         facts.extend(fields.map(|(name, text)| (name.to_owned(), text.to_owned())));

@@ -38,7 +38,7 @@ use super::{
 };
 use crate::edge::{Caller, ReadContext, unexpected};
 
-/// Finding the rule of a request takes as long as so many rows.
+/// Finding a request's rule costs as much as scanning this many rows.
 const ROWS_A_RULE: usize = 10;
 
 service! { RequestService, caller, asked;
@@ -104,7 +104,7 @@ service! { RequestService, caller, asked;
     list_requests(ListRequestsRequest) => caller.look(Act::RequestList, asked, list).await?;
 }
 
-/// Commits one step and answers with the request as that step left it.
+/// Commits one step, and returns the request's state afterwards.
 async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<Option<Request>, Stop> {
     let row = match caller.submit(command).await? {
         Answer::Request(row) => row,
@@ -121,7 +121,7 @@ fn show(look: &ReadContext<'_>, id: RequestId) -> Result<ShowRequestResponse, St
     Ok(ShowRequestResponse { request: Some(in_full(look.rows, &row, look.now()?)?) })
 }
 
-/// So many ids in a row take as long as another row.
+/// This many ids in a row cost as much as scanning one more row.
 const ITEMS_A_ROW: usize = 5;
 
 fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListRequestsResponse, Stop> {
@@ -149,7 +149,7 @@ fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListReques
     Ok(ListRequestsResponse { requests, next_page_token })
 }
 
-/// Somebody of one unit sees the lists that they gave and were given.
+/// A caller who belongs to a unit sees only the lists that they gave or were given.
 fn view_lists(look: &ReadContext<'_>, asked: ListViewListsRequest) -> Result<ListViewListsResponse, Stop> {
     let (page, now) = (Page::of(asked.page_size, &asked.page_token), look.now()?);
     let viewer = convert::optional_parsed::<PrincipalId>("viewer", &asked.viewer)?;
@@ -188,8 +188,8 @@ pub(super) fn is_visible(look: &ReadContext<'_>, row: &RequestRow) -> Result<boo
     }
 }
 
-/// The message with what the register still lacks, and whom the next steps are better left to. A list leaves that out: it takes a
-/// look at every item and person.
+/// The message, plus the fields that the register still lacks and warnings about who should take the next steps. Lists
+/// leave these out, because they need a read of every item and person.
 fn in_full(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request, Stop> {
     let rule = request::rule_of_row(rows, row)?;
     let to_register = register::missing(rows, row, &rule, &BTreeMap::new())?;

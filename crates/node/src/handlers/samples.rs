@@ -28,7 +28,7 @@ pub(super) fn list(look: &ReadContext<'_>, asked: ListSamplesRequest) -> Result<
 /// The cluster as this node sees it now.
 pub(crate) fn sample(node: &Node, rows: &dyn Rows) -> Result<Sample, Stop> {
     let (clock, nodes) = (clock::read(rows)?, read::nodes(rows)?);
-    // Not held to the newest tick: there are no ticks while there is no majority, and that time is to be seen.
+    // Not clamped to the newest tick: there are no ticks without a quorum, and the plot must show that time.
     let now = node.known_wall(rows)?.plus_ms(clock.trial_ms);
     let living = nodes.iter().filter(|row| row.state != NodeState::Removed);
     let answers = living.filter_map(|row| node.beats.fresh(row.id, node.boottime_ms()));

@@ -1,4 +1,4 @@
-//! Finding items: what fits and who may see it is decided in `custody::search`.
+//! Searches for items. `custody::search` decides which items match and who may see them.
 
 use bytes::Bytes;
 use prost::Message;
@@ -121,7 +121,7 @@ fn look_alikes(look: &ReadContext<'_>, _: ListLookAlikesRequest) -> Result<ListL
 fn unfinished(look: &ReadContext<'_>, asked: ListUploadsRequest) -> Result<ListUploadsResponse, Stop> {
     let who = &look.principal;
     let oversees = [Role::Custodian, Role::UnitHead].iter().any(|role| who.roles.contains(role));
-    // Uploads expire by the compliance clock, which may be behind the wall.
+    // Uploads expire by the compliance clock, which may be behind the wall clock.
     let kept_ms = limits::UPLOAD_EXPIRY_MS + look.now()?.since_ms(clock::read(look.rows)?.t);
     let page = page::Page::of(asked.page_size, &asked.page_token);
     let (uploads, next_page_token) = page.fill(look.rows, &UPLOADS, &(), |key, row| {

@@ -1,4 +1,5 @@
-//! State secrets: what may leave for a classified carrier, and who takes which step, is decided in `custody::disposal::removal`.
+//! State secrets. `custody::disposal::removal` decides which items may be removed to a classified carrier, and who
+//! takes which step.
 
 use bytes::Bytes;
 use strongroom_custody::{
@@ -42,7 +43,7 @@ use super::{
 };
 use crate::edge::{Caller, ReadContext, unexpected};
 
-/// Roles that see a removal's form and its certificate: those of the lawful chains.
+/// Roles that see a removal's form and its certificate, for the refusal's message. `sees_restricted` decides.
 const SEE_FORM: [Role; 6] = [Role::Custodian, Role::Legal, Role::Archivist, Role::Approver, Role::Head, Role::Secrecy];
 
 service! { SecretService, caller, asked;
@@ -74,7 +75,7 @@ service! { SecretService, caller, asked;
         let command = ExecuteRemoval {
             removal: removal_id(&asked.removal_id)?,
             supervisors: supervisors(&asked.supervisors)?,
-            // The machine fills these in from the rows that the command meets.
+            // The state machine fills these in from the rows when it applies the command.
             disks: Vec::new(),
             replicas: Vec::new(),
             copies: Vec::new(),
@@ -96,7 +97,7 @@ service! { SecretService, caller, asked;
     list_removals(ListRemovalsRequest) => caller.look(Act::DisposalList, asked, list).await?;
 }
 
-/// Commits a command and answers with the removal as it left it.
+/// Commits a command, and returns the removal's state afterwards.
 async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<Option<Removal>, Stop> {
     match caller.submit(command).await? {
         Answer::Removal(row) => Ok(Some(message(&row, true))),
@@ -159,7 +160,7 @@ fn verdict(refusal: Refusal) -> RemovalVerdict {
         reason: refusal.reason.name().to_owned(),
         rule: refusal.rule,
         message: refusal.message.english(),
-        // A thousand verdicts must fit into one answer, beside their English.
+        // Shortened so that a thousand verdicts fit into one answer, beside their English text.
         message_typed: typed::one(&refusal.message.clone().shortened(100)),
         remedy: refusal.remedy.english(),
         remedy_typed: typed::one(&refusal.remedy),
@@ -284,7 +285,7 @@ fn obligation(one: &Obligation) -> wire::Obligation {
     }
 }
 
-/// A copy that is not listed yet: it will be at the execution.
+/// A copy that is not listed yet; the execution will list it.
 fn found(at: &CopyAt) -> SecretCopy {
     SecretCopy {
         place: at.place.clone(),

@@ -1,4 +1,4 @@
-//! How a service is written: as a table with a line for each call, and functions for what takes more than a line.
+//! How a service is written: as a table with a line for each call, and functions for longer handlers.
 //!
 //! ```text
 //! service! { CaseService, caller, asked;
@@ -7,11 +7,12 @@
 //! }
 //! ```
 //!
-//! `records` is followed by a command; the call commits it and answers with the position of its record. `=>` is followed by the
-//! answer of any other call, whose type is `Response`. Both are ordinary expressions: `?` ends the call with a refusal, `caller`
-//! and `asked` are who calls and their request. `caller` commits everything under the request's idempotency key.
+//! `records` is followed by a command; the call commits it and answers with the position of its record. `=>` is
+//! followed by the answer of any other call, whose type is `Response`. Both are ordinary expressions: `?` ends the call
+//! with a refusal, `caller` and `asked` are the caller and the request. `caller` commits everything under the request's
+//! idempotency key.
 
-/// Implements a service for [`Edge`](crate::edge::Edge). Calls with streams come last, in braces, as they are.
+/// Implements a service for [`Edge`](crate::edge::Edge). Streaming calls come last, in braces, as ordinary trait items.
 macro_rules! service {
     (
         $service:ident, $caller:ident, $asked:ident;

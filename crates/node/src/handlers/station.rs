@@ -1,4 +1,4 @@
-//! Ingest stations: what is decided stands in `custody::field::station` and `custody::field::device::docking`.
+//! Ingest stations. The rules are in `custody::field::station` and `custody::field::device::docking`.
 
 use strongroom_custody::{
     base::{rules::Rules, step::Stop},
@@ -73,7 +73,8 @@ fn report(sent: StationReport) -> Result<ReportStation, Refusal> {
 fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRosterResponse, Stop> {
     let unit: UnitId = convert::parsed("unit_id", &asked.unit_id)?;
     within_unit(&look.principal, &unit)?;
-    // A station asks for this first. It keeps its footage until the cluster can take what it says of it.
+    // A station makes this call first. Refusing it makes the station keep its footage until the cluster's rules version
+    // accepts the station's commands.
     strongroom_engine::rules::refuse_newer(Rules::read(look.rows)?.0, 4)?;
     let unit = unit::current(look.rows, &unit)?.id;
     let formers = unit::formers(look.rows, &unit)?;
@@ -81,7 +82,7 @@ fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRoster
     let (devices, next_page_token) = page.fill(look.rows, &DEVICES, &(), |_, row| {
         let (place, is_own) =
             (device::custody(look.rows, &row.id)?.place, row.unit == unit || formers.contains(&row.unit));
-        // No station may take a suspected state secret, whichever unit it is of.
+        // Sealed devices of every unit are listed: no station may take a suspected state secret.
         if !row.device_type.records() || !(is_own || matches!(place, Place::Sealed(..))) {
             return Ok(None);
         }

@@ -1,4 +1,4 @@
-//! Whether nodes can be stopped, by what every node sees at this moment.
+//! Whether nodes can be stopped safely, judged by every node's current view.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{edge::ReadContext, views::Views};
 
-/// What would not go on without these nodes, and those that do not answer anyway.
+/// The concerns about stopping these nodes, given the nodes that are already unreachable or in maintenance.
 pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views) -> Result<PlanStopResponse, Stop> {
     let ReadContext { rows, node, .. } = *look;
     let nodes = read::nodes(rows)?;
@@ -36,7 +36,7 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
     let silent: Vec<_> = others.iter().copied().filter(|id| !views.answers.contains_key(id)).collect();
     let (mut gone, mut announced) = (silent.iter().chain(&stopped).copied().collect::<BTreeSet<_>>(), Vec::new());
     for id in &others {
-        // Another team may switch it off at any moment.
+        // Another team may switch off a node in maintenance at any moment.
         if let Some(time) = maintenance::end_of(rows, *id, look.now()?)? {
             gone.insert(*id);
             announced.push(msg!("health-node-in-maintenance", node = id, time));
@@ -46,10 +46,10 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
     let parts: Vec<_> = whole.chain(out_now(node, &nodes)).collect();
     let risks = risks(node, rows, &parts)?;
     let mut concerns = concerns_of(&risks);
-    // Who leads across a cut line, and whose clients are served, cannot be foreseen.
+    // With a broken link, it is unpredictable which node leads and whose clients are served.
     concerns.extend(views.cut_concerns(|id| others.contains(&id)));
     concerns.extend(receipts_pending(node, rows)?);
-    // Those on nodes that are gone are counted with their nodes already.
+    // Bad shards on the nodes in `gone` are already counted with their nodes.
     let mut bad_shards = 0;
     for row in living.iter().filter(|row| !gone.contains(&row.id)) {
         bad_shards += faults::bad_on_node(rows, row.id)?;
@@ -88,7 +88,7 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
 
 /// Voters that answer, but would hold up commits or uploads if a majority needed them.
 fn unfit_voters(answers: &[PingResponse], applied_index: u64) -> Vec<NodeId> {
-    /// An answer is some seconds old.
+    /// Generous, because a ping response is some seconds old.
     const BEHIND_ENTRIES_MAX: u64 = 10_000;
     let is_unfit = |answer: &&PingResponse| {
         (1..limits::METADATA_ROOM_FOR_UPLOADS).contains(&answer.metadata_free_bytes)

@@ -1,10 +1,10 @@
-//! Small values as messages have them.
+//! Conversions of small values to and from their protobuf form.
 
 use bytes::Bytes;
 use strongroom_proto::convert;
 use strongroom_types::{ItemId, Refusal};
 
-/// Empty where there is none.
+/// The empty string for `None`.
 pub(super) fn text(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }

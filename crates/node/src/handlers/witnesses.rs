@@ -16,7 +16,7 @@ use strongroom_types::{Message, RecordSeq, msg, rows::RowError};
 
 use crate::edge::ReadContext;
 
-/// Time-stamps in one answer; each may have 64 KiB.
+/// The most time-stamps in one answer; each may have 64 KiB.
 const STAMPS_MAX: usize = 12;
 
 pub(super) fn list(look: &ReadContext<'_>, _: ListWitnessesRequest) -> Result<ListWitnessesResponse, Stop> {
@@ -52,7 +52,7 @@ pub(super) fn stamps(look: &ReadContext<'_>, asked: ListTimeStampsRequest) -> Re
     Ok(ListTimeStampsResponse { address, stamps: stamps.collect() })
 }
 
-/// What `cluster status` has to say of them.
+/// The concerns about witnesses and time-stamps for `cluster status`.
 pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
     let mut concerns: Vec<_> = witnesses::all(look.rows)?.iter().filter_map(|(key, row)| trouble(key, row)).collect();
     let now = look.now()?;

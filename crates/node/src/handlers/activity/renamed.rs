@@ -1,5 +1,5 @@
-//! Words that a release took and that have another name now. They are renamed before the command is proposed, so the rules
-//! stay as they are.
+//! Aliases for values that an earlier release accepted and that have since been renamed. They are translated before the
+//! command is proposed, so the rules stay as they are.
 
 use strongroom_custody::{
     base::step::Stop,
@@ -15,7 +15,7 @@ pub(super) async fn delay(caller: &Caller, mut command: SetMoment) -> Result<Set
         return Ok(command);
     }
     let rows = caller.rows().await?;
-    // The rules say what is wrong with an unknown activity, once they have checked the caller.
+    // The rules refuse an unknown activity, after they have checked the caller.
     let Some(activity) = ACTIVITIES.read(&*rows, &command.activity)? else { return Ok(command) };
     let profile = profile_of(&*rows, &activity.unit)?;
     let knows = |code: &str| profile.ingest.iter().flat_map(|ingest| &ingest.exceptions).any(|one| one.code == code);

@@ -50,7 +50,7 @@ pub(super) fn report(
     }
 }
 
-/// Complete is what has no open gap and good bytes, both (R-003-5c).
+/// An activity is complete only if it has no open gap and its shards are intact (R-003-5c).
 const fn preservation(times: Preservation, fixity: Fixity) -> &'static str {
     match (times, fixity) {
         (Preservation::Complete, Fixity::Bad(_)) => "fixity_bad",
@@ -59,7 +59,8 @@ const fn preservation(times: Preservation, fixity: Fixity) -> &'static str {
     }
 }
 
-/// To a reader, complete says that everything was recorded and is there. An explained gap is still a gap.
+/// Qualifies the status, because a reader takes "complete" to mean that everything was recorded and still exists. An
+/// explained gap is still a gap.
 fn detail(report: &ActivityReport, fixity: Fixity) -> &'static str {
     let gone = || report.items.iter().filter(|item| item.counts).map(|item| item.gone.is_some());
     match report.preservation {

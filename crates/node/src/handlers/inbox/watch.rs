@@ -1,4 +1,4 @@
-//! Entries for those who watch: operators are told what the machines need, auditors of refusals that pile up.
+//! Inbox entries from monitoring: the cluster's concerns for operators, and repeated refusals for auditors.
 
 use std::collections::BTreeMap;
 
@@ -17,9 +17,9 @@ use super::super::{cluster, record};
 use crate::edge::ReadContext;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
-/// So many refusals of one person within a day are worth a look.
+/// This many refusals of one person within a day are reported.
 const REFUSALS_MIN: usize = 5;
-/// So many of the newest records are looked through.
+/// The number of newest records that are scanned.
 const RECORDS_MAX: usize = 5000;
 
 pub(super) fn add(look: &ReadContext<'_>, inbox: &mut Inbox) -> Result<(), Stop> {

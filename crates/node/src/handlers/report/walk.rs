@@ -1,5 +1,5 @@
-//! The way through a period: first the activities that began in it, unit by unit, then the recordings without one, kept or gone, then its records, newest first. Each page
-//! goes a bounded part of it.
+//! Scans a period: first the activities that began in it, unit by unit, then the recordings without an activity, stored
+//! or gone, then its records, newest first. Each page scans a bounded part.
 
 use bytes::Bytes;
 use strongroom_custody::{
@@ -28,10 +28,10 @@ use strongroom_types::{
 use super::super::{page, record};
 use crate::edge::ReadContext;
 
-/// Records are in the order of time but for this much, by which clocks may be set back.
+/// Records are in time order to within this much, which allows for clocks that were set back.
 const DISORDER_MS: i64 = 24 * 3600 * 1000;
 
-/// From when until when; without an end on either side that is left open.
+/// A half-open time range; `None` leaves that side unbounded.
 pub(super) struct Period {
     from: Option<UnixMillis>,
     to: Option<UnixMillis>,
@@ -51,13 +51,13 @@ impl Period {
         self.from.is_none_or(|from| from <= at) && self.to.is_none_or(|to| at < to)
     }
 
-    /// Whether whatever is older than `at` is older than the period.
+    /// Whether `at` is so far before the period that all earlier entries are before it too.
     pub(super) fn is_before(&self, at: UnixMillis) -> bool {
         self.from.is_some_and(|from| at.plus_ms(DISORDER_MS) < from)
     }
 
-    /// A record behind which none is of the period. The compliance clock in a leaf never runs ahead of the record's time and
-    /// never back, so that it is found by halving.
+    /// A record after which none is in the period. A binary search finds it, because the compliance clock in a leaf
+    /// never goes back and is never ahead of the record's time.
     pub(super) fn newest(&self, rows: &dyn Rows) -> Result<RecordSeq, RowError> {
         let last = tree::size(rows)?.saturating_sub(1);
         let Some(to) = self.to else { return Ok(RecordSeq(last)) };
@@ -72,7 +72,7 @@ impl Period {
     }
 }
 
-/// How far earlier pages went, and how much the next one may hold.
+/// A page's cursor and size.
 pub(super) struct Place {
     size: usize,
     at: At,
@@ -80,11 +80,11 @@ pub(super) struct Place {
 
 enum At {
     Start,
-    /// Behind this key of an activity.
+    /// After this key of an activity.
     Activities(Vec<u8>),
-    /// Behind this key of an item.
+    /// After this key of an item.
     Items(Vec<u8>),
-    /// The same, of items that are gone.
+    /// After this key of an item that is gone.
     Traces(Vec<u8>),
     /// At this record.
     Records(RecordSeq),
@@ -109,7 +109,7 @@ impl Place {
         Ok(Self { size: page::size(size), at })
     }
 
-    /// The token of a page that goes on at this record.
+    /// The token of a page that resumes at this record.
     pub(super) fn at(seq: RecordSeq) -> Bytes {
         [&[RECORDS][..], &seq.0.to_be_bytes()].concat().into()
     }
@@ -118,7 +118,7 @@ impl Place {
         self.size
     }
 
-    /// The record to go on at.
+    /// The record to resume at.
     pub(super) const fn seq(&self) -> Option<RecordSeq> {
         match self.at {
             At::Records(seq) => Some(seq),
@@ -135,8 +135,8 @@ pub(super) enum Among {
     Incidents,
 }
 
-/// What one page makes of the activities and the records of a period, and the token of the next page. Activities are those of
-/// one unit, or of every unit that the caller's rights reach.
+/// One page of a period's activities, recordings and records, and the token of the next page. Activities and recordings
+/// are those of one unit, or of every unit that the caller's rights reach.
 pub(super) fn both<M>(
     look: &ReadContext<'_>,
     (period, unit, among): (&Period, Option<&UnitId>, Among),
@@ -163,7 +163,7 @@ pub(super) fn both<M>(
     let (found, next) = if stage == ACTIVITIES {
         by_unit(look, (&ACTIVITIES_BY_UNIT, unit), after, place.size, |id, looked| {
             let row = activity::read(rows, &id)?;
-            // A later correction moves nothing into another month.
+            // Use the earliest start, so that a later correction moves nothing into another month.
             if !period.holds(row.earliest_start) {
                 return Ok((!period.is_before(row.opened_at)).then(Vec::new));
             }
@@ -192,8 +192,8 @@ pub(super) fn both<M>(
     }
 }
 
-/// Goes through the activities or items of each unit, newest first. They are entered after they began, so `show` ends a unit
-/// with none at the first that was entered before the period. It adds the rows that it has read to a count.
+/// Scans the activities or items of each unit, newest first. They are entered after they began, so `show` returns
+/// `None` to end a unit at the first one entered before the period. `show` adds the rows that it reads to its counter.
 fn by_unit<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>, M>(
     look: &ReadContext<'_>,
     (table, asked): (&Table<(UnitId, u64), V>, Option<&UnitId>),
@@ -207,7 +207,7 @@ fn by_unit<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>, M>(
     units.sort_by_key(Key::to_bytes);
     for unit in units {
         let within = unit.to_bytes();
-        // Earlier pages have been through the units before that of their last key.
+        // Skip the units that earlier pages have finished.
         let is_begun = after.starts_with(&within);
         if !is_begun && within < after {
             continue;
@@ -218,7 +218,7 @@ fn by_unit<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>, M>(
             let are_last = found.len() < limits::PAGE_ROWS_MAX;
             for (next, id) in found {
                 if shown.len() >= size || looked >= page::ROWS_MAX {
-                    // Behind no row of this unit: where the unit's own keys begin.
+                    // If no row of this unit was read yet, the token is the unit's key prefix.
                     return Ok((shown, Some(key.unwrap_or(within))));
                 }
                 looked += 1;
@@ -234,7 +234,7 @@ fn by_unit<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>, M>(
     Ok((shown, None))
 }
 
-/// Records of the period from `seq` back.
+/// The period's records, from `seq` backwards.
 pub(super) fn records<M>(
     rows: &dyn Rows,
     period: &Period,
@@ -257,7 +257,7 @@ fn these_records<M>(
         if shown.len() >= size || looked >= page::ROWS_MAX {
             return Ok((shown, Place::at(seq)));
         }
-        // One that was erased says nothing more.
+        // Erased records are skipped.
         if let Some((_, record)) = record::read(rows, seq)? {
             if period.is_before(record.wall) {
                 return Ok((shown, Bytes::new()));
