@@ -1,7 +1,8 @@
-//! The time that a node goes by: its machine's while that is near the median of the voters' clocks, and else that median.
+//! The time that a node uses: its machine's clock while that is near the median of the voters' clocks, else the median.
 //!
-//! Each clock is kept as its *origin*: what it showed when this machine booted. The boot clock cannot be set, so a step of the own
-//! clock shows in the very next reading, and the voters' time runs on while they do not answer.
+//! Each clock is stored as its *origin*: the time it showed when this machine booted. The boot clock cannot be set, so
+//! a jump of the local wall clock shows in the next reading, and the voters' time keeps running while they are
+//! unreachable.
 
 use std::{
     collections::BTreeMap,
@@ -12,9 +13,10 @@ use strongroom_types::{Clock, NodeId, UnixMillis};
 
 use crate::heartbeats::REACHABLE_MS;
 
-/// A clock that is further from the voters' time is out. A ping measures it to half a second.
+/// A clock further than this from the voters' time is skewed. A ping measures the offset to within half a second.
 pub const OFFSET_MS_MAX: u64 = 5000;
-/// A node that has just started knows no time while the missing voters could move the median by more than this.
+/// A node that has just started treats the time as unknown while the missing voters could move the median by more than
+/// this.
 const DOUBT_MS_MAX: u64 = 5 * 60 * 1000;
 
 pub(crate) struct AgreedClock {
@@ -28,18 +30,19 @@ struct State {
     /// The origin of the voters' time; none until it is first known.
     agreed: Option<i64>,
     hears_majority: bool,
-    /// An instant that has certainly passed.
+    /// A time that is certainly in the past.
     passed: UnixMillis,
 }
 
 struct Heard {
     at_ms: i64,
     origin: i64,
-    /// The origin of the voters' time as that node knows it.
+    /// The origin of the voters' time, according to that node.
     agreed: Option<i64>,
 }
 
-/// The time by which a node judges certificates. It must never keep the node from hearing the voters, who would correct it.
+/// The clock for checking certificates. A wrong time here must never cut the node off from the voters, whose clocks
+/// would correct it.
 pub(crate) struct ForCertificates(pub(crate) Arc<AgreedClock>);
 
 impl AgreedClock {
@@ -51,11 +54,11 @@ impl AgreedClock {
         self.machine.wall()
     }
 
-    /// Notes what a node's clock showed in the answer to a question of the boot time `asked_at_ms`, and how far it
-    /// says that this is ahead of the voters' time.
+    /// Records a node's wall clock and its reported offset from the voters' time, from the answer to a ping sent at
+    /// boot time `asked_at_ms`.
     pub(crate) fn hear(&self, node: NodeId, (wall_unix_ms, offset_ms): (Option<i64>, Option<i64>), asked_at_ms: i64) {
         let at_ms = self.boottime_ms();
-        // A process that was frozen meanwhile cannot tell when the other one read its clock.
+        // After a slow round trip, such as when this process was paused, it is unknown when the peer read its clock.
         if let Some(wall) = wall_unix_ms.filter(|_| at_ms - asked_at_ms <= REACHABLE_MS) {
             let origin = wall.saturating_sub(asked_at_ms.midpoint(at_ms));
             self.lock()
@@ -64,12 +67,12 @@ impl AgreedClock {
         }
     }
 
-    /// Follows what the voters have said lately.
+    /// Updates the agreed time from the voters' recent readings.
     pub(crate) fn follow(&self, voters: &[NodeId], passed: UnixMillis) {
         let (now_ms, own, mut state) = (self.boottime_ms(), self.own_origin(), self.lock());
         let heard = voters.iter().filter_map(|voter| state.heard.get(voter));
         let heard = heard.filter(|heard| now_ms - heard.at_ms <= REACHABLE_MS);
-        // A voter that has been running remembers the time of the one that is missing now.
+        // A voter that kept running still knows the agreed time from before another voter went missing.
         let told = heard.clone().find_map(|heard| heard.agreed);
         let mut origins: Vec<_> = heard.map(|heard| heard.origin).collect();
         origins.sort_unstable();
@@ -170,7 +173,8 @@ mod tests {
         }
     }
 
-    /// Each round has the errors of the voters that answer, the own first. Gives the errors of records and of certificates' time.
+    /// Each round lists the clock errors of the voters that answer, the local one first. Returns the errors of the time
+    /// for records and of the time for certificates.
     fn after(voters: u64, rounds: &[&[i64]]) -> (Option<i64>, i64) {
         let machine = Arc::new(Machine::default());
         let (clock, voters) = (AgreedClock::new(Arc::clone(&machine) as _), Vec::from_iter((1..=voters).map(NodeId)));

@@ -1,5 +1,5 @@
-//! Bounds for calls that are on their way in. A call of one message is held in memory until all of it is there, so it
-//! must arrive in a limited time, and counts against the [budget](crate::budget).
+//! Limits on incoming request bodies. A unary call is buffered until it is complete, so it must arrive before a
+//! deadline, and counts against the [budget](crate::budget).
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,7 +13,7 @@ use tonic::Status;
 
 use crate::budget::Claim;
 
-/// The body of a call, which ends with an error where it takes too long or there is no room for it.
+/// Wraps a request body so that it fails when it times out or exceeds the memory budget.
 pub(crate) fn bounded(claim: &Arc<Claim>, body: Body) -> Body {
     Body::from_stream(received(Arc::clone(claim), body.into_data_stream()))
 }
@@ -51,7 +51,7 @@ mod tests {
     use crate::budget::{Budget, LEAST_BYTES};
 
     const KEY: KeyHash = KeyHash::new([1; 32]);
-    /// All that the least budget has for one caller.
+    /// The most that one caller can receive under the smallest budget.
     const SHARE_BYTES: usize = 16 << 20;
 
     fn piece(bytes: usize) -> impl Stream<Item = Result<Bytes, Infallible>> + Send + Unpin {

@@ -1,7 +1,8 @@
-//! The memory that a node lets its clients hold. Uploads, reads and calls all draw on it, each at the most that it can cost.
+//! The memory budget for clients. Uploads, reads and calls are each charged their worst-case cost.
 //!
-//! No kind takes more than three quarters, no caller more than half, and streams leave an eighth to calls. So stations that catch up
-//! stop neither a viewing nor an approval. What does not fit is refused, and the client turns to another node.
+//! No kind takes more than three quarters, no caller more than half for one kind, and streams leave an eighth to calls.
+//! So stations that upload a backlog block neither a viewing nor an approval. A request that does not fit is refused,
+//! and the client tries another node.
 
 use std::{
     collections::HashMap,
@@ -15,17 +16,17 @@ use strongroom_types::{KeyHash, Reason, Refusal, limits, msg};
 
 use crate::metrics::OpenStream;
 
-/// The part of `memory-budget` that clients cannot draw on: the program and the metadata's caches (550 MiB at ten million items),
-/// the chunks and shards that are being worked on (208), and the unfinished chunks of broken uploads (192).
+/// The part of `memory-budget` that clients cannot draw on: the program and the metadata's caches (550 MiB at ten
+/// million items), the chunks and shards in flight (208), and the unfinished chunks of interrupted uploads (192).
 const OWN_BYTES: u64 = 1 << 30;
 pub(crate) const DEFAULT_BYTES: u64 = OWN_BYTES + (512 << 20);
 /// With less, the largest call or the widest window would not fit.
 pub(crate) const LEAST_BYTES: u64 = OWN_BYTES + (128 << 20);
 
 const CHUNK_BYTES: u64 = limits::CHUNK_BYTES as u64;
-/// The chunk that fills, and messages that are being decoded. The window comes on top.
+/// The chunk being filled, and messages being decoded. The upload window is added to this.
 const UPLOAD_BYTES: u64 = CHUNK_BYTES + (3 << 20);
-/// Three chunks that the reader has not taken, and one on its way out.
+/// Three chunks that the reader has not taken, and one being sent.
 const READ_BYTES: u64 = 4 * CHUNK_BYTES;
 /// A call is received, decoded, made into a command and encoded for the log.
 const CALL_COPIES: u64 = 4;
@@ -40,7 +41,7 @@ enum Kind {
 pub(crate) struct Budget {
     shared_bytes: u64,
     upload_bytes: u64,
-    /// Whoever holds nothing of a kind is not in it.
+    /// Bytes held per caller and kind. An entry is removed when it drops to zero.
     held: Mutex<HashMap<(KeyHash, Kind), u64>>,
 }
 
@@ -67,7 +68,7 @@ impl Budget {
         claim.add(READ_BYTES).map(|()| (claim, OpenStream::begin("read")))
     }
 
-    /// It grows with what is [received](Claim::received), and is to be kept until the call is answered.
+    /// A claim that grows with the bytes [received](Claim::received). Keep it until the call is answered.
     pub(crate) fn call(self: &Arc<Self>, caller: KeyHash) -> Arc<Claim> {
         Arc::new(self.claim(caller, Kind::Call))
     }
@@ -77,7 +78,7 @@ impl Budget {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<(KeyHash, Kind), u64>> {
-        // Whole after every step.
+        // Poisoning is harmless: every update leaves the map consistent.
         self.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -93,7 +94,7 @@ impl Claim {
         let (all, alike, own) =
             (held.values().sum::<u64>(), of_kind().sum::<u64>(), held.get(&self.holder).copied().unwrap_or(0));
         let (all_max, alike_max) = (eighth * if kind == Kind::Call { 8 } else { 7 }, 6 * eighth);
-        // The second half of a kind's room is for callers below an equal share.
+        // The second half of a kind's allowance is for callers below an equal share.
         let is_greedy = 2 * alike >= alike_max && own * of_kind().count() as u64 >= alike_max;
         if all + more > all_max || alike + more > alike_max || own + more > 4 * eighth || is_greedy {
             let message = msg!(

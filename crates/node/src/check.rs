@@ -1,4 +1,4 @@
-//! `strongroom node check-config`: everything that a start would look at, without starting.
+//! `strongroom node check-config`: checks a node's configuration, certificates, keys and disks without starting it.
 
 use std::path::Path;
 
@@ -16,22 +16,22 @@ use crate::{
     run,
 };
 
-/// A certificate that ends sooner than this is worth a word.
+/// A certificate that expires sooner than this gets a warning.
 const SOON_MS: i64 = 14 * 24 * 3600 * 1000;
 
-/// What checking came to. A node with problems would not start, or not work.
+/// The result of a check. A node with problems would not start, or not work.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checked {
-    /// What is wrong, each with its file.
+    /// Each problem names its file.
     pub problems: Vec<Message>,
-    /// What deserves attention before long.
+    /// Findings that need attention soon.
     pub warnings: Vec<Message>,
 }
 
 /// Checks a configuration file and everything that it refers to.
 ///
 /// # Errors
-/// [`ConfigError`] where the file itself is wrong: then nothing else was looked at.
+/// Fails if the file itself is invalid; nothing else is checked then.
 pub fn check(path: &Path) -> Result<Checked, ConfigError> {
     let config = Config::load(path)?;
     let mut checked = Checked::default();
@@ -94,7 +94,7 @@ fn certificates(config: &Config, now: UnixMillis, checked: &mut Checked) {
     }
 }
 
-/// Keys and disks, which must be those of this node in this cluster.
+/// Checks that the keys and disks belong to this node in this cluster.
 fn identity(config: &Config, genesis: &strongroom_engine::Genesis, checked: &mut Checked) {
     let mut note = |outcome: anyhow::Result<()>| {
         if let Err(error) = outcome {

@@ -5,10 +5,8 @@ use std::{sync::Arc, time::SystemTime};
 use strongroom_engine::System;
 use strongroom_types::{Clock, UnixMillis};
 
-/// Where the kernel says which boot this is.
 const BOOT_ID_FILE: &str = "/proc/sys/kernel/random/boot_id";
 
-/// The real clocks.
 #[derive(Debug)]
 pub struct SystemClock {
     boot_id: [u8; 16],
@@ -16,9 +14,6 @@ pub struct SystemClock {
 
 impl SystemClock {
     /// Reads the boot id, which stays the same while this process lives.
-    ///
-    /// # Errors
-    /// What the system said, where it has none.
     pub fn new() -> std::io::Result<Self> {
         let text = std::fs::read_to_string(BOOT_ID_FILE)?;
         let mut boot_id = [0; 16];
@@ -45,10 +40,10 @@ impl Clock for SystemClock {
     }
 }
 
-/// This machine's clocks, and randomness fit for keys.
+/// This machine's clocks, and cryptographically secure randomness.
 ///
 /// # Errors
-/// Where the system has no boot id.
+/// Fails if the system has no boot id.
 pub fn system() -> std::io::Result<System> {
     Ok(System { clock: Arc::new(SystemClock::new()?), random: Arc::new(fill) })
 }
@@ -63,8 +58,8 @@ mod boottime {
 
     pub(super) fn now_ms() -> i64 {
         let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-        // SAFETY: the pointer is to a timespec of ours that outlives the call; CLOCK_BOOTTIME is known to every Linux
-        // since 2.6.39, and the call keeps nothing.
+        // SAFETY: the pointer is to a local timespec that outlives the call, and the call does not keep it. Every Linux
+        // since 2.6.39 has CLOCK_BOOTTIME.
         let answer = unsafe { libc::clock_gettime(libc::CLOCK_BOOTTIME, &raw mut now) };
         assert_eq!(answer, 0, "this kernel has CLOCK_BOOTTIME");
         now.tv_sec * 1000 + now.tv_nsec / 1_000_000

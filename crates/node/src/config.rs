@@ -21,7 +21,7 @@ use crate::budget;
 
 pub use strongroom_types::quantity::{ByteSize, QuantityError, Span};
 
-/// `node.toml`, as it stands in the file.
+/// `node.toml` as written, before validation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct RawConfig {
@@ -34,36 +34,31 @@ pub struct RawConfig {
     /// For a node that joined later: its registration (`topology::Registration` in stored form).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub registration: Option<PathBuf>,
-    /// What one upload may have on its way to this node, such as `8MiB` for stations that are far away.
+    /// The bytes that one upload may have in flight to this node, such as `8MiB` for distant stations.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upload_window: Option<String>,
     /// The memory that this node may use, such as `4GiB`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory_budget: Option<String>,
-    /// Where it listens.
     pub listen: RawListen,
-    /// Certificates.
     pub tls: RawTls,
-    /// Secrets.
     pub keys: RawKeys,
     /// Disks, already formatted; none for a node that only holds metadata.
     #[serde(rename = "disk", default, skip_serializing_if = "Vec::is_empty")]
     pub disks: Vec<RawDisk>,
-    /// Raft's clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub raft: Option<RawRaft>,
-    /// Where peers are, by name, in place of what the cluster says; this node's own is what it tells the cluster.
+    /// Peer addresses by node name, overriding the registered ones. A node reports its own entry to the cluster.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub peer_addresses: BTreeMap<String, String>,
 }
 
-/// Addresses to listen on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct RawListen {
-    /// For clients: gRPC under the client authority.
+    /// For clients: gRPC under the client CA.
     pub client: String,
-    /// For peers: gRPC under the peer authority.
+    /// For peers: gRPC under the peer CA.
     pub peer: String,
     /// For Prometheus: plain HTTP.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -73,18 +68,18 @@ pub struct RawListen {
     pub tiles: Option<String>,
 }
 
-/// Certificates and keys of connections.
+/// TLS certificates and keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct RawTls {
-    /// Authority of clients' certificates.
+    /// The CA of client certificates.
     pub client_ca: PathBuf,
-    /// Shown to clients; issued by the client authority.
+    /// Presented to clients; issued by the client CA.
     pub server_certificate: PathBuf,
     pub server_key: PathBuf,
-    /// Authority of nodes' certificates.
+    /// The CA of peer certificates.
     pub peer_ca: PathBuf,
-    /// Shown to peers.
+    /// Presented to peers.
     pub peer_certificate: PathBuf,
     pub peer_key: PathBuf,
 }
@@ -103,7 +98,7 @@ pub struct RawKeys {
     /// Seed of the log's key; voters only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log: Option<PathBuf>,
-    /// What nodes' certificates for clients are renewed with: certificate and key; voters only.
+    /// Certificate and key of the renewal authority, which renews server certificates; voters only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub renewal: Option<PathBuf>,
     /// The rollback guard, written by the node.
@@ -113,17 +108,17 @@ pub struct RawKeys {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct RawDisk {
-    /// Its folder.
+    /// The disk's folder.
     pub path: PathBuf,
-    /// How much of it may be used, such as `200GiB`; all of it where absent.
+    /// The space that may be used, such as `200GiB`; the whole disk by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub capacity: Option<String>,
-    /// Which disk it is: then its node starts without it, too, and says which one is missing.
+    /// The disk's id. If it is set, the node also starts without the disk, and reports which disk is missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
 }
 
-/// Raft's clocks; what is absent has its default.
+/// Raft's timeouts and log retention. A missing key has its default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct RawRaft {
@@ -139,22 +134,19 @@ pub struct RawRaft {
     /// Entries after which a snapshot is written.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot_after_entries: Option<u64>,
-    /// How long entries are kept for members that are away, such as `24h`.
+    /// How long log entries are kept for unreachable members, such as `24h`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_time_kept: Option<String>,
-    /// But no more of them than about this, such as `1GiB`.
+    /// The approximate size limit of those entries, such as `1GiB`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_bytes_kept: Option<String>,
 }
 
-/// What is wrong with a configuration.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum ConfigError {
-    /// The file cannot be read.
     #[message("file-unreadable-with-error", path = file.display(), error = source)]
     Read {
         file: PathBuf,
-        /// What the system said.
         #[source]
         source: std::io::Error,
     },
@@ -162,16 +154,16 @@ pub enum ConfigError {
     #[message("file-unusable-with-error", path = file.display(), error = detail)]
     Syntax {
         file: PathBuf,
-        /// What the parser said.
+        /// The parser's message.
         detail: Message,
     },
-    /// A value that cannot be.
+    /// An invalid value.
     #[message("node-config-value-invalid", path = file.display(), key, problem = what)]
     Value {
         file: PathBuf,
         /// The key, with its table.
         key: String,
-        /// What is wrong and what would be right.
+        /// The problem, and what would be valid.
         what: Message,
     },
 }
@@ -179,44 +171,39 @@ pub enum ConfigError {
 /// A checked configuration. Every path is absolute or relative to the working directory.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Where it was read from: a node that runs looks there for disks that came or went.
+    /// The configuration file. A running node rereads it to find added and removed disks.
     pub file: PathBuf,
     pub node: NodeId,
     /// Folder of the metadata: `data-dir`/meta.
     pub meta_dir: PathBuf,
     /// Folder of this voter's shares of draws, until they are revealed: `data-dir`/draws.
     pub draws_dir: PathBuf,
-    /// The order by which the cluster began anew, where that was said on this machine: `data-dir`/restore.cbor.
+    /// The restore order, if one was applied on this machine: `data-dir`/restore.cbor.
     pub restore_order: PathBuf,
     /// The cluster's genesis file.
     pub genesis: PathBuf,
-    /// Its registration, for a node that joined later.
+    /// The registration file of a node that joined later.
     pub registration: Option<PathBuf>,
-    /// What one upload may have on its way to this node.
+    /// The bytes that one upload may have in flight to this node.
     pub upload_window_bytes: u32,
     pub memory_budget_bytes: u64,
-    /// Where it listens.
     pub listen: Listen,
-    /// Certificates.
     pub tls: RawTls,
-    /// Seeds that every node has.
     pub keys: KeyPaths,
     pub disks: Vec<DiskConfig>,
     /// Disks that the file names by their id, each with its folder.
     pub named_disks: Vec<(PathBuf, DiskId)>,
-    /// Raft's clocks.
     pub raft: RaftTiming,
     /// Entries after which a snapshot is written.
     pub snapshot_after: u64,
-    /// How long entries are kept for members that are away, where it is not the default.
+    /// How long log entries are kept for unreachable members; `None` for the default.
     pub log_time_kept: Option<Duration>,
-    /// And how many bytes of them.
+    /// The size limit of those entries.
     pub log_bytes_kept: Option<u64>,
-    /// Where peers are that moved.
+    /// Overrides of the peers' registered addresses.
     pub peer_addresses: BTreeMap<NodeId, String>,
 }
 
-/// Where a node listens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Listen {
     pub client: SocketAddr,
@@ -227,35 +214,30 @@ pub struct Listen {
     pub tiles: Option<SocketAddr>,
 }
 
-/// Where the secrets are.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyPaths {
     /// Cosigns checkpoints.
     pub cosigner: PathBuf,
     /// Signs clock readings.
     pub clock: PathBuf,
-    /// What voters have besides.
+    /// The additional keys of a voter.
     pub voter: Option<VoterKeyPaths>,
     /// The rollback guard.
     pub guard: PathBuf,
 }
 
-/// Where a voter's secrets are.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoterKeyPaths {
     /// The key-encryption key.
     pub kek: PathBuf,
     /// Seed of the log's key.
     pub log: PathBuf,
-    /// What nodes' certificates for clients are renewed with.
+    /// Certificate and key of the renewal authority, which renews server certificates.
     pub renewal: Option<PathBuf>,
 }
 
 impl RawConfig {
-    /// Reads the file's text, before it is checked.
-    ///
-    /// # Errors
-    /// [`ConfigError`] where it cannot be read, or is not of this form.
+    /// Reads and parses the file without validating its values.
     pub fn read(file: &Path) -> Result<Self, ConfigError> {
         let text = text_file::read(file).map_err(|source| ConfigError::Read { file: file.to_owned(), source })?;
         toml::from_str(&text).map_err(|error| ConfigError::Syntax {
@@ -273,10 +255,7 @@ impl RawConfig {
         toml::to_string(self).expect("paths and texts have a TOML form")
     }
 
-    /// Checks every value, as of `file`.
-    ///
-    /// # Errors
-    /// [`ConfigError::Value`] for the first that cannot be.
+    /// Validates every value, and fails at the first invalid one. Relative paths are resolved against `file`'s folder.
     pub fn check(self, file: &Path) -> Result<Config, ConfigError> {
         let check = Check { file };
         check.that(self.node_id > 0, "node-id", || msg!("config-node-number-zero"))?;
@@ -353,7 +332,7 @@ impl Check<'_> {
     fn upload_window(&self, raw: Option<&String>) -> Result<u32, ConfigError> {
         let least = NetTuning::CLIENTS.stream_window_bytes;
         let Some(bytes) = self.size("upload-window", raw)? else { return Ok(least) };
-        // More than a gateway passes on at once would only wait in its memory.
+        // A window larger than a gateway forwards at once would only buffer data in its memory.
         let bytes = u32::try_from(bytes).ok().filter(|bytes| (least..=16 << 20).contains(bytes));
         bytes.ok_or_else(|| self.wrong("upload-window", msg!("hint-config-size-range")))
     }

@@ -20,13 +20,13 @@ use tonic::transport::Channel;
 
 use crate::introduction::Introduced;
 
-/// The nodes as this node knows them.
+/// This node's cache of the cluster's nodes.
 pub(crate) struct Directory {
     genesis: Vec<NodeRow>,
-    /// Voters that proved themselves and that the rows do not know as such yet.
+    /// Voters that proved their vote by an introduction, and that the local rows do not list as voters yet.
     introduced: Mutex<BTreeMap<NodeId, Introduced>>,
     known: RwLock<Arc<Vec<NodeRow>>>,
-    /// Voters of before the cluster began anew that still have what they held then. They get nothing, and nobody believes them.
+    /// Voters from before a restore that still have their old metadata. They are not accepted as peers.
     aside: RwLock<BTreeSet<NodeId>>,
 }
 
@@ -43,13 +43,14 @@ impl Directory {
         }
     }
 
-    /// Takes note of a voter until the rows know as much; see [`Self::refresh`].
+    /// Remembers a voter until the local rows have caught up with its introduction; see [`Self::refresh`].
     pub(crate) fn introduce(&self, voter: Introduced) {
         self.introduced.lock().unwrap_or_else(PoisonError::into_inner).insert(voter.row.id, voter);
     }
 
-    /// Takes the rows as they stand; true where anything changed. A node of the genesis file that has no row yet is
-    /// known by that file. Its last command sets the voters: until then, the file says who votes.
+    /// Reloads from the rows, and returns whether the list of nodes changed. A node of the genesis file that has no row
+    /// yet is taken from that file. The last genesis command sets the voters; until it is applied, the file says who
+    /// votes.
     pub(crate) fn refresh(&self, rows: &dyn Rows) -> Result<bool, RowError> {
         let mut nodes: BTreeMap<_, _> = self.genesis.iter().map(|node| (node.id, node.clone())).collect();
         let mut registered = read::nodes(rows)?;
@@ -79,7 +80,7 @@ impl Directory {
         Arc::clone(&self.known.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Every node that has not been removed, but `own`.
+    /// Every node that has not been removed, except `own`.
     pub(crate) fn others(&self, own: NodeId) -> Vec<NodeRow> {
         let live = |node: &&NodeRow| node.id != own && node.state != NodeState::Removed;
         self.nodes().iter().filter(live).cloned().collect()
@@ -89,18 +90,18 @@ impl Directory {
         self.nodes().iter().find(|node| node.id == id).cloned()
     }
 
-    /// Whether the node with this name in its certificate is registered with this key. Of a node that is not known here yet, the
-    /// authority says so.
+    /// Whether the node with this certificate name is registered with this key. For a node that is not known here yet
+    /// the answer is true: the CA vouches for it.
     pub(crate) fn is_key_of(&self, name: &str, key: &KeyHash) -> bool {
         self.nodes().iter().find(|node| peer_name(node.id) == name).is_none_or(|node| node.peer_key == *key)
     }
 
-    /// Whether a node voted before the cluster began anew, and still has what it held then.
+    /// Whether a node was a voter before a restore and still has its old metadata.
     pub(crate) fn is_aside(&self, node: NodeId) -> bool {
         self.aside.read().unwrap_or_else(PoisonError::into_inner).contains(&node)
     }
 
-    /// The node whose peer certificate has this key, removed ones left out.
+    /// The node whose peer certificate has this key, unless it is removed or set aside.
     pub(crate) fn by_key(&self, key: &KeyHash) -> Option<NodeId> {
         let nodes = self.nodes();
         let known = nodes.iter().find(|node| node.peer_key == *key && node.state != NodeState::Removed)?;
@@ -108,7 +109,7 @@ impl Directory {
     }
 }
 
-/// A node's row as its registration will make it.
+/// The row that a node's registration will create.
 pub(crate) fn row_of(node: &Registration, voter: bool) -> NodeRow {
     NodeRow {
         id: node.id,
@@ -125,7 +126,7 @@ pub(crate) fn row_of(node: &Registration, voter: bool) -> NodeRow {
     }
 }
 
-/// Raft's way to the other members: the node's own channels.
+/// Gives Raft the node's channels to the other members.
 pub(crate) struct RaftChannels(pub(crate) Channels);
 
 impl PeerChannels for RaftChannels {

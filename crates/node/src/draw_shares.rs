@@ -12,7 +12,7 @@ use std::{
 
 use strongroom_types::{DrawDigest, DrawId, DrawShare, Message, ToMessage};
 
-/// A share that could not be kept.
+/// A failed file operation on a share.
 #[derive(Debug, thiserror::Error, ToMessage)]
 #[message("file-operation-failed", action = Message::term(act), path, error = source)]
 pub(crate) struct ShareError {
@@ -21,14 +21,13 @@ pub(crate) struct ShareError {
     source: io::Error,
 }
 
-/// The folder of the shares.
 #[derive(Debug)]
 pub(crate) struct DrawShares {
     folder: PathBuf,
 }
 
 impl DrawShares {
-    /// Opens the folder, or makes it.
+    /// Opens the folder, creating it if needed.
     pub(crate) fn open(folder: &Path) -> Result<Self, ShareError> {
         if !folder.is_dir() {
             DirBuilder::new().mode(0o700).recursive(true).create(folder).map_err(failed("create", folder))?;
@@ -38,7 +37,7 @@ impl DrawShares {
         Ok(Self { folder: folder.to_owned() })
     }
 
-    /// The share of a draw, where one is kept.
+    /// The stored share of a draw, if any.
     pub(crate) fn share(&self, draw: DrawId, digest: DrawDigest) -> Result<Option<DrawShare>, ShareError> {
         let path = self.path(draw, digest);
         match fs::read_to_string(&path) {
@@ -52,7 +51,7 @@ impl DrawShares {
         }
     }
 
-    /// Keeps a share that was just drawn, durable when this returns. A share that is kept already stays.
+    /// Stores a new share and fsyncs it. If the draw already has a share, returns that one instead.
     pub(crate) fn keep(&self, draw: DrawId, digest: DrawDigest, fresh: DrawShare) -> Result<DrawShare, ShareError> {
         if let Some(kept) = self.share(draw, digest)? {
             return Ok(kept);
@@ -70,7 +69,7 @@ impl DrawShares {
         Ok(fresh)
     }
 
-    /// Draws whose shares are kept.
+    /// The draws that have a stored share.
     pub(crate) fn kept(&self) -> Result<Vec<(DrawId, DrawDigest)>, ShareError> {
         let mut kept = Vec::new();
         for entry in fs::read_dir(&self.folder).map_err(failed("read", &self.folder))? {
@@ -80,13 +79,13 @@ impl DrawShares {
         Ok(kept)
     }
 
-    /// Forgets the share of a draw that has ended.
+    /// Deletes the share of a draw that has ended.
     pub(crate) fn forget(&self, draw: DrawId, digest: DrawDigest) -> Result<(), ShareError> {
         let path = self.path(draw, digest);
         fs::remove_file(&path).map_err(failed("remove", &path))
     }
 
-    /// The digest is in the name: a share is of one draw in one history, whatever number that has in another.
+    /// The name includes the digest because another history of the cluster may use the same id for a different draw.
     fn path(&self, draw: DrawId, digest: DrawDigest) -> PathBuf {
         self.folder.join(format!("{draw}_{digest}"))
     }

@@ -1,5 +1,5 @@
-//! What every handler of a client's call needs: who calls and what they signed, a look at the rows with their rights, a command
-//! under their key, and the answer.
+//! Shared code of the client handlers: identifying the caller and their signature, authorized reads, submitting
+//! commands under the caller's key, and answering.
 
 use std::{net::IpAddr, sync::Arc};
 
@@ -46,7 +46,7 @@ use crate::{
 /// Longest signature of a caller: an ECDSA one over P-384 takes at most 104 bytes.
 const SIGNATURE_BYTES_MAX: usize = 256;
 
-/// The node as its clients meet it. Every service of the client port is implemented for it, in `handlers`. Cheap to clone.
+/// The node's client-facing side. `handlers` implements every service of the client port for it. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Edge {
     pub(crate) node: Arc<Node>,
@@ -55,20 +55,20 @@ pub(crate) struct Edge {
     pub(crate) budget: Arc<Budget>,
 }
 
-/// A caller, known by the key that the handshake proved, or by that of their login at a console. The rows say which
+/// A caller, identified by the key from the TLS handshake or by the key of their console login. The rows say which
 /// principal has this key, and what they may do.
 #[derive(Clone)]
 pub(crate) struct Caller {
     pub(crate) edge: Edge,
     pub(crate) key: KeyHash,
     source: IpAddr,
-    /// What they signed, where the call decides something.
+    /// The caller's signature, if the call is a signed decision.
     assent: Option<Signature>,
-    /// By what a repeated call is known, where it changes something.
+    /// Identifies a retry of the call; `None` if the call changes nothing.
     idempotency: Option<Idempotency>,
 }
 
-/// One consistent look at the rows, by a principal who may take it.
+/// A consistent snapshot of the rows, and the principal who is authorized to read it.
 pub(crate) struct ReadContext<'a> {
     pub(crate) rows: &'a dyn Rows,
     pub(crate) principal: PrincipalRow,
@@ -84,7 +84,7 @@ impl ReadContext<'_> {
 
 type Look<'a> = Box<dyn FnOnce(&ReadContext<'_>) -> Result<(), Stop> + Send + 'a>;
 
-/// What a call reads: its act, and the item that the act is about.
+/// The act that authorizes a read, and the item that it concerns.
 #[derive(Clone, Copy)]
 pub(crate) struct Reading {
     act: Act,
@@ -112,7 +112,7 @@ impl Edge {
         self.node.engine.catalog()
     }
 
-    /// Answers a call with what `handler` makes of it.
+    /// Identifies the caller, runs `handler`, and converts its result to a gRPC response.
     pub(crate) async fn answer<Q: Call, T, F: Future<Output = Result<T, Stop>>>(
         &self,
         request: Request<Q>,
@@ -155,8 +155,8 @@ impl Edge {
         })
     }
 
-    /// The key of a caller without a login. A console calls whenever a stranger opens a page, so one whose certificate no longer
-    /// counts is only counted.
+    /// The key of a caller without a login. A console calls whenever anybody opens a page, so the refusals of a console
+    /// that is no longer authorized are counted, not recorded one by one.
     fn own_key(&self, identity: &PeerIdentity) -> Result<KeyHash, Stop> {
         let rows = self.catalog().read_here()?;
         if let Some(id) = PRINCIPALS_BY_KEY.read(&*rows, &identity.key)?
@@ -169,14 +169,14 @@ impl Edge {
         Ok(identity.key)
     }
 
-    /// The key of the login that has this token at this console. Anybody can show a console a cookie, so a token that does
-    /// not count is only counted. The rules check the login again with whatever is asked.
+    /// The key of the login that has this token at this console. Anybody can send a console a cookie, so invalid tokens
+    /// are counted, not recorded one by one. The rules check the login again with every request.
     async fn logged_in(&self, console: &PeerIdentity, token: &[u8]) -> Result<KeyHash, Stop> {
         let key = login::key(&console.key, &Sha256Digest::new(Sha256::digest(token).into()));
         if access::identify(&*self.catalog().read_here()?, &key).is_ok() {
             return Ok(key);
         }
-        // Opened a moment ago, perhaps, and not yet applied here.
+        // The login may be so new that this replica has not applied it.
         match access::identify(&*self.catalog().read().await?, &key) {
             Err(Stop::Refused(_)) => {
                 self.refusals.unauthenticated(console.address.ip(), "a login that does not count");
@@ -186,7 +186,8 @@ impl Edge {
         }
     }
 
-    /// A passkey's signature. Browsers do not send the public key, so it is looked up; it stays empty for an unknown one.
+    /// A passkey's signature. Browsers do not send the public key, so it is looked up; it stays empty for an unknown
+    /// passkey.
     async fn asserted(&self, assertion: Assertion) -> Result<Option<Signature>, Stop> {
         let Assertion { signed_unix_ms, credential_id, authenticator_data, client_data, signature } = assertion;
         if authenticator_data.len().max(client_data.len()).max(signature.len()) > PART_BYTES_MAX {
@@ -203,9 +204,9 @@ impl Edge {
         }))
     }
 
-    /// Whether a caller may make this request at all. A connection may outlive its certificate, so each request is
-    /// checked. A caller whose key was never registered is counted and turned away here, before anything of the request
-    /// is read: if it became a command, its refusal would be a record, and strangers could fill the ledger.
+    /// Checks that a caller may make requests at all. A connection may outlive its certificate, so each request is
+    /// checked. A caller whose key was never registered is counted and rejected before the request is read: the refusal
+    /// of a command is a record, so unknown callers could otherwise fill the ledger.
     pub(crate) async fn admit(&self, identity: &PeerIdentity) -> Result<(), Status> {
         self.refuse_ended(identity)?;
         self.refuse_unsettled()?;
@@ -216,13 +217,13 @@ impl Edge {
         Err(status_of(&access::unknown(&identity.key)))
     }
 
-    /// Whether a key is or was somebody's.
+    /// Whether a key is or was registered to a principal.
     pub(crate) async fn is_registered(&self, key: &KeyHash) -> Result<bool, Refusal> {
         let listed = |rows: &Snapshot| PRINCIPALS_BY_KEY.read(&**rows, key).map_err(|error| broken(&error));
         if listed(&self.catalog().read_here()?)?.is_some() {
             return Ok(true);
         }
-        // Registered a moment ago, perhaps, and not yet applied here.
+        // The registration may be so new that this replica has not applied it.
         Ok(listed(&self.catalog().read().await?)?.is_some())
     }
 
@@ -261,7 +262,8 @@ impl Caller {
         &self.edge.node.engine
     }
 
-    /// Looks at the rows for what they ask, where their role allows `reading`. A refusal by the rules becomes a record.
+    /// Runs `look` on a snapshot of the rows, if the caller's role allows `reading`. A refusal by the rules is
+    /// recorded.
     pub(crate) async fn look<A: Send, T: Send>(
         &self,
         reading: impl Into<Reading>,
@@ -278,7 +280,7 @@ impl Caller {
     async fn look_with(&self, reading: Reading, look: Look<'_>) -> Result<(), Stop> {
         let looked = {
             let rows = self.rows().await?;
-            // A search may go through thousands of rows. Raft's tasks are not to wait behind it: another thread takes them.
+            // A search may scan thousands of rows. `block_in_place` moves Raft's tasks to another thread meanwhile.
             tokio::task::block_in_place(|| {
                 let principal = access::authorize(&*rows, &self.key, reading.act)?;
                 look(&ReadContext { rows: &*rows, principal, node: &self.edge.node })
@@ -290,7 +292,7 @@ impl Caller {
         }
     }
 
-    /// A refusal that was decided here, and not by `apply`: sees to it that it becomes a record.
+    /// Queues a record for a refusal that a handler decided rather than `apply`.
     pub(crate) async fn refuse(&self, reading: impl Into<Reading>, refusal: Refusal) -> Stop {
         let Reading { act, item } = reading.into();
         let at = AtEdge { key: self.key, source: self.source, act, call: act.name(), item };
@@ -298,7 +300,7 @@ impl Caller {
         refusal.into()
     }
 
-    /// Commits the command that their call is. Its refusal is a record already.
+    /// Commits a command on the caller's behalf. `apply` records a refusal itself.
     pub(crate) fn submit(&self, command: impl Into<custody::Command>) -> BoxFuture<'_, Result<custody::Answer, Stop>> {
         self.commit(command.into())
     }
@@ -314,7 +316,7 @@ impl Caller {
         })
     }
 
-    /// Commits a command whose answer is its record, and gives the record's position.
+    /// Commits a command that answers with its record, and returns the record's position.
     pub(crate) async fn record(&self, command: impl Into<custody::Command>) -> Result<u64, Stop> {
         match self.submit(command).await? {
             custody::Answer::Recorded(seq) => Ok(seq.0),
@@ -322,7 +324,7 @@ impl Caller {
         }
     }
 
-    /// Says which key made their signature, where no row knows it yet.
+    /// Sets the public key of the caller's signature, for a key that is not registered yet.
     pub(crate) fn signing_with(mut self, public_key: &[u8]) -> Self {
         if let Some(signature) = &mut self.assent {
             signature.public_key = public_key.to_vec().into();
@@ -330,11 +332,12 @@ impl Caller {
         self
     }
 
-    /// Like [`record`](Self::record), for what a console passes on from somebody who is not logged in. It is tried here
-    /// first, and a refusal is only counted: otherwise anybody who reaches a console could fill the ledger.
+    /// Like [`record`](Self::record), for a command that a console forwards for somebody who is not logged in. The
+    /// command gets a local dry run first, and a refusal is only counted: otherwise anybody who reaches a console could
+    /// fill the ledger.
     pub(crate) async fn record_for_stranger(mut self, command: custody::Command) -> Result<u64, Stop> {
-        // All strangers call in the console's name, and a repeated call is answered without a look at its signature. So the
-        // signature is part of the call: whoever has only seen the page does not get the answer of the person who signed it.
+        // All anonymous users call as the console, and a retry is answered without checking its signature. So the
+        // request digest includes the signature: somebody who has only seen the page cannot get the signer's answer.
         let mut idempotency = self.idempotency()?;
         let signature = self.assent.as_ref().map(|signature| signature.value.as_slice()).unwrap_or_default();
         let digest = Sha256::new().chain_update(idempotency.request.as_bytes()).chain_update(signature);
@@ -356,13 +359,13 @@ impl Caller {
         self.record(command).await
     }
 
-    /// By what their call is known when it comes again.
+    /// The key and digest that identify a retry of this call.
     pub(crate) fn idempotency(&self) -> Result<Idempotency, Stop> {
         self.idempotency.clone().ok_or_else(|| unexpected(&"a command without an idempotency key"))
     }
 
-    /// Goes on to the next command of a call that takes several. Each has its own idempotency key, derived from the
-    /// call's, so a repeated call repeats them all.
+    /// Advances to the next command of a call that submits several. Each command's idempotency key is derived from the
+    /// call's, so a retry of the call retries them all.
     pub(crate) fn next_command(&mut self) {
         self.idempotency = self.idempotency.take().map(following);
     }
@@ -372,7 +375,7 @@ impl Caller {
         self.edge.catalog().read().await
     }
 
-    /// The rows of this replica, which may be a little behind.
+    /// The rows of this replica, which may be slightly stale.
     pub(crate) fn rows_here(&self) -> Result<Snapshot, Refusal> {
         self.edge.catalog().read_here()
     }
@@ -389,12 +392,12 @@ fn signature_of(public_key: &[u8], bytes: &[u8]) -> Option<Signature> {
     })
 }
 
-/// What a caller is told instead of an answer.
+/// Converts a `Stop` to the gRPC status for the caller.
 pub(crate) fn refused(stop: Stop) -> Status {
     status_of(&refusal_of(stop))
 }
 
-/// The one way in which a refusal leaves the node.
+/// Converts a refusal to a gRPC status, counts it, and logs internal faults.
 pub(crate) fn status_of(refusal: &Refusal) -> Status {
     metrics::refused(refusal.reason);
     if refusal.reason.kind() == strongroom_types::ErrorKind::WeAreBroken {
@@ -403,7 +406,7 @@ pub(crate) fn status_of(refusal: &Refusal) -> Status {
     status::from_refusal(refusal)
 }
 
-/// An answer that does not fit its question: a mistake of ours.
+/// An internal error: a command's answer has the wrong type.
 pub(crate) fn unexpected(found: &impl std::fmt::Debug) -> Stop {
     Refusal::new(
         Reason::Internal,
@@ -414,7 +417,8 @@ pub(crate) fn unexpected(found: &impl std::fmt::Debug) -> Stop {
     .into()
 }
 
-/// By what a call is known when it comes again; none where it changes nothing. The key is taken out of it.
+/// The key and digest that identify a retry of a call; `None` if the call changes nothing. Removes the key from
+/// `asked`.
 pub(crate) fn idempotency_of<Q: Call>(asked: &mut Q) -> Result<Option<Idempotency>, Refusal> {
     let key = asked.idempotency_key().map(std::mem::take);
     key.map(|key| idempotency(&key, digest(asked))).transpose()
@@ -469,7 +473,7 @@ mod tests {
         assert_ne!(digest(&request(&["a", "b", "c", "d"])), forward);
     }
 
-    /// It is stored: who repeats a call after an update of the node repeats the same call.
+    /// The digest is stored, and a retry after an upgrade of the node must still match it.
     #[test]
     fn the_digest_of_a_request_covers_its_calls_name_and_stays_as_it_is() {
         let [request_id, reason] = ["REQ-1", "why"].map(str::to_owned);

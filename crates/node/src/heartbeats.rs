@@ -1,5 +1,5 @@
-//! What the other nodes last said of themselves. A cache for status pages, clock ticks and comparisons; never for
-//! deciding what is durable.
+//! The other nodes' latest ping responses. A cache for status pages, clock ticks and digest comparisons; never used to
+//! decide what is durable.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -10,12 +10,11 @@ use strongroom_metastore::StateDigest;
 use strongroom_proto::peer::PingResponse;
 use strongroom_types::NodeId;
 
-/// State digests that are remembered of each node: more than are made between two comparisons.
+/// State digests kept per node: more than are produced between two comparisons.
 const DIGESTS_MAX: usize = 64;
 /// A node that has not answered for this long counts as unreachable.
 pub(crate) const REACHABLE_MS: i64 = 4000;
 
-/// What every node last said.
 #[derive(Default)]
 pub(crate) struct Heartbeats {
     nodes: Mutex<BTreeMap<NodeId, Heartbeat>>,
@@ -23,14 +22,14 @@ pub(crate) struct Heartbeats {
 
 struct Heartbeat {
     answered_at_ms: i64,
-    /// Since when it has been reachable without a break.
+    /// Since when the node has been continuously reachable.
     since_ms: i64,
     answer: PingResponse,
     digests: VecDeque<(u64, StateDigest)>,
 }
 
 impl Heartbeats {
-    /// Notes an answer.
+    /// Records a ping response.
     pub(crate) fn answered(&self, node: NodeId, boottime_ms: i64, answer: PingResponse) {
         let digest =
             StateDigest::try_from(answer.state_digest.as_ref()).ok().map(|digest| (answer.digest_index, digest));
@@ -50,19 +49,20 @@ impl Heartbeats {
         nodes.insert(node, beat);
     }
 
-    /// What a node said, where that was lately.
+    /// A node's last response, if it is within [`REACHABLE_MS`].
     pub(crate) fn fresh(&self, node: NodeId, boottime_ms: i64) -> Option<PingResponse> {
         let nodes = self.lock();
         let beat = nodes.get(&node)?;
         (boottime_ms - beat.answered_at_ms <= REACHABLE_MS).then(|| beat.answer.clone())
     }
 
-    /// Whether a node has answered lately.
+    /// Whether a node has answered within [`REACHABLE_MS`].
     pub(crate) fn answers(&self, node: NodeId, boottime_ms: i64) -> bool {
         self.answered_at_ms(node).is_some_and(|at_ms| boottime_ms - at_ms <= REACHABLE_MS)
     }
 
-    /// Whether a node has just come or may just have gone, so that others need not have noticed.
+    /// Whether a node has just become reachable or may just have become unreachable, so that other nodes may not have
+    /// noticed yet.
     pub(crate) fn is_changing(&self, node: NodeId, boottime_ms: i64) -> bool {
         self.lock().get(&node).is_some_and(|beat| {
             let silent_ms = boottime_ms - beat.answered_at_ms;
@@ -70,17 +70,16 @@ impl Heartbeats {
         })
     }
 
-    /// How far a node had applied the log when it answered last, however long ago.
+    /// The applied index in a node's last response, however old.
     pub(crate) fn applied_index(&self, node: NodeId) -> Option<u64> {
         self.lock().get(&node).map(|beat| beat.answer.applied_index)
     }
 
-    /// When a node answered last.
     pub(crate) fn answered_at_ms(&self, node: NodeId) -> Option<i64> {
         self.lock().get(&node).map(|beat| beat.answered_at_ms)
     }
 
-    /// Every digest that is remembered, by entry.
+    /// All cached state digests, by log index.
     pub(crate) fn digests(&self) -> BTreeMap<u64, Vec<(NodeId, StateDigest)>> {
         let mut by_index: BTreeMap<u64, Vec<_>> = BTreeMap::new();
         for (node, beat) in &*self.lock() {

@@ -1,6 +1,6 @@
-//! A voter makes itself known to a node that is new, or that was away when the voter got its vote. That node believes
-//! the voters of the genesis file and follows the proofs from there, so it need not trust the voter's word. Without
-//! this, the two might be the majority and yet not find each other.
+//! A voter proves its vote to a node that is new, or that was unreachable when the voter was given the vote. That node
+//! trusts the voters of the genesis file and follows the chain of proofs from there, so it need not trust the voter's
+//! claim. Without this, the two could form a quorum and still refuse each other.
 
 use strongroom_custody::organisation::restore::{self, RestorePlan};
 use strongroom_engine::{
@@ -22,19 +22,19 @@ use strongroom_types::{
 
 use crate::node::Node;
 
-/// Begins the text that a cosigner key signs here, so that the signature fits nothing else.
+/// Domain separator for the cosigner key's signature, so that it is valid for nothing else.
 const DOMAIN: &[u8] = b"strongroom introduction v1\n";
 
-/// A voter that proved itself, and how many replacements lead to it: rows that know as many say as much.
+/// A voter that proved its vote, and the number of voter changes in its proof. Rows with as many changes supersede it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Introduced {
     pub(crate) row: NodeRow,
     pub(crate) changes: usize,
-    /// How the cluster began anew last, where it did.
+    /// The plan of the latest restore, if there was one.
     pub(crate) restored: Option<RestorePlan>,
 }
 
-/// What this node shows, where it votes and not since the genesis.
+/// This node's introduction; `None` unless it is a voter and the voters have changed since genesis.
 pub(crate) fn of(node: &Node) -> Result<Option<IntroduceRequest>, Refusal> {
     let view = node.metastore.view();
     let rows = view.rows();
@@ -62,7 +62,7 @@ pub(crate) fn of(node: &Node) -> Result<Option<IntroduceRequest>, Refusal> {
     }))
 }
 
-/// The voter that shows itself with the certificate of `key`.
+/// Verifies the introduction of a voter that calls with the certificate of `key`.
 pub(crate) fn verify(
     genesis: &Genesis,
     rows: &dyn Rows,
@@ -90,7 +90,7 @@ pub(crate) fn verify(
     let first = Policy::parse_canonical(&genesis.create.cluster.policy).map_err(|error| broken(&error))?;
     let policy = succession::follow(first, shown).map_err(|error| refused(error.to_string()))?;
     let signed = message(genesis, &request.node_row_cbor);
-    // A voter's key is named after it: with its own it cannot be shown as another node.
+    // A voter's key is named after its node, so a voter cannot use its own key to pose as another node.
     let is_own = |cosigner: &VerifierKey| policy.origin().of_voter(row.id).is_ok_and(|name| name == *cosigner.name());
     let is_voter = |cosigner: VerifierKey| {
         is_own(&cosigner)
@@ -106,7 +106,7 @@ pub(crate) fn verify(
     Ok(Introduced { row, changes, restored })
 }
 
-/// Whether no other known node has the id or one of the keys of this one. A node's id and keys never change.
+/// Whether no other known node has `row`'s id or one of its keys. A node's id and keys never change.
 fn is_itself(genesis: &Genesis, rows: &dyn Rows, row: &NodeRow) -> Result<bool, Refusal> {
     let registered = read::nodes(rows).map_err(|error| broken(&error))?;
     let known = registered.into_iter().map(|node| (node.id, node.peer_key, node.cosigner_vkey));

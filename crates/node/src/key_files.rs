@@ -1,5 +1,5 @@
-//! Key-encryption keys that came with rotations. Each is a file `kek-NAME` beside the guard, where the node may write. No key is
-//! ever put in the place of another, and none is deleted.
+//! Key-encryption keys added by rotations. Each is a file `kek-NAME` beside the guard, where the node may write. No key
+//! is ever overwritten or deleted.
 
 use std::{
     io,
@@ -17,13 +17,13 @@ use crate::{Config, keys::read_secret, offline};
 
 const PREFIX: &str = "kek-";
 
-/// Keeps a key beside the guard; durable when it returns.
+/// Durably stores a key beside the guard.
 pub fn put(guard: &Path, kek: &KeyEncryptionKey) -> Result<(), PkiError> {
     let text = Zeroizing::new(hex::encode(kek.expose()));
     pki::write_secret(&guard.with_file_name(format!("{PREFIX}{}", kek.id())), text.as_bytes())
 }
 
-/// Every key that is kept. A file that is damaged is left out: a voter gets that key again from the others.
+/// Reads every stored key. A damaged file is skipped: a voter fetches that key again from the other voters.
 pub fn read(config: &Config) -> anyhow::Result<Vec<KeyEncryptionKey>> {
     let folder = config.keys.guard.with_file_name(".");
     let entries = match std::fs::read_dir(&folder) {
@@ -37,13 +37,13 @@ pub fn read(config: &Config) -> anyhow::Result<Vec<KeyEncryptionKey>> {
     Ok(entries.flatten().filter_map(|entry| key(entry.path())).collect())
 }
 
-/// The key in force by the metadata of a node that does not run. `first` is the file that its configuration names.
+/// The key in force according to a stopped node's metadata. `first` is the key file that its configuration names.
 ///
 /// # Errors
-/// Where the metadata does not open, or the key is not on this machine.
+/// Fails if the metadata does not open, or the key is not on this machine.
 pub fn in_force(config: &Config, first: &Path) -> anyhow::Result<KeyEncryptionKey> {
     let ring = ring(config, first)?;
-    // Whoever uses the only key finds out whether it fits.
+    // With only one key there is no choice, and a wrong key shows when the caller uses it.
     if let [only] = ring.held().as_slice() {
         return Ok(only.clone());
     }

@@ -1,4 +1,4 @@
-//! Secrets from their files, and the signing of clock readings and of what this node says of its disks and replica.
+//! Reads secret files, and signs clock readings and this node's statements about its disks and replica.
 
 use std::{
     os::unix::fs::PermissionsExt,
@@ -13,7 +13,6 @@ use strongroom_ledger::VerifierKey;
 use strongroom_types::{NodeId, ToMessage};
 use zeroize::Zeroizing;
 
-/// Why a secret could not be used.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub(crate) enum KeyFileError {
     #[message("file-unreadable-with-error", path, error = source)]
@@ -39,7 +38,7 @@ pub(crate) fn read_secret(path: &Path) -> Result<Zeroizing<[u8; 32]>, KeyFileErr
     Ok(bytes)
 }
 
-/// Signs what this node's clocks say.
+/// Signs this node's clock readings and statements.
 pub(crate) struct ClockKey {
     pair: Ed25519KeyPair,
 }
@@ -54,12 +53,13 @@ impl ClockKey {
         self.pair.public_key().as_ref() == vkey.public()
     }
 
-    /// Signs a statement of this node. Its first bytes are a domain of its own, so that it passes for nothing else.
+    /// Signs a statement of this node. The statement must begin with its own domain separator, so that the signature is
+    /// valid for nothing else.
     pub(crate) fn sign(&self, statement: &[u8]) -> Vec<u8> {
         self.pair.sign(statement).as_ref().to_vec()
     }
 
-    /// What the clocks say now, signed, for the tick that follows `tick` others.
+    /// A signed reading of the clocks, for the tick after the first `tick` ticks.
     pub(crate) fn read(&self, node: NodeId, system: &System, tick: u64) -> Vec<u8> {
         let clock = &system.clock;
         let (boot_id, boottime_ms, wall) = (clock.boot_id(), clock.boottime_ms(), clock.wall());

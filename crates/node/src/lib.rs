@@ -1,9 +1,9 @@
 //! The storage node: configuration, wiring, thin gRPC handlers, background jobs, metrics, shutdown.
 //!
-//! It has no rules of its own. What may be done is decided in `apply` (custody and topology), what may be read by
-//! `custody::registers::access`; how bytes come in and go out is the engine's. This crate parses what comes over the wire, passes
-//! it on, and answers. It promises that every refusal becomes a record, that every loop it starts has an owner which
-//! notices its end, and that a node whose state cannot be trusted aborts instead of answering.
+//! This crate has no rules of its own. `apply` (custody and topology) authorizes changes, `custody::registers::access`
+//! authorizes reads, and the engine moves the bytes. This crate parses requests, passes them on, and answers. It
+//! guarantees that every refusal by a rule is recorded, that every loop it starts has an owner which notices its exit,
+//! and that a node whose state cannot be trusted aborts instead of answering.
 //!
 //! ```text
 //!  client port ─ unknown-call guard ─ handlers ─ engine ─┬─ shards: own disks, peers over mTLS

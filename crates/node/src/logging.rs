@@ -1,21 +1,20 @@
 //! Structured logs to stderr. Audit is not logging: custody records come from `apply`, never from here.
 //!
-//! `STRONGROOM_LOG` filters as `tracing` does (default `info` without openraft's own), `STRONGROOM_LOG_FORMAT` is `text` or `json`. ERROR means
-//! that a human must look.
+//! `STRONGROOM_LOG` filters as `tracing` does (default `info` without openraft's own), `STRONGROOM_LOG_FORMAT` is
+//! `text` or `json`. ERROR means that a human must look.
 
 use tracing_subscriber::{EnvFilter, fmt};
 
-/// How lines look.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogFormat {
     /// For people.
     Text,
-    /// For machines: one object a line.
+    /// For machines: one object per line.
     Json,
 }
 
 impl LogFormat {
-    /// As `STRONGROOM_LOG_FORMAT` says; text where it says nothing.
+    /// Reads `STRONGROOM_LOG_FORMAT`; the default is text.
     #[must_use]
     pub fn from_env() -> Self {
         match std::env::var("STRONGROOM_LOG_FORMAT").as_deref() {
@@ -25,14 +24,14 @@ impl LogFormat {
     }
 }
 
-/// openraft calls each message to a node that is down an error; pings tell of such nodes once, and what is fatal to
-/// Raft comes through the metastore.
+/// openraft logs an error for every message to a node that is down. The pings job reports such a node once, and fatal
+/// Raft errors arrive through the metastore.
 const DEFAULT_FILTER: &str = "info,openraft=off";
 
 /// Starts logging, once in a process; a second call changes nothing.
 pub fn start(format: LogFormat) {
     let filter = EnvFilter::try_from_env("STRONGROOM_LOG").unwrap_or_else(|_| EnvFilter::new(DEFAULT_FILTER));
-    // A line that finds no room is lost. To say so on stderr, where it found none, would panic and end the node.
+    // A line that cannot be written is dropped. Reporting that on the same full stderr would panic and stop the node.
     let lines = fmt().with_env_filter(filter).with_writer(std::io::stderr).log_internal_errors(false);
     // If a subscriber was set before, it stays.
     let _ = match format {
@@ -53,7 +52,7 @@ mod tests {
 
     const INSIDE: &str = "STRONGROOM_TEST_FULL_LOG";
 
-    /// Runs itself again, with a log whose disk is full.
+    /// The test reruns itself with stderr on a full disk.
     #[test]
     fn a_log_without_room_ends_nothing() {
         if env::var_os(INSIDE).is_some() {

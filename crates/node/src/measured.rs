@@ -1,4 +1,4 @@
-//! This node's disks, with a stopwatch.
+//! This node's disks, with metrics for puts and gets.
 
 use std::{
     sync::{
@@ -16,13 +16,13 @@ use strongroom_types::DiskId;
 
 use crate::metrics;
 
-/// Footage that was written this long ago still counts as coming in.
+/// The disks count as taking uploads for this long after a put.
 const WRITTEN: Duration = Duration::from_millis(300);
 
 /// [`LocalShards`] whose puts and gets are measured.
 pub(crate) struct MeasuredShards(pub(crate) Arc<LocalShards>, LastPut);
 
-/// When a shard was put last, in milliseconds since the first one.
+/// The time of the last put, in milliseconds since the `Instant`; 0 before the first put.
 struct LastPut(Instant, AtomicU64);
 
 impl LastPut {
@@ -36,7 +36,7 @@ impl MeasuredShards {
         Self(disks, LastPut(Instant::now(), AtomicU64::new(0)))
     }
 
-    /// Whether footage comes in to these disks now. What is repaired or moved is put past here.
+    /// Whether uploads are writing to these disks now. Repairs and moves bypass this wrapper and do not count.
     pub(crate) fn is_written(&self) -> bool {
         let last = self.1.1.load(Ordering::Relaxed);
         last > 0 && u128::from(self.1.now_ms().saturating_sub(last)) < WRITTEN.as_millis()

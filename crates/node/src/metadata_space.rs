@@ -1,6 +1,6 @@
-//! Room for the metadata. A voter whose log cannot be written ends, and all voters fill up alike. So commands that need
-//! more room are refused before that, by whichever node is asked. This goes by what the voters say of their disks. That
-//! is not part of the cluster's state, and decides nothing in `apply`.
+//! Free space for the metadata. A voter that cannot write its log stops, and all voters fill up at the same rate. So
+//! any node refuses commands that need more space before that happens, based on the free space that the voters report.
+//! These reports are not part of the cluster's state, and decide nothing in `apply`.
 //!
 //! ```text
 //!  free on a majority of the voters    1 GiB              512 MiB            0
@@ -8,8 +8,8 @@
 //!                                         │                   │  frees space  │
 //! ```
 //!
-//! A reserve lies beside the databases: a file that only takes up space. A node that finds no room when it starts
-//! deletes it, so that it can open the databases, take part, and be mended. The file is made again when there is room.
+//! A reserve file beside the databases only takes up space. A node that starts on a full disk deletes it, so that it
+//! can open the databases, take part in Raft, and be fixed. The file is recreated when there is space.
 
 use std::{
     fs::{self, File},
@@ -27,7 +27,7 @@ use strongroom_shardstore::{allocate, space};
 use strongroom_types::{ItemId, NodeId, Reason, Refusal, SessionId, UploadEpoch, limits, msg};
 
 const RESERVE_FILE: &str = "reserve";
-/// With less than this even an open database can do nothing.
+/// With less free space than this the databases cannot work, so the node does not start.
 const START_BYTES_MIN: u64 = 16 << 20;
 
 /// The file system of this node's metadata.
@@ -36,12 +36,12 @@ pub(crate) struct MetadataSpace {
 }
 
 impl MetadataSpace {
-    /// Makes room for a start, out of the reserve where there is no other.
+    /// Checks that there is space to start, and deletes the reserve if needed.
     pub(crate) fn open(folder: &Path) -> anyhow::Result<Self> {
         let room = Self { folder: folder.to_owned() };
         let failed = || format!("could not look for room in {}", folder.display());
         if !folder.is_dir() {
-            // A new node. The metadata makes its folder itself, durably, and the reserve comes later.
+            // A new node. The metastore creates its folder itself, durably, and the reserve is created later.
             return Ok(room);
         }
         if room.free_bytes().with_context(failed)? < limits::METADATA_RESERVE_BYTES
@@ -61,12 +61,12 @@ impl MetadataSpace {
         Ok(room)
     }
 
-    /// Bytes that the metadata can still take, without the reserve.
+    /// Free bytes for the metadata, not counting the reserve.
     pub(crate) fn free_bytes(&self) -> io::Result<u64> {
         Ok(space(&self.folder)?.available_bytes)
     }
 
-    /// Earlier metadata that a restore or a migration has set aside. It holds item keys, and no disposal reaches it.
+    /// Old metadata folders that a restore or a migration left. They hold item keys, and no disposal reaches them.
     pub(crate) fn old_folders(&self) -> io::Result<Vec<String>> {
         let (Some(parent), Some(name)) = (self.folder.parent(), self.folder.file_name()) else { return Ok(Vec::new()) };
         let (beginning, mut found) = (format!("{}-", name.to_string_lossy()), Vec::new());
@@ -79,7 +79,7 @@ impl MetadataSpace {
         Ok(found)
     }
 
-    /// Lays the reserve aside again once there is room for it and as much besides.
+    /// Recreates the reserve once twice its size is free.
     pub(crate) fn keep_reserve(&self) {
         let path = self.folder.join(RESERVE_FILE);
         let is_whole = fs::metadata(&path).is_ok_and(|file| file.len() == limits::METADATA_RESERVE_BYTES);
@@ -97,7 +97,7 @@ impl MetadataSpace {
         }
     }
 
-    /// Gives the reserve up; whether there was one.
+    /// Deletes the reserve, and returns whether there was one.
     fn release(&self) -> io::Result<bool> {
         match fs::remove_file(self.folder.join(RESERVE_FILE)) {
             Ok(()) => Ok(true),
@@ -107,27 +107,27 @@ impl MetadataSpace {
     }
 }
 
-/// What the voters have room for, as far as this node knows. Clones share it.
+/// The voters' free metadata space, as far as this node knows. Clones share the state.
 #[derive(Clone, Default)]
 pub(crate) struct VotersSpace(Arc<Mutex<Known>>);
 
 #[derive(Default)]
 struct Known {
-    /// Bytes that are free on a majority of the voters, where that is little.
+    /// Bytes that are free on a majority of the voters, if that is less than an upload needs.
     short_bytes: Option<u64>,
     /// The voters with less than an upload needs.
     short: Vec<NodeId>,
 }
 
 impl VotersSpace {
-    /// Takes note of what each of the voters says; nothing of those that do not answer or do not say.
+    /// Records each voter's free bytes; `None` for a voter that is unreachable or does not report them.
     pub(crate) fn note(&self, free_bytes: &[(NodeId, Option<u64>)]) {
         let majority = free_bytes.len() / 2 + 1;
         let is_short = |free: &u64| *free < limits::METADATA_ROOM_FOR_UPLOADS;
         let short = free_bytes.iter().filter(|(_, free)| free.as_ref().is_some_and(is_short)).map(|(node, _)| *node);
         let mut said: Vec<_> = free_bytes.iter().filter_map(|(_, free)| *free).collect();
         said.sort_unstable_by(|a, b| b.cmp(a));
-        // Without a majority that answers nothing is committed anyway, and that is what callers are to hear.
+        // If no majority answers, nothing commits anyway, and callers should get that error instead.
         let now = Known { short_bytes: said.get(majority - 1).copied().filter(is_short), short: short.collect() };
         let mut known = self.lock();
         if now.short_bytes.is_some() != known.short_bytes.is_some() {
@@ -138,7 +138,7 @@ impl VotersSpace {
     }
 
     fn lock(&self) -> MutexGuard<'_, Known> {
-        // Whole after every step.
+        // Poisoning is harmless: every update leaves the state consistent.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -160,14 +160,14 @@ impl VotersSpace {
     }
 }
 
-/// What must be free on a majority of the voters for a command to be let in.
+/// The bytes that must be free on a majority of the voters for a command to be accepted.
 fn needed(actor: &Actor, command: &Command) -> u64 {
     let Command::Custody(act) = command else { return 0 };
     if matches!(act, Act::OpenUpload(_) | Act::SealOriginal(_)) {
         return limits::METADATA_ROOM_FOR_UPLOADS;
     }
     let is_upload = matches!(act, Act::ResumeUpload(_) | Act::CommitProgress(_) | Act::Seal(_));
-    // What gives space back, and what takes rights away.
+    // Commands that free space or revoke rights, and the logins and changes of nodes and quotas that operators need.
     let always = matches!(
         act,
         Act::ProposeDisposal(_)
@@ -199,7 +199,7 @@ fn needed(actor: &Actor, command: &Command) -> u64 {
     }
 }
 
-/// The catalog as clients reach it.
+/// The catalog for client calls: it refuses commands when the voters are short of metadata space.
 pub(crate) struct Door {
     pub(crate) catalog: Arc<dyn Catalog>,
     pub(crate) room: VotersSpace,

@@ -1,4 +1,4 @@
-//! What operators watch, as Prometheus text on a port of its own. Names and labels hold no content of evidence.
+//! Prometheus metrics, served on their own port. Names and labels hold no content of evidence.
 #![allow(clippy::cast_precision_loss, reason = "a gauge is a float, and what is shown stays far below 2^53")]
 
 use std::{
@@ -23,7 +23,7 @@ use crate::ready::Ready;
 /// Each line has a name without its prefix, and what the metric means.
 const HELP: &str = include_str!("metrics.txt");
 
-/// Seconds, for durations of shard operations.
+/// Histogram buckets for the durations of shard operations.
 const SECONDS: [f64; 10] = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0, 3.0, 10.0, 30.0];
 
 /// The recorder of this process, installed by the first node in it.
@@ -60,7 +60,7 @@ fn start_counters() {
     counter!("strongroom_shard_put_failures_total").increment(0);
 }
 
-/// Folds samples together. Without this they pile up as long as the metrics are not scraped.
+/// Drains histogram samples, which otherwise pile up while the metrics are not scraped.
 pub(crate) fn upkeep() {
     if let Some(handle) = install() {
         handle.run_upkeep();
@@ -123,38 +123,36 @@ pub(crate) fn shard_get(took: Duration, found: bool) {
     }
 }
 
-/// Bad shards that reading found on this node, by kind.
+/// Bad shards that reads on this node found, by kind.
 pub(crate) fn shard_faults(counts: &BTreeMap<FaultKind, u64>) {
     for (kind, count) in counts {
         counter!("strongroom_shard_faults_total", "kind" => kind.name()).absolute(*count);
     }
 }
 
-/// Bytes that this node's metadata can still take.
 pub(crate) fn metadata_free(bytes: u64) {
     gauge!("strongroom_metadata_free_bytes").set(bytes as f64);
 }
 
-/// Shards that this node made good on its disks, and what it wrote for them.
+/// Shards that this node repaired on its disks, and the bytes written for them.
 pub(crate) fn mended(shards: u64, bytes: u64) {
     counter!("strongroom_shards_mended_total").increment(shards);
     counter!("strongroom_shard_bytes_mended_total").increment(bytes);
 }
 
-/// How long ago a disk was last looked through from one end to the other, or began to be for the first time.
+/// The time since a disk's last full scrub, or since its first scrub began.
 pub(crate) fn scrubbed(scrub: &ScrubRow, ago_ms: i64) {
     let disk = scrub.disk.to_string();
     gauge!("strongroom_scrub_age_seconds", "disk" => disk.clone()).set(ago_ms as f64 / 1000.0);
     gauge!("strongroom_scrub_shards", "disk" => disk).set(scrub.counts.shards as f64);
 }
 
-/// When a certificate of this node ends.
+/// When a certificate of this node expires.
 pub(crate) fn certificate_end(certificate: &'static str, not_after: UnixMillis) {
     gauge!("strongroom_certificate_end_timestamp_seconds", "certificate" => certificate)
         .set((not_after.0 / 1000) as f64);
 }
 
-/// When the newest complete backup began; 1970 where there is none.
 pub(crate) fn archive(name: &str, [waiting, lag_seconds, metadata_age_seconds, concerns]: [u64; 4]) {
     let archive = [("archive", name.to_owned())];
     gauge!("strongroom_archive_waiting_items", &archive).set(waiting as f64);
@@ -177,7 +175,7 @@ pub(crate) fn losses(lost_items: usize, is_frozen: bool) {
     gauge!("strongroom_disposal_frozen").set(f64::from(u8::from(is_frozen)));
 }
 
-/// A station as it reported last, and whether each concern holds.
+/// Exports a station's last report, and whether each concern holds.
 pub(crate) fn station(row: &StationRow, holds: impl Fn(Concern) -> bool) {
     let station = row.station.to_string();
     let set = |name: &'static str, value: f64| gauge!(name, "station" => station.clone()).set(value);
@@ -210,7 +208,7 @@ pub(crate) fn checkpoint_lag(lag_ms: i64) {
     gauge!("strongroom_checkpoint_lag_seconds").set(lag_ms as f64 / 1000.0);
 }
 
-/// None for a node that was removed.
+/// `answers` is `None` for a removed node.
 pub(crate) fn peer(peer: NodeId, answers: Option<bool>) {
     gauge!("strongroom_peer_reachable", "peer" => peer.to_string()).set(answers.map_or(f64::NAN, f64::from));
 }
@@ -231,7 +229,7 @@ pub(crate) fn quota(Standing { account, today_bytes, quota }: &Standing) {
     }
 }
 
-/// Counts a stream while it lasts.
+/// Counts a stream as open until this is dropped.
 pub(crate) struct OpenStream(&'static str);
 
 impl OpenStream {

@@ -43,13 +43,12 @@ use crate::{
     samples::Samples,
 };
 
-/// A running node.
 pub(crate) struct Node {
     pub(crate) id: NodeId,
     pub(crate) genesis: Genesis,
-    /// What this node tells the cluster of itself when it starts.
+    /// The registration that this node sends to the cluster when it starts.
     pub(crate) registration: Option<strongroom_topology::Registration>,
-    /// Whether this node voted before the cluster began anew, and begins without what it had.
+    /// Whether this node was a voter before a restore, and starts without its old metadata.
     pub(crate) begins_anew: bool,
     pub(crate) system: System,
     /// The clock of `system`.
@@ -61,34 +60,35 @@ pub(crate) struct Node {
     pub(crate) shards: Arc<Shards>,
     pub(crate) local: Arc<MeasuredShards>,
     pub(crate) channels: Channels,
-    /// What it shows clients, then what it shows nodes.
+    /// The server certificate, then the peer certificate.
     pub(crate) certificates: [Arc<CertificateFiles>; 2],
     pub(crate) renewing: Renewing,
-    /// The authorities of nodes as they were read at the start, in PEM.
+    /// The peer CAs as read at startup, in PEM.
     pub(crate) peers_pem: String,
-    /// The cluster's, which people compare.
+    /// The cluster fingerprint, which people compare.
     pub(crate) fingerprint: String,
     pub(crate) directory: Arc<Directory>,
     pub(crate) beats: Heartbeats,
     pub(crate) samples: Samples,
     pub(crate) clock_key: ClockKey,
     pub(crate) history: History,
-    /// Of a former voter that returns without metadata: the voters of now, and the index of the entry that names them.
+    /// Set on a former voter that returns without metadata: the current voters, and the index of the log entry that
+    /// names them.
     pub(crate) returning: std::sync::OnceLock<(std::collections::BTreeSet<NodeId>, u64)>,
     pub(crate) settled: Settled,
     pub(crate) proving: crate::jobs::ProofTurns,
     pub(crate) draw_shares: DrawShares,
     pub(crate) room: MetadataSpace,
     pub(crate) voters_room: VotersSpace,
-    /// Calls of nodes that are not registered yet.
+    /// The memory budget for calls of nodes that are not registered yet.
     pub(crate) joining: Arc<Budget>,
-    /// Slots that come here.
+    /// Slots that are moving to this node.
     pub(crate) arrivals: IncomingMoves,
     pub(crate) ready: Arc<Ready>,
 }
 
-/// Whether this node knows of everything that it has promised as a voter. An empty voter is a new one, or one that was
-/// wiped and would vote as if it had never voted: until it has asked the others, it takes no part.
+/// Whether this node is known to have lost none of its Raft state. A voter without metadata is either new or wiped, and
+/// a wiped voter would vote as if it had never voted. So it takes no part until it has asked the other nodes.
 #[derive(Debug, Default)]
 pub(crate) struct History(AtomicBool);
 
@@ -102,8 +102,8 @@ impl History {
     }
 }
 
-/// Whether this node's metadata was compared with its disks since the start, and continues what they have verified. Until
-/// then it may be metadata from before, and no client is answered from it.
+/// Whether this node has checked since startup that its ledger extends the checkpoints that its disks have verified.
+/// Until then the metadata may be a rolled-back copy, and no client is answered from it.
 #[derive(Debug, Default)]
 pub(crate) struct Settled(AtomicBool);
 
@@ -122,7 +122,7 @@ impl Node {
         self.metastore.metrics().role == RaftRole::Leader
     }
 
-    /// The time for alarms, as machines count it. A node that does not know the time goes by the newest tick.
+    /// The time for alarms, without a trial's time skips. A node that does not know the time uses the newest tick.
     pub(crate) fn known_wall(&self, rows: &dyn Rows) -> Result<UnixMillis, RowError> {
         if self.system.clock.is_confirmed() {
             return Ok(self.system.clock.wall());
@@ -134,7 +134,7 @@ impl Node {
         self.system.clock.boottime_ms()
     }
 
-    /// The metadata as this node has it, as the seam that everything above uses.
+    /// This node's metadata as the `Catalog` trait, which the layers above use.
     pub(crate) fn catalog(&self) -> Arc<dyn Catalog> {
         Arc::clone(&self.catalog) as Arc<dyn Catalog>
     }
@@ -154,7 +154,7 @@ impl Node {
         }
     }
 
-    /// Makes the shards of every other node reachable at its present address.
+    /// Connects to the shard store of every other node at its current address.
     pub(crate) fn connect_shards(&self) {
         for node in self.directory.others(self.id) {
             match self.channels.shards(node.id, &node.peer_address) {
@@ -167,19 +167,19 @@ impl Node {
         }
     }
 
-    /// The voters whose clocks the cluster has read, as far as this node knows.
+    /// The voters that have a clock reading in this replica.
     pub(crate) fn clocks_read(&self) -> Result<Vec<u64>, RowError> {
         let clock = clock::read(&*self.metastore.view().rows())?;
         Ok(clock.readings.iter().map(|reading| reading.node.0).collect())
     }
 
-    /// Nodes that were given a vote, or took part as voters, as far as this node knows. A vote that was approved counts: the
-    /// group may have followed already.
+    /// Nodes that were given a vote or took part as voters, as far as this node knows. An approved voter change counts,
+    /// because the Raft group may have made it already.
     pub(crate) fn have_voted(&self) -> Result<Vec<u64>, RowError> {
         let mut voted = self.clocks_read()?;
         let view = self.metastore.view();
         let rows = view.rows();
-        // What was promised before the cluster began anew binds nobody.
+        // Votes from before a restore no longer bind anybody.
         let restored = restore::last(&*rows)?;
         let counts = |row: &&VoterChangeRow| {
             let since = restored.as_ref().map(|restored| restored.seq);
@@ -198,14 +198,14 @@ impl Node {
         Ok(voted)
     }
 
-    /// The voters, as this node's log has them.
+    /// The voters according to this node's log.
     pub(crate) async fn known_voters(&self) -> Result<KnownVoters, Status> {
         let group = self.metastore.known_group().await.map_err(|error| Status::unavailable(error.to_string()))?;
         let addresses = &group.members.addresses;
         let voter =
             |node: &NodeId| Voter { node_id: node.0, peer_address: addresses.get(node).cloned().unwrap_or_default() };
         let voted = self.have_voted().map_err(|error| Status::internal(error.to_string()))?;
-        // A node that is silent now still has what it had applied.
+        // An unreachable node still has the entries that it had applied.
         let applied = |id: NodeId| match id == self.id {
             true => Some(*self.metastore.applied_watch().borrow()),
             false => self.beats.applied_index(id),
@@ -227,13 +227,13 @@ impl Node {
         })
     }
 
-    /// The other nodes that have not answered lately.
+    /// The other nodes that have not answered a recent ping.
     pub(crate) fn unreached(&self) -> Vec<NodeId> {
         let others = self.directory.others(self.id).into_iter().map(|row| row.id);
         others.filter(|id| !self.beats.answers(*id, self.boottime_ms())).collect()
     }
 
-    /// Brings this node's time in line with what the voters have said lately.
+    /// Updates this node's agreed time from the voters' recent readings.
     pub(crate) fn follow_clocks(&self) {
         let voters: Vec<_> = self.directory.nodes().iter().filter(|row| row.voter).map(|row| row.id).collect();
         let passed = strongroom_engine::machine::machine_time(&*self.metastore.view().rows()).unwrap_or_default();
@@ -246,7 +246,7 @@ impl Node {
         Ok(clock::read(&*self.metastore.view().rows())?.ticks)
     }
 
-    /// What this node's clocks say for the next tick, signed; nothing where it knows neither which one that is, nor the time.
+    /// This node's signed clock reading for the next tick; empty if either the tick's number or the time is unknown.
     pub(crate) fn reading(&self) -> Bytes {
         match self.ticks() {
             Ok(_) if !self.system.clock.is_confirmed() => Bytes::new(),
@@ -258,7 +258,7 @@ impl Node {
         }
     }
 
-    /// Whether a disk of this node was removed from the cluster. It is left out, whatever the configuration says.
+    /// Whether a disk of this node was removed from the cluster. Such a disk is not used, even if it is configured.
     pub(crate) fn is_removed(&self, disk: DiskId) -> bool {
         read::is_removed_disk(&*self.metastore.view().rows(), self.id, disk).unwrap_or_else(|error| {
             tracing::error!(%error, "rows could not be read");
@@ -266,7 +266,7 @@ impl Node {
         })
     }
 
-    /// How a disk is, as this node tells others.
+    /// A disk's status for a ping response.
     fn told(&self, stat: &DiskStat) -> PingDisk {
         let (state, why) = match self.is_removed(stat.disk) {
             true => (REMOVED, msg!("configured-disk-was-removed", path = stat.path).frozen()),
@@ -283,13 +283,13 @@ impl Node {
         }
     }
 
-    /// How this node is, as it tells others.
+    /// This node's status, as a ping response.
     pub(crate) fn ping(&self) -> PingResponse {
         let disks = self.local.stat();
         let (digest_index, _) = self.metastore.state_digest();
-        // None before the first entry, which others would take for that after it.
+        // There is no digest before the first entry: other nodes would mistake it for the digest after that entry.
         let digest = self.metastore.digest_at(digest_index);
-        // The reading is what the others remember of a voter, so one that may have forgotten shows none.
+        // Other nodes remember a voter by its readings, so a voter that may have lost its state sends none.
         let votes = self.history.is_known() && self.directory.node(self.id).is_some_and(|node| node.voter);
         PingResponse {
             node_id: self.id.0,
@@ -308,7 +308,7 @@ impl Node {
             voters: None,
             follows_caller: false,
             restored: false,
-            // 0 would say nothing.
+            // 0 would mean "not reported".
             metadata_free_bytes: self.room.free_bytes().map_or(0, |free| free.max(1)),
             old_metadata: self.room.old_folders().unwrap_or_default(),
             moves: self.arrivals.told(),
@@ -323,15 +323,14 @@ impl Node {
     }
 }
 
-/// A disk that takes shards says so with this word.
+/// The state name of a disk that accepts shards.
 pub(crate) const IN_SERVICE: &str = "in-service";
-/// One without room.
 pub(crate) const FULL: &str = "full";
-/// A disk that did not open, or that a write failed on, says so with this word.
+/// The state name of a disk that did not open, or on which a write failed.
 pub(crate) const FAILED: &str = "failed";
-/// One that was removed from the cluster, and is still in its node's configuration.
+/// The state name of a disk that was removed from the cluster but is still in its node's configuration.
 pub(crate) const REMOVED: &str = "removed";
-/// One whose index is being built: it is not read meanwhile.
+/// The state name of a disk whose index is being rebuilt. It serves no reads meanwhile.
 pub(crate) const REBUILDING: &str = "rebuilding";
 
 const fn state_name(state: &DiskState) -> &'static str {
@@ -343,7 +342,7 @@ const fn state_name(state: &DiskState) -> &'static str {
     }
 }
 
-/// What keeps a disk from taking shards, and where it is on its machine.
+/// Why a disk accepts no shards, with its path.
 fn why(stat: &DiskStat) -> String {
     let path = stat.path.display();
     match &stat.state {

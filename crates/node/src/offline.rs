@@ -1,9 +1,10 @@
-//! What is done with a node that does not run: it says what it holds, and a cluster that lost most of its voters begins anew with it.
+//! Operations on a stopped node: a survey of its state, and the restore of a cluster that lost most of its voters.
 //!
 //! ```text
-//!  survey of each node ─▶ plan, on the node that has the newest metadata ─▶ two people sign ─▶ that node begins the new group
+//!  survey of each node ─▶ plan, on the node with the newest metadata ─▶ two people sign ─▶ it starts the new group
 //! ```
-//! Nothing here changes what a node holds but [`begin`], and that in one write.
+//!
+//! Of the functions in this file, only [`begin`] changes a node's state, and it does so in one write.
 
 pub mod archive;
 pub mod backup;
@@ -35,56 +36,56 @@ use strongroom_types::{
 
 use crate::{Config, run};
 
-/// Begins the text that a clock key signs here, so that the signature fits nothing else.
+/// Domain separator for the clock key's signature, so that it is valid for nothing else.
 const DOMAIN: &[u8] = b"strongroom survey v1\n";
-/// A group that lost its majority begins again with so many voters, where there are as many nodes.
+/// A restored group starts with this many voters if enough nodes qualify, and otherwise with one.
 const VOTERS: usize = 3;
 
-/// What a node that does not run holds.
+/// An inventory of a stopped node.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Survey {
     #[n(0)]
     pub cluster: ClusterId,
     #[n(1)]
     pub node: NodeId,
-    /// Its metadata; none where it is gone or does not open.
+    /// `None` if the metadata is missing or does not open.
     #[n(2)]
     pub metadata: Option<Held>,
-    /// Why there is none.
+    /// Why `metadata` is `None`.
     #[n(3)]
     pub trouble: String,
-    /// Ledgers that this node has answered for, or that its disks have verified.
+    /// The ledger heads that this node has cosigned, or that its disks have verified.
     #[n(4)]
     pub known: Vec<KnownLedger>,
-    /// What is sealed for this key, this node alone can read.
+    /// A public key: only this node can read data encrypted to it.
     #[cbor(n(5), with = "minicbor::bytes")]
     pub sealing_key: [u8; 32],
-    /// The newest term that its guard knows, which may be of a group whose metadata is gone.
+    /// The newest term in the node's guard, which may belong to a group whose metadata is gone.
     #[n(6)]
     pub term: u64,
 }
 
-/// The metadata of a node.
+/// The extent of a node's metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Held {
-    /// Last entry of its log: where this is the latest, there is nothing newer.
+    /// The last log entry. The node with the latest one has the newest metadata.
     #[n(0)]
     pub end: LogEnd,
-    /// The newest term that it has heard of.
+    /// The newest term that the node has seen.
     #[n(1)]
     pub term: u64,
-    /// Up to which entry its log was purged.
+    /// The index up to which the log was purged.
     #[n(2)]
     pub purged: u64,
-    /// Records of its ledger once the whole log is applied.
+    /// The number of ledger records once the whole log is applied.
     #[n(3)]
     pub records: u64,
 }
 
-/// A ledger that somebody has verified.
+/// A ledger head that a node or a disk has verified, or that a checkpoint holds.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct KnownLedger {
-    /// Who.
+    /// The node, disk or checkpoint.
     #[n(0)]
     pub by: String,
     #[n(1)]
@@ -101,10 +102,10 @@ struct Signed {
     signature: ByteVec,
 }
 
-/// Looks at a node that does not run. The survey is signed with its clock key.
+/// Surveys a stopped node, and signs the survey with its clock key.
 ///
 /// # Errors
-/// Where the node runs, or its configuration is not that of a node.
+/// Fails if the node is running or its configuration is invalid.
 pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey, Vec<u8>)> {
     let genesis = run::read_genesis(&config.genesis)?;
     let registration = config.registration.as_deref().map(run::read_registration).transpose()?;
@@ -151,10 +152,10 @@ pub(crate) fn open(config: &Config) -> Result<Option<Replica>, OpenError> {
     }
 }
 
-/// Whether a backup was loaded on a node that holds more than its own metadata does.
+/// Whether the node has a loaded backup that is newer than its own metadata.
 ///
 /// # Errors
-/// Where the node runs, or what was loaded does not open.
+/// Fails if the node is running, or the loaded backup does not open.
 pub fn has_newer_backup(config: &Config) -> Result<bool, OpenError> {
     let own = match open_own(config) {
         Err(error @ OpenError::Store(StoreError::InUse)) => return Err(error),
@@ -177,45 +178,44 @@ fn held(replica: &Replica) -> anyhow::Result<Option<Held>> {
     Ok(Some(Held { end, term: replica.term()?, purged: replica.purged_index(), records }))
 }
 
-/// What a plan is made of.
+/// The inputs of a restore plan.
 pub struct Wanted {
-    /// Surveys of other nodes, as they came.
+    /// Signed surveys of other nodes, not yet verified.
     pub surveys: Vec<Vec<u8>>,
-    /// Who is to vote; none leaves it to this function.
+    /// The new voters; if empty, [`plan`] chooses them.
     pub voters: Vec<NodeId>,
     /// Checkpoints that were kept elsewhere.
     pub checkpoints: Vec<(String, Vec<u8>)>,
     pub kek: KeyEncryptionKey,
     pub reason: String,
-    /// Drawn for this plan.
+    /// A random key for this plan.
     pub key: IdempotencyKey,
 }
 
-/// A plan, and what people want to know of it.
+/// A restore plan, with the details to show to people.
 pub struct Planned {
     pub cluster: ClusterId,
-    /// Nobody has signed it yet.
+    /// Not signed yet.
     pub order: RestoreOrder,
-    /// Who votes from then on, with the key that each opens letters with.
+    /// The new voters, each with its sealing key.
     pub voters: Vec<(NodeId, [u8; 32])>,
-    /// Every node that was looked at.
+    /// The surveys of all nodes, this one included.
     pub surveys: Vec<Survey>,
-    /// Who knows of the longest ledger, where this one does not have all of it.
+    /// The node, disk or checkpoint that knows the longest ledger, if that is longer than the restored one.
     pub missed_by: Option<String>,
 }
 
-/// Where a plan has to be made.
+/// A plan, or the node on which it must be made.
 pub enum Planning {
-    /// Here, and this is it.
     Here(Box<Planned>),
-    /// On this node, which holds more. What is sealed for this key, it alone can read.
+    /// The node that has newer metadata, and its sealing key.
     There(NodeId, [u8; 32]),
 }
 
-/// Plans that the cluster begins anew with what this node holds. Nothing is changed.
+/// Plans a restore from this node's metadata, or names the node that has newer metadata. Changes nothing.
 ///
 /// # Errors
-/// Where another node holds more, somebody has verified another ledger, or keys do not fit.
+/// Fails if a node, disk or checkpoint has a forked ledger, or the keys do not fit.
 pub fn plan(config: &Config, sealing_key: [u8; 32], wanted: Wanted) -> anyhow::Result<Planning> {
     let (own, signed) = survey(config, sealing_key)?;
     let Some(newest) = own.metadata else {
@@ -281,13 +281,13 @@ fn planned(
     Ok(Planning::Here(Box::new(Planned { cluster: own.cluster, order, voters, surveys, missed_by })))
 }
 
-/// A survey, where the node that it is of signed it.
+/// Decodes a survey, and verifies that the surveyed node signed it.
 fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey> {
     let signed: Signed = minicbor::decode(form).context(msg!("restore-survey-unreadable").into_error())?;
     let survey: Survey = minicbor::decode(&signed.survey).context(msg!("restore-survey-unreadable").into_error())?;
     ensure!(survey.cluster == own.cluster, msg!("restore-survey-of-other-cluster", node = survey.node).into_error());
     let Some(row) = read::node(rows, survey.node)? else {
-        // It may have joined after this state. Its word cannot be checked, so it gets no key and no vote.
+        // The node may have joined after this state. Its signature cannot be checked, so it gets no key and no vote.
         let end = |survey: &Survey| survey.metadata.map(|held| held.end);
         ensure!(survey.node != own.node, msg!("restore-planner-joined-after-backup", node = own.node).into_error());
         ensure!(end(&survey) <= end(own), msg!("restore-unknown-node-ahead", node = survey.node).into_error());
@@ -304,7 +304,8 @@ fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey
     Ok(survey)
 }
 
-/// The longest ledger that anybody knows of, and who does where this one is shorter. What is in both has to be the same.
+/// The size of the longest known ledger, and its source if it is longer than the local one. Fails if a known ledger
+/// that is no longer than the local one is not a prefix of it.
 fn longest(
     rows: &dyn Rows,
     head: TreeHead,
@@ -333,7 +334,7 @@ fn longest(
     Ok((longest, by))
 }
 
-/// Whether this key opens what is stored: with another one, all footage would be lost.
+/// Checks that this key unwraps the stored item keys: a restore with another key would lose all footage.
 fn opens_items(rows: &dyn Rows, kek: &KeyEncryptionKey) -> anyhow::Result<()> {
     let ring = KeyRing::new(kek.clone());
     if let Err(refusal) = ring.in_force(rows) {
@@ -347,7 +348,8 @@ fn opens_items(rows: &dyn Rows, kek: &KeyEncryptionKey) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Who votes: the node that has the newest metadata, and others that can follow it, in other districts where there are any.
+/// Chooses the voters: the node with the newest metadata, and nodes that can catch up from its log, in other districts
+/// if possible.
 fn choose(
     rows: &dyn Rows,
     first: NodeId,
@@ -357,7 +359,7 @@ fn choose(
 ) -> anyhow::Result<Vec<NodeId>> {
     let nodes = read::nodes(rows)?;
     let row = |node: NodeId| nodes.iter().find(|row| row.id == node && row.state == NodeState::InService);
-    // What is missing to one that is further behind has gone from the log, and a snapshot takes signatures of others.
+    // A node that is further behind needs purged entries, and a snapshot would need other voters' signatures.
     let follows = |survey: &&Survey| survey.metadata.is_some_and(|held| held.end.index >= newest.purged);
     let mut able: Vec<&NodeRow> = surveys.iter().filter(follows).filter_map(|survey| row(survey.node)).collect();
     if !wanted.is_empty() {
@@ -382,10 +384,10 @@ fn choose(
     Ok(chosen)
 }
 
-/// Begins the new group on this node, whose state it is. Said again, it changes nothing.
+/// Starts the new Raft group from this node's state. Idempotent.
 ///
 /// # Errors
-/// Where the order is not good for what this node holds.
+/// Fails if the order is not valid for this node's metadata.
 pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
     let plan = &order.plan;
     let replica = open(config)?.context(msg!("node-metadata-absent").into_error())?;
@@ -412,31 +414,28 @@ pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// How the metadata of a node stands to a plan.
+/// How a node's metadata compares with a restore plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// It has none.
+    /// The node has no metadata.
     Empty,
-    /// It knows that the cluster began anew.
+    /// The node has applied this restore or a later one.
     Knows,
-    /// It has what the plan goes on from, or less.
+    /// The node's log ends at or before the plan's last entry.
     Behind {
-        /// Whether it voted.
+        /// Whether the node was a voter.
         voted: bool,
     },
-    /// It has what the cluster will not have.
+    /// The node has entries that the restored cluster will not have.
     Ahead,
 }
 
-/// How the metadata of a node stands to a plan.
-///
-/// # Errors
-/// Where it does not open.
+/// Compares a node's metadata with a restore plan.
 pub fn standing(config: &Config, plan: &RestorePlan) -> anyhow::Result<Standing> {
     let Some(replica) = open(config)? else { return Ok(Standing::Empty) };
     let Some(end) = replica.end() else { return Ok(Standing::Empty) };
     let (known, voters) = replica.at_end(|rows| (rules::last(&*rows), read::voters(&*rows)))?;
-    // Of this order, or of a later one.
+    // The last restore is this one or a later one.
     if known?.is_some_and(|row| row.plan.key == plan.key || row.plan.next_term > plan.next_term) {
         return Ok(Standing::Knows);
     }
@@ -445,11 +444,8 @@ pub fn standing(config: &Config, plan: &RestorePlan) -> anyhow::Result<Standing>
     Ok(if end > planned { Standing::Ahead } else { Standing::Behind { voted } })
 }
 
-/// The disks of a node that cannot follow a plan: they believe voters that came after its state, or have verified more than those knew
-/// who signed it.
-///
-/// # Errors
-/// Where metadata that knows of the plan cannot be read.
+/// The disks of a node that cannot follow a plan: they trust voters that were appointed after the plan's state, or have
+/// verified a longer ledger than the plan's signers knew of.
 pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: Standing) -> anyhow::Result<Vec<PathBuf>> {
     let mut followed = vec![plan.policy.clone()];
     if standing == Standing::Knows {

@@ -1,5 +1,5 @@
-//! The services of the peer port. A caller is the node whose row names its certificate's key; anybody else is turned
-//! away, except from asking to be taken in.
+//! The services of the peer port. A caller is the node whose row names its certificate's key. Any other caller may only
+//! join or introduce itself.
 
 mod meta;
 
@@ -28,7 +28,6 @@ use crate::{
 /// Calls that a node may make before it is known here. Each brings its own proof.
 const BY_STRANGERS: [&str; 2] = ["/strongroom.peer.v1.MetaService/Join", "/strongroom.peer.v1.MetaService/Introduce"];
 
-/// Everything that the peer port answers.
 pub(crate) fn routes(node: &Arc<Node>, refusals: &Arc<Refusals>) -> Routes {
     let meta = meta::Meta { node: Arc::clone(node), refusals: Arc::clone(refusals) };
     let router: Router = Routes::new(MetaServiceServer::new(meta)).into_axum_router();
@@ -36,7 +35,7 @@ pub(crate) fn routes(node: &Arc<Node>, refusals: &Arc<Refusals>) -> Routes {
         .prepare()
 }
 
-/// This node's disks, for connections of other nodes that carry shards.
+/// Serves this node's disks on shard connections from other nodes.
 #[derive(Clone)]
 pub(crate) struct Shards {
     port: Arc<ShardPort>,
@@ -71,7 +70,7 @@ impl Shards {
     }
 }
 
-/// The node that calls, where it is one.
+/// The calling node, if it is a known one.
 #[derive(Clone, Copy, Debug)]
 struct CallingNode(NodeId);
 
@@ -105,7 +104,7 @@ async fn who_is_it(
     next.run(request).instrument(span).await
 }
 
-/// The node whose key this is, while its certificate is good: a connection may outlive that.
+/// The node that has this key, unless its certificate has expired: a connection may outlive its certificate.
 fn node_of(node: &Node, identity: &PeerIdentity) -> Option<NodeId> {
     if identity.certificate_not_after < node.clock.for_certificates() {
         tracing::warn!(subject = identity.subject, ended = %identity.certificate_not_after, "a peer's certificate has ended");

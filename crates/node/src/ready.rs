@@ -1,19 +1,19 @@
-//! Why a node does not serve yet, for whoever waits for it: `GET /health/ready` beside the metrics.
+//! The readiness probe, `GET /health/ready` on the metrics port. It says why a node does not serve yet.
 
 use std::sync::{Mutex, PoisonError};
 
 use axum::http::StatusCode;
 use strongroom_types::msg;
 
-/// Whether a node serves, and what it waits for.
+/// Whether a node serves, and if not, why.
 #[derive(Debug)]
 pub(crate) struct Ready(Mutex<State>);
 
 #[derive(Debug)]
 struct State {
-    /// None where it serves.
+    /// `None` while the node serves.
     waits_for: Option<String>,
-    /// What the cluster said when this node asked to be taken in.
+    /// The cluster's refusal of this node's request to join.
     turned_away: Option<String>,
 }
 
@@ -24,22 +24,22 @@ impl Default for Ready {
 }
 
 impl Ready {
-    /// Notes what the node waits for; nothing where it serves.
+    /// Sets the reason why the node is not ready; `None` when it serves.
     pub(crate) fn waits_for(&self, what: Option<String>) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).waits_for = what;
     }
 
-    /// Notes what was said to this node when it asked to be taken in; nothing once it is.
+    /// Sets the refusal of this node's request to join; `None` once it has joined.
     pub(crate) fn turned_away(&self, said: Option<String>) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).turned_away = said;
     }
 
-    /// Whether the cluster does not know this node: then no other node answers it.
+    /// Whether the cluster refused to let this node join. No other node answers it then.
     pub(crate) fn is_turned_away(&self) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).turned_away.is_some()
     }
 
-    /// The answer to whoever asks.
+    /// The probe's HTTP status and body.
     pub(crate) fn answer(&self) -> (StatusCode, String) {
         let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match (&state.waits_for, &state.turned_away) {

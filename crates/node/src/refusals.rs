@@ -1,8 +1,7 @@
-//! Refusals that are decided at the edge and so become records by way of a command (G9).
+//! Records refusals that are decided outside `apply`, by submitting a command for them (G9).
 //!
-//! Refusals of known callers go through a bounded queue: a caller who floods it waits. Refusals of callers without a
-//! known key are only counted. One record a minute says how many came from each address, so that strangers cannot flood
-//! the ledger.
+//! Refusals of known callers go through a bounded queue, so a caller who floods it waits. Refusals of callers without a
+//! known key are only counted: each address gets one record a minute, so that unknown callers cannot flood the ledger.
 
 use std::{
     collections::BTreeMap,
@@ -18,18 +17,18 @@ use strongroom_profile::act::Act;
 use strongroom_types::{ErrorKind, ItemId, KeyHash, NodeId, Reason, Refusal, msg};
 use tokio::sync::{mpsc, watch};
 
-/// Refusals that wait to be recorded.
+/// The most refusals that can wait to be recorded.
 const QUEUE: usize = 1024;
-/// Addresses that are counted apart in one minute; further ones are counted together.
+/// Addresses that are counted separately in one minute; further ones share a count.
 const SOURCES_MAX: usize = 1024;
 /// How often counts become records.
 const MINUTE: Duration = Duration::from_secs(60);
-/// A refusal that could not be committed is tried again after this, for as long as the node runs.
+/// The delay before retrying a refusal's commit. Retries go on for as long as the node runs.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
 /// Longest name of a call in a record.
 const CALL_CHARS_MAX: usize = 200;
 
-/// The way in for refusals.
+/// Collects refusals for [`record`].
 pub(crate) struct Refusals {
     queue: mpsc::Sender<NoteRefusal>,
     counted: Mutex<Counted>,
@@ -50,14 +49,14 @@ pub(crate) struct AtEdge<'a> {
     pub(crate) item: Option<ItemId>,
 }
 
-/// Why a call on the peer port was turned away.
+/// Why a call on the peer port was rejected.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum PeerFault {
-    /// The certificate is good, and no node has its key.
+    /// The certificate is valid, but no node has its key.
     Stranger,
     /// A node's registration came with another certificate.
     JoinsAsAnother,
-    /// It asked to be taken in, and two people have not approved it.
+    /// The node asked to join, and two people have not approved it.
     Unapproved,
 }
 
@@ -78,8 +77,9 @@ impl Refusals {
         (Arc::new(Self { queue, counted: Mutex::default() }), waiting)
     }
 
-    /// Notes a refusal of a caller whose key was proved. Waits where too many are waiting. What only asks for another
-    /// try or a mended request is no event of custody, nor is learning that an item is gone: any old list names some.
+    /// Queues the refusal of an authenticated caller, and waits if the queue is full. Only refusals by a rule are
+    /// custody events, not those that ask for a retry or a corrected request. Nor is showing a disposed item: any old
+    /// list names some.
     pub(crate) async fn note(&self, at: AtEdge<'_>, refusal: &Refusal) {
         let only_tells = (at.act, refusal.reason) == (Act::ItemShow, Reason::Disposed);
         if only_tells || refusal.reason.kind() != ErrorKind::RefusedByPolicy {
@@ -99,7 +99,7 @@ impl Refusals {
         }
     }
 
-    /// Counts a connection that did not come about.
+    /// Counts a failed TLS handshake.
     pub(crate) fn handshake(&self, refused: &RefusedHandshake) {
         let fault = match &refused.why {
             HandshakeFault::NoCertificate
@@ -107,7 +107,7 @@ impl Refusals {
             | HandshakeFault::WrongAuthority
             | HandshakeFault::TimedOut
             | HandshakeFault::Overloaded => refused.why.to_string(),
-            // Foreign text, of which there may be any amount.
+            // The error's own text is dropped, because its variety is unbounded.
             HandshakeFault::Other(_) => "the handshake failed".to_owned(),
         };
         self.count(&refused.source.to_string(), &fault);
@@ -118,12 +118,12 @@ impl Refusals {
         self.count(&source.to_string(), "a call by an unknown key");
     }
 
-    /// Counts a call that a certificate of a peer made which is no node's, or not the node's that it speaks of.
+    /// Counts a rejected call on the peer port.
     pub(crate) fn peer(&self, source: IpAddr, fault: PeerFault) {
         self.count(&source.to_string(), fault.text());
     }
 
-    /// Counts a call without a certificate that is good now.
+    /// Counts a call whose certificate, login or passkey is not valid.
     pub(crate) fn unauthenticated(&self, source: IpAddr, fault: &str) {
         self.count(&source.to_string(), fault);
     }
@@ -135,7 +135,7 @@ impl Refusals {
         *counted.sources.entry(source.to_owned()).or_default().entry(fault.to_owned()).or_default() += 1;
     }
 
-    /// One note for each address since the last time.
+    /// Takes the counts since the last call, as one note per address.
     fn take_counted(&self) -> Vec<NoteRefusal> {
         let sources = std::mem::take(&mut self.lock().sources);
         sources.into_iter().map(|(source, faults)| counted_note(source, &faults)).collect()
@@ -164,7 +164,7 @@ fn counted_note(source: String, faults: &BTreeMap<String, u64>) -> NoteRefusal {
     }
 }
 
-/// Makes records of refusals. When the node stops, what waits is recorded before this returns.
+/// Commits refusals as records. When the node stops, the queue is drained before this returns.
 pub(crate) async fn record(
     catalog: Arc<dyn Catalog>,
     node: NodeId,

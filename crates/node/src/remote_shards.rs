@@ -1,7 +1,7 @@
-//! Shards on another node's disks, and the one place where shards and their errors turn into messages and back.
+//! Shards on another node's disks, and the only conversion of shards and their errors to and from wire messages.
 //!
-//! Payloads are not copied. Each end compares crc32c with what it has in hand: the receiving store when a shard is
-//! put, this side when one is read. Each call has a deadline; what does not answer by then counts as unreachable.
+//! Payloads are not copied. The receiver verifies crc32c: the remote store on a put, this side on a get. Each call has
+//! a timeout, after which the node counts as unreachable.
 //!
 //! Scrubbing, listing, statistics and erasing are not offered between nodes, on purpose: each node does these to its
 //! own disks ([`strongroom_shardstore::DiskKeeper`]), and erases only against a permit that it has verified itself.
@@ -32,10 +32,10 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
-/// How long a call may take.
+/// The timeouts of shard calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShardDeadlines {
-    /// For a put, its sync included.
+    /// Includes the fsync.
     pub put: Duration,
     pub get: Duration,
 }
@@ -54,7 +54,7 @@ pub struct RemoteShards {
 }
 
 impl RemoteShards {
-    /// Over connections to that node's peer port.
+    /// `links` are connections to that node's peer port.
     #[must_use]
     pub const fn new(links: ShardLinks, deadlines: ShardDeadlines) -> Self {
         Self { links, deadlines }
@@ -103,16 +103,17 @@ fn strange(answer: &str) -> String {
     format!("it answered with {answer}, which was not asked for")
 }
 
-/// Shards of other nodes that are being received or stored at once, in bytes. More wait in their callers.
+/// The most bytes of other nodes' shards that are being received or stored at once. Further calls wait at the sender.
 const RECEIVED_BYTES_MAX: usize = 64 << 20;
-/// The same of one node: what a busy one has under way, so that one that sends nothing of what it announced stops no others.
+/// The same limit per peer, sized for a busy gateway, so that a peer that announces shards and sends none cannot block
+/// the others.
 const RECEIVED_OF_ONE_BYTES_MAX: usize = limits::GATEWAY_CHUNKS_IN_FLIGHT << 20;
-/// A call waits this long for that room; then its caller does without this node.
+/// A call waits this long for buffer space; then the connection is closed and the caller does without this node.
 const ROOM_TIMEOUT: Duration = Duration::from_secs(4);
-/// What one permit of that room stands for.
+/// The bytes per semaphore permit.
 const ROOM_UNIT: usize = 4096;
 
-/// This node's disks, as the other nodes reach them over the peer port.
+/// Serves this node's disks to other nodes over the peer port.
 pub struct ShardPort {
     store: Arc<dyn ShardStore>,
     room: Arc<Semaphore>,
@@ -120,17 +121,17 @@ pub struct ShardPort {
 }
 
 impl ShardPort {
-    /// In front of this node's own disks.
     #[must_use]
     pub fn new(store: Arc<dyn ShardStore>) -> Self {
         Self { store, room: Arc::new(Semaphore::new(RECEIVED_BYTES_MAX / ROOM_UNIT)), of_one: Mutex::default() }
     }
 
-    /// Answers the calls of a connection until the caller closes it or `stopped` is ready; a call under way is answered
-    /// first, unless its caller gives it up. `admits` is asked for each call before its shard is received: a node may be removed while its connection stands.
+    /// Answers the calls of a connection until the caller closes it or `stopped` is ready. A call in progress is
+    /// answered first, unless its caller hangs up. `admits` is checked for each call before its shard is received,
+    /// because a node may be removed while its connection is open.
     ///
     /// # Errors
-    /// Where the connection broke, or what came is no call.
+    /// Fails if the connection breaks or a call is malformed.
     pub async fn serve(
         &self,
         mut connection: TlsConnection,
@@ -149,14 +150,15 @@ impl ShardPort {
             let (call, payload) = shard_link::receive_call(&mut connection, lengths).await?;
             let (answer, payload) = tokio::select! {
                 answer = self.answer(call, payload) => answer,
-                // A caller says nothing before it has its answer: it has hung up. A disk that hangs keeps nobody's room.
+                // A caller sends nothing before its answer, so it has hung up. Returning frees its buffer space even if
+                // the disk hangs.
                 _ = connection.read_u8() => return Ok(()),
             };
             shard_link::send(&mut connection, &ShardAnswer { answer: Some(answer) }, payload).await?;
         }
     }
 
-    /// Room for a payload of this caller, for as long as what is returned is kept.
+    /// Reserves buffer space for this caller's payload until the permits are dropped.
     async fn make_room(&self, caller: KeyHash, bytes: usize) -> [OwnedSemaphorePermit; 2] {
         let of_one = {
             let mut all = self.of_one.lock().unwrap_or_else(PoisonError::into_inner);
@@ -205,7 +207,7 @@ impl std::fmt::Debug for ShardPort {
     }
 }
 
-/// A shard as a message and its bytes. The checksum is computed here where the sender has not.
+/// A shard as a message and its payload. Computes the checksum if the sender has not.
 fn put_message(shard: PutShard) -> (WirePut, Bytes) {
     let message = WirePut {
         disk_id: Bytes::copy_from_slice(shard.disk.as_bytes()),
@@ -300,7 +302,7 @@ fn get_fault(error: &GetError) -> Fault {
     }
 }
 
-/// What a fault says of a put. One that this version does not know means that the node could not be reached.
+/// Converts a fault to a put error. A fault that this version does not know counts as an unreachable node.
 fn put_error(disk: DiskId, address: ShardAddress, fault: &ShardFault) -> PutError {
     let known = || {
         Some(match fault.name.as_str() {
@@ -326,8 +328,8 @@ fn put_error(disk: DiskId, address: ShardAddress, fault: &ShardFault) -> PutErro
     known().unwrap_or_else(|| PutError::Unavailable { why: unknown(fault) })
 }
 
-/// What a fault says of a get. Corruption arrives as text: only the node that holds the bytes can tell more.
-/// A fault that this version does not know means that the node could not be reached.
+/// Converts a fault to a get error. Corruption arrives as text: only the node that holds the bytes can tell more. A
+/// fault that this version does not know counts as an unreachable node.
 fn get_error(disk: DiskId, address: ShardAddress, fault: &ShardFault) -> GetError {
     let known = || {
         Some(match fault.name.as_str() {
@@ -353,7 +355,7 @@ fn unknown(fault: &ShardFault) -> String {
     format!("it answered {:?} with {:?}", fault.name, fault.facts)
 }
 
-/// What went wrong, by name and facts. Disk and address stay behind: the caller knows which it asked for.
+/// An error on the wire, as a name and facts. Disk and address are omitted: the caller knows which it asked for.
 struct Fault(ShardFault);
 
 impl Fault {

@@ -1,4 +1,4 @@
-//! What nodes show clients ends soon, and voters renew it: the authority's key lies in a safe
+//! Server certificates are short-lived and voters renew them, because the CA's own key is kept offline
 //! (`docs/dev/design/identity.md`).
 
 use std::path::Path;
@@ -12,11 +12,11 @@ use strongroom_types::{NodeId, Reason, Refusal, UnixMillis, argument, msg};
 
 use crate::node::Node;
 
-/// What it takes to judge certificates for clients, and on voters to make them.
+/// The material for verifying server certificates and, on voters, for issuing them.
 pub(crate) struct Renewing {
-    /// The authorities of clients, in PEM.
+    /// The client CAs, in PEM.
     pub(crate) clients_pem: Vec<u8>,
-    /// None where this node holds no voter's keys.
+    /// `None` if this node holds no voter's keys.
     voter: Option<Renewal>,
 }
 
@@ -40,7 +40,8 @@ impl Renewing {
 }
 
 impl Node {
-    /// The certificate that follows what a node shows clients now, for its new key. Its record is committed first, and refused for a node that was removed.
+    /// Issues the successor of a node's server certificate `shown`, for its new key. The record is committed before the
+    /// certificate is returned, and is refused for a removed node.
     pub(crate) async fn renew(&self, node: NodeId, shown: &str, key: &[u8]) -> Result<String, Refusal> {
         let voter = self.renewing.voter.as_ref().ok_or_else(|| {
             Refusal::new(
@@ -61,11 +62,12 @@ impl Node {
         Ok(renewed)
     }
 
-    /// What most voters' clocks say: by a clock of its own that is wrong, a node would take a good certificate for one that ends.
+    /// The time according to most voters' clocks. With a wrong local clock, a node would mistake a valid certificate
+    /// for an expiring one.
     pub(crate) fn real_time(&self) -> Result<UnixMillis, Refusal> {
         self.catalog.check_time()?;
         let clock = self.clock_row()?;
-        // Certificates know nothing of time that a trial let pass at once.
+        // Certificates ignore a trial's time skips.
         Ok(clock.bounded_wall(self.system.clock.wall()).plus_ms(-clock.trial_ms))
     }
 

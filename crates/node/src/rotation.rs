@@ -1,5 +1,5 @@
-//! What a voter does for the others in a rotation of keys (`docs/dev/design/identity.md`). It goes by a linearizable
-//! read of its own.
+//! The calls that a voter answers for other voters in a key rotation (`docs/dev/design/identity.md`). Each is decided
+//! on the voter's own linearizable read.
 
 use strongroom_codec::wrap;
 use strongroom_custody::organisation::rotation::KeyStep;
@@ -10,7 +10,8 @@ use strongroom_types::{Message, NodeId, Reason, Refusal, msg, rows::encode};
 use crate::node::Node;
 
 impl Node {
-    /// Gives a key to a voter, wrapped by an earlier one. So neither a voter's peer key nor an old key is enough to get it.
+    /// Sends a key to a voter, wrapped under an earlier key. So neither a voter's peer key nor an old key alone is
+    /// enough to get it.
     pub(crate) async fn give_key(&self, to: NodeId, asked: &FetchKeyRequest) -> Result<FetchKeyResponse, Refusal> {
         let ring = &self.catalog.secrets()?.ring;
         let rows = self.catalog.read().await?;
@@ -27,7 +28,7 @@ impl Node {
         Ok(FetchKeyResponse { wrapped_key: encode(&wrap::wrap_kek(&earlier, &kek)).into() })
     }
 
-    /// Signs a step, where this node comes to the same.
+    /// Signs a rotation step if this node's own check agrees with it.
     pub(crate) async fn confirm_key_step(&self, step: &KeyStep) -> Result<Vec<u8>, Refusal> {
         let secrets = self.catalog.secrets()?;
         let rows = self.catalog.read().await?;

@@ -1,8 +1,8 @@
 //! Runs a node from its configuration until it is told to stop.
 //!
-//! Everything is opened and checked before anything is answered; a wrong key, marker or guard stops the start. Every
-//! start is the same start: what was done before is found done. At the end the node stops accepting, finishes what is
-//! under way for a bounded time, and closes its metadata and disks.
+//! Everything is opened and checked before any call is answered; a wrong key, marker or guard stops the start. Every
+//! start takes the same idempotent steps. At shutdown the node stops accepting calls, drains those in progress for a
+//! bounded time, and closes its metadata and disks.
 
 use std::{future::Future, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
@@ -58,11 +58,11 @@ use crate::{
     samples::Samples,
 };
 
-/// Streams under way at the end have this long.
+/// The timeout for draining client streams at shutdown.
 const DRAIN: Duration = Duration::from_secs(10);
-/// Refusals that wait to be recorded at the end have this long.
+/// The timeout for recording queued refusals at shutdown.
 const RECORD_DRAIN: Duration = Duration::from_secs(3);
-/// Peers' calls at the end have this long.
+/// The timeout for draining peers' calls at shutdown.
 const PEER_DRAIN: Duration = Duration::from_secs(2);
 
 /// Sockets that are bound already, so that a port may be chosen by the system.
@@ -76,10 +76,7 @@ pub struct Listeners {
 }
 
 impl Listeners {
-    /// Binds what the configuration names.
-    ///
-    /// # Errors
-    /// Where an address is taken or not this machine's.
+    /// Binds the configured addresses.
     pub async fn bind(config: &Config) -> anyhow::Result<Self> {
         let metrics = match config.listen.metrics {
             Some(address) => Some(bind(address).await?),
@@ -100,16 +97,14 @@ async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
 /// Runs a node until `shutdown` is ready.
 ///
 /// # Errors
-/// Where anything it needs cannot be opened or is not what it must be.
+/// Fails if a key, certificate, disk or database cannot be opened or does not belong to this node, or if a port can no
+/// longer be served.
 pub async fn run(config: Config, shutdown: impl Future<Output = ()> + Send) -> anyhow::Result<()> {
     let listeners = Listeners::bind(&config).await?;
     run_on(config, listeners, shutdown).await
 }
 
-/// Runs a node on sockets that are bound already, until `shutdown` is ready.
-///
-/// # Errors
-/// As [`run`].
+/// Like [`run`], on sockets that are already bound.
 pub async fn run_on(
     config: Config,
     listeners: Listeners,
@@ -118,8 +113,8 @@ pub async fn run_on(
     compiled_here(config, listeners, Box::pin(shutdown)).await
 }
 
-/// An `async fn` is compiled into whichever crate awaits it. Behind this box the node is compiled once, and not again into the
-/// binary and into each test.
+/// An `async fn` is compiled into whichever crate awaits it. Behind this box the node is compiled once, and not again
+/// into the binary and into each test.
 #[inline(never)]
 fn compiled_here(
     config: Config,
@@ -154,7 +149,7 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_,
     let edge = Edge::new(Arc::clone(&node), Arc::clone(&refusals), budget);
     let [server_files, peer_files] = node.certificates.clone();
     let streams = Arc::clone(&edge.streams);
-    // Clients stop first, while jobs still run and peers can still take what is under way.
+    // The client port stops first, while jobs and the peer port can still finish the work in progress.
     let (stop_clients, clients_stopped) = watch::channel(false);
     let (stop_peers, peers_stopped) = watch::channel(false);
     let client_port = Port {
@@ -206,14 +201,14 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_,
     ended
 }
 
-/// A listener with what it serves.
+/// A listener and its services.
 struct Port {
     listener: TcpListener,
     tls: Arc<rustls::ServerConfig>,
     limits: AcceptLimits,
     tuning: NetTuning,
     routes: Routes,
-    /// For connections that carry shards; there are none at the port of clients.
+    /// Serves shard connections; `None` on the client port.
     shards: Option<peer::Shards>,
     refusals: Arc<Refusals>,
 }
@@ -238,14 +233,14 @@ impl Port {
             let _ = stop.wait_for(|stop| *stop).await;
         };
         let served = listen::serve(self.routes, &self.tuning, with_calls.boxed(), Box::pin(stopped)).await;
-        // Shards under way are answered first, as calls are.
+        // Shard calls in progress are drained like gRPC calls.
         carrying.close();
         carrying.wait().await;
         served
     }
 }
 
-/// A node before it answers anything.
+/// A node that is opened but does not serve yet.
 struct Opened {
     node: Arc<Node>,
     disks: Arc<LocalShards>,
@@ -264,7 +259,7 @@ fn timing(is_trial: bool, speed: Option<std::ffi::OsString>) -> anyhow::Result<T
 }
 
 async fn open(config: &Config) -> anyhow::Result<Opened> {
-    // Before anything is written: the old release has to find all as it left it.
+    // Check before anything is written: the old release must find its data unchanged.
     ensure!(
         !offline::migration::is_due(config),
         FormatError::Version1 { path: config.meta_dir.clone() }.to_message().into_error()
@@ -303,7 +298,8 @@ async fn open(config: &Config) -> anyhow::Result<Opened> {
     let registered: RegisteredKeys = Arc::new(move |name, key| known.is_key_of(name, key));
     let tls = tls::peer_client(Arc::clone(&peer_files), &peer_ca, time.clone(), registered)?;
     let channels = |tls| Channels::new(tls, NetTuning::LAN).with_moved(config.peer_addresses.clone());
-    // Raft gives a peer a quarter of a second to answer, so its messages do not queue behind shards: they have connections of their own.
+    // Raft gives a peer a quarter of a second to answer, so its messages do not queue behind shards: they have their
+    // own connections.
     let raft_channels = Arc::new(RaftChannels(channels(Arc::clone(&tls))));
     let channels = channels(tls);
     let room = MetadataSpace::open(&config.meta_dir)?;
@@ -359,7 +355,6 @@ async fn open(config: &Config) -> anyhow::Result<Opened> {
     Ok(Opened { node, disks, client_ca, peer_ca, time })
 }
 
-/// Reads a genesis file.
 pub(crate) fn read_genesis(path: &Path) -> anyhow::Result<Genesis> {
     let bytes =
         text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
@@ -367,7 +362,6 @@ pub(crate) fn read_genesis(path: &Path) -> anyhow::Result<Genesis> {
         .map_err(|error| anyhow::anyhow!(msg!("file-unusable-with-error", path = path.display(), error).into_error()))
 }
 
-/// Reads a node's registration.
 pub(crate) fn read_registration(path: &Path) -> anyhow::Result<Registration> {
     let bytes =
         text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
@@ -375,7 +369,7 @@ pub(crate) fn read_registration(path: &Path) -> anyhow::Result<Registration> {
         .map_err(|error| anyhow::anyhow!("could not use {}: it is no registration: {error}", path.display()))
 }
 
-/// What this node tells the cluster of itself at each start: how it is registered, with the address and disks that it has now.
+/// The registration that this node sends at each start, with its current peer address and disks.
 fn to_tell(
     config: &Config,
     genesis: &Genesis,
@@ -388,7 +382,7 @@ fn to_tell(
     Some(Registration { peer_address: address.cloned().unwrap_or(own.peer_address), disks, ..own })
 }
 
-/// What this node is registered as: by the genesis file, or by the registration that it joins with.
+/// This node's row, from the registration that it joins with or else from the genesis file.
 pub(crate) fn own_row(
     config: &Config,
     genesis: &Genesis,
@@ -411,8 +405,8 @@ pub(crate) fn open_clock_key(config: &Config, own: &NodeRow) -> anyhow::Result<C
     Ok(key)
 }
 
-/// Every node has a cosigner key. A voter has the other keys too, and so has a node that is to take a voter's place.
-/// Until it votes, that node keeps them ready and does not use them for footage.
+/// Every node has a cosigner key. A voter has the other keys too, and so has a node that is to replace a voter. Until
+/// it votes, that node keeps them ready and does not use them for footage.
 pub(crate) fn open_secrets(config: &Config, genesis: &Genesis, own: &NodeRow) -> anyhow::Result<Option<VoterSecrets>> {
     let registered: VerifierKey =
         own.cosigner_vkey.parse().context("could not read the cosigner key that is registered")?;
@@ -447,8 +441,8 @@ pub(crate) fn open_renewing(config: &Config) -> anyhow::Result<Renewing> {
     Renewing::open(&config.tls.client_ca, voter)
 }
 
-/// Refuses a log key that no policy of the cluster names. The first one is that of the genesis file; a cluster that began anew has
-/// another.
+/// Refuses a log key that no policy of the cluster names. The genesis file names the first key; a restore brings a new
+/// one.
 pub(crate) fn check_log_key(
     config: &Config,
     genesis: &Genesis,
@@ -459,7 +453,7 @@ pub(crate) fn check_log_key(
     let names = |policy: &str| policy.lines().any(|line| line == named);
     let steps = policies::changes(rows).context("could not read the policies")?;
     let restored = read_restore_order(config)?;
-    // A node that joined later and has no metadata yet cannot know.
+    // A node that joined later and has no metadata yet cannot check this.
     let is_empty = policies::current(rows).context("could not read the policies")?.is_none();
     ensure!(
         names(&genesis.create.cluster.policy)
@@ -473,14 +467,14 @@ pub(crate) fn check_log_key(
     Ok(())
 }
 
-/// The machines that the cluster was restored onto, where this is one of them.
+/// The machines that the cluster was restored onto, if this is one of them.
 fn new_machines(config: &Config, genesis: &Genesis) -> anyhow::Result<Vec<NodeRow>> {
     let Some(RestoreOrder { plan, .. }) = read_restore_order(config)? else { return Ok(Vec::new()) };
     let new = strongroom_engine::restore::registrations_of(&genesis.create.cluster.origin, &plan.machines)?;
     Ok(new.iter().map(|node| row_of(node, plan.voters.contains(&node.id))).collect())
 }
 
-/// The order by which the cluster began anew, where that was said on this machine.
+/// The restore order, if one was applied on this machine.
 pub(crate) fn read_restore_order(config: &Config) -> anyhow::Result<Option<RestoreOrder>> {
     let path = &config.restore_order;
     if !path.exists() {
@@ -497,7 +491,7 @@ pub(crate) fn read_restore_order(config: &Config) -> anyhow::Result<Option<Resto
 async fn open_disks(config: &Config, genesis: &Genesis, own: &NodeRow) -> anyhow::Result<Arc<LocalShards>> {
     let expected = expected_marker(config, genesis);
     let disks = config.disks.clone();
-    // A folder that cannot be read stands for one of these. Those that the configuration names come first.
+    // An unreadable folder is assumed to be one of these disks. Ids from the configuration come first.
     let named = config.named_disks.iter().map(|(_, disk)| *disk);
     let registered: Vec<_> = named.chain(own.disks.iter().map(|disk| disk.id)).collect();
     let open = move || LocalShards::open(&disks, &registered, &expected, &StoreSettings::default());
@@ -505,7 +499,7 @@ async fn open_disks(config: &Config, genesis: &Genesis, own: &NodeRow) -> anyhow
     Ok(Arc::new(opened.context("could not open the disks")?))
 }
 
-/// Tells the disks whom to believe. One that cannot keep it serves all the same, and erases nothing.
+/// Pins the genesis policy on the disks. A disk on which that fails still serves, but erases nothing.
 fn pin_voters(disks: &LocalShards, genesis: &Genesis) -> anyhow::Result<()> {
     let policy = Policy::parse_canonical(&genesis.create.cluster.policy)
         .context("could not read the policy in the genesis file")?;
@@ -515,7 +509,6 @@ fn pin_voters(disks: &LocalShards, genesis: &Genesis) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// What the marker of each disk must say.
 pub(crate) fn expected_marker(config: &Config, genesis: &Genesis) -> ExpectedMarker {
     ExpectedMarker { cluster: genesis.create.cluster.cluster, node: config.node, genesis: genesis.digest() }
 }

@@ -1,7 +1,7 @@
-//! Figures of the whole cluster over time, as this node saw them: one sample a minute for two days, one an hour for two years.
+//! Cluster-wide figures over time, as this node saw them: one sample a minute for two days, one an hour for two years.
 //!
-//! They are for plots, and no evidence. The file is never synced and never grows beyond its two rings. A sample has its slot by
-//! its time, so nothing has to be found again after a restart, and a slot that does not fit its checksum is a gap in the plot.
+//! They are for plots, not evidence. The file is never fsynced and never grows beyond its two ring buffers. A sample's
+//! time determines its slot, so a restart needs no recovery, and a slot with a bad checksum is a gap in the plot.
 //!
 //! ```text
 //!  file: 2,880 slots of minutes │ 17,520 slots of hours
@@ -21,14 +21,14 @@ use sha2::{Digest as _, Sha256};
 use strongroom_proto::{cluster::Sample, growth};
 use strongroom_types::UnixMillis;
 
-/// Samples in one answer. Of more, evenly spaced ones are given.
+/// The most samples in one answer. Longer series are thinned evenly.
 const LISTED_MAX: usize = 1500;
 const SLOT_BYTES: usize = 128;
 const CHECK_BYTES: usize = 8;
 const MINUTES: Ring = Ring { first_slot: 0, slots: 2 * 24 * 60, step_ms: 60_000 };
 const HOURS: Ring = Ring { first_slot: MINUTES.slots, slots: 2 * 365 * 24, step_ms: 3_600_000 };
 
-/// The file of samples. All of it blocks.
+/// The file of samples. Access to it is blocking I/O.
 pub(crate) struct Samples {
     path: PathBuf,
     days_until_full: Mutex<Option<u64>>,
@@ -39,19 +39,19 @@ impl Samples {
         Self { path, days_until_full: Mutex::new(None) }
     }
 
-    /// As [`Self::forecast`] found it last.
+    /// The last result of [`Self::forecast`].
     pub(crate) fn days_until_full(&self) -> Option<u64> {
         *self.days_until_full.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reckons anew when the disks are full.
+    /// Recomputes the days until the disks are full.
     pub(crate) fn forecast(&self, now: Sample) {
         let mut samples = self.before(UnixMillis(now.at_unix_ms), i64::MAX);
         samples.push(now);
         *self.days_until_full.lock().unwrap_or_else(PoisonError::into_inner) = growth::days_until_full(&samples);
     }
 
-    /// Notes a sample as that of its minute and of its hour.
+    /// Writes a sample to the slots of its minute and its hour.
     pub(crate) fn note(&self, sample: &Sample) -> io::Result<()> {
         let mut contents = sample.encode_length_delimited_to_vec();
         contents.resize(SLOT_BYTES - CHECK_BYTES, 0);

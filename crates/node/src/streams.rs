@@ -1,6 +1,7 @@
-//! How streams of clients end: when the node stops, and when a reader stands still.
+//! Ends client streams when the node stops, or when a reader stalls.
 //!
-//! A reader who takes nothing for too long loses the stream and what was read for it; reading on spends no second use.
+//! A reader that takes nothing for too long loses the stream and its buffered data. Resuming does not spend another use
+//! of the grant.
 
 use std::{
     pin::Pin,
@@ -14,7 +15,7 @@ use strongroom_types::msg;
 use tokio::{sync::watch, time::Instant};
 use tonic::Status;
 
-/// What one node has open for its clients.
+/// The shutdown signal for a node's client streams.
 #[derive(Default)]
 pub(crate) struct Streams {
     stopping: watch::Sender<bool>,
@@ -32,8 +33,8 @@ impl Streams {
     }
 }
 
-/// Ends `answers`, and gives back all that they hold, when the client has not taken one for `patience`. The transport
-/// asks for an answer when it has room for it, so a stream that is not asked is one whose client stands still.
+/// Ends `answers` and frees their resources when the client has not taken one for `patience`. The transport polls for
+/// an answer when it has space to send it, so a stream that is not polled has a stalled client.
 pub(crate) fn until_stalled<T: Send + 'static>(
     answers: impl Stream<Item = Result<T, Status>> + Send + 'static,
     patience: Duration,
@@ -44,13 +45,13 @@ pub(crate) fn until_stalled<T: Send + 'static>(
     UntilStalled(state)
 }
 
-/// Answers to one call, as they are sent.
+/// The response stream of one call.
 pub(crate) type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 enum Watched<T> {
     Open {
         answers: Answers<T>,
-        /// Since when it is the client's turn; none while an answer is being made.
+        /// Since when the stream has waited for the client; `None` while an answer is being produced.
         ready_since: Option<Instant>,
     },
     Stalled,
@@ -86,7 +87,7 @@ async fn watch<T>(state: Weak<Mutex<Watched<T>>>, patience: Duration) {
     }
 }
 
-/// When to look again, where the stream goes on.
+/// Checks for a stall, and returns the time of the next check; `None` if the stream has ended.
 fn look<T>(state: &Weak<Mutex<Watched<T>>>, patience: Duration) -> Option<Instant> {
     let state = state.upgrade()?;
     let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
@@ -108,7 +109,7 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(60);
 
-    /// Answers, and something that they hold on to.
+    /// A stream of answers, and an `Arc` that the stream holds a clone of.
     fn counted(numbers: usize) -> (Arc<()>, impl Stream<Item = Result<usize, Status>> + Send + 'static) {
         let held = Arc::new(());
         let inside = Arc::clone(&held);

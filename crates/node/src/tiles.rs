@@ -1,6 +1,7 @@
 //! The ledger for anybody who can reach `listen.tiles`, in the layout of C2SP tlog-tiles (`docs/operate/witnesses.md`).
 //!
-//! It serves hashes, leaves and signatures. A leaf holds a position, a time and a salted commitment. No record and no salt is read here.
+//! It serves hashes, leaves and signatures. A leaf holds a position, a time and a salted commitment. No record and no
+//! salt is read here.
 
 use std::sync::Arc;
 
@@ -35,7 +36,7 @@ pub(crate) async fn serve(listener: TcpListener, node: Arc<Node>) {
     web::serve(listener, Arc::new(answer)).await;
 }
 
-/// Only what a cosigned checkpoint covers is there.
+/// Serves only records that a cosigned checkpoint covers.
 fn read(rows: &dyn Rows, path: &str) -> anyhow::Result<Option<Vec<u8>>> {
     let Some(newest) = CHECKPOINT.read(rows, &())? else { return Ok(None) };
     let number = |text: &str| text.parse::<u64>().ok().filter(|number| *number <= newest.size);

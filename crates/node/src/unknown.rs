@@ -1,7 +1,7 @@
-//! Checks a call before any of it is read, so that a caller without rights takes up no memory.
+//! Checks a call before its body is read, so that an unregistered caller takes up no memory.
 //!
-//! It also answers calls that do not exist on purpose: no call deletes or overwrites an item, or drops a volume or a
-//! tenant (C1, G2). The answer says so, and the attempt is a record.
+//! It also answers calls that deliberately do not exist: no call deletes or overwrites an item, or drops a volume or a
+//! tenant (C1, G2). The answer says so, and the attempt is recorded.
 
 use std::{collections::HashMap, sync::OnceLock};
 
@@ -20,19 +20,19 @@ use tracing::Instrument;
 
 use crate::{bodies, edge::Edge, metrics, refusals::AtEdge};
 
-/// Packages of ours begin with this.
+/// The path prefix of Strongroom's gRPC packages.
 const OURS: &str = "/strongroom.";
-/// Between nodes; nothing of it is on the client port.
+/// The package prefix of the peer services, which are not on the client port.
 const PEERS: &str = "strongroom.peer.";
 
-/// What a caller sends.
+/// Whether a call's request is unary or a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Sends {
     Message,
     Stream,
 }
 
-/// Answers calls that do not exist and callers who are not registered. Other calls go on.
+/// Refuses calls that do not exist and callers who are not registered. Passes other calls on.
 pub(crate) async fn guard(State(edge): State<Edge>, request: Request, next: Next) -> Response {
     let path = request.uri().path();
     let sends = known().get(path);
@@ -59,7 +59,8 @@ pub(crate) async fn guard(State(edge): State<Edge>, request: Request, next: Next
     status::from_refusal(&refusal).into_http()
 }
 
-/// By name where the key is known; otherwise it is counted only, so that strangers cannot fill the ledger.
+/// Records the attempt under the caller's name if the key is registered. Otherwise it is only counted, so that unknown
+/// callers cannot fill the ledger.
 async fn note(edge: &Edge, caller: &PeerIdentity, path: &str, refusal: &Refusal) {
     let source = caller.address.ip();
     match edge.is_registered(&caller.key).await {

@@ -1,6 +1,6 @@
-//! Which program this is, and which nodes keep a cluster at older rules.
+//! This program's version, and the nodes that keep a cluster at an older rules version.
 //!
-//! The binary hands its commit in when it starts, so that a new commit compiles no library again.
+//! The binary passes in its commit at startup, so that a new commit does not recompile any library.
 
 use std::sync::OnceLock;
 
@@ -10,7 +10,7 @@ use strongroom_proto::cluster::NodeStatus;
 
 static COMMIT: OnceLock<&str> = OnceLock::new();
 
-/// Names the commit that the program was built from. The first call counts.
+/// Sets the commit that the program was built from. Only the first call has an effect.
 pub fn set_commit(commit: &'static str) {
     COMMIT.get_or_init(|| commit);
 }
@@ -20,7 +20,7 @@ pub fn commit() -> &'static str {
     COMMIT.get().unwrap_or(&"unknown")
 }
 
-/// What `--version` prints after the program's name. Scripts read it, so it is the same in every language.
+/// The text that `--version` prints after the program's name. Scripts read it, so it is the same in every language.
 pub fn line() -> &'static str {
     static LINE: OnceLock<String> = OnceLock::new();
     LINE.get_or_init(|| {
@@ -29,7 +29,7 @@ pub fn line() -> &'static str {
     })
 }
 
-/// The nodes that know no rules after `version`, if another node does.
+/// The nodes that support no rules version after `version`, if another node does.
 #[must_use]
 pub fn holding_back(version: u32, nodes: &[NodeStatus]) -> Vec<String> {
     let (newer, older): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| node.rules_version > Some(version));

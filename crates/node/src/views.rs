@@ -1,4 +1,4 @@
-//! Health from every node's view: whom each one reaches, and how its clock stands. A node that does not answer has no view.
+//! Health as each node sees it: which peers it reaches, and its clock offset. An unreachable node has no view.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,18 +14,18 @@ use strongroom_types::{Joint, Message, NodeId, msg};
 
 use crate::{agreed_clock::OFFSET_MS_MAX, jobs, node::Node};
 
-/// A node that is probed may wait two seconds for others.
+/// A probed node may itself wait two seconds for its peers.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The answers of the nodes, this one's included.
+/// The ping responses of the nodes, including this node's.
 pub(crate) struct Views {
     pub(crate) answers: BTreeMap<NodeId, PingResponse>,
-    /// Nodes that have just come or gone. Views differ about them for a moment although no line is cut.
+    /// Nodes that have just come up or gone down. Views of them differ briefly even without a network partition.
     changing: BTreeSet<NodeId>,
 }
 
 impl Views {
-    /// As the nodes have said it in the last seconds.
+    /// The views from the cached pings of the last few seconds.
     pub(crate) fn lately(node: &Node) -> Self {
         let (nodes, now_ms) = (node.directory.others(node.id), node.boottime_ms());
         let ids = || nodes.iter().map(|row| row.id).chain([node.id]);
@@ -35,7 +35,7 @@ impl Views {
         }
     }
 
-    /// Has every node ask every other now.
+    /// Makes every node ping every other node now.
     pub(crate) async fn probed(node: &Node) -> Self {
         let unanswered = jobs::unanswered(node).await;
         let others = node.directory.others(node.id).into_iter().filter(|row| !unanswered.contains(&row.id));
@@ -48,12 +48,12 @@ impl Views {
         Self { answers, changing: BTreeSet::new() }
     }
 
-    /// The answers of releases that tell their view.
+    /// The answers that include a view; older releases send none.
     pub(crate) fn known(&self) -> impl Iterator<Item = (NodeId, &PingResponse)> {
         self.answers.iter().filter(|(_, answer)| answer.wall_unix_ms.is_some()).map(|(id, answer)| (*id, answer))
     }
 
-    /// Pairs of which the first does not reach the second, although the second runs.
+    /// Broken links: pairs whose first node does not reach the second, although the second is running.
     pub(crate) fn cuts(&self) -> Vec<(NodeId, NodeId)> {
         let steady = || self.known().filter(|(id, _)| !self.changing.contains(id));
         let runs = |to: &NodeId| {
@@ -64,7 +64,7 @@ impl Views {
         unreached.filter(|(_, to)| runs(to)).collect()
     }
 
-    /// The cut lines between nodes that stay, one sentence for each node.
+    /// The broken links between nodes that stay, as one message per source node.
     pub(crate) fn cut_concerns(&self, stays: impl Fn(NodeId) -> bool) -> Vec<Message> {
         let cuts: Vec<_> = self.cuts().into_iter().filter(|(from, to)| stays(*from) && stays(*to)).collect();
         let told = |cuts: &[(NodeId, NodeId)]| {
@@ -77,7 +77,7 @@ impl Views {
         cuts.chunk_by(|one, next| one.0 == next.0).map(told).collect()
     }
 
-    /// After a jump of most clocks, the one that stayed may be the right one.
+    /// Concerns about clocks. After most clocks have jumped, a clock that did not may be the right one.
     pub(crate) fn clock_concerns(&self, jump: Option<JumpRow>) -> impl Iterator<Item = Message> {
         let has_stayed = move |offset_ms: i64| {
             jump.is_some_and(|jump| {

@@ -1,14 +1,15 @@
-//! Whether a node without metadata was ever a voter, by what the others say.
+//! Decides from the other nodes' answers whether a node without metadata was ever a voter.
 //!
 //! When a node gets a vote, or takes part as a voter, this is committed, so a majority of the voters knows it. One
-//! voter that knows it is enough to be sure. To be sure of the contrary, so many must answer that every possible
-//! majority has one of them. The set of voters is found out on the way: each answer names the voters that its log
-//! knows, and a newer set can only have replaced an older one with a majority that knows both. An entry of a log counts
-//! as said when it is applied. Answers of nodes outside these sets do not count.
+//! voter that knows it proves that the node voted. To prove the opposite, the voters that answer must intersect every
+//! possible majority. The set of voters is discovered along the way: each answer names the voters in its log, and a
+//! newer set can only have replaced an older one with a majority that knows both. A log entry counts once it is
+//! applied. Answers of nodes outside these sets do not count.
 //!
-//! A node that has lost its vote may return without its metadata, as a learner. It has forgotten its promises, so with a node
-//! that still believes an earlier set of voters it could form a majority of that set. It therefore waits until every other present
-//! or former voter knows the newest set. Former voters without metadata return one at a time, the lowest id first.
+//! A node that has lost its vote may return without its metadata, as a learner. It has forgotten its Raft state, so
+//! together with a node that still uses an earlier set of voters it could form a majority of that set. It therefore
+//! waits until every other present or former voter knows the newest set. Former voters without metadata return one at a
+//! time, the lowest id first.
 //!
 //! ```text
 //!  voters of the genesis file ─ asked ─▶ they name newer ones ─ asked ─▶ … ─▶ enough of the newest have answered
@@ -20,20 +21,20 @@ use strongroom_engine::Genesis;
 use strongroom_proto::peer::PingResponse;
 use strongroom_types::NodeId;
 
-/// What the answers come to.
+/// The conclusion from the answers so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// More have to answer.
+    /// More voters must answer.
     Unclear,
     /// This node never voted.
     New,
-    /// It was a voter, is none any more, and may return as a learner.
+    /// This node is a former voter, and may return as a learner.
     Former,
-    /// It was a voter, and is none any more. This node has to know the newest voters first.
+    /// This node is a former voter, and must wait until the given node knows the newest voters.
     FormerAwaiting(NodeId),
-    /// It was a voter, and may still be one.
+    /// This node was a voter, and may still be one.
     HasVoted {
-        /// The voter that knows it.
+        /// The voter that reports this.
         witness: NodeId,
     },
 }
@@ -41,28 +42,29 @@ pub(crate) enum Verdict {
 /// The answers so far.
 pub(crate) struct VoterHistory {
     own: NodeId,
-    /// Whether it takes part by the order of a restore.
+    /// Whether this node starts under a restore order.
     is_restored: bool,
     genesis_voters: BTreeSet<NodeId>,
-    /// Voters that are believed although no other one names them.
+    /// Voters that are trusted even if no other voter names them.
     proved: BTreeSet<NodeId>,
     heard: BTreeMap<NodeId, Heard>,
 }
 
-/// What one node has said so far.
+/// One peer's answers so far.
 #[derive(Default)]
 struct Heard {
-    /// It knows that this node voted.
+    /// The peer knows that this node voted.
     is_witness: bool,
-    /// The present and former voters that it sees in the way of this node's return; none where its program does not say.
+    /// The present and former voters that the peer sees as blocking this node's return; `None` if its release does not
+    /// report them.
     in_the_way: Option<Vec<NodeId>>,
-    /// Term and index of the entry that names the newest voters, and they; two sets while they change.
+    /// Term and index of the entry that names the newest voters. `sets` holds those voters: two sets during a change.
     newest: (u64, u64),
     sets: Vec<BTreeSet<NodeId>>,
     addresses: Vec<(NodeId, String)>,
-    /// How long its log was when it first answered.
+    /// The peer's last log index at its first answer.
     first: Option<u64>,
-    /// Whether it knows a cluster, once it has answered for all of that.
+    /// Whether the peer knows of a cluster; `None` until it has applied its log up to `first`.
     answered: Option<bool>,
 }
 
@@ -72,39 +74,39 @@ impl VoterHistory {
         Self { own, is_restored: false, proved: genesis_voters.clone(), genesis_voters, heard: BTreeMap::new() }
     }
 
-    /// The same for a node that follows the order of a restore: what it did before that restore binds nobody.
+    /// For a node that starts under a restore order: its votes from before the restore no longer count.
     pub(crate) fn after_restore(self) -> Self {
         Self { is_restored: true, ..self }
     }
 
-    /// Takes note of voters that proved themselves: those of the genesis may all be gone.
+    /// Trusts voters that proved their vote, because the genesis voters may all be gone.
     pub(crate) fn believe(&mut self, voters: impl IntoIterator<Item = NodeId>) {
         self.proved.extend(voters);
     }
 
-    /// Those whose answers are needed.
+    /// The newest known voters except this node. Their answers are needed.
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         self.newest(&self.believed()).iter().flatten().copied().filter(|voter| *voter != self.own).collect()
     }
 
-    /// Where voters are, as anybody says.
+    /// The voters' addresses from all answers, trusted or not.
     pub(crate) fn addresses(&self) -> impl Iterator<Item = &(NodeId, String)> {
         self.heard.values().flat_map(|heard| &heard.addresses).filter(|(voter, _)| *voter != self.own)
     }
 
     pub(crate) fn note(&mut self, from: NodeId, answer: &PingResponse) {
-        // A program from before does not say who votes, so nothing can be made of its answer.
+        // An older release does not report the voters, so its answer is useless.
         let Some(known) = &answer.voters else { return };
         let knows_cluster = answer.applied_index > 0;
         let sets = known.sets.iter().map(|set| set.voters.iter().map(|voter| NodeId(voter.node_id)).collect());
         let sets: Vec<BTreeSet<_>> = sets.collect();
         let votes = sets.iter().any(|set| set.contains(&self.own));
         let is_genesis_voter = self.genesis_voters.contains(&self.own);
-        // Voters of the genesis vote from the first entry on, whether they ever ran or not; but the first of them wrote it. Where the
-        // cluster began anew since, another node did.
+        // Genesis voters are in the set from the first entry on, whether they ever ran or not. Only the first of them
+        // has certainly run, because it wrote that entry. After a restore, another node wrote it.
         let made_the_group = knows_cluster && !answer.restored && self.genesis_voters.first() == Some(&self.own);
         if self.is_restored && knows_cluster && !answer.restored {
-            // It is catching up, and has not come to the restore yet.
+            // The peer is catching up, and has not applied the restore yet.
             return;
         }
         let heard = self.heard.entry(from).or_default();
@@ -127,7 +129,7 @@ impl VoterHistory {
     pub(crate) fn verdict(&self) -> Verdict {
         let believed = self.believed();
         let heard = || self.heard.iter().filter(|(from, _)| believed.contains(from));
-        // A node that is catching up speaks of the past, so only those with the newest voters decide.
+        // A node that is catching up has stale information, so only nodes that know the newest voters decide.
         let newest = heard().map(|(_, heard)| heard.newest).max();
         let witness = heard().find(|(_, heard)| heard.is_witness && Some(heard.newest) == newest);
         if witness.is_none() && heard().any(|(_, heard)| heard.is_witness) {
@@ -142,13 +144,13 @@ impl VoterHistory {
                 return Verdict::HasVoted { witness: *witness };
             }
         }
-        // Once there is a cluster, a node that knows of none is as new as this one, and can say nothing about it.
+        // Once a cluster exists, a node that knows of none is as new as this one, and its answer does not count.
         let is_created = self.is_created();
         let answered = |voter: &NodeId| self.heard.get(voter).and_then(|heard| heard.answered);
         let counts = |voter: &&NodeId| answered(voter).is_some_and(|knows_cluster| knows_cluster || !is_created);
         let is_enough = |set: &BTreeSet<NodeId>| {
             let others: Vec<_> = set.iter().filter(|voter| **voter != self.own).collect();
-            // So many that every majority has one of them, this node left out.
+            // Enough answers to intersect every majority, not counting this node.
             let enough = (set.len() - set.len() / 2).min(others.len());
             others.into_iter().filter(counts).count() >= enough
         };
@@ -174,8 +176,9 @@ impl VoterHistory {
         self.heard.iter().any(|(from, heard)| believed.contains(from) && heard.answered == Some(true))
     }
 
-    /// Whose word counts: voters that proved themselves, and whom one of those names, and so on. What anybody else says only
-    /// adds whom to ask: it would keep every empty node out, or let one pass for new.
+    /// The trusted nodes: voters that proved their vote, and transitively the voters that they name. Other nodes'
+    /// answers only add addresses to ask: a lie could otherwise keep every empty node out, or let a wiped voter pass as
+    /// new.
     fn believed(&self) -> BTreeSet<NodeId> {
         let mut believed = self.proved.clone();
         loop {
@@ -189,7 +192,7 @@ impl VoterHistory {
         }
     }
 
-    /// The newest sets of voters that one of those names.
+    /// The newest sets of voters that a trusted node names.
     fn newest(&self, believed: &BTreeSet<NodeId>) -> &[BTreeSet<NodeId>] {
         let heard = self.heard.iter().filter(|(from, heard)| believed.contains(from) && !heard.sets.is_empty());
         let newest = heard.map(|(_, heard)| heard).max_by_key(|heard| heard.newest);
@@ -204,7 +207,7 @@ mod tests {
     use super::*;
     use crate::jobs::testing::genesis;
 
-    /// What `1 2 3 | 1 3 4 @ 7` knows: two sets of voters since entry 7, all of its log applied.
+    /// An answer from text like `1 2 3 | 1 3 4 @ 7`: two sets of voters since entry 7, with the whole log applied.
     fn knows(text: &str, have_voted: &[u64]) -> PingResponse {
         let (sets, since) = text.split_once('@').expect("sets and an entry");
         let set = |text: &str| VoterSet {
@@ -248,7 +251,7 @@ mod tests {
             ("in the log, and not applied", 4, vec![(3, knows("1 2 3 | 1 3 4 @ 9", &[1, 2, 3]))], has_voted(3)),
             ("replaced", 2, vec![(3, knows("1 3 4 @ 9", &[1, 2, 3, 4]))], has_voted(3)),
             ("replaced, and named by the new one", 2, vec![(3, knows("1 3 4 @ 9", &[])), (4, newer())], has_voted(4)),
-            // n1 was away when n4 and n5 took the votes of n2 and n3.
+            // n1 was down when n4 and n5 replaced n2 and n3 as voters.
             ("newer voters", 6, vec![(1, first()), (3, newer()), (4, newer())], Verdict::New),
             ("newer voters, too few", 6, vec![(2, first()), (3, newer()), (4, newer())], Verdict::Unclear),
             ("somebody lies that it voted", 5, vec![(1, first()), (2, first()), (9, lie(&[5]))], Verdict::New),

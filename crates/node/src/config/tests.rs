@@ -1,4 +1,4 @@
-//! A good file, and every mistake with the key that its error names.
+//! A valid file, and each mistake with the key that its error must name.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Plans a restore onto new machines, from the metadata in an archive. No machine of before is needed, and all count as lost.
+//! Plans a restore onto new machines, from the metadata in an archive. No old machine is needed, and all count as lost.
 
 use std::{
     fs::{self, File},
@@ -26,31 +26,28 @@ use strongroom_types::{NodeId, msg, rows::Rows};
 
 use super::{Held, backup::Source, refused};
 
-/// What a plan is made of.
+/// The inputs of a restore plan.
 pub struct Wanted<'a> {
     pub requests: &'a [NodeRequest],
-    /// Positions among the requests.
+    /// Indexes into `requests`.
     pub voters: &'a [usize],
     pub kek: &'a KeyEncryptionKey,
     pub reason: &'a str,
-    /// The most records that any state of the same history has.
+    /// The largest ledger size among the known states of the same history.
     pub known: u64,
-    /// The latest term with which any other history began.
+    /// The latest term at which any other history began.
     pub term: u64,
 }
 
-/// A plan, and what people want to know of it.
+/// A restore plan, with the details to show to people.
 pub struct Planned {
-    /// Nobody has signed it yet.
+    /// Not signed yet.
     pub order: RestoreOrder,
     pub items: u64,
     pub archives: Vec<ArchiveRow>,
 }
 
 /// The metadata in a folder that `strongroom_archive::layout::download` has filled.
-///
-/// # Errors
-/// Where the folder is no such one.
 pub fn source(
     folder: &Path,
     kek: &KeyEncryptionKey,
@@ -64,10 +61,10 @@ pub fn source(
     })
 }
 
-/// Verifies the `metadata` in the empty folder `scratch`, where it then lies unencrypted, and looks at it.
+/// Unpacks and verifies `metadata` in the empty folder `scratch`, where it stays unencrypted, and runs `look` on it.
 ///
 /// # Errors
-/// Where it is not what the voters signed, or the key opens no items.
+/// Fails if the voters did not sign this metadata, or `kek` does not unwrap its item keys.
 pub fn examine<T>(
     (metadata, genesis): (&Path, &Path),
     scratch: &Path,
@@ -82,10 +79,10 @@ pub fn examine<T>(
     replica.at_end(|rows| super::opens_items(rows, kek).map(|()| look(rows, newest)))?
 }
 
-/// Makes the plan from rows that [`examine`] shows.
+/// Makes the plan from the rows that [`examine`] provides.
 ///
 /// # Errors
-/// Where the machines cannot be registered.
+/// Fails if the machines cannot be registered.
 pub fn plan(rows: &mut dyn Rows, newest: Held, wanted: &Wanted<'_>) -> anyhow::Result<Planned> {
     let no_cluster = || msg!("metadata-without-cluster").into_error();
     let last = read::nodes(rows)?.iter().map(|node| node.id.0).fold(admission::last_number(rows)?, u64::max);
@@ -102,7 +99,8 @@ pub fn plan(rows: &mut dyn Rows, newest: Held, wanted: &Wanted<'_>) -> anyhow::R
     }
     let key = RestorePlan::key_of(&machines, &head.root);
     let log = restore::log_key(before.origin(), wanted.kek, key.as_str()).map_err(refused)?;
-    // Numbers are left out for each step of terms, so every history that is known takes a whole one.
+    // Volume numbers and upload epochs are skipped once per `TERMS_LEFT_OUT` terms, so round up to give every known
+    // history a whole step.
     let known_terms =
         wanted.term.saturating_sub(newest.end.term).div_ceil(TERMS_LEFT_OUT).saturating_mul(TERMS_LEFT_OUT);
     let plan = RestorePlan {

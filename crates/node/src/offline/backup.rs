@@ -1,9 +1,10 @@
-//! A backup becomes a second replica on a node that does not run, beside whatever metadata the node still has.
+//! Loads a backup as a second replica on a stopped node, beside any metadata that the node still has.
 //!
 //! ```text
 //!  data/meta-loading ── verified ──▶ data/meta-from-backup ── two people signed an order ──▶ data/meta
 //! ```
-//! A node never starts from the first two. Surveys and plans take the newer of the last two.
+//!
+//! A node never starts from the first two. Surveys and plans use the newer of the last two.
 
 use std::{
     fs::{self, File},
@@ -32,31 +33,31 @@ const LOADED: &str = "meta-from-backup";
 /// A backup, with its key.
 pub struct Source<F> {
     pub key: BackupKey,
-    /// From its head.
+    /// The backup's encrypted list of contents, from its head.
     pub contents: Vec<u8>,
     /// Opens a part.
     pub part: F,
 }
 
 impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
-    /// Makes a replica of it in an empty folder, and answers the number of its records.
+    /// Unpacks the backup as a replica in an empty folder, and returns its number of records.
     ///
     /// # Errors
-    /// Where it is not what the voters of the cluster with this `genesis` file signed.
+    /// Fails unless the voters of the cluster with this `genesis` file signed it.
     pub fn unpack(self, genesis: &Path, node: NodeId, folder: &Path) -> anyhow::Result<u64> {
         let (signers, settings) = (ClusterSigners::new(&run::read_genesis(genesis)?, None)?, settings_in(folder, node));
         backup::load(&settings, (Arc::new(MachineApplier), &signers), &self.key, self.contents, self.part)?;
         let replica =
             Replica::open(&settings, Arc::new(MachineApplier))?.context(msg!("node-metadata-absent").into_error())?;
-        // Without these, no plan could be made of it.
+        // Fail early: a restore plan needs the proven registrations of its signers.
         replica.at_end(|rows| restore::people(&*rows))?.map_err(super::refused)?;
         Ok(replica.at_end(|rows| tree::size(&*rows))??)
     }
 
-    /// Keeps it on a node, in place of one that was loaded before. Answers the number of its records.
+    /// Loads the backup on a node, replacing any loaded before, and returns its number of records.
     ///
     /// # Errors
-    /// As [`Self::unpack`], and where the node runs.
+    /// Fails like [`Self::unpack`], and if the node is running.
     pub fn load(self, config: &Config) -> anyhow::Result<u64> {
         let own = super::open_own(config);
         ensure!(
@@ -66,7 +67,8 @@ impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
         let draft = config.meta_dir.with_file_name("meta-loading");
         delete(&draft)?;
         let records = self.unpack(&config.genesis, config.node, &draft)?;
-        // Voters that were started without metadata and guards have founded another cluster, which must not pass for newer.
+        // Voters that were started without metadata and guards have founded another cluster, whose metadata must not be
+        // mistaken for newer.
         if let (Ok(Some(own)), Some(loaded)) =
             (own, Replica::open(&settings_in(&draft, config.node), Arc::new(MachineApplier))?)
         {
@@ -88,10 +90,8 @@ impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
     }
 }
 
-/// Makes the loaded backup the node's metadata, once its own was put away. After an interruption it can be done again.
-///
-/// # Errors
-/// Where files cannot be moved.
+/// Makes the loaded backup the node's metadata, after the node's own was moved away. Safe to retry after an
+/// interruption.
 pub fn take_up(config: &Config) -> anyhow::Result<()> {
     let loaded = settings(config);
     // The guard may be on another file system.
@@ -103,9 +103,6 @@ pub fn take_up(config: &Config) -> anyhow::Result<()> {
 }
 
 /// Deletes a loaded backup that is not needed: it holds keys, and no disposal reaches it.
-///
-/// # Errors
-/// Where it cannot be deleted.
 pub fn discard(config: &Config) -> anyhow::Result<()> {
     let (loaded, gone) = (settings(config).dir, config.meta_dir.with_file_name("meta-discarded"));
     delete(&gone)?;
@@ -115,7 +112,7 @@ pub fn discard(config: &Config) -> anyhow::Result<()> {
     delete(&gone)
 }
 
-/// Where a loaded backup is.
+/// The location of a loaded backup.
 pub(super) fn settings(config: &Config) -> MetastoreConfig {
     settings_in(&config.meta_dir.with_file_name(LOADED), config.node)
 }
@@ -133,10 +130,7 @@ fn delete(folder: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Renames a file or folder, and syncs the folder that it is in then.
-///
-/// # Errors
-/// Those of the file system.
+/// Renames a file or folder, and fsyncs its new parent folder.
 pub fn move_durably(from: &Path, to: &Path) -> anyhow::Result<()> {
     let moved = fs::rename(from, to).and_then(|()| File::open(to.with_file_name("."))?.sync_all());
     moved.with_context(|| msg!("path-move-failed", path = from).into_error())

@@ -1,12 +1,13 @@
-//! Checks disks and nodes that do not run. It needs no key and no network, and repairs nothing.
+//! Checks stopped nodes and their disks. It needs no key and no network, and repairs nothing.
 //!
 //! ```text
 //!  a disk alone     every shard against its checksums
-//!  with metadata    rows against their digest, records against the tree and its checkpoint, the ledger against what each disk
-//!                   has verified, and every shard that has to be on these disks
+//!  with metadata    rows against their digest, records against the tree and its checkpoint, the ledger against
+//!                   each disk's checkpoint, and every shard that has to be on these disks
 //!  k shards or more each chunk against its name
 //! ```
-//! Disks and databases are opened as a start opens them: an index catches up with what a crash left.
+//!
+//! Disks and databases are opened as at startup, so an index recovers from a crash first.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,21 +32,21 @@ use tokio::runtime::Handle;
 
 use crate::{Config, run};
 
-/// What was found.
+/// The findings of a check.
 #[derive(Debug, Default)]
 pub struct Report {
-    /// Records of the newest good metadata; none where there was none to compare disks with.
+    /// Records in the newest intact metadata; `None` if there was no metadata to compare the disks with.
     pub records: Option<u64>,
     pub disks: BTreeMap<DiskId, Counts>,
-    /// What is wrong with a disk or with metadata as a whole, by its folder.
+    /// Problems of a whole disk or replica, by its folder.
     pub troubles: Vec<(PathBuf, Message)>,
     /// Items with a shard that is missing or bad.
     pub damaged: BTreeSet<ItemId>,
-    /// Those of them that cannot be read, even if all disks that were not looked at and are not lost are good.
+    /// Damaged items that cannot be read, even if every unchecked disk that is not lost is intact.
     pub lost: BTreeSet<ItemId>,
-    /// Items whose loss is written off. Their lost chunks are not looked for.
+    /// Items whose loss is written off. Their lost chunks are skipped.
     pub written_off: BTreeSet<ItemId>,
-    /// Disks of the cluster that were not looked at, because their nodes were not named.
+    /// Disks of the cluster that were not checked, because their nodes were not named.
     pub unchecked: BTreeSet<DiskId>,
 }
 
@@ -56,7 +57,8 @@ pub struct Counts {
     pub good: u64,
     pub corrupt: u64,
     pub missing: u64,
-    /// On the disk, and not expected there: of uploads under way, of moves, or strays. They are not read.
+    /// Shards that the metadata does not expect on the disk: of unfinished uploads or moves, or orphaned. They are not
+    /// read.
     pub extra: u64,
 }
 
@@ -66,15 +68,16 @@ struct Check<'a> {
     absent: BTreeSet<DiskId>,
     report: Report,
     progress: &'a dyn Fn(u64, u64),
-    /// Shards that were read, and those on all disks.
+    /// Shards read so far, and the total on all disks.
     done: (u64, u64),
 }
 
-/// Checks these nodes with their disks, and further disks. `progress` gets the shards that were read, and how many there are.
-/// Blocks, and is not to be called on a thread of `runtime`.
+/// Checks these nodes with their disks, and the further `disks`. `progress` gets the number of shards read and the
+/// total. Blocks, so do not call it on a thread of `runtime`.
 ///
 /// # Errors
-/// Where something is in use, or they are not all of one cluster. Damage is in the report.
+/// Fails if a node or disk is in use, or they belong to different clusters. Damage is not an error: it is in the
+/// report.
 pub fn check(
     runtime: &Handle,
     nodes: &[Config],
@@ -176,7 +179,7 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// Reads what the disks' indexes list.
+    /// Reads every shard in the disks' indexes.
     async fn listed_shards(&mut self) -> anyhow::Result<()> {
         for id in self.disks.keys().copied().collect::<Vec<_>>() {
             let mut after = None;
@@ -206,7 +209,7 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// Reads what the rows expect on the disks.
+    /// Reads every shard that the rows expect on the disks.
     async fn named_shards(&mut self, rows: &dyn Rows, nodes: &[Config]) -> anyhow::Result<()> {
         self.find_absent(rows, nodes)?;
         self.report.records = Some(tree::size(rows)?);
@@ -232,7 +235,7 @@ impl Check<'_> {
                 for chunk in StoredChunk::all_of(rows, &volume, item)? {
                     match loss.as_ref().filter(|loss| loss.chunks.contains(chunk.index)) {
                         Some(loss) if loss.is_written_off() => drop(self.report.written_off.insert(item)),
-                        // The cluster has asked the disks that are not looked at here.
+                        // The cluster has already searched the unchecked disks for this chunk.
                         Some(_) => self.chunk(&chunk, 0).await,
                         None => self.chunk(&chunk, unseen).await,
                     }
@@ -242,7 +245,7 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// `unseen` slots may have a good shard on disks that are not looked at.
+    /// Checks a chunk. `unseen` counts its slots on unchecked disks, which may hold good shards.
     async fn chunk(&mut self, chunk: &StoredChunk, unseen: usize) {
         let (scheme, slots) = (chunk.volume.scheme, &chunk.volume.slots);
         let here =
@@ -267,7 +270,7 @@ impl Check<'_> {
             if let Ok(decoded) = erasure::decode_verified(scheme, pieces, chunk.plain_bytes, &chunk.entry.name) {
                 found.extend(decoded.liars.iter().map(|slot| (*slot, Shard::Corrupt)));
             } else {
-                // Their checksums fit, and too few are right to tell which.
+                // The checksums are valid, but too few shards are correct to tell which are wrong.
                 good_at_most = scheme.data() - 1;
                 self.report.damaged.insert(chunk.item);
             }

@@ -1,11 +1,12 @@
-//! A cluster of data version 1 gets today's metadata, while none of its nodes runs.
+//! Migrates a stopped cluster from data version 1 to the current metadata.
 //!
 //! ```text
-//!  the newest state of all nodes ─▶ data/meta-migrating, on each node      then on each:  data/meta ─▶ data/meta-version-1
-//!                                                                                         data/meta-migrating ─▶ data/meta
+//!  the newest state of all nodes ─▶ data/meta-migrating, on each node   then:  data/meta ─▶ data/meta-version-1
+//!                                                                              data/meta-migrating ─▶ data/meta
 //! ```
-//! Every node gets the same state, wherever its own had stopped. A run reads only the old folders, which stay as they are. So
-//! after a power cut the next run comes to the same, and does what is left.
+//!
+//! Every node gets the same state, wherever its own log had stopped. A run reads only the old folders and does not
+//! change them. So after a power cut the next run computes the same state, and finishes the remaining steps.
 
 use std::{
     cmp::Reverse,
@@ -28,13 +29,13 @@ use strongroom_types::{Message, NodeId, TreeHash, msg, rows::Rows};
 use super::backup::move_durably;
 use crate::{Config, run};
 
-/// What a migration will do. While this lives, no other one begins on its nodes.
+/// A planned migration. It locks its nodes against other migrations until it is dropped.
 pub struct Plan {
-    /// The node whose state all get.
+    /// The node whose state every node gets.
     pub source: NodeId,
     /// The last entry in that state.
     pub log_index: u64,
-    /// Entries behind it, which are left out: ticks, checkpoints, and what was never committed.
+    /// The number of later entries, which are dropped: ticks, checkpoints, and entries that were never committed.
     pub dropped: u64,
     pub migrated: Migrated,
     /// Members of the cluster that were not named.
@@ -46,30 +47,31 @@ pub struct Plan {
 /// A node that is to be migrated.
 pub struct Step {
     pub node: NodeId,
-    /// The last entry in its own state.
+    /// The last entry in the node's own state.
     pub log_index: u64,
-    /// Where its old metadata stays.
+    /// The folder where the node's old metadata is kept.
     pub kept: PathBuf,
 }
 
 struct OldNode {
     config: Config,
     replica: OldReplica,
-    /// What it was migrated with, if it was.
+    /// The name of the changes that the node was migrated with; `None` if it is not migrated.
     mark: Option<String>,
     _lock: File,
 }
 
-/// Whether a node has metadata of version 1, or its migration broke off between the two moves.
+/// Whether a node has metadata of version 1, or its migration was interrupted between the two renames.
 #[must_use]
 pub fn is_due(config: &Config) -> bool {
     migration::is_old(&config.meta_dir) || !config.meta_dir.exists() && draft(config).exists()
 }
 
-/// Plans the migration of the nodes that need it; none where none does. Nothing is changed.
+/// Plans the migration of the nodes that need it; `None` if none does. Changes nothing.
 ///
 /// # Errors
-/// Where a node runs, most voters are missing, or something that may have been acknowledged is in no state.
+/// Fails if a node is running, no majority of the voters is named, or no node has applied an entry that may have been
+/// acknowledged.
 pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
     if !configs.iter().any(is_due) {
         return Ok(None);
@@ -83,7 +85,8 @@ pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
     for voters in &members.sets {
         committed_max = committed_max.min(reach_of_majority(&nodes, voters)?);
     }
-    // Whatever was committed is in the newest log of any majority. What is beyond a majority's reach, nobody was answered for.
+    // Every committed entry is in the newest log of any majority. An entry that no majority can have was never
+    // acknowledged.
     let undecided = longest.replica.commands(applied.index + 1..=committed_max);
     if !undecided.is_some_and(|commands| commands.iter().all(|command| rules::is_housekeeping(command))) {
         return Err(unapplied(msg!("migration-log-has-unapplied", node = longest.config.node)));
@@ -101,8 +104,8 @@ pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
     Ok(Some(Plan { source, log_index, dropped, migrated, unnamed, nodes, changes }))
 }
 
-/// The node whose state all get, and the last entry in that state. It is the newest, unless an earlier run took another,
-/// which some node may have by now.
+/// The node whose state every node gets, and the last entry in that state. This is the newest state, unless an earlier
+/// run chose another, which some node may already have.
 fn source(nodes: &BTreeMap<NodeId, OldNode>) -> anyhow::Result<(LogEnd, &OldNode)> {
     let mut states: Vec<_> = nodes.values().filter_map(|node| Some((node.replica.applied()?, node))).collect();
     states.sort_by_key(|(applied, _)| Reverse(*applied));
@@ -136,14 +139,15 @@ impl Plan {
         })
     }
 
-    /// Migrates them.
+    /// Migrates the remaining nodes.
     ///
     /// # Errors
-    /// Where a folder cannot be written or moved. Planning again goes on from there.
+    /// Fails if a folder cannot be written or moved. A new plan resumes from there.
     pub fn carry_out(self) -> anyhow::Result<()> {
         let source = &self.nodes[&self.source].replica;
         for node in self.left() {
-            // Once the old folder was moved, the draft is complete, and must stay: it keeps the node from starting empty.
+            // Once the old folder was moved, the draft is complete and must stay: it keeps the node from starting
+            // empty.
             let is_written = !node.config.meta_dir.exists();
             if !is_written || migration::mark(&draft(&node.config))? != Some(self.changes.name()) {
                 let written = source.write(&self.changes, &node.replica, &draft(&node.config));
@@ -166,7 +170,7 @@ impl Plan {
     }
 }
 
-/// The last index that the logs of most voters may reach. One that is not named may have anything.
+/// The highest index that a majority of the voters' logs may reach. A voter that is not named may have any index.
 fn reach_of_majority(nodes: &BTreeMap<NodeId, OldNode>, voters: &BTreeSet<NodeId>) -> anyhow::Result<u64> {
     let named = voters.iter().filter_map(|voter| nodes.get(voter));
     let mut ends: Vec<_> = named.map(|node| node.replica.end().map_or(0, |end| end.index)).collect();
@@ -176,7 +180,7 @@ fn reach_of_majority(nodes: &BTreeMap<NodeId, OldNode>, voters: &BTreeSet<NodeId
     Ok(ends[(all - 1) / 2])
 }
 
-/// Those of the nodes that have old metadata, in its place or kept.
+/// Opens the nodes that have version 1 metadata, in place or already moved aside.
 fn open_all(configs: Vec<Config>) -> anyhow::Result<BTreeMap<NodeId, OldNode>> {
     let (mut nodes, mut cluster) = (BTreeMap::new(), None);
     for config in configs {
@@ -215,7 +219,7 @@ impl OldNode {
         Ok(Some(Self { config, replica, mark, _lock: lock }))
     }
 
-    /// Refuses a ledger that does not continue what this node has cosigned, or its disks have verified.
+    /// Refuses a ledger that does not extend the tree heads that this node has cosigned or its disks have verified.
     fn check_verified(&self, rows: &dyn Rows) -> anyhow::Result<()> {
         let cosigned = self.replica.cosigned().map(|(size, root)| TreeHead { size, root: TreeHash::new(root) });
         let trusts = self.config.disks.iter().filter_map(|disk| Disk::read_trust(&disk.path).ok().flatten());

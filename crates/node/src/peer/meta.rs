@@ -1,4 +1,4 @@
-//! Raft's messages, what only voters can do, and being taken in.
+//! The peer service for Raft messages, pings, calls that only voters answer, and joining the cluster.
 
 use std::sync::Arc;
 
@@ -110,7 +110,7 @@ impl MetaService for Meta {
     }
 
     async fn ping(&self, request: Request<PingRequest>) -> Result<Response<PingResponse>, Status> {
-        // Take the applied index first: what is read after it is at least as new.
+        // Take the applied index first: everything read after it is at least as new.
         let mut answer = self.node.ping();
         answer.follows_caller = self.follows(caller(&request)?);
         if request.get_ref().probe {
@@ -179,7 +179,7 @@ impl MetaService for Meta {
 }
 
 impl Meta {
-    /// Only a voter can lead or stand for election, whatever a call says of itself.
+    /// The caller, if it is a voter. Only a voter can lead or stand for election, whatever the request claims.
     fn voter<T>(&self, request: &Request<T>) -> Result<NodeId, Status> {
         let node = caller(request)?;
         if !self.node.history.is_known() {
@@ -194,9 +194,10 @@ impl Meta {
         Err(status::from_refusal(&refusal))
     }
 
-    /// The rows name the voters that are wanted. The log also has those that still vote, or already do.
+    /// Whether this node accepts `node` as a leader. The rows name the intended voters; the log also names those that
+    /// still or already vote during a change.
     fn follows(&self, node: NodeId) -> bool {
-        // While a former voter replays the log, rows and log name voters of the past, among them removed ones.
+        // While a former voter replays the log, rows and log name past voters, including removed ones.
         if let Some((voters, since)) = self.node.returning.get()
             && *self.node.metastore.applied_watch().borrow() < *since
         {
@@ -205,8 +206,8 @@ impl Meta {
         self.node.directory.node(node).is_some_and(|row| row.voter) || self.node.metastore.may_lead(node)
     }
 
-    /// Hears that the cluster began anew, which this node did not know. A voter of before that does not vote any more ends: with another
-    /// one of its kind it would be a majority of what is over.
+    /// Handles the news of a restore that this node did not know of. A former voter that the restore left out aborts:
+    /// with another such voter it could form a quorum of the old group.
     fn hear_of_restore(&self, plan: &RestorePlan) -> Result<(), Refusal> {
         let node = &self.node;
         let remedy = msg!("hint-keep-metadata-restore-node");
@@ -230,7 +231,7 @@ impl Meta {
         Ok(())
     }
 
-    /// Takes a node back that voted before the cluster began anew, where it begins without what it had then.
+    /// Readmits a voter that a restore set aside, provided that it starts without its old metadata.
     async fn take_back(&self, registration: &Registration, begins_anew: bool) -> Result<(), Refusal> {
         let known = {
             let rows = self.node.catalog.read().await?;
@@ -238,7 +239,7 @@ impl Meta {
             let row = read::node(&*rows, registration.id).map_err(|error| broken(&error))?;
             row.filter(|row| aside.contains(&row.id))
         };
-        // Whoever calls has shown the key that it names.
+        // `join` has checked that the caller holds the key in the registration.
         if known.is_none_or(|row| row.peer_key != registration.peer_key) {
             return Ok(());
         }
@@ -252,14 +253,14 @@ impl Meta {
         Ok(())
     }
 
-    /// Passes on what a node says of itself. One that two people have not approved gets nothing: neither metadata nor shards, and
-    /// nobody believes what it says it has stored. The leader makes a node a member of the Raft group when it sees its row.
+    /// Submits a node's registration. A node that two people have not approved gets neither metadata nor shards, and
+    /// its claims to have stored shards are not trusted. The leader adds a node to the Raft group when it sees its row.
     async fn take_in(&self, registration: Registration, signed: Bytes) -> Result<JoinResponse, Refusal> {
         let says = registrations::rules_in(&signed);
         let (nodes, has_said) = {
             let rows = self.node.catalog.read().await?;
             let version = rules::version(&*rows).map_err(|error| broken(&error))?;
-            // Before it becomes a record: it is said again every second.
+            // Refuse here, before the refusal becomes a record: the node retries every second.
             says.map_or(Ok(()), |says| rules::refuse_older(version, says))?;
             let has_said = rules::known(&*rows, registration.id).map_err(|error| broken(&error))?;
             (read::nodes(&*rows).map_err(|error| broken(&error))?, has_said)
@@ -267,10 +268,11 @@ impl Meta {
         let is_a_node = nodes.iter().any(|row| row.peer_key == registration.peer_key);
         let known = nodes.into_iter().find(|row| row.id == registration.id);
         let command = match known {
-            // A node that starts again has nothing new to say, as a rule.
+            // The registration of a restarted node is usually unchanged.
             Some(row) if says == Some(has_said) && is_as(&row, &registration) => return Ok(self.taken_in()),
             Some(row) if row.peer_key == registration.peer_key => Command::NodeSays(signed.to_vec().into()),
-            // A node that takes another's number is refused by the topology, and recorded. A stranger could fill the ledger so.
+            // The topology refuses and records a node that claims another's id. Only registered nodes get that far: an
+            // unknown one could fill the ledger this way.
             Some(_) if is_a_node => topology::Command::RegisterNode(registration).into(),
             Some(_) => {
                 let what = msg!("node-registered-keys-differ", node = registration.id);
@@ -292,7 +294,7 @@ impl Meta {
     }
 }
 
-/// Whether a node is known as it registers itself.
+/// Whether a node's row already matches its registration.
 fn is_as(row: &NodeRow, said: &Registration) -> bool {
     let addresses = (&row.client_address, &row.peer_address, &row.labels);
     row.peer_key == said.peer_key
