@@ -21,7 +21,7 @@ impl BagRecords for CustodyRecords {
     }
 }
 
-/// What a history tells people of a record. The verifier compares it, so it is part of the stored format.
+/// A record's readable fields in an item's history. The verifier compares them, so they belong to the stored format.
 pub(crate) fn says(record: &Record) -> BTreeMap<String, String> {
     let mut says: BTreeMap<_, _> =
         record.facts.iter().map(|(fact, value)| (fact.name().to_owned(), value.to_string())).collect();

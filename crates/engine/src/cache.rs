@@ -1,4 +1,4 @@
-//! Open volumes as this node last saw them, so that a chunk does not cost a commit to find its place.
+//! Caches the open volumes, so that placing a chunk does not cost a commit.
 
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -15,43 +15,43 @@ use crate::{
     machine::Answer,
 };
 
-/// A volume with what is needed to judge which of its shards must be durable.
+/// A volume, with the facts that decide which of its shards must be durable.
 #[derive(Clone, Debug)]
 pub struct OpenVolume {
     pub row: VolumeRow,
     /// Node and district of each slot.
     pub places: Vec<(NodeId, DistrictName)>,
-    /// What its class promises.
+    /// The durability policy of its class.
     pub promise: DurabilityPolicy,
 }
 
 impl OpenVolume {
-    /// Whether a chunk with these durable shards is as good as one can be: nothing is gained by waiting. Of a chunk that is kept
-    /// whole, fewer shards than there are places keep the promise with fewer losses to spare.
+    /// Whether these durable shards are enough to stop waiting for the rest. A replicated (1+m) chunk waits for all
+    /// copies: fewer may meet the policy, but survive fewer losses.
     #[must_use]
     pub fn settles(&self, durable: &[bool]) -> bool {
         self.counts(durable) && (!self.row.scheme.keeps_whole_chunks() || durable.iter().all(|durable| *durable))
     }
 
-    /// Whether a chunk with these durable shards, in slot order, keeps the promise.
+    /// Whether these durable shards, in slot order, meet the durability policy.
     #[must_use]
     pub fn counts(&self, durable: &[bool]) -> bool {
         topology::meets(self.promise, self.row.scheme, &self.places, durable)
     }
 }
 
-/// The open volumes of the class that new originals go to.
+/// The cached open volumes of the storage class for new originals.
 pub struct Volumes {
     catalog: Arc<dyn Catalog>,
     health: Arc<Health>,
     node: NodeId,
-    /// For chunks that are cut, and for those that are too small to be.
+    /// Index 0 is for erasure-coded chunks, index 1 for small chunks that are replicated whole.
     known: [RwLock<Known>; 2],
 }
 
 #[derive(Default)]
 struct Known {
-    /// The nodes and disks that were to be avoided when these volumes were asked for.
+    /// The nodes and disks that were avoided when these volumes were fetched.
     avoided: Avoided,
     volumes: Vec<Arc<OpenVolume>>,
 }
@@ -61,11 +61,11 @@ impl Volumes {
         Self { catalog, health, node, known: Default::default() }
     }
 
-    /// A volume for a new chunk of `bytes`, all of whose nodes seem to be up and disks to take shards, and none of them slow unless
-    /// there is no way without. `spread` chooses among several.
+    /// Picks a volume for a new chunk of `bytes`. Its nodes and disks all seem writable, and none is slow unless the
+    /// policy needs it. `spread` chooses among several volumes.
     ///
     /// # Errors
-    /// `PROMISE_UNMET`, saying what is missing, where no reachable set of nodes keeps the class's promise.
+    /// `PROMISE_UNMET`, naming what is missing, if the reachable nodes cannot meet the durability policy.
     pub async fn open_volume(&self, bytes: usize, spread: u64, boottime_ms: i64) -> Result<Arc<OpenVolume>, Refusal> {
         let (avoided, whole) = (self.health.avoided(boottime_ms), bytes <= limits::WHOLE_CHUNK_BYTES_MAX);
         if let Some(volume) = self.known_volume(&avoided, whole, spread)
@@ -79,7 +79,7 @@ impl Volumes {
         })
     }
 
-    /// Forgets what is known, so that the next chunk asks: a volume turned out to be closed or out of reach.
+    /// Clears the cache after a volume turned out to be closed or unreachable.
     pub fn forget(&self) {
         for known in &self.known {
             *known.write().unwrap_or_else(PoisonError::into_inner) = Known::default();
@@ -91,7 +91,7 @@ impl Volumes {
         if known.avoided != *avoided {
             return None;
         }
-        // A small chunk that is stored here too needs a call less. Large ones go to all volumes alike.
+        // A small chunk prefers a volume with a local slot, which saves a call. Large chunks use all volumes alike.
         let here = |volume: &&Arc<OpenVolume>| whole && volume.places.iter().any(|(node, _)| *node == self.node);
         let mut volumes: Vec<_> = known.volumes.iter().filter(here).collect();
         if volumes.is_empty() {
@@ -102,16 +102,16 @@ impl Volumes {
         Some(Arc::clone(volumes[position]))
     }
 
-    /// Whether this node's rows still have the volume open and in its place. They may be behind: what is put into a
-    /// volume that has just closed still counts.
+    /// Whether the local replica still shows the volume as open and unmoved. A stale answer is harmless: a chunk
+    /// written to a volume that has just closed is still valid.
     fn still_open(&self, volume: &OpenVolume) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
         let row = read::volume(&*rows, volume.row.id).map_err(|error| broken(&error))?;
         Ok(row.is_some_and(|row| row.is_open() && row.placement_epoch == volume.row.placement_epoch))
     }
 
-    /// Learns the open volumes without what is avoided. Where the promise cannot be kept without the slow ones, a late
-    /// chunk is better than none.
+    /// Refills the cache with volumes that use no avoided node or disk. Falls back on slow nodes if the policy cannot
+    /// be met without them.
     async fn ask(&self, avoided: &Avoided, whole: bool) -> Result<(), Refusal> {
         let disks = || avoided.disks.iter().copied().collect();
         let volumes = match self.ensure(avoided.nodes(), disks(), whole).await {
@@ -133,8 +133,7 @@ impl Volumes {
     ) -> Result<Vec<Arc<OpenVolume>>, Refusal> {
         let class = self.class().await?;
         let command = topology::Command::EnsureVolume { class: class.clone(), avoid, avoid_disks, whole };
-        // A client that waits for a node asks every few seconds. Check first, so that a refusal takes no entry of the
-        // log.
+        // A client that waits for a node retries every few seconds. Check first, so that a refusal costs no Raft entry.
         would_refuse(&*self.catalog.read().await?, &command)?;
         let answer = self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
         let rows = self.catalog.read().await?;

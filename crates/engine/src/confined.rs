@@ -1,9 +1,9 @@
 //! Confines a panic in the rules to the command that they were deciding, so that the node goes on.
 //!
-//! Every replica asks the same rules about the same command and the same rows. If they panic on one replica, they panic
-//! on all, and again at each start, because the entry is in the log for good. So every replica refuses the command
-//! instead. Reading stored rows can fail on one replica alone, so it is not confined (`Outside`): a panic there ends
-//! the process like any broken invariant, and so does a lack of memory (`docs/dev/design/consensus.md`).
+//! Every replica runs the same rules on the same command and rows. A panic on one replica would therefore recur on all,
+//! and at every restart, because the entry stays in the log. So every replica refuses the command instead. Reading
+//! stored rows can fail on one replica alone, so it is not confined (`Outside`): a panic there ends the process like
+//! any broken invariant, and so does running out of memory (`docs/dev/design/consensus.md`).
 
 use std::{
     any::Any,
@@ -18,17 +18,16 @@ thread_local! {
     static CONFINED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Whether a panic on this thread ends one command alone. The panic hook of the process asks, and lets it live.
+/// Whether a panic on this thread fails only the current command. If so, the panic hook does not end the process.
 #[must_use]
 pub fn is_confined() -> bool {
     CONFINED.get()
 }
 
-/// The rules panicked; what they said.
+/// The message of a panic in the rules.
 pub(crate) struct Panicked(pub(crate) String);
 
-/// Runs `rules` over rows of their own, which come to `rows` only where they end well. What they wrote before a panic, or
-/// before an error, is gone.
+/// Runs `rules` on an overlay, and copies their writes to `rows` only on success. A panic or an error discards them.
 pub(crate) fn run<T>(
     rows: &mut dyn Rows,
     rules: impl FnOnce(&mut dyn Rows) -> Result<T, RowError>,
@@ -51,7 +50,7 @@ pub(crate) fn run<T>(
     Ok(Ok(answer))
 }
 
-/// The rows below the rules: a database, which can fail on one replica alone. A panic in it leaves the mark down.
+/// Wraps the database, which can fail on one replica alone. A panic in it leaves `CONFINED` false.
 struct Outside<'a>(&'a dyn Rows);
 
 impl Outside<'_> {
@@ -94,7 +93,7 @@ mod tests {
 
     const TABLE: TableId = TableId(1);
 
-    /// A database that panics wherever it is read.
+    /// A database that panics on every read.
     struct Broken;
 
     impl Rows for Broken {

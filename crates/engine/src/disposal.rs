@@ -1,7 +1,7 @@
 //! Permits and certificates 销毁许可 / 销毁证明, from the rows of one replica.
 //!
-//! A permit that is built here counts for nothing until a disk has verified it, against the voters that the disk has
-//! pinned and the newest checkpoint that it has verified (`shardstore::ErasePermit`).
+//! A permit built here has no effect until a disk has verified it, against the voters that the disk has pinned and the
+//! newest checkpoint that it has verified (`shardstore::ErasePermit`).
 
 use std::str::FromStr;
 
@@ -32,11 +32,11 @@ use crate::{
     receipt::{CustodyRecords, done, evidence, missing, prove},
 };
 
-/// What proves an order to a disk that has verified `newest`; none while no checkpoint that the voters cosigned covers
-/// it, or this replica's newest one is older than the disk's.
+/// The proof of an erase order for a disk that has verified `newest`. None while no cosigned checkpoint covers the
+/// order, or while this replica's newest checkpoint is older than the disk's.
 ///
 /// # Errors
-/// A fault of ours, or `NOT_FOUND` where the record is not there.
+/// `NOT_FOUND` if the record is missing, or `INTERNAL`.
 pub fn permit_proof(
     rows: &dyn Rows,
     seq: RecordSeq,
@@ -60,7 +60,7 @@ pub fn permit_proof(
     }))
 }
 
-/// What shows a disk that has verified `newest` the newest checkpoint of this replica; none where it has none that is newer.
+/// This replica's newest checkpoint, with a consistency proof from the disk's `newest`. None unless it is newer.
 pub fn checkpoint_proof(rows: &dyn Rows, newest: TreeHead) -> Result<Option<CheckpointProof>, Refusal> {
     let checkpoint = CHECKPOINT.read(rows, &()).map_err(|error| broken(&error))?;
     let Some(checkpoint) = checkpoint.filter(|row| row.size > newest.size) else { return Ok(None) };
@@ -68,11 +68,11 @@ pub fn checkpoint_proof(rows: &dyn Rows, newest: TreeHead) -> Result<Option<Chec
     Ok(Some(CheckpointProof { note: checkpoint.note.to_vec(), consistency }))
 }
 
-/// The certificate of a closed batch. It is verified before it is given out.
+/// The certificate of a closed batch, verified before it is returned.
 ///
 /// # Errors
-/// `DISPOSAL_INCOMPLETE` where the batch is not closed, `RECEIPT_PENDING` where its last record is not cosigned yet, or a
-/// fault of ours.
+/// `DISPOSAL_INCOMPLETE` if the batch is not closed, `RECEIPT_PENDING` if its last record is not cosigned yet, or
+/// `INTERNAL`.
 pub fn certificate(rows: &dyn Rows, id: BatchId) -> Result<Vec<u8>, Refusal> {
     let row = batches::read(rows, id).map_err(refusal_of)?;
     let (BatchState::Closed, Some(execution)) = (&row.state, &row.execution) else {
@@ -97,7 +97,7 @@ pub fn certificate(rows: &dyn Rows, id: BatchId) -> Result<Vec<u8>, Refusal> {
     prove(rows, about, seqs, msg!("disposal-batch-closed", batch = id))
 }
 
-/// The records of what disks and replicas did.
+/// The records that close each disk's and replica's part in a batch.
 pub(crate) fn parts(rows: &dyn Rows, id: BatchId) -> Result<Vec<RecordSeq>, Refusal> {
     let (mut seqs, mut after) = (Vec::new(), None::<Keeper>);
     loop {
@@ -162,7 +162,7 @@ pub(crate) fn parts_of(record: &Record) -> Result<Parts, FactsError> {
     })
 }
 
-/// What a disk, a replica or a supervisor did for a batch, or for the removal of this number.
+/// Parses the record of a disk's, replica's or supervisor's step. `batch` may also be the number of a removal.
 pub(crate) fn erasure_step(record: &Record, batch: Option<BatchId>) -> Result<ErasureStep, FactsError> {
     let disk = || record.bytes(Fact::Disk).and_then(|disk| DiskId::try_from(disk).ok());
     let node = || record.text(Fact::Node).and_then(|node| node.parse::<NodeId>().ok());
@@ -186,7 +186,7 @@ pub(crate) fn erasure_step(record: &Record, batch: Option<BatchId>) -> Result<Er
             let [erased, pending, closed] = facts.map(|fact| record.text(fact).map(str::to_owned));
             ErasureStep::Signed { closed: is_closed()?, archives, holders: Holders { erased, pending, closed } }
         }
-        // Only the second office's record names both.
+        // Only the record of the second approval names both people.
         Act::DisposalReplace if record.text(Fact::DecidedBy).is_some() => {
             let named = |fact: Fact| record.text(fact).map(str::to_owned).ok_or_else(|| missing(fact.name()));
             ErasureStep::Replaced { person: named(Fact::Before)?, successor: named(Fact::After)? }
@@ -217,7 +217,7 @@ fn signed_word(record: &Record, batch: BatchId, node: NodeId) -> Result<SignedSt
     signed(record, |cluster, _| erasure::keys_message(cluster, node, &word))
 }
 
-/// What a node signed, with the cluster and node that the record names.
+/// Rebuilds the statement that a node signed, from the cluster and node that the record names.
 pub(crate) fn signed(
     record: &Record,
     message: impl Fn(ClusterId, NodeId) -> Vec<u8>,

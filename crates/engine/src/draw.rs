@@ -20,11 +20,10 @@ use crate::{
     receipt::{CustodyRecords, done, missing, prove},
 };
 
-/// The proof of a completed draw. It is verified before it is given out.
+/// The proof of a completed draw, verified before it is returned.
 ///
 /// # Errors
-/// `WRONG_STATE` where the draw is not completed, `RECEIPT_PENDING` where its last record is not cosigned yet, or a fault
-/// of ours.
+/// `WRONG_STATE` if the draw is not completed, `RECEIPT_PENDING` if its last record is not cosigned yet, or `INTERNAL`.
 pub fn proof(rows: &dyn Rows, id: DrawId) -> Result<Vec<u8>, Refusal> {
     let row = draw::read(rows, id).map_err(refusal_of)?;
     let DrawState::Completed(..) = row.state else {

@@ -1,4 +1,5 @@
-//! Items that the disks erased under a permit which a restore has lost. No disk takes them back, and no archive may serve them.
+//! Handles items that the disks erased under a permit which a restore has lost. No disk accepts them again, and no
+//! archive may serve them.
 
 use strongroom_custody::{
     Actor, Command,
@@ -16,7 +17,7 @@ use strongroom_types::{ItemId, Refusal, ShardIndex, UploadEpoch, VolumeId};
 use crate::{Engine, StoredChunk, gather::GET_DEADLINE};
 
 impl Engine {
-    /// Asks the disks why a chunk cannot be read, and quarantines its item if they erased it. Answers whether it did.
+    /// Asks the disks why a chunk is unreadable, and quarantines its item if they erased it. Returns true in that case.
     pub(crate) async fn quarantine_if_erased(&self, chunk: &StoredChunk) -> Result<bool, Refusal> {
         let slots = self.read_rows(|rows| {
             let both = ITEMS.read(rows, &chunk.item)?.zip(restore::last(rows)?);
@@ -31,7 +32,7 @@ impl Engine {
         let address =
             ShardAddress { upload_epoch: UploadEpoch(u32::MAX), volume: VolumeId(0), ..chunk.address(ShardIndex(0)) };
         let asked: Vec<_> = slots.into_iter().map(|slot| self.has_erased(slot, address)).collect();
-        // One node's word is not enough.
+        // A single node's claim is not trusted.
         if futures::future::join_all(asked).await.into_iter().filter(|has| *has).count() < 2 {
             return Ok(false);
         }
@@ -40,7 +41,7 @@ impl Engine {
         self.catalog.read().await.map(|_| true)
     }
 
-    /// Refuses an item that is in quarantine for that.
+    /// Refuses an item that was quarantined as erased.
     pub(crate) fn refuse_erased(&self, id: ItemId) -> Result<(), Refusal> {
         let item = self.read_rows(|rows| ITEMS.read(rows, &id))?.filter(item::ItemRow::was_erased);
         item.map_or(Ok(()), |item| item::refuse_quarantined(id, &item))

@@ -1,7 +1,7 @@
-//! Shards that reading found missing, corrupt or lying, on their way to the repair queue.
+//! Buffers the bad shards that reads find (missing, corrupt or wrong) until they reach the repair queue.
 //!
-//! A reader only leaves a note here and goes on; [`Engine::report_faults`] brings the notes to the catalog, one
-//! command for each bad shard. What the rules refuse is dropped; what could not be said now is said again later.
+//! A reader only adds a note and continues. [`Engine::report_faults`] submits one command for each bad shard. A refused
+//! report is dropped, but one that fails for lack of a leader or from overload is retried.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,20 +17,17 @@ use tracing::warn;
 
 use crate::{gather::StoredChunk, system::Engine};
 
-/// Bad shards that are remembered, said or not. When all are said, the memory begins anew; the catalog knows what it
-/// was told.
+/// Limit on remembered bad shards, reported or not. At the limit the list is cleared once all are reported, because the
+/// catalog has them.
 const FAULTS_MAX: usize = 10_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadShard {
-    /// Which.
     pub address: ShardAddress,
-    /// Node that holds it.
     pub node: NodeId,
     pub disk: DiskId,
-    /// What is wrong.
     pub fault: FaultKind,
-    /// How many repairs had ended before its disk was asked.
+    /// The cluster's count of finished repairs before the shard was read. It exposes stale reports.
     pub repairs_before: u64,
 }
 
@@ -58,12 +55,12 @@ pub struct Faults {
 struct Notes {
     found: BTreeMap<ShardAddress, BadShard>,
     unsaid: BTreeSet<ShardAddress>,
-    /// Since the process began, by kind.
+    /// Bad shards found since the process started.
     counts: BTreeMap<FaultKind, u64>,
 }
 
 impl Faults {
-    /// Notes a bad shard; true where it was not known. One that finds no room is found again by a later reader.
+    /// Notes a bad shard, and returns true if it is new. If the list is full, a later read finds the shard again.
     pub fn note(&self, bad: BadShard) -> bool {
         let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
         if notes.found.contains_key(&bad.address) {
@@ -83,30 +80,30 @@ impl Faults {
         true
     }
 
-    /// Up to `limit` of them.
+    /// Up to `limit` remembered bad shards.
     #[must_use]
     pub fn list(&self, limit: usize) -> Vec<BadShard> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner).found.values().take(limit).copied().collect()
     }
 
-    /// How many were found since the process began, by what is wrong.
+    /// Counts of the bad shards found since the process started.
     #[must_use]
     pub fn counts(&self) -> BTreeMap<FaultKind, u64> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner).counts.clone()
     }
 
-    /// Comes back once something was noted since the last time.
+    /// Waits until a shard has been noted since the last call.
     pub async fn added(&self) {
         self.added.notified().await;
     }
 
-    /// How many the catalog has not been told.
+    /// The number of bad shards not yet reported to the catalog.
     #[must_use]
     pub fn unsaid_count(&self) -> usize {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner).unsaid.len()
     }
 
-    /// Forgets what was said and does not wait for repair any more: if it goes bad again, that is news.
+    /// Forgets reported shards that have left the repair queue, so that they are reported again if they go bad again.
     fn keep(&self, waits: impl Fn(&ShardAddress) -> bool) {
         let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
         let Notes { found, unsaid, .. } = &mut *notes;
@@ -124,10 +121,10 @@ impl Faults {
 }
 
 impl Engine {
-    /// Tells the catalog of every bad shard that it has not been told of.
+    /// Submits every unreported bad shard to the catalog.
     ///
     /// # Errors
-    /// Why the catalog cannot be told now; what is left is told the next time.
+    /// `NO_LEADER` or `OVERLOADED`. The next call reports the remaining shards.
     pub async fn report_faults(&self) -> Result<(), Refusal> {
         for bad in self.faults.unsaid() {
             match self.report_fault(&bad).await {
@@ -140,19 +137,18 @@ impl Engine {
         Ok(())
     }
 
-    /// Tells the catalog of one bad shard.
     pub(crate) async fn report_fault(&self, bad: &BadShard) -> Result<(), Refusal> {
         let command = Command::NoteShardFault(self.fault(bad));
         self.catalog.submit(Actor::Node(self.node), command.into(), None).await.map(|_| ())
     }
 
-    /// Forgets the bad shards that are good again.
+    /// Forgets the bad shards that have left the repair queue.
     ///
     /// # Errors
     /// `INTERNAL` where this node's rows cannot be read.
     pub fn forget_repaired_faults(&self) -> Result<(), Refusal> {
         let rows = self.catalog.read_here()?;
-        // What cannot be looked up stays.
+        // Keep a shard if its lookup fails.
         self.faults
             .keep(|shard| faults::waits(&*rows, shard.volume, shard.slot, shard.item, shard.index).unwrap_or(true));
         Ok(())

@@ -1,8 +1,8 @@
 //! Uploads that this node has opened and that have had no stream yet.
 //!
-//! The first stream of an upload begins at once: the entry that opened it gave it to this node, with epoch 0, and the key
-//! came with the opening. Any other stream takes an entry, an epoch of its own, and the key from a voter. What is
-//! forgotten here costs only that.
+//! The first stream of an upload starts at once: the opening entry assigned the upload to this node with epoch 0, and
+//! the node already has the key. Any other stream needs a Raft entry, a new epoch and the key from a voter. That is
+//! also the only cost of a miss in this cache.
 
 use std::{
     collections::HashMap,
@@ -13,7 +13,7 @@ use strongroom_codec::seal::ItemKey;
 use strongroom_custody::Actor;
 use strongroom_types::ItemId;
 
-/// A client that begins later than this long after its upload was opened takes an entry for it.
+/// A first stream that starts later than this after the opening needs a Raft entry.
 const KEPT_MS: i64 = 60_000;
 const KEPT_MAX: usize = 1024;
 
@@ -40,7 +40,7 @@ impl FirstStreams {
         }
     }
 
-    /// The key for the first stream, once, and for whoever opened the upload.
+    /// Returns the key for the first stream: only once, and only to the caller that opened the upload.
     pub(crate) fn begin(&self, item: ItemId, by: &Actor, now_ms: i64) -> Option<ItemKey> {
         let first = self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&item)?;
         (first.opener == *by && now_ms - first.at_ms < KEPT_MS).then_some(first.key)

@@ -1,8 +1,9 @@
-//! A stored chunk, and its good shards gathered from wherever they are: what reading and repair have in common.
+//! Fetches and verifies the shards of a stored chunk, for reads and for repair.
 //!
-//! Shards are fetched from the slots that answer first. A reader, who has the item's key, opens what they decode to; only
-//! bytes that were sealed for this very place open there. If that fails, and for whoever has no key, the chunk's name
-//! decides which shards are right: other combinations are tried and the liar is named. A bad shard is reported and gone around.
+//! The first k shards to arrive are decoded. A reader has the item's key and decrypts the result, which succeeds only
+//! for bytes that were encrypted for this position. If that fails, or without a key, the chunk's name (its digest)
+//! decides which shards are right: other combinations are tried, and the wrong shard is identified. A bad shard is
+//! reported and skipped.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
 
@@ -32,14 +33,14 @@ use crate::{
     system::{Engine, off_the_runtime},
 };
 
-/// A shard that has not come after this long is hedged with another.
+/// A fetch that takes longer than this is hedged with the fetch of another shard.
 const HEDGE_AFTER: Duration = Duration::from_millis(250);
-/// The same in a repair, which fills the link by itself: there a further shard only makes the others slower.
+/// Repair hedges later: it already saturates the link, so an extra fetch only slows the others.
 const HEDGE_IN_REPAIR_AFTER: Duration = Duration::from_secs(1);
-/// A shard that has not come after this long does not come.
+/// Timeout for fetching one shard.
 pub(crate) const GET_DEADLINE: Duration = Duration::from_secs(5);
 
-/// A volume, and what was known of an item's shards there at one moment.
+/// A volume, with a snapshot of the repair state of one item's shards in it.
 pub(crate) struct InVolume {
     pub(crate) volume: Arc<VolumeRow>,
     /// Slots whose shards wait for repair, by chunk.
@@ -57,28 +58,26 @@ impl InVolume {
 /// A chunk as the manifest names it, and the volume that holds its shards.
 #[derive(Clone, Debug)]
 pub struct StoredChunk {
-    /// Whose chunk.
     pub item: ItemId,
-    /// Which chunk.
     pub index: ChunkIndex,
     /// The stream that wrote it.
     pub upload_epoch: UploadEpoch,
     /// The volume's placement epoch when it was written.
     pub placement_epoch: PlacementEpoch,
-    /// Its name, and the value of its plain form.
+    /// The digests of its ciphertext (its name) and of its plaintext.
     pub entry: ChunkEntry,
-    /// Its length, sealed or not.
+    /// Its length, which encryption does not change.
     pub plain_bytes: usize,
-    /// Slots whose shards wait for repair: not durable when it counted, or found bad since.
+    /// Slots whose shards are queued for repair: not durable at commit, or found bad since.
     pub bad: Vec<ShardIndex>,
-    /// How many repairs had ended in the cluster when this was read from the rows.
+    /// The cluster's count of finished repairs when this was read from the rows.
     pub repairs_before: u64,
     /// The volume as it is now.
     pub volume: Arc<VolumeRow>,
 }
 
 impl StoredChunk {
-    /// The chunk at `index` of a run, where it is in the run and in an original of so many bytes.
+    /// The chunk at `index`. None if it lies outside the run, or outside an original of `size_bytes`.
     pub(crate) fn of(
         item: ItemId,
         index: ChunkIndex,
@@ -100,7 +99,7 @@ impl StoredChunk {
         })
     }
 
-    /// One chunk of an item, sealed or under way; none where the item is gone or has it in another volume.
+    /// One chunk of a sealed item or open upload. None if the item is gone or the chunk is in another volume.
     pub fn one_of(
         rows: &dyn Rows,
         volume: &Arc<VolumeRow>,
@@ -116,7 +115,7 @@ impl StoredChunk {
         Ok(Self::of(item, index, &run, &holder, size_bytes))
     }
 
-    /// Every chunk that an item, sealed or under way, has in a volume, in order; none where the item is gone.
+    /// The chunks that a sealed item or open upload has in a volume, in order. Empty if the item is gone.
     pub fn all_of(rows: &dyn Rows, volume: &VolumeRow, item: ItemId) -> Result<Vec<Self>, RowError> {
         let Some(size_bytes) = upload::stored_bytes(rows, item)? else { return Ok(Vec::new()) };
         let holder = InVolume::read(rows, volume.clone(), item)?;
@@ -129,7 +128,7 @@ impl StoredChunk {
         Ok(chunks.collect())
     }
 
-    /// Where the shard of a slot belongs.
+    /// The address of this chunk's shard in a slot.
     #[must_use]
     pub fn address(&self, slot: ShardIndex) -> ShardAddress {
         ShardAddress {
@@ -142,14 +141,14 @@ impl StoredChunk {
         }
     }
 
-    /// Whether a header claims to be of this chunk and has a shard's length.
+    /// Whether a shard header names this chunk and has the right payload length.
     #[must_use]
     pub fn is_claimed_by(&self, header: &ShardHeader) -> bool {
         let shard_bytes = self.volume.scheme.shard_bytes(self.plain_bytes);
         header.chunk == self.entry.name && usize::try_from(header.payload_bytes) == Ok(shard_bytes)
     }
 
-    /// The plain chunk, where these shards are k of it and nothing about them is wrong.
+    /// Decodes and decrypts the chunk. None unless the pieces are k correct shards.
     async fn open(&self, opening: &Opening, pieces: Pieces) -> Option<Bytes> {
         let (scheme, plain_bytes) = (self.volume.scheme, self.plain_bytes);
         let opening = opening.clone();
@@ -160,13 +159,13 @@ impl StoredChunk {
         .await
     }
 
-    /// The shard of a slot, where these shards are k of the chunk and nothing about them is wrong.
+    /// Rebuilds the shard of a slot. None unless the pieces are k correct shards.
     async fn remake(&self, slot: ShardIndex, pieces: Pieces) -> Option<(Bytes, GcmTag)> {
         let (scheme, plain_bytes, name) = (self.volume.scheme, self.plain_bytes, self.entry.name);
         off_the_runtime(plain_bytes, move || erasure::remake_agreed(scheme, &pieces, plain_bytes, &name, slot)).await
     }
 
-    /// The sealed chunk, verified by its name.
+    /// Decodes the encrypted chunk and verifies it against its name.
     pub(crate) async fn decode(&self, shards: &[(ShardIndex, VerifiedShard)]) -> Result<Decoded, DecodeError> {
         let (scheme, plain_bytes, name) = (self.volume.scheme, self.plain_bytes, self.entry.name);
         let pieces = pieces_of(shards);
@@ -177,9 +176,9 @@ impl StoredChunk {
 /// Why a slot gave no shard.
 #[derive(Clone, Copy)]
 pub(crate) enum Lack {
-    /// Its disk answered, and has no good one.
+    /// The disk answered, and has no good shard.
     Bad,
-    /// Its disk did not answer.
+    /// The disk did not answer.
     Silent,
 }
 
@@ -190,19 +189,19 @@ fn pieces_of(shards: &[(ShardIndex, VerifiedShard)]) -> Pieces {
     shards.iter().map(|(slot, shard)| (*slot, shard.payload().clone(), GcmTag::new(shard.header().tag))).collect()
 }
 
-/// A chunk, as far as gathering its shards has verified it.
+/// The verified result of gathering a chunk's shards.
 pub(crate) enum Gathered<T> {
-    /// What was wanted of it, verified: its plain bytes, or one of its shards.
+    /// The fast path succeeded: the plaintext, or a rebuilt shard.
     Ready(T),
-    /// The sealed chunk, verified by its name.
+    /// The encrypted chunk, verified against its name.
     Named(Decoded),
 }
 
 impl Engine {
-    /// Makes the shard of one slot anew out of the others, without the item's key. It is to be put where the slot is now.
+    /// Rebuilds one slot's shard from the others, without the item's key, and addresses it to the slot's current disk.
     ///
     /// # Errors
-    /// `SHARDS_MISSING` where too few good shards answer.
+    /// `SHARDS_MISSING` if too few good shards are reachable.
     pub async fn rebuild(&self, chunk: &StoredChunk, slot: ShardIndex) -> Result<PutShard, Refusal> {
         let (scheme, sealed_bytes) = (chunk.volume.scheme, chunk.plain_bytes);
         let (payload, tag) = match self.gather(chunk, Some(slot), |pieces| chunk.remake(slot, pieces)).await? {
@@ -223,16 +222,16 @@ impl Engine {
         })
     }
 
-    /// A chunk as it is stored, verified by its name. This needs no key.
+    /// Reads an encrypted chunk and verifies it against its name. This needs no key.
     ///
     /// # Errors
-    /// `SHARDS_MISSING` where too few good shards answer.
+    /// `SHARDS_MISSING` if too few good shards are reachable.
     pub async fn sealed(&self, chunk: &StoredChunk) -> Result<Decoded, Refusal> {
         let Gathered::Named(decoded) = self.gather(chunk, None, |_| std::future::ready(None::<Infallible>)).await?;
         Ok(decoded)
     }
 
-    /// Whether enough shards answer that decode to the chunk's name.
+    /// Whether the reachable shards decode to a chunk with the right name.
     pub(crate) async fn verify(&self, chunk: &StoredChunk) -> bool {
         self.sealed(chunk).await.is_ok()
     }
@@ -242,8 +241,9 @@ impl Engine {
         self.gather(chunk, None, |pieces| chunk.open(opening, pieces)).await
     }
 
-    /// Collects good shards until they decode: k to begin with, more where one is slow, bad, or where they do not fit. The
-    /// slot that is `left_out` is not asked. `at_once` makes what is wanted out of the first k, if they are right.
+    /// Collects good shards until they decode: k at first, and more if one is slow or bad or if they disagree. Skips
+    /// the slot `left_out`. `at_once` is the fast path, which makes the result from the first k shards if they are
+    /// correct.
     async fn gather<T, F: Future<Output = Option<T>>>(
         &self,
         chunk: &StoredChunk,
@@ -280,7 +280,7 @@ impl Engine {
             Err(error) if good.len() < needed => return Err(unreadable(chunk, good.len(), &error)),
             Err(error) => error,
         };
-        // Somebody lies: the more shards there are, the surer it is who.
+        // Some shard is wrong despite a valid checksum. Fetch all the others to identify it.
         let found = good.len();
         while !waiting.is_empty() {
             start(&running, &mut waiting);
@@ -302,8 +302,8 @@ impl Engine {
         Gathered::Named(decoded)
     }
 
-    /// This node's own slot first, even a parity slot: calculating a shard costs a tenth of what fetching one does. Then
-    /// data slots, since they need no decoding; those that do not answer or take long last.
+    /// Orders the slots for fetching. The local slot comes first, even if it is parity: computing a shard costs a tenth
+    /// of fetching one. Data slots follow, since they need no decoding. Unreachable, slow and bad slots come last.
     fn by_preference(&self, chunk: &StoredChunk) -> Vec<ShardIndex> {
         let now = self.system.clock.boottime_ms();
         let data = chunk.volume.scheme.data();
@@ -349,7 +349,7 @@ impl Engine {
         match error.reason() {
             Reason::Corrupt => self.report(chunk, slot, FaultKind::Corrupt),
             Reason::NotFound => self.report(chunk, slot, FaultKind::Missing),
-            // It was erased against a permit: its node is well.
+            // The shard was erased under a permit, so its node is healthy.
             Reason::WrongState => {}
             Reason::DiskUnavailable => {
                 self.health.refused(place.disk, self.system.clock.boottime_ms());
@@ -360,7 +360,7 @@ impl Engine {
         }
     }
 
-    /// Leaves a note of a bad shard, once. The reader does not wait: it is about the shard, not about the read.
+    /// Notes a bad shard, once. The read does not wait for the report to be committed.
     pub(crate) fn report(&self, chunk: &StoredChunk, slot: ShardIndex, fault: FaultKind) {
         let bad = BadShard::of(chunk, slot, fault);
         if self.faults.note(bad) {

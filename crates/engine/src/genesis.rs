@@ -1,9 +1,9 @@
 //! The genesis file: everything a cluster begins with, written once when the cluster is created, and given to every
 //! node.
 //!
-//! Its digest is in the marker of every disk, so that a disk of another cluster, or of another life of this one, is
-//! never taken for ours. The first voter proposes [`Genesis::commands`] in order; every one of them may be proposed
-//! again after a crash without changing anything.
+//! Its digest is in the marker of every disk, so that a disk of another cluster, or of another incarnation of this one,
+//! is never mistaken for ours. The first voter proposes [`Genesis::commands`] in order. Each is idempotent, so it can
+//! be proposed again after a crash.
 
 use minicbor::bytes::ByteVec;
 use sha2::{Digest, Sha256};
@@ -14,7 +14,7 @@ use strongroom_types::{ClusterId, CommandDigest, KeyHash, Message, NodeId, msg, 
 
 use crate::machine::{Command, Idempotency};
 
-/// What a cluster begins with.
+/// The initial state of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Genesis {
     /// Custody's part; its `genesis` digest is zero in the file and filled in from the file's own digest.
@@ -26,27 +26,27 @@ pub struct Genesis {
     /// The first nodes.
     #[n(2)]
     pub nodes: Vec<Registration>,
-    /// Which of them vote: 1, 3 or 5.
+    /// The voters among them: 1, 3 or 5.
     #[n(3)]
     pub voters: Vec<NodeId>,
-    /// CBOR of [`Extension`], and kept for later parts of the format.
+    /// CBOR of [`Extension`]; later additions to the format go here too.
     #[n(4)]
     pub extension: Option<ByteVec>,
 }
 
-/// What was added to the format.
+/// Fields that were added to the format later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Extension {
-    /// Name of the key-encryption key that the cluster began with: recovery shares are compared with it.
+    /// Id of the cluster's first key-encryption key. Recovery shares are checked against it.
     #[n(0)]
     pub kek: KekId,
-    /// The version of the rules that the cluster starts on. Absent: 1, until all nodes have said that they know a later one.
+    /// The cluster's first rules version. Absent: 1, until all nodes report that they support a later one.
     #[n(1)]
     pub rules: Option<u32>,
 }
 
-/// What a machine or a person believes from then on that joins a cluster. People compare its fingerprint before, because whoever
-/// carries the file could have put another cluster's in its place.
+/// The trust anchors that a machine or person accepts on joining a cluster. People compare their fingerprint first,
+/// because the carrier of the file could have swapped it for another cluster's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trusted {
     pub cluster: ClusterId,
@@ -54,14 +54,14 @@ pub struct Trusted {
     pub genesis: [u8; 32],
     /// Fingerprint of the policy that the cluster began with.
     pub policy: [u8; 32],
-    /// Keys of the authorities of clients.
+    /// Hash of the client CAs' keys.
     pub clients: KeyHash,
-    /// Keys of the authorities of nodes.
+    /// Hash of the peer CAs' keys.
     pub peers: KeyHash,
 }
 
 impl Trusted {
-    /// What people compare.
+    /// The digits that people compare before joining.
     #[must_use]
     pub fn fingerprint(&self) -> String {
         let Self { cluster, genesis, policy, clients, peers } = self;
@@ -71,16 +71,11 @@ impl Trusted {
 }
 
 impl Genesis {
-    /// The file's bytes.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// Reads the file.
-    ///
-    /// # Errors
-    /// The decoder's words where it is no genesis file.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Message> {
         minicbor::decode(bytes).map_err(|error| msg!("genesis-file-malformed", error))
     }
@@ -91,14 +86,14 @@ impl Genesis {
         Sha256::digest(self.to_bytes()).into()
     }
 
-    /// What whoever joins believes, with these keys of the two authorities.
+    /// The trust anchors for joining, given the key hashes of the client and peer CAs.
     #[must_use]
     pub fn trusted(&self, clients: KeyHash, peers: KeyHash) -> Trusted {
         let row = &self.create.cluster;
         Trusted { cluster: row.cluster, genesis: self.digest(), policy: row.policy_digest, clients, peers }
     }
 
-    /// The key-encryption key that the cluster began with, where the file names it.
+    /// The cluster's first key-encryption key, if the file names it.
     #[must_use]
     pub fn kek(&self) -> Option<KekId> {
         self.extension().map(|extension| extension.kek)
@@ -108,10 +103,8 @@ impl Genesis {
         minicbor::decode(self.extension.as_ref()?).ok()
     }
 
-    /// Creates the cluster's people, units and devices in memory. Nodes could not start with a file that the rules refuse.
-    ///
-    /// # Errors
-    /// That refusal.
+    /// Dry-runs the creation of the cluster's people, units and devices in memory. Nodes could not start with a file
+    /// that the rules refuse.
     pub fn rehearse(&self) -> Result<(), strongroom_types::Refusal> {
         let (command, _) = self.commands().swap_remove(0);
         let actor = strongroom_custody::Actor::Node(NodeId(1));

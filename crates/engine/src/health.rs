@@ -1,5 +1,6 @@
-//! Which peers answer, which disks refuse and whose puts are slow. A guess, good for choosing whom to ask first; never
-//! for deciding what is durable. Every doubt ends by itself, so that a node or disk which recovers is used again.
+//! Tracks which peers are unreachable or slow, and which disks refuse writes. It is a hint for choosing whom to ask
+//! first, and never decides what is durable. Every suspicion expires, so that a node or disk that recovers is used
+//! again.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,53 +12,53 @@ use strongroom_types::{DiskId, NodeId};
 
 /// A peer that did not answer, or a disk that refused a shard, is avoided for this long.
 const AVOID_MS: i64 = 15_000;
-/// A peer whose puts were far slower than those of the others is avoided for this long. Then a chunk tries it again,
-/// which costs that chunk a moment if it is still slow.
+/// A peer whose puts were far slower than the others' is avoided for this long. The next chunk that tries it is delayed
+/// a little if the peer is still slow.
 const SLOW_MS: i64 = 30_000;
 
-/// What speaks against a peer or one of its disks.
+/// A reason to avoid a peer or one of its disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Suspicion {
-    /// The peer did not answer. Its next answer ends this.
+    /// The peer did not answer. Its next answer clears this.
     Silent(NodeId),
-    /// The disk is full or failed, or its node says that it takes no shards; the others of the node do. A node may not know
-    /// why, so only time ends this, or a shard that was put.
+    /// The disk is full or failed, or its node says that it takes no shards. The node's other disks are unaffected. The
+    /// node may not know the cause, so only expiry or a successful put clears this.
     Refused(DiskId),
-    /// The peer's puts take far longer than those of the others. A ping knows nothing of that, and one quick put proves
-    /// little, so only time ends this.
+    /// The peer's puts take far longer than the others'. A ping does not show that, and one fast put proves little, so
+    /// only expiry clears this.
     Slow(NodeId),
-    /// The disk did not say whether it has a shard. Its node may answer all the same, so only time ends this.
+    /// The disk did not say whether it has a shard. Its node may still answer, so only expiry clears this.
     Unread(DiskId),
 }
 
-/// What new chunks should not go to.
+/// Nodes and disks that new chunks should avoid.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Avoided {
-    /// Nodes that take nothing now.
+    /// Unreachable nodes.
     pub unable: BTreeSet<NodeId>,
-    /// Nodes that would take a chunk, late.
+    /// Nodes that accept shards, but slowly.
     pub slow: BTreeSet<NodeId>,
-    /// Disks that take nothing now, whatever their nodes do.
+    /// Disks that refuse shards, whatever the state of their nodes.
     pub disks: BTreeSet<DiskId>,
 }
 
 impl Avoided {
-    /// All of the nodes.
+    /// The unreachable and the slow nodes.
     #[must_use]
     pub fn nodes(&self) -> Vec<NodeId> {
         self.unable.union(&self.slow).copied().collect()
     }
 }
 
-/// What this node knows of its peers.
+/// This node's view of its peers' health.
 #[derive(Debug, Default)]
 pub struct Health {
-    /// Boot time at which each doubt ends.
+    /// Boot time at which each suspicion expires.
     doubts: Mutex<BTreeMap<Suspicion, i64>>,
 }
 
 impl Health {
-    /// Notes that a call to `node` failed or took too long. Answers whether that is news, as the next two do.
+    /// Notes that a call to `node` failed or timed out. Like the next two methods, returns whether that is new.
     pub fn failed(&self, node: NodeId, boottime_ms: i64) -> bool {
         self.doubt(Suspicion::Silent(node), boottime_ms, AVOID_MS)
     }
@@ -72,12 +73,12 @@ impl Health {
         self.doubt(Suspicion::Slow(node), boottime_ms, SLOW_MS)
     }
 
-    /// Notes that a disk was asked for a shard, and neither gave it nor said that it has none.
+    /// Notes that a disk neither returned a shard nor said that it has none.
     pub(crate) fn unread(&self, disk: DiskId, boottime_ms: i64) {
         self.doubt(Suspicion::Unread(disk), boottime_ms, AVOID_MS);
     }
 
-    /// Whether a disk lately failed to say what it has.
+    /// Whether a disk recently failed to answer a read.
     pub(crate) fn is_unread(&self, disk: DiskId, boottime_ms: i64) -> bool {
         self.is_doubted(Suspicion::Unread(disk), boottime_ms)
     }
@@ -87,7 +88,7 @@ impl Health {
         self.lock().remove(&Suspicion::Silent(node));
     }
 
-    /// Notes that a shard became durable there.
+    /// Notes that a shard became durable in `slot`.
     pub fn stored(&self, slot: Slot) {
         let mut doubts = self.lock();
         doubts.remove(&Suspicion::Silent(slot.node));
@@ -100,13 +101,12 @@ impl Health {
         !self.is_doubted(Suspicion::Silent(node), boottime_ms)
     }
 
-    /// Whether puts to `node` were far slower than to others a while ago.
+    /// Whether puts to `node` were recently far slower than to others.
     #[must_use]
     pub fn is_slow(&self, node: NodeId, boottime_ms: i64) -> bool {
         self.is_doubted(Suspicion::Slow(node), boottime_ms)
     }
 
-    /// What to avoid now.
     #[must_use]
     pub fn avoided(&self, boottime_ms: i64) -> Avoided {
         let mut avoided = Avoided::default();
@@ -133,7 +133,7 @@ impl Health {
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<Suspicion, i64>> {
-        // The map is whole after every step, so a panic elsewhere leaves nothing half done.
+        // The map is consistent after every operation, so a poisoned lock is safe to use.
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

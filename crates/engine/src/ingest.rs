@@ -1,9 +1,9 @@
-//! How an original comes in: open, stream, seal.
+//! The ingest of an original: open, stream, seal.
 //!
-//! One stream owns an upload at a time (its epoch). Chunks are hashed and sealed in order on blocking threads, put
-//! to their volumes several at once, and committed in order: in steps of 64 MiB, every few seconds where less has come, and
-//! when the stream ends, however it ends. The next bytes are taken meanwhile. A crash before a step leaves shards that no
-//! manifest names; a crash after it loses nothing: the next stream starts at what is committed.
+//! One stream owns an upload at a time (its epoch). Chunks are hashed and encrypted in order on blocking threads,
+//! written to their volumes concurrently, and committed in order: in steps of 64 MiB, every few seconds if less has
+//! arrived, and when the stream ends for any reason. The stream keeps receiving meanwhile. A crash before a step leaves
+//! shards that no manifest names. A crash after it loses nothing: the next stream resumes at the committed offset.
 
 use std::{collections::BTreeMap, mem, sync::Arc};
 
@@ -48,13 +48,13 @@ use crate::{
 };
 use strongroom_types::rows::RowError;
 
-/// What a sender says of an original before its bytes.
+/// The sender's description of an original, given before its bytes.
 #[derive(Clone, Debug)]
 pub struct Offered {
     pub description: Description,
     /// The lost item that it is a copy of.
     pub recovers: Option<ItemId>,
-    /// Its length, where that is announced.
+    /// Its length, if announced.
     pub size_bytes: Option<u64>,
 }
 
@@ -64,11 +64,11 @@ impl From<Description> for Offered {
     }
 }
 
-/// An upload as its caller finds it.
+/// The state of a new or existing upload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Opened {
     pub item: ItemId,
-    /// Where to send from.
+    /// The offset from which the client must send.
     pub committed_bytes: u64,
     /// Whether it is sealed already.
     pub sealed: bool,
@@ -82,24 +82,22 @@ pub struct Sealed {
     pub seq: RecordSeq,
     /// Wall time of the seal.
     pub sealed_at: UnixMillis,
-    /// Whether this very recording had been sealed before, as this item.
+    /// Whether the same recording had already been sealed as this item.
     pub was_there: bool,
 }
 
-/// Digests that the caller computed, where it did.
+/// The digests that the caller computed, if any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Announced {
-    /// BLAKE3.
     pub blake3: Option<ItemDigest>,
-    /// SHA-256.
     pub sha256: Option<Sha256Digest>,
 }
 
 impl Engine {
-    /// Opens an upload, or finds the one that the same key opened before.
+    /// Opens an upload, or finds the one that was opened under the same idempotency key.
     ///
     /// # Errors
-    /// What `custody` refuses, or `NO_LEADER`.
+    /// The refusals of `custody`, or `NO_LEADER`.
     pub async fn open_upload(
         &self,
         actor: Actor,
@@ -114,7 +112,7 @@ impl Engine {
         };
         let (answer, drawn) = match before {
             Some(Outcome::Done(answer)) => (answer, None),
-            // A key that was used for something else is refused where that becomes a record: by `apply`.
+            // A reused idempotency key is left to `apply`, which records the refusal.
             Some(Outcome::Refused(_)) | None => {
                 let (key, open) = self.new_item(offered).await?;
                 let drawn = (open.item, key);
@@ -133,11 +131,11 @@ impl Engine {
         }
     }
 
-    /// Takes an upload over with a new stream, which begins where an older one at this node ended. From here on older
-    /// streams can commit nothing more.
+    /// Takes over an upload with a new stream, which continues where an older stream on this node ended. Older streams
+    /// can then commit nothing more.
     ///
     /// # Errors
-    /// What `custody` refuses, `PROMISE_UNMET` or `NO_LEADER`.
+    /// The refusals of `custody`, `PROMISE_UNMET` or `NO_LEADER`.
     pub async fn resume_upload(&self, actor: Actor, item: ItemId) -> Result<UploadStream, Refusal> {
         let caller = caller_of(&actor);
         if let Some(key) = self.first_streams.begin(item, &actor, self.system.clock.boottime_ms())
@@ -149,7 +147,8 @@ impl Engine {
             return Ok(UploadStream::new(self, caller, self.turns.take(item).await, stage));
         }
         let upload = resumable(&*self.catalog.read().await?, &actor, item).ok();
-        // Each stream is a record for good, and a client comes back every few seconds: while nothing can be stored, none begins.
+        // Each new stream leaves a permanent record, and clients retry every few seconds. So start none while no volume
+        // is writable.
         if upload.as_ref().is_some_and(|row| row.end.is_none()) {
             self.volumes.open_volume(limits::CHUNK_BYTES, 0, self.system.clock.boottime_ms()).await?;
         }
@@ -177,7 +176,7 @@ impl Engine {
         };
         let mut chunker = Chunker::resume(row.chunks);
         let rest = turn.take_rest().filter(|rest| rest.index == row.chunks && row.end.is_none());
-        // A chunk that is full although it was left is the first one: see `UploadStream::first`.
+        // A leftover chunk can be full only if it is the first one: see `UploadStream::first`.
         let first = rest.and_then(|rest| chunker.push(rest.bytes.freeze()).next());
         let mut stream = UploadStream::new(self, caller, turn, Stage { key, at: StreamId { item, epoch }, sha256 });
         (stream.chunker, stream.first, stream.values, stream.end) = (chunker, first, values, row.end);
@@ -185,12 +184,12 @@ impl Engine {
         Ok(stream)
     }
 
-    /// Whether an upload that was opened here can have its first stream. This node may be behind, and another one may have
-    /// taken the upload over: then what this stream commits is refused as that of any older one.
+    /// Whether an upload that was opened here can start its first stream. The local replica may miss a takeover by
+    /// another node. This stream's commits are then refused like those of any older stream.
     fn had_no_stream(&self, item: ItemId) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
         let row = upload::UPLOADS.read(&*rows, &item).map_err(|error| broken(&error))?;
-        // A first stream passes no `apply` before its bytes, so one beyond a quota takes the other way.
+        // A first stream skips `apply`, so an upload over its quota must go through `ResumeUpload` instead.
         let is_within =
             |row: &UploadRow| self.now_in(&*rows).and_then(|now| upload::check_quota(&*rows, row, now)).is_ok();
         Ok(row.is_none_or(|row| row.epoch == UploadEpoch(0) && is_within(&row)))
@@ -199,8 +198,8 @@ impl Engine {
     /// Seals a received upload.
     ///
     /// # Errors
-    /// `DIGEST_MISMATCH` where the announced digests differ, `WRONG_STATE` where bytes are missing, or what
-    /// `custody` refuses.
+    /// `DIGEST_MISMATCH` if the announced digests differ, `WRONG_STATE` if bytes are missing, or the refusals of
+    /// `custody`.
     pub async fn seal(
         &self,
         actor: Actor,
@@ -214,7 +213,8 @@ impl Engine {
         self.confirmed(item, is_fresh, self.catalog.submit(actor, command, idempotency).await).await
     }
 
-    /// Whether an upload is open, came in one stream, and lies where it can be read. Then its puts have shown it to be stored.
+    /// Whether an upload is open, came in one stream, and has no chunk in an unreadable volume. If so, its puts prove
+    /// that it is stored, and it need not be read back.
     fn is_fresh(&self, item: ItemId) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
         let read = || -> Result<bool, RowError> {
@@ -224,8 +224,9 @@ impl Engine {
         read().map_err(|error| broken(&error))
     }
 
-    /// A stream may wait for its permits longer than its client does. It would then put shards that nobody can commit, and
-    /// hold the permits for one volume after another. Rows that are behind refuse nothing: epochs only grow.
+    /// A stream may wait for its permits longer than its client does. It would then write shards that can never be
+    /// committed, and hold the permits while it tries one volume after another. A stale replica causes no false
+    /// refusal, because epochs only grow.
     fn refuse_superseded(&self, StreamId { item, epoch }: StreamId) -> Result<(), Refusal> {
         let (rows, unread) = (self.catalog.read_here()?, |error: RowError| broken(&error));
         let is_over = match upload::UPLOADS.read(&*rows, &item).map_err(unread)? {
@@ -238,7 +239,7 @@ impl Engine {
         Ok(())
     }
 
-    /// The seal of an upload, once its item is known to be readable. On this answer a camera's card is cleared.
+    /// Returns the seal only once the item is known to be readable, because a camera's card is cleared on this answer.
     async fn confirmed(
         &self,
         upload: ItemId,
@@ -252,10 +253,10 @@ impl Engine {
         Ok(sealed)
     }
 
-    /// Opens, stores and seals a small original in one go.
+    /// Opens, stores and seals a small original in one call.
     ///
     /// # Errors
-    /// As [`Self::seal`]; `INVALID_ARGUMENT` where it is larger than 1 MiB.
+    /// As [`Self::seal`]; `INVALID_ARGUMENT` if the original is larger than 1 MiB.
     pub async fn ingest_original(
         &self,
         actor: Actor,
@@ -282,7 +283,7 @@ impl Engine {
                     self.confirm_small(sealed.item, actor, offered, data).await?;
                     return Ok((sealed, end));
                 }
-                // As above, and nothing is stored for such a key.
+                // The idempotency key was reused. `open_upload` has `apply` record the refusal, and nothing is stored.
                 Some(Outcome::Refused(refusal)) => {
                     drop(rows);
                     self.open_upload(actor, offered, idempotency).await?;
@@ -320,19 +321,18 @@ impl Engine {
         if self.check_stored(item).await? == loss::Stored::Readable {
             return Ok(());
         }
-        // Also where an earlier copy waits: that one may be lost too.
+        // Store them even if an earlier copy is waiting: that copy may be lost too.
         let seal = self.small_seal(&actor, Offered { recovers: Some(item), ..offered }, data).await?;
         match self.catalog.submit(actor, custody::Command::from(seal).into(), None).await {
-            // It has been recovered meanwhile.
+            // The item has been recovered meanwhile.
             Err(refusal) if refusal.reason == Reason::WrongState => {}
             sealed => drop(sealed?),
         }
         self.confirm_stored(item).await
     }
 
-    /// Whether this node's own rows know nothing against a new item under this key. They may be a moment old. That
-    /// costs at most some shards that no manifest names: `apply` knows the key and the caller's rights as they are
-    /// then.
+    /// Whether the local replica shows this idempotency key as unused and the caller as authorized. A stale answer
+    /// costs at most some shards that no manifest names, because `apply` checks both again.
     fn is_new_here(&self, actor: &Actor, idempotency: &Idempotency) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
         let before = remembered_in(&rows, actor, idempotency)?;
@@ -395,12 +395,12 @@ impl Engine {
         ))
     }
 
-    /// The time by which this node's rows count days.
+    /// The current time as the rules would see it, for daily quotas.
     fn now_in(&self, rows: &dyn strongroom_types::rows::Rows) -> Result<UnixMillis, Stop> {
         Ok(custody::base::clock::read(rows)?.bounded_wall(self.system.clock.wall()))
     }
 
-    /// Refuses what `apply` would refuse for a quota, before bytes reach the disks that no manifest would name.
+    /// Checks the quota ahead of `apply`, so that a refused original leaves no shards on the disks.
     fn check_quota(&self, actor: &Actor, offered: &Offered) -> Result<(), Refusal> {
         let (Actor::Client(key), None) = (actor, offered.recovers) else { return Ok(()) };
         let rows = self.catalog.read_here()?;
@@ -424,11 +424,11 @@ pub struct UploadStream {
     turn: Turn,
     id: StreamId,
     chunker: Chunker,
-    /// The first chunk, full, until a byte follows it: it has another value where it is the only one.
+    /// The full first chunk, held back until more bytes follow: its hash value differs if it is the only chunk.
     first: Option<PlainChunk>,
-    /// Comes from the chunk that was taken last, once that is hashed and sealed.
+    /// Receives the hashing state from the previous chunk's task, once that chunk is hashed and encrypted.
     stage: oneshot::Receiver<Stage>,
-    /// The chunk to be taken next.
+    /// The index of the next chunk.
     taken: ChunkIndex,
     /// Subtree values of the chunks that are committed, or in the step that is being committed.
     values: Vec<SubtreeValue>,
@@ -436,13 +436,13 @@ pub struct UploadStream {
     committed_bytes: u64,
     /// Boot time of the last commit.
     committed_at_ms: i64,
-    /// Present where an earlier stream received everything.
+    /// Set if an earlier stream received the whole original.
     end: Option<UploadEnd>,
-    /// Chunks on their way to their disks.
+    /// Chunk writes in flight.
     puts: JoinSet<Result<DurableChunk, Refusal>>,
     /// Chunks that are durable and in no step yet.
     durable: BTreeMap<ChunkIndex, DurableChunk>,
-    /// The step that is being committed, one at most, and how many chunks it has.
+    /// The commit in flight, if any, with its number of chunks.
     commits: JoinSet<(u64, Result<Answer, Refusal>)>,
 }
 
@@ -463,13 +463,13 @@ struct DurableChunk {
     name: ChunkDigest,
     value: ChunkValues,
     bytes: u64,
-    /// After this chunk; absent behind the ragged last one.
+    /// The SHA-256 state after this chunk. None after a short last chunk.
     midstate: Option<Sha256Midstate>,
     placed: Placed,
 }
 
 impl UploadStream {
-    /// A stream of an upload of which nothing is committed.
+    /// A stream for an upload with nothing committed.
     fn new(engine: &Engine, caller: Caller, turn: Turn, stage: Stage) -> Self {
         let (ready, waiting) = oneshot::channel();
         let id = stage.at;
@@ -499,10 +499,10 @@ impl UploadStream {
         self.id.item
     }
 
-    /// Position of the next byte that the stream takes; the end, where an earlier stream received everything.
+    /// The offset of the next expected byte, or the size if an earlier stream received the whole original.
     #[must_use]
     pub fn offset(&self) -> u64 {
-        // The last chunk may be ragged: behind it, chunks no longer say how many bytes there are.
+        // The last chunk may be short, so the chunk count does not give the size.
         self.end.map_or_else(|| self.chunker.offset(), |end| end.size_bytes)
     }
 
@@ -512,7 +512,7 @@ impl UploadStream {
         self.committed_bytes
     }
 
-    /// Whether everything was received by an earlier stream: nothing more is taken.
+    /// Whether an earlier stream received the whole original. If so, no more bytes are accepted.
     #[must_use]
     pub const fn is_received(&self) -> bool {
         self.end.is_some()
@@ -526,8 +526,8 @@ impl UploadStream {
     /// Takes the next bytes. Returns when there is room for more.
     ///
     /// # Errors
-    /// `OUT_OF_ORDER` where they do not follow, `UPLOAD_SUPERSEDED`, `PROMISE_UNMET`, or what `custody` refuses; the
-    /// stream takes nothing more then, and is to [`leave`](Self::leave).
+    /// `OUT_OF_ORDER` if the offset is wrong, `UPLOAD_SUPERSEDED`, `PROMISE_UNMET`, or the refusals of `custody`. The
+    /// caller must then stop pushing and call [`leave`](Self::leave).
     pub async fn push(&mut self, offset_bytes: u64, data: Bytes) -> Result<(), Refusal> {
         if offset_bytes != self.offset() || self.end.is_some() {
             return Err(Refusal::new(
@@ -551,7 +551,7 @@ impl UploadStream {
         self.commit_due().await
     }
 
-    /// Ends the original: everything is durable and committed when this returns. Where it cannot be, the stream leaves.
+    /// Ends the original. On success everything is durable and committed. On failure the stream leaves.
     ///
     /// # Errors
     /// As [`Self::push`].
@@ -559,7 +559,7 @@ impl UploadStream {
         Ok(self.finish_with(None).await?.0)
     }
 
-    /// As [`Self::finish`], and seals the upload for `actor` in the entry of its last step. The seal has an answer of its own.
+    /// As [`Self::finish`], but also seals the upload for `actor` in its last step's entry, with a separate result.
     ///
     /// # Errors
     /// As [`Self::finish`]; then nothing is sealed.
@@ -582,21 +582,21 @@ impl UploadStream {
         seal: Option<Asked>,
     ) -> Result<(UploadEnd, Option<Result<Answer, Refusal>>), Refusal> {
         let ended = self.end_original(seal).await;
-        // An only chunk has the value of one that nothing follows: it is committed with the end, or sent again.
+        // A sole chunk has the hash value of a whole original, so it is committed with the end, or sent again.
         if ended.is_err() && self.taken.0 > 1 {
             self.leave().await;
         }
         ended
     }
 
-    /// Ends the stream before its original has ended: what is durable and in order is committed, and what has come of the
-    /// next chunk waits at this node for the next stream.
+    /// Ends the stream before the end of the original. Commits the contiguous durable chunks, and keeps the partial
+    /// next chunk on this node for the next stream.
     pub async fn leave(mut self) {
         while let Some(joined) = self.puts.join_next().await {
-            // What found no place is sent again, and everything behind it.
+            // The client resends a chunk whose write failed, and all after it.
             let _ = self.note_put(joined);
         }
-        // An error: a newer stream has committed more already, or there is no leader. Then the client sends it again.
+        // A commit fails if a newer stream has overtaken this one or there is no leader. The client then resends.
         while self.commit_done().await.is_ok() && self.ready() > 0 {
             self.commit(self.ready());
         }
@@ -639,12 +639,12 @@ impl UploadStream {
         Ok((end, sealed))
     }
 
-    /// Has a chunk hashed and sealed after the one before it, and put.
+    /// Spawns a task that hashes and encrypts a chunk after its predecessor, and then writes it.
     async fn take(&mut self, plain: PlainChunk) -> Result<(), Refusal> {
         while self.puts.len() >= limits::UPLOAD_CHUNKS_IN_FLIGHT {
             self.put_done().await?;
         }
-        // This is where a fast client is slowed down.
+        // Backpressure: a fast client waits here.
         let permits = [self.engine.streamed_chunks.take(self.caller).await, self.engine.chunks.take(self.caller).await];
         self.engine.refuse_superseded(self.id)?;
         let (index, bytes) = (plain.index, plain.bytes.len());
@@ -660,7 +660,7 @@ impl UploadStream {
             })
             .await;
             let (chunk, midstate) = (stage.at.chunk(index), stage.sha256.midstate());
-            // If the stream has ended, nobody needs it.
+            // The send fails only if the stream has ended.
             let _ = ready.send(stage);
             let placed = engine.place(chunk, &sealed).await?;
             if !placed.has_slow_node {
@@ -683,12 +683,12 @@ impl UploadStream {
         Ok(())
     }
 
-    /// Begins to commit a full step that is durable, or less than one where the last commit was a while ago.
+    /// Starts to commit a full step of durable chunks, or a partial step if the last commit was a while ago.
     async fn commit_due(&mut self) -> Result<(), Refusal> {
         while let Some(joined) = self.puts.try_join_next() {
             self.note_put(joined)?;
         }
-        // A step that takes longer than the next two is waited for.
+        // Wait for the commit in flight once more than two further steps are durable.
         if self.durable.len() > 2 * limits::PROGRESS_CHUNKS {
             self.commit_done().await?;
         } else if let Some(joined) = self.commits.try_join_next() {
@@ -702,8 +702,8 @@ impl UploadStream {
         Ok(())
     }
 
-    /// How many chunks are durable, in order and full, up to a step of them. None where they do not follow what is committed:
-    /// a step is under way, or one that failed has taken its chunks along.
+    /// The number of full, contiguous durable chunks, up to one step. Zero if they do not follow the committed ones: a
+    /// commit is in flight, or a failed commit has dropped its chunks.
     fn ready(&self) -> usize {
         let is_ready = |(index, chunk): &(u64, &DurableChunk)| {
             chunk.index.0 == *index && chunk.midstate.is_some() && chunk.bytes == limits::CHUNK_BYTES as u64
@@ -711,14 +711,14 @@ impl UploadStream {
         (self.committed.0..).zip(self.durable.values()).take(limits::PROGRESS_CHUNKS).take_while(is_ready).count()
     }
 
-    /// Begins to commit the next `count` durable chunks. No other step is under way.
+    /// Starts to commit the next `count` durable chunks. No other commit may be in flight.
     fn commit(&mut self, count: usize) {
         let (Asked { actor, command, idempotency }, count) = self.next_step(count, None);
         let catalog = Arc::clone(&self.engine.catalog);
         self.commits.spawn(async move { (count, catalog.submit(actor, command, idempotency).await) });
     }
 
-    /// Waits for the step that is being committed, where there is one.
+    /// Waits for the commit in flight, if any.
     async fn commit_done(&mut self) -> Result<(), Refusal> {
         self.commits.join_next().await.map_or(Ok(()), |joined| self.note_commit(joined))
     }
@@ -728,7 +728,7 @@ impl UploadStream {
         self.note_committed(&answer?, count)
     }
 
-    /// The command that commits the next `count` durable chunks, which are no more among them, and how many they are.
+    /// Removes the next `count` chunks from `durable`. Returns the command that commits them, and their number.
     fn next_step(&mut self, count: usize, end: Option<UploadEnd>) -> (Asked, u64) {
         let is_only_chunk = end.is_some() && self.taken.0 == 1;
         let chunks: Vec<_> = (0..count).map_while(|_| self.durable.pop_first()).map(|(_, chunk)| chunk).collect();
@@ -764,7 +764,7 @@ impl UploadStream {
         Ok(())
     }
 
-    /// Digests of the whole. Everything that was taken is durable, and no step is under way.
+    /// Computes the digests of the whole original. Every chunk must be durable, and no commit in flight.
     async fn settle_end(&mut self) -> Result<UploadEnd, Refusal> {
         let size_bytes = self.committed_bytes + self.durable.values().map(|chunk| chunk.bytes).sum::<u64>();
         let is_only_chunk = self.taken.0 == 1;
@@ -780,7 +780,7 @@ impl UploadStream {
     }
 }
 
-/// Hashes and seals the plain bytes of a stream, in order.
+/// Hashes and encrypts the chunks of a stream, in order.
 struct Stage {
     key: ItemKey,
     at: StreamId,
@@ -866,7 +866,7 @@ fn refuse_early(rows: &dyn strongroom_types::rows::Rows, actor: &Actor) -> Resul
     }
 }
 
-/// The upload, where the rules would let the caller resume it: `apply` decides.
+/// The upload, if the rules would let the caller resume it. `apply` has the final say.
 fn resumable(rows: &dyn strongroom_types::rows::Rows, actor: &Actor, item: ItemId) -> Result<UploadRow, Stop> {
     let upload = upload::read_upload(rows, item)?;
     if let Actor::Client(key) = actor {
@@ -891,7 +891,7 @@ fn sealed(answer: Answer) -> Result<Sealed, Refusal> {
     }
 }
 
-/// An answer that does not belong to its question is a fault of ours.
+/// An answer of the wrong kind for its command is an internal fault.
 pub(crate) fn unexpected(answer: &Answer) -> Refusal {
     Refusal::new(
         Reason::Internal,

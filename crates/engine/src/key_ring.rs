@@ -1,4 +1,4 @@
-//! The key-encryption keys that a voter holds. The rows say which of them is in force, and that one opens all before it.
+//! The key-encryption keys that a voter holds. The rows name the key in force, which unwraps all earlier ones.
 
 use std::sync::{PoisonError, RwLock};
 
@@ -15,9 +15,9 @@ use crate::catalog::broken;
 
 /// Keys that are durable on this machine.
 pub struct KeyRing {
-    /// What the configuration names.
+    /// The key that the configuration names.
     first: KeyEncryptionKey,
-    /// That one, and those that came with rotations.
+    /// `first`, and the keys from rotations.
     held: RwLock<Vec<(NewKeys, KeyEncryptionKey)>>,
 }
 
@@ -27,7 +27,7 @@ impl KeyRing {
         Self { held: RwLock::new(vec![(public(&first), first.clone())]), first }
     }
 
-    /// Takes a key that has reached the disk.
+    /// Adds a key that is already durable on disk.
     pub fn add(&self, kek: KeyEncryptionKey) {
         let keys = public(&kek);
         if self.find(&keys).is_none() {
@@ -41,17 +41,17 @@ impl KeyRing {
         self.held.read().unwrap_or_else(PoisonError::into_inner).iter().map(|(_, kek)| kek.clone()).collect()
     }
 
-    /// The key of a rotation, where it is here.
+    /// The key of a rotation, if this node holds it.
     #[must_use]
     pub fn find(&self, keys: &NewKeys) -> Option<KeyEncryptionKey> {
         let held = self.held.read().unwrap_or_else(PoisonError::into_inner);
         held.iter().find(|(known, _)| known == keys).map(|(_, kek)| kek.clone())
     }
 
-    /// The key that new item keys are wrapped by. It alone opens everything in these rows.
+    /// The key that wraps new item keys. It is enough to unwrap every key in these rows.
     ///
     /// # Errors
-    /// `NO_LEADER` where it is not here: another voter has it.
+    /// `NO_LEADER` if this node lacks it: another voter has it.
     pub fn in_force(&self, rows: &dyn Rows) -> Result<KeyEncryptionKey, Refusal> {
         match rotation::in_force(rows).map_err(|error| broken(&error))? {
             Some(keys) => self.find(&keys).ok_or_else(|| not_here(&keys)),
@@ -59,7 +59,7 @@ impl KeyRing {
         }
     }
 
-    /// The key in force and all that were before it, newest first.
+    /// The key in force and all earlier ones, newest first.
     ///
     /// # Errors
     /// As [`Self::in_force`].
@@ -72,10 +72,10 @@ impl KeyRing {
         Ok(history)
     }
 
-    /// Opens the key of an item, whichever key of the cluster wrapped it.
+    /// Unwraps an item key, whichever of the cluster's keys wrapped it.
     ///
     /// # Errors
-    /// As [`Self::in_force`], or a fault of ours where it does not open.
+    /// As [`Self::in_force`], or `INTERNAL` if unwrapping fails.
     pub fn open(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal> {
         let history = self.history(rows)?;
         let kek = history.iter().find(|kek| kek.id() == wrapped.kek()).unwrap_or(&self.first);
@@ -89,7 +89,7 @@ pub fn log_seed(kek: &KeyEncryptionKey) -> Zeroizing<[u8; 32]> {
     kek.derive("log of the cluster after a rotation")
 }
 
-/// What a rotation to this key names.
+/// The public identifiers that a rotation to this key names: its id, and the log key derived from it.
 #[must_use]
 pub fn public(kek: &KeyEncryptionKey) -> NewKeys {
     let pair = Ed25519KeyPair::from_seed_unchecked(&*log_seed(kek)).expect("any 32 bytes are a seed");
@@ -97,7 +97,7 @@ pub fn public(kek: &KeyEncryptionKey) -> NewKeys {
     NewKeys { kek: *kek.id().as_bytes(), log }
 }
 
-/// Says that this node lacks a key.
+/// The refusal for a key that this node lacks.
 #[must_use]
 pub fn not_here(keys: &NewKeys) -> Refusal {
     let message = msg!("key-encryption-key-missing", key = KekId::new(keys.kek));

@@ -1,4 +1,5 @@
-//! The last source of a chunk that has too few shards: an archive. What it gives counts only under the name in the manifest.
+//! The fallback for a chunk with too few shards: an archive. Its bytes are used only if they match the chunk's name in
+//! the manifest.
 
 use std::sync::Arc;
 
@@ -10,22 +11,22 @@ use crate::{Engine, StoredChunk, loss::Source, read::Original};
 
 #[async_trait]
 pub trait LastSource: Send + Sync {
-    /// What stands in the place of a chunk.
+    /// Reads this source's copy of a chunk.
     ///
     /// # Errors
-    /// Where this source does not have the chunk, or cannot be reached.
+    /// If this source lacks the chunk or is unreachable.
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal>;
 }
 
 /// Every chunk of a sealed item, in order.
 ///
 /// # Errors
-/// Where the item is gone, or its rows cannot be read.
+/// If the item is gone, or its rows cannot be read.
 pub fn chunks_of(rows: &dyn Rows, item: ItemId) -> Result<Vec<StoredChunk>, Refusal> {
     Original::of(rows, item)?.chunks()
 }
 
-/// The plain bytes of a chunk that a source gave; none where they do not open.
+/// Decrypts a chunk from a source. None if authentication fails.
 #[must_use]
 pub fn opened(chunk: &StoredChunk, key: &ItemKey, sealed: SealedChunk) -> Option<bytes::Bytes> {
     let at = ChunkPosition { item: chunk.item, upload_epoch: chunk.upload_epoch, index: chunk.index };
@@ -38,10 +39,10 @@ impl Engine {
         let _ = self.last_source.set(source);
     }
 
-    /// Stores the lost chunks of an item again, out of an archive. This needs no key.
+    /// Recovers the lost chunks of an item from an archive. This needs no key.
     ///
     /// # Errors
-    /// Where the archive lacks a chunk or has other bytes, or no volume takes it.
+    /// If the archive lacks a chunk or has other bytes, or no volume accepts the chunk.
     pub async fn recover_from(&self, item: ItemId, archive: RecordSeq, source: &dyn LastSource) -> Result<(), Refusal> {
         self.store_again(item, Source::Archive(archive, source)).await
     }

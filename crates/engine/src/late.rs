@@ -1,7 +1,7 @@
-//! Chunks that were on their way while a slot of their volume went elsewhere.
+//! Handles chunks that were in flight while a slot of their volume moved.
 //!
-//! They were written to the place where the slot was, and whoever copied it may have gone by before them. So their step says that
-//! these shards are absent, and repair makes them where the slot is now.
+//! Their shards went to the slot's old place, and the move may have missed them. So their manifest step marks these
+//! shards as absent, and repair rebuilds them at the new place.
 
 use strongroom_custody::item::manifest::{AbsentShard, ManifestRun, ManifestStep};
 use strongroom_topology::{self as topology, VolumeRow, read};
@@ -10,7 +10,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-/// A step with the shards absent that went to a place which their slot has left; none where there are none of them.
+/// A copy of `step` that marks as absent the shards sent to a slot's old place. None if there are no such shards.
 pub(crate) fn step(rows: &dyn Rows, step: &ManifestStep) -> Result<Result<Option<ManifestStep>, Refusal>, RowError> {
     let mut late = None;
     for (position, run) in step.runs.iter().enumerate() {
@@ -49,7 +49,7 @@ fn without(run: &ManifestRun, moved: &[ShardIndex]) -> ManifestRun {
     run
 }
 
-/// Whether a chunk does not keep the promise with the shards that it has left.
+/// Whether any chunk of the run fails the durability policy with its remaining shards.
 fn is_short(rows: &dyn Rows, run: &ManifestRun, volume: &VolumeRow) -> Result<bool, RowError> {
     let Some(class) = read::class(rows, &volume.class)? else { return Ok(true) };
     let places = read::slot_places(rows, volume)?;

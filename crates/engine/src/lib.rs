@@ -1,10 +1,10 @@
-//! The use cases, one file each: how an original comes in, is proved, is read and handed out.
+//! The use cases, one file each: how an original is ingested, proved, read and handed out.
 //!
 //! The engine knows neither tonic nor openraft: it sees metadata through [`Catalog`] and bytes through
-//! `shardstore::ShardStore`. Order of every ingest: *shards durable → metadata committed → receipt.* What a crash
-//! between two steps leaves behind is said where the step is taken.
+//! `shardstore::ShardStore`. Order of every ingest: *shards durable → metadata committed → receipt.* Each step
+//! documents what a crash there leaves behind.
 //!
-//! [`machine`] is the composition of custody, topology and ledger that every replica applies alike.
+//! [`machine`] combines custody, topology and ledger into the state machine that every replica runs.
 
 mod bag_records;
 pub mod cache;

@@ -1,7 +1,7 @@
-//! Finds out whether an item can be read, marks what cannot, and takes a copy back.
+//! Checks whether an item is readable, marks its lost chunks, and recovers them from a copy.
 //!
-//! "Stored" is said only of an item whose chunks were just read and verified. "Lost" is said only where every disk that is
-//! not lost has answered, or the silent ones could not make up the difference. Everything between is "unknown".
+//! An item is "stored" only if its chunks were just read and verified. It is "lost" only if every disk that is not lost
+//! has answered, or the unreachable disks could not supply enough shards. Anything else is "unknown".
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -41,9 +41,9 @@ use crate::{
     system::{Engine, off_the_runtime},
 };
 
-/// A call waits this long for a check or a recovery, and is then told to come back.
+/// A call waits this long for a check or a recovery, and is then told to retry.
 const CALL_WAIT: Duration = Duration::from_secs(5);
-/// The result of a check waits this long for its caller to come back.
+/// The result of a check is kept this long for the caller's retry.
 const RESULT_KEPT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Items that one node checks at once.
@@ -51,7 +51,7 @@ const CHECKS_MAX: usize = 256;
 /// Chunks of one item that are read at once.
 const AT_ONCE: usize = 2;
 
-/// What reading an item came to.
+/// The result of checking an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stored {
     /// Every chunk was read and verified.
@@ -60,9 +60,9 @@ pub enum Stored {
     Lost,
 }
 
-/// What asking for every shard of a chunk came to.
+/// The result of fetching every shard of a chunk.
 pub(crate) enum Probe {
-    /// It was verified, without the shards of these slots.
+    /// The chunk was verified. The shards of these slots are bad.
     Readable(Vec<ShardIndex>),
     Lost,
     Unknown,
@@ -71,7 +71,7 @@ pub(crate) enum Probe {
 /// Where lost chunks come from.
 #[derive(Clone, Copy)]
 pub(crate) enum Source<'a> {
-    /// The upload that repeats the item with its key, its chunks, and the item's key.
+    /// The second upload of the item with its key, that upload's chunks, and the item's key.
     Upload {
         copy: (ItemId, &'a ItemKey),
         chunks: &'a Original,
@@ -103,7 +103,7 @@ impl Engine {
     /// Reads and verifies every chunk of a sealed item, without its key, and marks those that are lost.
     ///
     /// # Errors
-    /// `RECEIPT_PENDING` while the check goes on, and `PROMISE_UNMET` where too few nodes answer to know.
+    /// `RECEIPT_PENDING` while the check runs, and `PROMISE_UNMET` if too few nodes answer to decide.
     pub async fn check_stored(&self, item: ItemId) -> Result<Stored, Refusal> {
         let mut check = self.begin_check(item)?;
         let ended = tokio::time::timeout(CALL_WAIT, check.wait_for(Option::is_some)).await;
@@ -113,10 +113,10 @@ impl Engine {
         result
     }
 
-    /// Returns once an item that was sealed before can be read. If it is lost and a copy has come, this waits for its recovery.
+    /// Returns once a sealed item is readable. If it is lost and a copy has been uploaded, waits for the recovery.
     ///
     /// # Errors
-    /// `UPLOAD_EXPIRED` where it is lost and no copy has come; those of [`Self::check_stored`].
+    /// `UPLOAD_EXPIRED` if it is lost and there is no copy; otherwise as [`Self::check_stored`].
     pub(crate) async fn confirm_stored(&self, item: ItemId) -> Result<(), Refusal> {
         let deadline = tokio::time::Instant::now() + CALL_WAIT;
         loop {
@@ -180,7 +180,8 @@ impl Engine {
         let probes: Vec<Result<_, Refusal>> = probes.buffer_unordered(AT_ONCE).boxed().collect().await;
         let probes = probes.into_iter().collect::<Result<Vec<_>, _>>()?;
         self.note_probes(item, marked, &probes).await?;
-        // A mark stands until the chunk is read, so a copy is taken without waiting for disks that may never answer.
+        // A chunk stays marked as lost until it is read, so a copy is accepted without waiting for disks that may never
+        // answer.
         let is_lost = |(probe, chunk): &(Probe, StoredChunk)| match probe {
             Probe::Lost => true,
             Probe::Unknown => marked.contains(chunk.index),
@@ -196,7 +197,7 @@ impl Engine {
         Ok(Stored::Readable)
     }
 
-    /// Commits what differs from the marks of an item, and queues the bad shards of chunks that are readable again.
+    /// Commits changes to an item's loss marks, and queues the bad shards of chunks that are readable again.
     async fn note_probes(&self, item: ItemId, marked: &Chunks, probes: &[(Probe, StoredChunk)]) -> Result<(), Refusal> {
         let (mut lost, mut readable) = (Vec::new(), Vec::new());
         for (probe, chunk) in probes {
@@ -221,7 +222,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Commits a note unless it is empty, and waits until this node's rows show it.
+    /// Commits a note unless it is empty, and waits until the local replica has applied it.
     pub(crate) async fn note_loss(&self, note: NoteLoss) -> Result<(), Refusal> {
         if note == NoteLoss::default() {
             return Ok(());
@@ -258,7 +259,7 @@ impl Engine {
         Ok(if is_open { Probe::Unknown } else { Probe::Lost })
     }
 
-    /// Marks the chunks of a volume that has too few slots left. No shard is read for that.
+    /// Marks as lost the chunks of a volume that has too few slots left. This reads no shard.
     pub async fn mark_unreadable(&self, volume: VolumeId) -> Result<(), Refusal> {
         let mut after = None;
         loop {
@@ -269,7 +270,7 @@ impl Engine {
         }
     }
 
-    /// Tries the marked chunks of every item again, and takes the mark off those that can be read.
+    /// Probes the chunks that are marked as lost again, and unmarks the readable ones.
     pub async fn recheck_losses(&self) -> Result<(), Refusal> {
         let mut after = None::<Vec<u8>>;
         loop {
@@ -304,7 +305,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Lets abandoned volumes count again whose slots have returned, if there is anything in them to keep.
+    /// Revives abandoned volumes whose slots have returned, if they hold anything to keep.
     pub async fn revive_volumes(&self) -> Result<(), Refusal> {
         let volumes = losses::abandoned(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
         for volume in volumes {
@@ -322,13 +323,14 @@ impl Engine {
         Ok(())
     }
 
-    /// Stores the lost chunks of an item again, out of the upload that repeats it. `key` is the item's, and `copy` the
+    /// Recovers the lost chunks of an item from a second upload of it. `key` is the item's key, and `copy` is that
     /// upload with its own key.
     ///
-    /// Each chunk is sealed under its old key and nonce. Other bytes would give another name, and are never stored.
+    /// Each chunk is encrypted with its old key and nonce. Different bytes would give another name, and are never
+    /// stored.
     ///
     /// # Errors
-    /// Where the copy cannot be read, is not the original, or finds no volume.
+    /// If the copy is unreadable or differs from the original, or no volume accepts a chunk.
     pub async fn recover(&self, item: ItemId, key: &ItemKey, copy: (ItemId, &ItemKey)) -> Result<(), Refusal> {
         let chunks = Original::of_upload(&*self.catalog.read().await?, copy.0)?;
         self.store_again(item, Source::Upload { copy, chunks: &chunks, key }).await
@@ -373,7 +375,7 @@ impl Engine {
                         off_the_runtime(plain.len(), move || seal::seal(&key, position, plain.into())).await
                     }
                     Source::Archive(_, archive) => match archive.chunk(&chunk).await {
-                        // The chunks behind it may be good.
+                        // Later chunks may still be good.
                         Err(refusal) if refusal.reason == Reason::Corrupt => {
                             damaged = Some(refusal);
                             continue;
@@ -404,12 +406,12 @@ impl Engine {
     }
 }
 
-/// Whether the cluster's rules know losses.
+/// Whether the rules version in force tracks losses.
 pub fn are_tracked(rows: &dyn Rows) -> Result<bool, RowError> {
     Ok(Rules::read(rows)?.tracks_losses())
 }
 
-/// The upload that can bring a lost item back.
+/// The upload from which a lost item can be recovered.
 pub fn copy_of(rows: &dyn Rows, item: ItemId) -> Result<Option<ItemId>, RowError> {
     if LOSSES.read(rows, &item)?.is_none() {
         return Ok(None);
@@ -417,7 +419,7 @@ pub fn copy_of(rows: &dyn Rows, item: ItemId) -> Result<Option<ItemId>, RowError
     Ok(COPIES.read(rows, &item)?.map(|(_, upload)| upload))
 }
 
-/// Lost items of which a copy has come, each with its upload.
+/// Lost items that have an uploaded copy, each with that upload.
 pub fn recoverable(rows: &dyn Rows) -> Result<Vec<(ItemId, ItemId)>, RowError> {
     let (mut found, mut after) = (Vec::new(), None::<Vec<u8>>);
     let is_any_lost = !LOSSES.scan(rows, &(), None, 1)?.is_empty();
@@ -434,8 +436,8 @@ pub fn recoverable(rows: &dyn Rows) -> Result<Vec<(ItemId, ItemId)>, RowError> {
     Ok(found)
 }
 
-/// Whether a volume with a lost slot may be abandoned: every sealed chunk in it is written off, and so are some, or
-/// it cannot be read anyway.
+/// Whether a volume with a lost slot may be abandoned. Every sealed chunk in it must be written off, and the volume
+/// must either hold such a chunk or be unreadable anyway.
 pub(crate) fn has_nothing_to_keep(rows: &dyn Rows, id: VolumeId) -> Result<bool, RowError> {
     let Some(volume) = read::volume(rows, id)? else { return Ok(false) };
     let alive = moves::alive_slots(rows, &volume)?.len();
@@ -474,7 +476,7 @@ pub(crate) fn lies_in_unreadable_volume(rows: &dyn Rows, upload: ItemId) -> Resu
     Ok(false)
 }
 
-/// A chunk as it lies now.
+/// The current location of a chunk.
 struct Whereabouts {
     chunk: StoredChunk,
     /// Its slots that are not lost.
@@ -482,7 +484,7 @@ struct Whereabouts {
     may_be_elsewhere: bool,
 }
 
-/// None where the chunk has left that volume.
+/// None if the chunk has left its volume.
 fn whereabouts(rows: &dyn Rows, chunk: &StoredChunk) -> Result<Option<Whereabouts>, RowError> {
     let Some(volume) = read::volume(rows, chunk.volume.id)?.map(Arc::new) else { return Ok(None) };
     let Some(chunk) = StoredChunk::one_of(rows, &volume, chunk.item, chunk.index)? else { return Ok(None) };
@@ -492,7 +494,7 @@ fn whereabouts(rows: &dyn Rows, chunk: &StoredChunk) -> Result<Option<Whereabout
     Ok(Some(Whereabouts { chunk, alive, may_be_elsewhere: may_be_elsewhere(rows, &volume)? }))
 }
 
-/// Whether shards of a volume may lie at a place that a slot has left, or at one that people have yet to adopt.
+/// Whether shards of a volume may be at a slot's old place, or in an orphaned slot that awaits adoption.
 fn may_be_elsewhere(rows: &dyn Rows, volume: &VolumeRow) -> Result<bool, RowError> {
     let moved = moves::of_volume(rows, volume.id)?.filter(|row| row.moved);
     let old = moved.into_iter().chain(moves::old_places(rows, volume.id)?);
@@ -512,8 +514,8 @@ fn unreadable_volumes(rows: &dyn Rows, chunks: &[StoredChunk]) -> Result<BTreeSe
     Ok(unreadable)
 }
 
-/// The last item of the next page of a volume, and a note of the chunks on that page that have no mark. None after the
-/// last page, and where the volume may be readable after all.
+/// Reads the next page of a volume's items. Returns its last item, and a note of its chunks that are not yet marked as
+/// lost. None after the last page, or if the volume may be readable after all.
 fn unmarked(rows: &dyn Rows, id: VolumeId, after: Option<ItemId>) -> Result<Option<(ItemId, NoteLoss)>, RowError> {
     let Some(volume) = read::volume(rows, id)? else { return Ok(None) };
     if moves::spares(rows, id)?.is_some() || may_be_elsewhere(rows, &volume)? {

@@ -1,7 +1,7 @@
-//! The replicated state machine: custody, topology and ledger composed, applied alike on every replica.
+//! The replicated state machine: custody, topology and ledger, applied identically on every replica.
 //!
-//! A command is applied whole or refused whole. What it records goes into the ledger's tree in the same step, so
-//! that nothing is done without its record and nothing is recorded that was not done.
+//! A command is applied or refused atomically. Its records are appended to the ledger in the same step, so that nothing
+//! is done without its record and nothing is recorded that was not done.
 
 mod facts;
 mod follow_up;
@@ -54,14 +54,14 @@ pub use plans::apply_plan;
 
 /// Outcomes by caller and idempotency key.
 const OUTCOMES: Table<(KeyHash, IdempotencyKey), OutcomeRow> = Table::new(170, "outcomes");
-/// The same by the compliance time at which they are forgotten.
+/// An index of `OUTCOMES` by the compliance time at which they expire.
 const OUTCOMES_BY_END: Table<(UnixMillis, (KeyHash, IdempotencyKey)), ()> = Table::new(171, "outcomes_by_end");
 /// The newest cosigned checkpoint.
 pub const CHECKPOINT: Table<(), CheckpointRow> = Table::new(172, "checkpoint");
-/// Outcomes that one tick forgets at most.
+/// The most outcomes that one tick expires.
 const FORGET_PER_TICK: usize = 500;
 
-/// A command with what its proposer brings: who asks, when, and randomness. Stored in log entries.
+/// A command with the caller, time and randomness that its proposer supplies. Stored in log entries.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Envelope {
     #[n(0)]
@@ -75,12 +75,12 @@ pub struct Envelope {
     /// Seed of the records' salts; not kept.
     #[cbor(n(3), with = "minicbor::bytes")]
     pub seed: [u8; 32],
-    /// Makes a repeated proposal the same proposal.
+    /// Deduplicates a retried proposal.
     #[n(4)]
     pub idempotency: Option<Idempotency>,
 }
 
-/// An idempotency key, bound to what it was first used for.
+/// An idempotency key, bound to the request that first used it.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Idempotency {
     /// Chosen by the caller.
@@ -89,17 +89,17 @@ pub struct Idempotency {
     /// Digest of the request as the caller made it.
     #[n(1)]
     pub request: CommandDigest,
-    /// The caller's signature over what they decide, where they decide something.
+    /// The caller's signature, if the command is a signed decision.
     #[n(2)]
     pub assent: Option<Signature>,
 }
 
-/// Everything that can be asked of the state.
+/// Every command of the state machine.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Command {
     #[n(0)]
     Custody(#[n(0)] strongroom_custody::Command),
-    /// Of the topology; only nodes of the cluster ask.
+    /// Only the cluster's nodes may submit these.
     #[n(1)]
     Topology(#[n(0)] topology::Command),
     /// Publishes a cosigned checkpoint.
@@ -111,10 +111,10 @@ pub enum Command {
     /// Ticks the compliance clock with readings that voters signed.
     #[n(3)]
     Tick(#[n(0)] Vec<ByteVec>),
-    /// What a registered node says of itself, signed by it: [`crate::registrations`].
+    /// A registered node's signed update about itself: [`crate::registrations`].
     #[n(4)]
     NodeSays(#[n(0)] ByteVec),
-    /// Raises the version of the rules without waiting for lost nodes. A program that cannot read this entry stops before it.
+    /// Raises the rules version without waiting for lost nodes. A release that cannot decode this entry stops there.
     #[n(5)]
     RaiseRules,
     /// Restores the cluster under this version of the rules, whatever version the restored rows have.
@@ -126,7 +126,7 @@ pub enum Command {
 }
 
 impl Command {
-    /// The version of the rules that has to be in force before it is proposed. Before that, a replica may be unable to read it.
+    /// The rules version that must be in force before this is proposed, so that every replica can decode it.
     #[must_use]
     pub fn rules_version(&self) -> u32 {
         match self {
@@ -151,7 +151,7 @@ impl From<topology::Command> for Command {
     }
 }
 
-/// What a command is answered.
+/// The result of an accepted command.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Answer {
     #[n(0)]
@@ -169,7 +169,6 @@ pub enum Answer {
 /// Answer or refusal, as it is stored and sent.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Outcome {
-    /// Granted.
     #[n(0)]
     Done(#[n(0)] Answer),
     #[n(1)]
@@ -177,7 +176,6 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// As a result.
     pub fn into_result(self) -> Result<Answer, Refusal> {
         match self {
             Self::Done(answer) => Ok(answer),
@@ -198,7 +196,7 @@ struct OutcomeRow {
 /// The newest cosigned checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct CheckpointRow {
-    /// Records that it covers.
+    /// The number of records that it covers.
     #[n(0)]
     pub size: u64,
     /// The signed note, byte for byte.
@@ -214,17 +212,17 @@ impl Machine {
     /// Applies one command in its stored form and returns its outcome in stored form.
     ///
     /// # Errors
-    /// [`RowError`] where state or command cannot be read: the node stops.
+    /// [`RowError`] if the state or the command cannot be read: the node stops.
     pub fn apply_bytes(self, rows: &mut dyn Rows, command: &[u8]) -> Result<Vec<u8>, RowError> {
         let envelope: Envelope =
             minicbor::decode(command).map_err(|error| RowError::Corrupt { table: "log", detail: error.to_string() })?;
         Ok(strongroom_types::rows::encode(&self.apply(rows, &envelope)?))
     }
 
-    /// Applies one command. Where the rules panic, it is refused with a record, on every replica alike.
+    /// Applies one command. If the rules panic, every replica refuses it and records that.
     ///
     /// # Errors
-    /// [`RowError`] where state cannot be read, or is decided by rules that this program does not know: the node stops.
+    /// [`RowError`] if the state cannot be read, or its rules version is newer than this release: the node stops.
     pub fn apply(self, rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError> {
         rules::refuse_unknown(rows)?;
         match confined::run(rows, |rows| answer(rows, envelope))? {
@@ -289,8 +287,8 @@ fn give_up(rows: &mut dyn Rows, envelope: &Envelope, error: &str) -> Result<Outc
     Ok(refused(refusal, &context, record.as_slice()))
 }
 
-/// What a caller's earlier call under this key was answered, where it is remembered. For a caller whose access ended
-/// nothing is: they are refused, and recorded, where a new call would be.
+/// The stored outcome of a caller's earlier call under this key. None for a caller whose access has ended, so that the
+/// retry is refused and recorded like a new call.
 pub fn remembered(rows: &dyn Rows, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, RowError> {
     let row = OUTCOMES.read(rows, &(scope(rows, actor)?, idempotency.key.clone()))?;
     if row.is_some() && access_ended(rows, actor)?.is_some() {
@@ -305,7 +303,7 @@ pub fn remembered(rows: &dyn Rows, actor: &Actor, idempotency: &Idempotency) -> 
     }))
 }
 
-/// Why a caller may ask for nothing at all any more, where that is so.
+/// The refusal for a caller whose access has ended, if it has.
 fn access_ended(rows: &dyn Rows, actor: &Actor) -> Result<Option<Refusal>, RowError> {
     let Actor::Client(key) = actor else { return Ok(None) };
     match access::identify(rows, key) {
@@ -317,7 +315,7 @@ fn access_ended(rows: &dyn Rows, actor: &Actor) -> Result<Option<Refusal>, RowEr
 
 fn decide(rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError> {
     match &envelope.command {
-        // A tick that was made of readings already could be made of anything.
+        // The readings in this form of tick are unsigned, and could be forged.
         Command::Custody(strongroom_custody::Command::Tick(_)) => {
             refuse(rows, envelope, only_nodes(msg!("to-tick-clock-with-readings")))
         }
@@ -402,7 +400,8 @@ fn decide_custody(
     })
 }
 
-/// Refuses what custody was not asked, and records it: nothing is refused without its record either.
+/// Refuses a command before custody has seen it. Records the refusal, except for the topology commands that
+/// `is_recorded` excludes.
 fn refuse(rows: &mut dyn Rows, envelope: &Envelope, refusal: Refusal) -> Result<Outcome, RowError> {
     let context = context_of(rows, envelope)?;
     let record = match &envelope.command {
@@ -440,8 +439,8 @@ fn context_of(rows: &dyn Rows, envelope: &Envelope) -> Result<Context, RowError>
     })
 }
 
-/// The caller's signature, where it is theirs and over exactly this decision. That of a passkey goes on to custody,
-/// which checks it against its registers.
+/// The caller's signature, if it is theirs and covers exactly this decision. A passkey's signature is passed on
+/// unchecked: custody checks it against its registers.
 fn signed(
     rows: &dyn Rows,
     envelope: &Envelope,
@@ -480,7 +479,7 @@ fn append_error(error: AppendError) -> RowError {
     }
 }
 
-/// Takes a checkpoint where it satisfies the policy, is of this tree, and is newer than the one before.
+/// Stores a checkpoint if it satisfies the policy, matches this tree, and is newer than the last one.
 fn publish(rows: &mut dyn Rows, note: &[u8]) -> Result<Outcome, RowError> {
     let known = CHECKPOINT.read(rows, &())?.map_or(0, |row| row.size);
     let Some(policy) = policies::current(rows)? else {
@@ -497,7 +496,7 @@ fn publish(rows: &mut dyn Rows, note: &[u8]) -> Result<Outcome, RowError> {
     let TreeHead { size, root } = verified.head();
     let ours = match tree::root(rows, size) {
         Ok(ours) => Some(ours),
-        // Rows that cannot be read stop this node: refusing here would part it from the others.
+        // A read error must stop this node: a refusal would make it diverge from the other replicas.
         Err(TreeError::Rows(error)) => return Err(error),
         Err(TreeError::BeyondSize { .. } | TreeError::NotInTree { .. } | TreeError::NotOlder { .. }) => None,
     };
@@ -535,8 +534,8 @@ fn forget_outcomes(rows: &mut dyn Rows) -> Result<(), RowError> {
     Ok(())
 }
 
-/// Keys of two callers never meet; those of the cluster's own nodes are drawn at random. All logins of a person are one
-/// caller, so that an upload goes on tomorrow where it stopped today.
+/// The namespace of a caller's idempotency keys. Nodes share one, and draw their keys at random. All logins of a person
+/// share one too, so that an upload can be resumed after a new login.
 fn scope(rows: &dyn Rows, actor: &Actor) -> Result<KeyHash, RowError> {
     let Actor::Client(key) = actor else { return Ok(KeyHash::new([0; 32])) };
     if LOGINS.read(rows, key)?.is_some()

@@ -17,7 +17,7 @@ use crate::{
     system::System,
 };
 
-/// Metadata of one process, gone with it.
+/// Metadata that lasts as long as the process.
 pub struct MemoryCatalog {
     rows: Mutex<MemoryRows>,
     kek: KeyEncryptionKey,
@@ -41,7 +41,7 @@ impl MemoryCatalog {
         self.rows.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Decides by the newest rules from now on, as if every node had reported them.
+    /// Switches to the newest rules version, as if every node had reported it.
     pub fn raise_rules(&self) {
         let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
         crate::rules::set(&mut *rows, crate::rules::NEWEST).expect("rows in memory can be read");
@@ -50,7 +50,7 @@ impl MemoryCatalog {
     /// The key of an item or upload, as a voter has it.
     ///
     /// # Errors
-    /// `NOT_FOUND` where there is none.
+    /// `NOT_FOUND` if there is none.
     pub fn key(&self, item: ItemId) -> Result<ItemKey, Refusal> {
         self.unwrapped(&self.state(), item)
     }

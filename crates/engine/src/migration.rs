@@ -1,6 +1,6 @@
-//! From the rows of data version 1 to those of today, with a record.
+//! Migrates the rows of data version 1 to the current version, and records that.
 //!
-//! The result depends on the rows alone. So a node that is migrated later, or after a power cut, gets the same.
+//! The result depends only on the rows, so a node that is migrated later, or after a power cut, reaches the same state.
 
 use sha2::{Digest, Sha256};
 use strongroom_custody::{
@@ -22,12 +22,11 @@ use strongroom_types::{
 
 use crate::machine::{Command, Envelope};
 
-/// What a migration came to.
 #[derive(Clone, Copy, Debug)]
 pub struct Migrated {
-    /// Its record, which is the last one.
+    /// The migration's record, which is the last in the ledger.
     pub record: RecordSeq,
-    /// Whether the rows that decide retention are what the records come to.
+    /// Whether the rows that decide retention match a replay of the records.
     pub recomputes: bool,
 }
 
@@ -45,12 +44,9 @@ pub enum MigrationError {
 }
 
 /// Migrates the rows as they stood after the entry `log_index`, which `leader` wrote.
-///
-/// # Errors
-/// [`MigrationError`] where a row or record cannot be read.
 pub fn migrate(rows: &mut dyn Rows, leader: NodeId, log_index: u64) -> Result<Migrated, MigrationError> {
     let (head, clock, mut replay) = (tree::head(rows)?, clock::read(rows)?, Replay::default());
-    // Of the salts, which only those know who may read the records.
+    // The seed is derived from the salts, which are known only to readers of the records.
     let mut seed = Sha256::new_with_prefix(b"strongroom migration\n");
     for seq in (0..head.size).map(RecordSeq) {
         let (leaf, stored) =
@@ -69,14 +65,14 @@ pub fn migrate(rows: &mut dyn Rows, leader: NodeId, log_index: u64) -> Result<Mi
     Ok(Migrated { record: leaf.seq, recomputes })
 }
 
-/// Whether a command of version 1 is one that nobody waits for, and that the cluster gives again by itself.
+/// Whether a version 1 command has no waiting caller, and is submitted again by the cluster itself.
 #[must_use]
 pub fn is_housekeeping(command: &[u8]) -> bool {
     let envelope = minicbor::decode::<Envelope>(command);
     envelope.is_ok_and(|envelope| matches!(envelope.command, Command::Tick(_) | Command::PublishCheckpoint(_)))
 }
 
-/// Version 1 noted which shards a chunk counted without, and never repaired them.
+/// Version 1 listed the absent shards of a chunk, but never repaired them.
 fn queue_absent(rows: &mut dyn Rows, reporter: NodeId, seen_at: UnixMillis) -> Result<(), RowError> {
     for (item, step) in migration::manifest_steps(rows)? {
         if upload::stored_bytes(rows, item)?.is_none() {
@@ -85,7 +81,7 @@ fn queue_absent(rows: &mut dyn Rows, reporter: NodeId, seen_at: UnixMillis) -> R
         for run in step.runs.iter().filter(|run| !run.absent.is_empty()) {
             let shards = run.absent.iter().map(|absent| (absent.chunk, absent.slot)).collect();
             let absent = AbsentShards { item, volume: run.volume, shards, reporter, seen_at };
-            // Refused only where there is no such volume, and then nothing of it can be repaired.
+            // Refused only if the volume does not exist, and then there is nothing to repair.
             let _ = topology::apply(rows, &topology::Command::NoteAbsentShards(absent))?;
         }
     }

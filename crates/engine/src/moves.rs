@@ -1,14 +1,15 @@
-//! A slot of a volume is brought to its new place, by the node that has it then.
+//! Moves a slot of a volume to a new disk. The target node does the work.
 //!
-//! Everything that the rows have in the volume is looked for on the disk here. What is not there is copied from the old place, as it
-//! is stored there and verified by its checksum; where that gives nothing, it is made anew out of the other slots. Nothing is
-//! remembered but the rows and the disk's own index: after a crash the next look goes on where the last one stood.
+//! A pass checks every chunk that the metadata lists in the volume against the target disk. A missing shard is copied
+//! unchanged from the old place and verified by its checksum. If that fails, it is rebuilt from the other slots. The
+//! only state is the metadata and the disk's index, so after a crash the next pass resumes the work.
 //!
 //! ```text
-//!  look ── all is here ──▶ the volume names the new place ──▶ look again: what was added meanwhile ──▶ over
+//!  pass ── all shards here ──▶ the volume names the new place ──▶ second pass: chunks added meanwhile ──▶ done
 //! ```
 //!
-//! A shard that nobody can make now waits for repair like every missing one, and the old place is kept until it has answered for it.
+//! A shard that cannot be rebuilt now is queued for repair like any missing shard. The old place is kept until it has
+//! said whether it has that shard.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,24 +40,24 @@ use crate::{
     system::Engine,
 };
 
-/// Items between two looks at the rows.
+/// Items per page of metadata.
 const ITEMS_PER_LOOK: usize = 128;
-/// Shards that are fetched or made at once on a node, of one volume or of several. More would overfill a slow link.
+/// Shards that a node fetches or rebuilds at once, across all volumes. More would saturate a slow link.
 const LANES: usize = 8;
 /// Shards on a node that are in a lane or wait for the disk.
 const UNDER_WAY_MAX: usize = 3 * LANES;
-/// A disk that needs longer than this to store a shard, or to list those of an item, counts as hanging.
-/// The move stops waiting, so that other moves can go on.
+/// Timeout for a disk to store a shard, or to list an item's shards. The disk then counts as hung, and the move stops
+/// waiting so that other moves can go on.
 const DISK_DEADLINE: Duration = Duration::from_secs(60);
-/// After a disk has hung, moves leave it alone for this long. Each try would block a worker until the deadline.
+/// Backoff after a disk has hung. Each retry would block a worker until the timeout.
 const HUNG_DISK_REST: Duration = Duration::from_secs(300);
-/// A slot may move although some shards cannot be made because of read errors, if those are at most one in ten.
-/// Otherwise one unreadable file would stop the repair of its whole volume.
+/// A slot may move although read errors keep some shards from being rebuilt, if those are at most one in ten. Otherwise
+/// one unreadable file would stop the repair of its whole volume.
 const HERE_FOR_EACH_UNREAD: u64 = 9;
-/// Shards that a disk is asked to list at first for an item: what it lists behind the item is read for nothing.
+/// The first page size for listing an item's shards. It is small, because entries past the item are wasted.
 const LISTED_AT_FIRST: usize = 8;
 
-/// Where slots come to: the disks of this node, and what else goes on there.
+/// The state that all moves to this node share: its disks, concurrency limits and load.
 pub struct Workplace {
     disks: Arc<dyn DiskKeeper>,
     is_busy: Box<Busy>,
@@ -67,7 +68,7 @@ pub struct Workplace {
 }
 
 impl Workplace {
-    /// `is_busy` says whether footage comes in or goes out now, which has the right of way.
+    /// `is_busy` says whether uploads or reads are running. They have priority over moves.
     #[must_use]
     pub fn new(disks: Arc<dyn DiskKeeper>, is_busy: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         Self {
@@ -79,7 +80,7 @@ impl Workplace {
         }
     }
 
-    /// Waits for a disk until the deadline. Fails at once if the disk missed one lately.
+    /// Runs a disk call with a timeout. Fails at once if the disk timed out recently.
     async fn wait_for<T>(&self, disk: DiskId, call: impl Future<Output = T>) -> Result<T, MoveError> {
         let hung = || self.hung.lock().unwrap_or_else(PoisonError::into_inner);
         if hung().get(&disk).is_some_and(|since| since.elapsed() < HUNG_DISK_REST) {
@@ -92,7 +93,7 @@ impl Workplace {
     }
 }
 
-/// How far a move is. A cache for people who ask; never for deciding.
+/// The progress of a move. It is only for display, and decides nothing.
 #[derive(Debug, Default)]
 pub struct Progress {
     here: AtomicU64,
@@ -101,19 +102,19 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Bytes of shards that are at the new place, as far as the present look has come.
+    /// Bytes of shards that the current pass has found at the new place or written there.
     #[must_use]
     pub fn bytes_here(&self) -> u64 {
         self.here.load(Ordering::Relaxed)
     }
 
-    /// Bytes that this process has brought there.
+    /// Bytes that this process has written to the new place.
     #[must_use]
     pub fn bytes_brought(&self) -> u64 {
         self.brought.load(Ordering::Relaxed)
     }
 
-    /// Shards that the newest look could not make; at least one if the disk here hangs. Zero again as soon as a shard arrives.
+    /// Shards that the latest pass could not rebuild; at least one if the target disk hangs. A new shard resets it.
     #[must_use]
     pub fn unmade(&self) -> u64 {
         self.unmade.load(Ordering::Relaxed)
@@ -124,22 +125,22 @@ impl Progress {
     }
 }
 
-/// Why a move does not get on.
+/// Why a move makes no progress.
 #[derive(Debug, thiserror::Error)]
 pub enum MoveError {
-    /// It was ended or planned anew.
+    /// The move was ended or replanned.
     #[error("the slot is no longer to come here")]
     Over,
-    /// The disk that the slot comes to takes no shards.
+    /// The target disk refuses shards.
     #[error(transparent)]
     Put(#[from] PutError),
-    /// The disk that the slot comes to does not answer. What has come stays, since it may recover.
+    /// The target disk does not answer. The shards already moved stay, since it may recover.
     #[error("disk {0} has not answered within {DISK_DEADLINE:?}: drain it, if that goes on")]
     Hangs(DiskId),
-    /// The disk that the slot comes to cannot be looked at.
+    /// The target disk cannot be listed.
     #[error(transparent)]
     List(#[from] ListError),
-    /// Something that may pass: nodes that do not answer, no leader.
+    /// A failure that may be transient, such as unreachable nodes or no leader.
     #[error("{0}")]
     Later(Refusal),
 }
@@ -156,31 +157,31 @@ impl From<RowError> for MoveError {
     }
 }
 
-/// What became of a shard.
+/// The outcome of moving one shard.
 enum Shard {
     Here(usize),
-    /// Its item went meanwhile.
+    /// Its item was deleted meanwhile.
     Gone,
-    /// Every node that could help answers, and they do not have enough of it.
+    /// Every node that could help answers, but too few shards exist for a rebuild.
     Unmade(Asked),
-    /// Every node that could help answers, but a disk of theirs could not be read.
+    /// Every node that could help answers, but one of their disks could not be read.
     Unread(Refusal),
 }
 
-/// Whether the old place of a slot has answered for a shard.
+/// Why the old place of a slot gave no shard.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Asked {
-    /// It does not have it, or is gone for good.
+    /// The old place lacks the shard, or has been removed.
     HasNot,
-    /// It did not answer. It may have the last one that there is.
+    /// The old place did not answer. It may have the only copy.
     Silent,
 }
 
-/// What the new place lacks after a look.
+/// Counts of the shards that the new place lacks after a pass.
 #[derive(Clone, Copy, Default)]
 struct Lacks {
     shards: u64,
-    /// Those of them that the old place may still have, or that can be made once a disk is readable again.
+    /// Missing shards that the old place may still have, or that can be rebuilt once a disk is readable again.
     silent: u64,
     /// Shards that the new place has.
     here: u64,
@@ -194,11 +195,11 @@ impl Lacks {
 }
 
 impl Engine {
-    /// Works off what has to come to a slot of this volume here, from wherever it stands to its end. Answers whether it is over: it is
-    /// not while a shard is missing that an old place may still have. A later look may find it there.
+    /// Runs or resumes this volume's moves to this node, and returns whether they are finished. They are not while a
+    /// missing shard may still be at an old place, where a later pass may find it.
     ///
     /// # Errors
-    /// [`MoveError`]; it may be asked again and goes on.
+    /// [`MoveError`]. A retry resumes the move.
     pub async fn work_off(&self, at: &Workplace, volume: VolumeId, progress: &Progress) -> Result<bool, MoveError> {
         let outcome = self.work_off_all(at, volume, progress).await;
         if matches!(outcome, Err(MoveError::Hangs(_))) {
@@ -239,7 +240,7 @@ impl Engine {
             if lacks.silent > 0 && (progress.bytes_here() == 0 || self.needs_old_place(&row, lacks).await?) {
                 return Ok(false);
             }
-            // After a restore the shards may be strays, which could not be adopted once the volume names an empty place.
+            // After a restore the shards may be orphans, which cannot be adopted once the volume names an empty place.
             if lacks.shards > 0 && progress.bytes_here() == 0 && restore::last(&*self.catalog.read_here()?)?.is_some() {
                 return Ok(false);
             }
@@ -255,31 +256,31 @@ impl Engine {
         Ok(true)
     }
 
-    /// Whether the volume must keep the old place of a slot: either that place is not lost, or the volume cannot be read without it.
-    /// In the second case the new place cannot be filled, and would wrongly count as a good slot.
+    /// Whether the volume must keep the old place of a slot: either that place is not lost, or the volume cannot be
+    /// read without it. In the second case the new place cannot be filled, and would wrongly count as a good slot.
     async fn needs_old_place(&self, row: &MoveRow, lacks: Lacks) -> Result<bool, MoveError> {
         let rows = self.catalog.read().await?;
         let volume = read::volume(&*rows, row.volume)?.ok_or(MoveError::Over)?;
         let (alive, away) = (moves::alive_slots(&*rows, &volume)?, unreachable::away(&*rows)?);
-        // Another slot that still waits for its old place may be nearly empty. If most shards could not be made here,
-        // such a slot does not count.
+        // Another slot that still waits for its old place may be nearly empty. If most shards could not be rebuilt
+        // here, such a slot does not count.
         let lacking = if lacks.shards > lacks.here { moves::old_places(&*rows, row.volume)? } else { Vec::new() };
         let is_there =
             |slot: &&Slot| !away.iter().any(|one| one.part.has(slot)) && !lacking.iter().any(|one| one.to == **slot);
         Ok(alive.contains(&row.from) || alive.iter().filter(is_there).count() < volume.scheme.data())
     }
 
-    /// Gives a move up, so that the slot can go to another place.
+    /// Aborts a move, so that the slot can go to another disk.
     ///
     /// # Errors
-    /// `NO_LEADER`, or why the rules do not allow it.
+    /// `NO_LEADER`, or the refusal by the rules.
     pub async fn give_up(&self, volume: VolumeId) -> Result<(), Refusal> {
         let command = Command::EndMove { volume, whole: false };
         self.catalog.submit(Actor::Node(self.node), command.into(), None).await.map(|_| ())
     }
 
-    /// Goes through all that the rows have in the volume, and brings here what is not here. Answers what nobody has enough of to
-    /// make it.
+    /// Runs one pass: copies or rebuilds every shard of the slot that the target disk lacks. Returns counts of the
+    /// shards that it could not get.
     async fn bring(&self, at: &Workplace, row: &MoveRow, progress: &Progress) -> Result<Lacks, MoveError> {
         progress.here.store(0, Ordering::Relaxed);
         let (mut after, mut lacks, mut later, mut unanswered) = (None, Lacks::default(), None, 0);
@@ -306,7 +307,7 @@ impl Engine {
                     running.push(self.bring_one(at, row, chunk, &others));
                 }
                 let ended = match running.next().await.transpose() {
-                    // One that has to wait does not keep the others waiting.
+                    // A transient failure of one shard must not hold up the others.
                     Err(MoveError::Later(refusal)) => {
                         unanswered += u64::from(refusal.reason == Reason::ShardsMissing);
                         later.get_or_insert(refusal);
@@ -325,7 +326,7 @@ impl Engine {
                     Some(Shard::Gone) => {}
                     Some(Shard::Unmade(asked)) => lacks.add(asked),
                     Some(Shard::Unread(refusal)) => {
-                        // Like a silent old place, it keeps the move from ending: the next look asks again.
+                        // Like an unreachable old place, this keeps the move open: the next pass retries.
                         lacks.add(Asked::Silent);
                         unread += 1;
                         why_unread = Some(refusal);
@@ -380,8 +381,8 @@ impl Engine {
                 Ok(shard) => shard,
                 Err(refusal) if refusal.reason == Reason::ShardsMissing && self.all_answer(&others.alive) => {
                     let is_unread = self.has_unread_disk(&others.alive);
-                    // A shard that was reported bad is better than none, unless a good one may still be made.
-                    // After the move, such a report is about the new place, so the old place is always asked.
+                    // A shard that was reported bad is better than none, unless a good one may still be rebuilt. After
+                    // the move, such a report is about the new place, so the old place is always asked.
                     let copied = if is_doubted && (row.moved || !is_unread) {
                         self.copied(row, &chunk, others).await
                     } else {
@@ -400,7 +401,7 @@ impl Engine {
                 Err(refusal) => return Err(refusal.into()),
             },
         };
-        // On a node that has nothing else to do, the next shard is fetched while this one waits for its sync.
+        // On an idle node, release the lane, so that the next fetch overlaps with this shard's fsync.
         let lane = (at.is_busy)().then_some(lane);
         let address = ShardAddress { placement_epoch: row.new_epoch(), ..shard.address };
         let bytes = shard.payload.len();
@@ -410,15 +411,15 @@ impl Engine {
             return Ok(Shard::Gone);
         }
         put?;
-        // A volume that survives no further loss does not give way to uploads and reads.
+        // A volume with no redundancy left is not throttled for uploads and reads.
         if lane.is_some() && others.alive.len() > chunk.volume.scheme.data() {
             give_way(&*at.is_busy, begun).await;
         }
         Ok(Shard::Here(bytes))
     }
 
-    /// The shard as it is at the old place, where that answers and has one. A node that only did not answer this time may have the last
-    /// one that there is: it is asked again later, unless the shard can be made anew.
+    /// Fetches the shard from the old place. A node that did not answer may have the only copy, so it is asked again
+    /// later unless the shard can be rebuilt.
     async fn copied(&self, row: &MoveRow, chunk: &StoredChunk, others: &Others) -> Result<PutShard, Asked> {
         if !others.old {
             return Err(Asked::HasNot);
@@ -461,7 +462,7 @@ impl Engine {
         alive.iter().all(|slot| self.health.is_up(slot.node, now))
     }
 
-    /// Whether a disk of those slots lately failed to say what it has.
+    /// Whether a disk of these slots recently failed to answer a read.
     fn has_unread_disk(&self, alive: &[Slot]) -> bool {
         let now = self.system.clock.boottime_ms();
         alive.iter().any(|slot| self.health.is_unread(slot.disk, now))
@@ -473,18 +474,18 @@ impl Engine {
     }
 }
 
-/// Some items of a volume, their chunks in it, and who may have shards of them.
+/// A page of a volume's items, their chunks in it, and the possible sources of their shards.
 struct Page {
     items: Vec<ItemId>,
     chunks: Vec<StoredChunk>,
     others: Others,
 }
 
-/// Who may have shards of a volume.
+/// The possible sources of a volume's shards.
 struct Others {
-    /// Its slots that are not lost.
+    /// The slots that are not lost.
     alive: Vec<Slot>,
-    /// Whether the old place of the slot that moves is still one of the cluster's.
+    /// Whether the old disk of the moving slot still belongs to the cluster.
     old: bool,
 }
 

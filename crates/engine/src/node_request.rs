@@ -1,5 +1,5 @@
-//! What a machine shows of itself before it is a node. Its keys were drawn there and stay there: this holds their public
-//! halves, and nothing that is secret. People compare its fingerprint by phone, and so it cannot be changed on its way.
+//! A machine's request to become a node. Its keys are generated on the machine and stay there: the request holds their
+//! public halves and no secret. People compare its fingerprint by phone, so it cannot be altered in transit.
 
 use std::{collections::BTreeMap, net::IpAddr};
 
@@ -11,33 +11,32 @@ use strongroom_types::{DiskId, DistrictName, KeyHash, Message, NodeId, limits, m
 /// A machine that asks to become a node.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NodeRequest {
-    /// Of its program.
+    /// The version of its program.
     #[n(0)]
     pub version: String,
-    /// Where it stands.
     #[n(1)]
     pub district: DistrictName,
     /// Where clients will reach it, as `HOST:PORT`.
     #[n(2)]
     pub client_address: String,
-    /// Where other nodes will.
+    /// Where other nodes will reach it.
     #[n(3)]
     pub peer_address: String,
     #[n(4)]
     pub disks: Vec<DiskId>,
-    /// Shown to other nodes: SubjectPublicKeyInfo in DER, as the next.
+    /// The TLS key for other nodes, as SubjectPublicKeyInfo in DER.
     #[cbor(n(5), with = "minicbor::bytes")]
     pub peer_key: Vec<u8>,
-    /// Shown to clients.
+    /// The TLS key for clients, in the same form.
     #[cbor(n(6), with = "minicbor::bytes")]
     pub server_key: Vec<u8>,
-    /// Cosigns checkpoints: Ed25519, as the next.
+    /// The Ed25519 key that cosigns checkpoints.
     #[cbor(n(7), with = "minicbor::bytes")]
     pub cosigner_key: [u8; 32],
-    /// Signs clock readings.
+    /// The Ed25519 key that signs clock readings.
     #[cbor(n(8), with = "minicbor::bytes")]
     pub clock_key: [u8; 32],
-    /// What is secret is sealed for this key: X25519.
+    /// The X25519 key to which secrets for this machine are encrypted.
     #[cbor(n(9), with = "minicbor::bytes")]
     pub sealing_key: [u8; 32],
     /// Further names by which clients reach it.
@@ -45,15 +44,15 @@ pub struct NodeRequest {
     pub names: Vec<String>,
 }
 
-/// Label of a node with further names by which clients reach it.
+/// The node label that lists further host names for clients.
 const NAMES: &str = "names";
 
-/// Every name by which clients reach a node: its certificate for them carries these. The host of its address is the first.
+/// Every host name by which clients reach a node, as its server certificate lists them. The first is from its address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hosts(pub Vec<String>);
 
 impl Hosts {
-    /// Those of a node that is registered with this address and these labels.
+    /// The names of a node with this address and these labels.
     #[must_use]
     pub fn of(client_address: &str, labels: &BTreeMap<String, String>) -> Self {
         let host = client_address.rsplit_once(':').map_or(client_address, |(host, _)| host);
@@ -89,16 +88,13 @@ impl NodeRequest {
         names.into_iter().collect()
     }
 
-    /// Its stored form.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// Reads it.
-    ///
     /// # Errors
-    /// The decoder's words where it is no request, or too long for one.
+    /// If the bytes are too long or do not decode.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Message> {
         if bytes.len() > limits::NODE_REQUEST_BYTES_MAX {
             return Err(msg!("node-request-size-invalid", size = bytes.len()));
@@ -106,16 +102,16 @@ impl NodeRequest {
         minicbor::decode(bytes).map_err(|error| msg!("node-request-malformed", error))
     }
 
-    /// What people compare.
+    /// The digits that people compare by phone.
     #[must_use]
     pub fn fingerprint(&self) -> String {
         spoken::fingerprint(spoken::NODE_REQUEST, &self.to_bytes())
     }
 
-    /// What the cluster registers of the node, once it has a number. Its keys are named after the cluster's log.
+    /// The node's registration, once it has an id. Its keys are named after the cluster's log.
     ///
     /// # Errors
-    /// [`KeyError`] where the name of a key would be too long.
+    /// [`KeyError`] if the name of a key would be too long.
     pub fn registration(&self, id: NodeId, origin: &KeyName) -> Result<Registration, KeyError> {
         let name = origin.of_voter(id)?;
         let vkey = |public| VerifierKey::new(name.clone(), KeyKind::Cosigner, public).to_string();

@@ -1,5 +1,5 @@
-//! Looks through a disk after a restore, for shards that are newer than the metadata. It reads the disk's index, and changes nothing
-//! on the disk. People decide what becomes of them (`custody::organisation::orphans`).
+//! Scans a disk after a restore for shards that are newer than the metadata. It reads the disk's index, and changes
+//! nothing on the disk. People decide what becomes of the shards (`custody::organisation::orphans`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ use crate::{
     system::Engine,
 };
 
-/// What a disk holds that the rows do not expect there.
+/// The items and slots on a disk that the metadata does not expect there.
 #[derive(Default)]
 struct Found {
     items: BTreeSet<ItemId>,
@@ -30,10 +30,10 @@ struct Found {
 }
 
 impl Engine {
-    /// Looks through a disk of this node, where that is due, and commits what it finds.
+    /// Scans a disk of this node if a scan is due, and commits the findings.
     ///
     /// # Errors
-    /// Why the catalog or the disk cannot be asked now; the next call begins again.
+    /// If the catalog or the disk is unavailable. The next call starts over.
     pub async fn search_orphans(&self, keeper: &dyn DiskKeeper, disk: DiskId) -> Result<(), Refusal> {
         if !orphans::is_due(&*self.catalog.read_here()?, self.node, disk).map_err(|error| broken(&error))? {
             return Ok(());
@@ -71,8 +71,9 @@ impl Engine {
         }
     }
 
-    /// Whether the place that the volume names gives nothing that this one lacks. It does where the move was still under way. It does
-    /// not where an item was disposed of after the state that was restored.
+    /// Whether the orphaned slot has every shard that the place named by the volume can serve. False if its move was
+    /// unfinished. An item that was disposed of after the restored state does not make it false, nor does a named place
+    /// that is unreachable.
     async fn is_no_worse(&self, slot: OrphanSlot, held: &BTreeMap<ItemId, usize>) -> Result<bool, Refusal> {
         let mut after = None;
         loop {

@@ -1,4 +1,4 @@
-//! The proofs in a package. They are the same each time they are asked for, because their checkpoint is kept
+//! The proofs in a package. They are identical on every request, because their checkpoint is kept
 //! (`docs/dev/design/applications.md`).
 
 use strongroom_custody::{Actor, Record, item::RECORDS_BY_ITEM, request::package};
@@ -26,7 +26,6 @@ const KEPT_CHECKPOINTS: Table<RecordSeq, CheckpointRow> = Table::new(194, "kept_
 /// Records of a history in one answer. Each may name a thousand items.
 const HISTORY_PAGE: usize = 64;
 
-/// What proves one item of a package.
 #[derive(Debug)]
 pub struct ItemProofs {
     /// The receipt's bytes.
@@ -38,7 +37,7 @@ pub struct ItemProofs {
 }
 
 impl Engine {
-    /// Sees to it that a checkpoint over a package's record is kept. Waits a little for voters and witnesses.
+    /// Ensures that a checkpoint covering a package's record is kept. Waits briefly for voters and witnesses.
     ///
     /// # Errors
     /// `RECEIPT_PENDING` if the voters have not cosigned one yet.
@@ -57,7 +56,7 @@ impl Engine {
 /// The checkpoint that is kept for a record.
 ///
 /// # Errors
-/// `RECEIPT_PENDING` if none is, or a fault of ours.
+/// `RECEIPT_PENDING` if none is kept, or `INTERNAL`.
 pub fn checkpoint(rows: &dyn Rows, seq: RecordSeq) -> Result<CheckpointRow, Refusal> {
     KEPT_CHECKPOINTS.read(rows, &seq).map_err(|error| broken(&error))?.ok_or_else(|| pending(seq))
 }
@@ -71,7 +70,8 @@ pub fn proof(rows: &dyn Rows, seq: RecordSeq) -> Result<BagProof, Refusal> {
     Ok(BagProof { evidence: receipt::evidence(rows, seq, size, &note)?, voter_changes: policies::chain(rows, size)? })
 }
 
-/// Receipt and history of an item, as of the first assembly of the request's package. The `known` records are only pointed to.
+/// The receipt and history of an item, as of the first assembly of the request's package. The `known` records are
+/// referenced instead of repeated.
 ///
 /// # Errors
 /// As [`checkpoint`]; `NOT_FOUND` if the package was not opened.
@@ -98,7 +98,7 @@ pub fn item_proofs(
     })
 }
 
-/// Applies [`Command::KeepCheckpoint`]. The first one stays.
+/// Applies [`Command::KeepCheckpoint`]. A checkpoint that is already kept is never replaced.
 pub(crate) fn keep(rows: &mut dyn Rows, seq: RecordSeq) -> Result<Outcome, RowError> {
     if let Some(kept) = KEPT_CHECKPOINTS.read(rows, &seq)? {
         return Ok(Outcome::Done(Answer::Checkpoint(kept.size)));

@@ -1,10 +1,12 @@
-//! The chunks that a node works on at once, shared out among those who send and read.
+//! Limits the chunks that a node works on at once, and shares the permits fairly among uploaders and readers.
 //!
-//! A permit that comes free goes to whoever has had the fewest lately: start-time fair queuing, in which a caller who was away
-//! keeps a little credit. Stations go round the nodes, so a caller who waits at all nodes at once gets no more than they do.
+//! A free permit goes to the caller that has had the fewest recently: start-time fair queuing, in which an idle caller
+//! keeps a little credit. Stations rotate through the nodes, so a caller that waits at all nodes at once gets no more
+//! than they do.
 //!
-//! Shares are decided only where chunks wait for a permit. So [paced](Permits::paced) permits become fewer while chunks take long.
-//! That also keeps puts within their deadline, after which a busy node counts as failed and chunks get less protection.
+//! Fairness applies only while chunks wait for a permit, so the number of [paced](Permits::paced) permits shrinks when
+//! chunks are slow. That also keeps puts within their timeout, after which a busy node counts as failed and chunks get
+//! less redundancy.
 
 use std::{
     collections::HashMap,
@@ -16,11 +18,11 @@ use std::{
 use strongroom_types::{KeyHash, limits};
 use tokio::sync::oneshot;
 
-/// A caller who comes may take so many permits before one who has been here all along gets the next.
+/// A new caller may take this many permits before a continuously active caller gets its next.
 const CREDIT: u64 = 4;
-/// A chunk that is stored within this, while others wait, adds a permit.
+/// A chunk that is stored within this time, while others wait, adds a permit.
 const QUICK: Duration = Duration::from_secs(1);
-/// One that takes longer than this, half of a put's deadline, takes one away.
+/// A chunk that takes longer than this, half of a put's timeout, removes a permit.
 const SLOW: Duration = Duration::from_secs(2);
 
 /// A client's key; none for the cluster's own work.
@@ -53,7 +55,7 @@ impl Permits {
         Self::new(count, count..=count)
     }
 
-    /// For upload streams. They begin with what one upload needs.
+    /// Adaptive permits for upload streams. They start with enough for one upload.
     pub(crate) fn paced(count_max: usize) -> Arc<Self> {
         Self::new(limits::UPLOAD_CHUNKS_IN_FLIGHT, 1..=count_max)
     }
@@ -69,7 +71,7 @@ impl Permits {
         given.await.expect("a caller that waits stays in the list")
     }
 
-    /// Takes note of how long a chunk took from its permit until it was stored.
+    /// Adjusts the number of permits by the time that a chunk took from its permit until it was stored.
     pub(crate) fn pace(self: &Arc<Self>, took: Duration) {
         let mut state = self.lock();
         let is_too_few = took < QUICK && !state.waiting.is_empty();
@@ -84,7 +86,7 @@ impl Permits {
     }
 
     fn give(self: &Arc<Self>) {
-        // Unlocked again: where the caller has just gone, the permit is dropped here and goes to the next.
+        // Send without the lock: if the caller has just gone, the permit is dropped here and passes to the next.
         let next = || self.lock().next();
         while let Some(give) = next() {
             let _ = give.send(Permit { of: Arc::clone(self) });
@@ -92,13 +94,13 @@ impl Permits {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        // Whole after every step.
+        // The state is consistent after every operation, so a poisoned lock is safe to use.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl State {
-    /// Counts a free permit as given, and says to whom.
+    /// Takes a free permit, and returns the waiter that gets it.
     fn next(&mut self) -> Option<oneshot::Sender<Permit>> {
         if self.held >= self.count {
             return None;

@@ -1,6 +1,6 @@
-//! Puts a sealed chunk where it counts: durable shards that survive what the class promises and, separately, any
-//! one node. A peer that is slow or dead does not stall the camera: the chunk goes to a narrower volume, for good. How
-//! long the shards of one volume are waited for is in `puts`.
+//! Chooses a volume for an encrypted chunk, and writes it so that its durable shards meet the class's policy and,
+//! separately, survive the loss of any one node. A slow or dead peer does not stall the camera: the chunk goes to a
+//! narrower volume instead. The timeouts for the shards of one volume are in `puts`.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,12 +13,12 @@ use strongroom_types::{
 
 use crate::{cache::OpenVolume, puts::DurableShards, system::Engine};
 
-/// Volumes that are tried for one chunk before the upload is told to come back.
+/// Volumes that are tried for one chunk before the upload is told to retry.
 const ATTEMPTS_MAX: u64 = 8;
 /// Pause between two attempts that found no volume: a peer may be restarting.
 const ATTEMPT_PAUSE: Duration = Duration::from_millis(400);
 
-/// Which chunk of which stream.
+/// Identifies a chunk of an upload stream.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ChunkId {
     pub(crate) item: ItemId,
@@ -39,12 +39,12 @@ pub(crate) struct Placed {
     pub(crate) volume: VolumeId,
     pub(crate) placement_epoch: PlacementEpoch,
     pub(crate) shards: DurableShards,
-    /// Then the time that it took says nothing of the load.
+    /// If true, the write's duration says nothing about the load.
     pub(crate) has_slow_node: bool,
 }
 
 impl Engine {
-    /// Whether enough nodes and disks of an open volume seem to take shards now for a chunk in it to keep the promise.
+    /// Whether enough nodes and disks of an open volume seem writable for a new chunk to meet the durability policy.
     pub fn takes_chunks(&self, rows: &dyn Rows, volume: &VolumeRow) -> Result<bool, RowError> {
         let Some(class) = read::class(rows, &volume.class)? else { return Ok(false) };
         let avoided = self.health.avoided(self.system.clock.boottime_ms());
@@ -84,7 +84,7 @@ impl Engine {
     ) -> Result<Placed, Refusal> {
         let shards = self.put_shards(chunk, sealed, volume).await;
         let durable = shards.flags();
-        // A small chunk that lacks a copy goes to other nodes first: that costs less than a repair.
+        // A small chunk that lacks a copy tries another volume first, which costs less than a repair.
         if volume.settles(&durable) || (volume.counts(&durable) && (again || !volume.row.scheme.keeps_whole_chunks())) {
             let (row, has_slow_node) = (&volume.row, self.has_slow_node(volume));
             return Ok(Placed { volume: row.id, placement_epoch: row.placement_epoch, shards, has_slow_node });

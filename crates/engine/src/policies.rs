@@ -1,12 +1,12 @@
-//! The policies by which checkpoints are verified, now and before: each replacement of a voter leads from one to the
-//! next.
+//! The current and earlier policies by which checkpoints are verified. Each replacement of a voter leads from one to
+//! the next.
 //!
 //! ```text
-//!  policy 0 ── record of the replacement ── a checkpoint that policy 0 takes covers it ──▶ policy 1 ── …
-//!              (counts for nothing yet)     (kept here: it proves the step for good)
+//!  policy 0 ── record of the replacement ── a checkpoint under policy 0 covers it ──▶ policy 1 ── …
+//!              (no effect yet)              (kept here as proof of the step)
 //! ```
-//! Until that checkpoint is published the voters before decide, so that a disk, a receipt or an auditor that believes
-//! them can follow. The cluster's own row keeps the first policy, which is the genesis file's.
+//! The old voters cosign until that checkpoint is published, so that a disk, a receipt or an auditor that trusts them
+//! can follow the change. The cluster's own row keeps the first policy, which is the genesis file's.
 
 use strongroom_custody::base::cluster::CLUSTER;
 use strongroom_ledger::{ConsistencyProof, Policy, PolicyFingerprint, VerifierKey, tree};
@@ -35,23 +35,24 @@ pub struct PolicyChangeRow {
     /// Text of the policy after.
     #[n(2)]
     pub after: String,
-    /// The first checkpoint that covers the record, taken by the policy before; none until it is published.
+    /// The first checkpoint that covers the record, verified under the old policy. None until it is published.
     #[n(3)]
     pub settled: Option<CheckpointRow>,
-    /// Set where most voters were lost and two people decided who votes: that counts at once, and the voters after cosign it.
+    /// Set for a restore, in which two people chose the voters after the quorum was lost. It takes effect at once, and
+    /// the new voters cosign it.
     #[n(4)]
     pub restored: Option<bool>,
 }
 
 impl PolicyChangeRow {
-    /// Whether the policy after it is in force.
+    /// Whether the new policy has taken effect.
     #[must_use]
     pub const fn counts(&self) -> bool {
         self.settled.is_some() || matches!(self.restored, Some(true))
     }
 
-    /// Whether it is a step to the policy of a checkpoint. The checkpoint that settles a replacement is the last one of the voters before
-    /// it; after a restore it is the first one of the voters after.
+    /// Whether this step took effect before the checkpoint of `size` records. The checkpoint that settles a replacement
+    /// is the old voters' last. The one that settles a restore is the new voters' first.
     fn is_before(&self, size: u64) -> bool {
         match (&self.settled, self.restored) {
             (_, Some(true)) => self.seq.0 < size,
@@ -65,7 +66,7 @@ pub fn changes(rows: &(impl Rows + ?Sized)) -> Result<Vec<PolicyChangeRow>, RowE
     Ok(POLICY_CHANGES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, row)| row).collect())
 }
 
-/// How many of them are in force.
+/// The number of steps that have taken effect.
 pub fn count(rows: &(impl Rows + ?Sized)) -> Result<usize, RowError> {
     Ok(changes(rows)?.iter().filter(|change| change.counts()).count())
 }
@@ -79,7 +80,7 @@ pub fn last_rotation(rows: &(impl Rows + ?Sized)) -> Result<Option<RecordSeq>, R
     Ok(changes(rows)?.into_iter().rfind(rotates).map(|change| change.seq))
 }
 
-/// Text of the policy by which the next checkpoint is judged; none before there is a cluster.
+/// Text of the policy that the next checkpoint must satisfy. None before the cluster is created.
 pub fn current(rows: &(impl Rows + ?Sized)) -> Result<Option<String>, RowError> {
     let settled = changes(rows)?.into_iter().rfind(PolicyChangeRow::counts);
     match settled {
@@ -88,12 +89,12 @@ pub fn current(rows: &(impl Rows + ?Sized)) -> Result<Option<String>, RowError> 
     }
 }
 
-/// The step that no checkpoint of the voters before it covers yet.
+/// The step that no published checkpoint covers yet.
 pub fn unsettled(rows: &(impl Rows + ?Sized)) -> Result<Option<PolicyChangeRow>, RowError> {
     Ok(changes(rows)?.into_iter().rfind(|change| change.settled.is_none()))
 }
 
-/// The policy once other nodes vote; none where there is none.
+/// The policy after the voters change from `before` to `after`. None if no valid policy results.
 pub fn with_voters(rows: &dyn Rows, before: &[NodeId], after: &[NodeId]) -> Result<Option<Policy>, RowError> {
     let Some(policy) = current(rows)? else { return Ok(None) };
     let keys = |nodes: &[NodeId], others: &[NodeId]| {
@@ -118,7 +119,7 @@ pub fn of_checkpoint(
     Ok((steps, text.map(|text| parsed(&text)).transpose()?))
 }
 
-/// Whether the newest checkpoint is under another of the cluster's policies than `pinned`. So it is for a moment while
+/// Whether the newest checkpoint is under another of the cluster's policies than `pinned`. That happens briefly while
 /// voters change: a disk would refuse the checkpoint although nothing is wrong.
 pub fn is_of_other_voters(rows: &dyn Rows, pinned: PolicyFingerprint) -> Result<bool, RowError> {
     let Some(checkpoint) = crate::machine::CHECKPOINT.read(rows, &())? else { return Ok(false) };
@@ -133,16 +134,16 @@ pub fn is_of_other_voters(rows: &dyn Rows, pinned: PolicyFingerprint) -> Result<
     Ok(false)
 }
 
-/// What proves a step under the policy before it.
+/// The proof of a step under its old policy.
 ///
 /// # Errors
-/// A fault of ours, or `NOT_FOUND` where the record was erased.
+/// `NOT_FOUND` if the record was erased, or `INTERNAL`.
 pub fn evidence_of(rows: &dyn Rows, step: &PolicyChangeRow, settled: &CheckpointRow) -> Result<Evidence, Refusal> {
     let policy = parsed(&step.before).map_err(|error| broken(&error))?;
     crate::receipt::evidence_under(rows, step.seq, settled.size, &settled.note, policy)
 }
 
-/// The steps to the policy of a checkpoint, proved, oldest first.
+/// The proofs of the steps that lead to a checkpoint's policy, oldest first.
 ///
 /// # Errors
 /// As [`evidence_of`].
@@ -167,13 +168,13 @@ pub fn next_for_disk(
         if parsed(&step.before).map_err(|error| broken(&error))?.fingerprint() != pinned {
             continue;
         }
-        // The same voters may come back: a disk that has verified more than this step has followed it already.
+        // The same policy can recur. A disk that has verified records beyond this step has already followed it.
         if step.restored != Some(true) && settled.size < newest {
             continue;
         }
         let Evidence { record, salt, leaf, proof, policy: _ } = evidence_of(rows, &step, settled)?;
         let consistency = if step.restored == Some(true) && newest > step.seq.0 {
-            // The disk has verified records that this ledger does not have. Nothing shows one to continue the other.
+            // The disk has verified records that this ledger lacks, so no consistency proof exists.
             ConsistencyProof { old_size: newest, new_size: settled.size, hashes: Vec::new() }
         } else {
             tree::consistency_proof(rows, newest, settled.size).map_err(|error| broken(&error))?
@@ -183,8 +184,8 @@ pub fn next_for_disk(
     Ok(None)
 }
 
-/// Nodes whose cosignatures the next checkpoint takes, and how many of them it needs: the voters of the policy, of whom one
-/// may be about to lose its vote, or to get it.
+/// The nodes that may cosign the next checkpoint, and its quorum. These are the policy's voters, one of which may be
+/// about to lose or gain its vote.
 pub fn cosigners(rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), RowError> {
     let Some(policy) = current(rows)? else { return Ok((Vec::new(), 0)) };
     let policy = parsed(&policy)?;
@@ -193,7 +194,7 @@ pub fn cosigners(rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), RowError> {
     Ok((nodes.map(|node| node.id).collect(), policy.majority()))
 }
 
-/// The key by which a node cosigns, where it is registered.
+/// A node's cosigner key, if the node is registered.
 pub fn cosigner_of(rows: &dyn Rows, node: NodeId) -> Result<Option<VerifierKey>, RowError> {
     Ok(read::node(rows, node)?.and_then(|row| row.cosigner_vkey.parse().ok()))
 }

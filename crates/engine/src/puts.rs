@@ -1,15 +1,15 @@
-//! The puts of one chunk: how long the last of them are waited for, and what is learnt of their nodes.
+//! Writes the shards of one chunk: decides how long to wait for stragglers, and updates the health of their nodes.
 //!
 //! ```text
 //!  all at once ─┬─ all answered ────────────────────────────────────┐
-//!               ├─ the promise is met, or out of reach ─ GRACE ─────┤
+//!               ├─ the policy is met, or out of reach ─ GRACE ──────┤
 //!               ├─ most are durable, the rest takes far longer ─────┼─► judged by what is durable
 //!               └─ PUT_DEADLINE ────────────────────────────────────┘
 //! ```
 //!
-//! A chunk that counts before all of its puts have ended leaves the rest to themselves for a while: each shard that
-//! becomes durable before the manifest is written is in it. One that does so later is listed as absent, which costs a
-//! look of the repair and nothing else. No shard is ever listed as durable that is not.
+//! If a chunk meets the policy before all its puts have ended, the rest continue in the background for a while. The
+//! manifest includes each shard that becomes durable before it is written. A later one is listed as absent, which costs
+//! only a check by repair. No shard is ever listed as durable that is not.
 
 use std::{
     sync::{
@@ -37,19 +37,19 @@ use crate::{
     system::{Engine, off_the_runtime},
 };
 
-/// A put that takes longer than this counts as failed; the shard may become durable all the same.
+/// Timeout for a put. The shard may still become durable afterwards.
 const PUT_DEADLINE: Duration = Duration::from_secs(4);
-/// The same in a volume with a node that is known to be slow, since there is none without it. Below what the calls
-/// between nodes allow, so that this says how long.
+/// The timeout in a volume with a known slow node, which is used only if no other exists. It is shorter than the
+/// timeout of calls between nodes, so that this one fires first.
 const SLOW_PUT_DEADLINE: Duration = Duration::from_secs(9);
-/// Once it is settled whether the chunk counts, puts that are about to end have this long.
+/// Extra time for the remaining puts once it is clear whether the chunk meets the policy.
 const GRACE: Duration = Duration::from_millis(200);
-/// A put is slow that takes so many times as long as the middle one of its chunk, and this much longer besides. Disks
-/// that share a machine or flush a cache differ by less.
+/// A put is slow if it takes `SLOW_FACTOR` times the median of its chunk, plus `SLOW_BY`. Disks that share a machine or
+/// flush a cache differ by less.
 const SLOW_FACTOR: u32 = 3;
 const SLOW_BY: Duration = Duration::from_millis(1500);
 
-/// Which shards of a chunk are durable. A put that ends late still sets its own.
+/// Which shards of a chunk are durable. A put that ends late still sets its flag.
 #[derive(Clone, Debug)]
 pub(crate) struct DurableShards(Arc<[AtomicBool]>);
 
@@ -62,12 +62,12 @@ impl DurableShards {
         self.0[index].store(true, Ordering::Release);
     }
 
-    /// As it is now, in slot order.
+    /// The current flags, in slot order.
     pub(crate) fn flags(&self) -> Vec<bool> {
         self.0.iter().map(|durable| durable.load(Ordering::Acquire)).collect()
     }
 
-    /// What the manifest must say is absent, as it is now.
+    /// The shards that are not durable yet, which the manifest must list as absent.
     pub(crate) fn absent(&self, chunk: ChunkIndex) -> Vec<AbsentShard> {
         let slots = self.flags().into_iter().zip(0_u8..);
         slots.filter(|(durable, _)| !durable).map(|(_, slot)| AbsentShard { chunk, slot: ShardIndex(slot) }).collect()
@@ -85,7 +85,7 @@ struct Ended {
 type Puts = FuturesUnordered<BoxFuture<'static, Ended>>;
 
 impl Engine {
-    /// Puts all shards at once. Returns when it is settled whether the chunk counts, or when waiting is over.
+    /// Puts all shards at once. Returns when it is clear whether the chunk meets the policy, or on timeout.
     pub(crate) async fn put_shards(
         &self,
         chunk: ChunkId,
@@ -116,7 +116,7 @@ impl Engine {
             .collect();
         self.follow(&mut race, &mut puts, Race::waits_until).await;
         self.note_unanswered(&race);
-        // Late puts of a chunk that does not count are debris either way, and end here.
+        // Late shards of a chunk that misses the policy would be debris anyway, so their puts are cancelled here.
         if race.may_finish_late() && !puts.is_empty() {
             tokio::spawn(self.clone().finish_late(race, puts));
         }
@@ -175,7 +175,7 @@ impl Engine {
         }
     }
 
-    /// A full or failed disk is avoided for a while, and a node that cannot be reached; a refused shard says nothing of either.
+    /// Avoids a full or failed disk, or an unreachable node, for a while. A rejected shard says nothing about either.
     fn put_failed(&self, slot: Slot, error: &PutError) {
         match error {
             PutError::Unavailable { .. } => self.avoid(slot.node, &error.to_string()),
@@ -197,7 +197,7 @@ impl Engine {
         }
     }
 
-    /// Judges those that said nothing for as long as they could have.
+    /// Marks the nodes that have not answered as unreachable or slow, if they have had enough time.
     fn note_unanswered(&self, race: &Race) {
         let waited = race.began.elapsed();
         for node in race.unanswered() {
@@ -227,12 +227,12 @@ const fn address(chunk: ChunkId, volume: &OpenVolume, slot: ShardIndex) -> Shard
     }
 }
 
-/// How long the puts of a chunk are waited for.
+/// Which timeout applies to the puts of a chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Deadline {
-    /// A node that turns out to be slow is left for a volume without it.
+    /// If a node turns out to be slow, the chunk tries a volume without it.
     Short,
-    /// The volume has a node that is known to be slow: there is none without it.
+    /// The volume has a known slow node, and no volume without one exists.
     Long,
 }
 
@@ -245,22 +245,22 @@ impl Deadline {
     }
 }
 
-/// Whether the chunk counts, whatever becomes of the puts that are still under way.
+/// Whether the chunk meets the policy, whatever becomes of the puts in flight.
 enum Settled {
-    /// It does, and it may be held for the late ones.
+    /// The policy is met. The permit lets the chunk stay in memory for its late puts.
     Met { _held: OwnedSemaphorePermit },
-    /// Too much failed.
+    /// Too many puts failed.
     OutOfReach,
 }
 
-/// The puts of a chunk against each other and the clock.
+/// Tracks the results and timing of a chunk's puts.
 struct Race {
     volume: Arc<OpenVolume>,
     patience: Deadline,
     began: Instant,
     durable: DurableShards,
     answered: Vec<bool>,
-    /// How long each durable one took: ascending, since all began at once.
+    /// The duration of each successful put: ascending, since all started together.
     took: Vec<Duration>,
     settled: Option<(Settled, Instant)>,
 }
@@ -279,7 +279,7 @@ impl Race {
         }
     }
 
-    /// Counts a put that has ended. A chunk for whose late shards there is no room waits for them.
+    /// Records a finished put. If no permit for late puts is free, the chunk waits for them instead.
     fn note(&mut self, ended: &Ended, late_chunks: &Arc<Semaphore>) {
         self.answered[ended.index] = true;
         if ended.durable {
@@ -314,7 +314,7 @@ impl Race {
         until.min(longest)
     }
 
-    /// From when on a put that has not ended is slow.
+    /// The instant from which an unfinished put counts as slow.
     fn is_slow_from(&self) -> Instant {
         self.slow_after().map_or_else(|| self.ends_at(), |after| self.began + after)
     }
@@ -323,8 +323,8 @@ impl Race {
         self.began + SLOW_PUT_DEADLINE
     }
 
-    /// How long a put of this chunk takes that is slow. Unknown before more than half of them are durable: if most take
-    /// long, it is not their nodes that are slow.
+    /// The duration from which a put of this chunk counts as slow. None until more than half are durable: if most puts
+    /// take long, their nodes are not the cause.
     fn slow_after(&self) -> Option<Duration> {
         self.took.get(self.answered.len() / 2).map(|middle| *middle * SLOW_FACTOR + SLOW_BY)
     }

@@ -1,6 +1,6 @@
-//! How footage goes out: a ticket under a committed session, any k shards, and no byte that was not verified.
+//! The read path: a ticket under a committed session, any k shards, and only verified bytes.
 //!
-//! How the shards of a chunk come together is in `gather`.
+//! `gather` fetches and decodes the shards of a chunk.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -46,18 +46,18 @@ pub struct Begun {
     pub session: SessionId,
     /// Record of its beginning.
     pub seq: RecordSeq,
-    /// What it may read.
+    /// The items that it may read.
     pub items: Vec<ItemId>,
 }
 
-/// Leave to read one item on this node. Only [`Engine::open_item`] makes one, under a committed session. A read that goes on
-/// for longer gets another, by the same checks.
+/// Permission to read one item on this node. Only [`Engine::open_item`] makes one, under a committed session. A read
+/// that outlasts its ticket gets another, by the same checks.
 pub struct Ticket {
     reader: KeyHash,
     session: SessionId,
     original: Original,
     key: ItemKey,
-    /// Boot time from which on another is needed.
+    /// Boot time at which it expires.
     ends_at_ms: i64,
     rechecked_at_ms: std::sync::atomic::AtomicI64,
 }
@@ -133,7 +133,7 @@ impl Original {
         Ok(Self { item, size_bytes, steps, volumes })
     }
 
-    /// A chunk, and what it is opened with.
+    /// A chunk, with the parameters to decrypt and verify it.
     fn chunk(&self, key: &ItemKey, index: ChunkIndex) -> Result<(StoredChunk, Opening), Refusal> {
         let run = self.steps.iter().flat_map(|step| &step.runs).find(|run| run.holds(index));
         let run = run.ok_or_else(|| self.lacks(index))?;
@@ -154,7 +154,7 @@ impl Engine {
     /// is committed before this returns.
     ///
     /// # Errors
-    /// What `custody::request::session` refuses, or `NO_LEADER`.
+    /// The refusals of `custody::request::session`, or `NO_LEADER`.
     pub async fn begin(
         &self,
         actor: Actor,
@@ -179,7 +179,7 @@ impl Engine {
     /// Ends a session.
     ///
     /// # Errors
-    /// What `custody::request::session` refuses, or `NO_LEADER`.
+    /// The refusals of `custody::request::session`, or `NO_LEADER`.
     pub async fn end(
         &self,
         actor: Actor,
@@ -197,7 +197,7 @@ impl Engine {
     /// Mints a ticket for one item of a session that `reader` began.
     ///
     /// # Errors
-    /// What `custody::request::session::check_read` refuses, or `NO_LEADER`.
+    /// The refusals of `custody::request::session::check_read`, or `NO_LEADER`.
     pub async fn open_item(&self, reader: KeyHash, session: SessionId, item: ItemId) -> Result<Ticket, Refusal> {
         let rows = self.catalog.read().await?;
         session::check_read(&*rows, &reader, session, item).map_err(refusal_of)?;
@@ -211,7 +211,7 @@ impl Engine {
     /// The bytes of a range, in order, in pieces of at most a chunk.
     ///
     /// # Errors
-    /// `INVALID_ARGUMENT` where the range is outside; each piece may be refused later on.
+    /// `INVALID_ARGUMENT` if the range is out of bounds. Each piece can also fail later.
     pub fn read_range(
         &self,
         ticket: Arc<Ticket>,
@@ -229,8 +229,8 @@ impl Engine {
         let newest = Arc::new(Mutex::new(ticket));
         let pieces = stream::iter(indices).map(move |index| {
             let (engine, newest) = (engine.clone(), Arc::clone(&newest));
-            // A task of its own, ended with the stream: a reader who stands still asks for nothing, and what is under
-            // way would keep its permit and run into its deadlines, for which other nodes would be blamed.
+            // Spawn a task, which is aborted with the stream. A stalled reader stops polling, so a plain future would
+            // keep its permit and run into timeouts, for which other nodes would be blamed.
             let mut reading = JoinSet::new();
             reading.spawn(async move {
                 let _permit = engine.chunks.take(reader).await;
@@ -252,7 +252,7 @@ impl Engine {
     /// The SM3 digest of an original, from verified chunks. It needs no session, because no byte leaves.
     ///
     /// # Errors
-    /// Where the item is gone, or a chunk cannot be read.
+    /// If the item is gone, or a chunk cannot be read.
     pub async fn sm3_of(&self, item: ItemId, key: ItemKey) -> Result<[u8; 32], Refusal> {
         let original = Original::of(&*self.catalog.read_here()?, item)?;
         let mut hasher = Sm3::new();
@@ -264,7 +264,7 @@ impl Engine {
         Ok(hasher.finalize().into())
     }
 
-    /// The ticket of a read as it is good now: asked for anew where it has run out, checked now and then before.
+    /// Returns a valid ticket: renews an expired one, and otherwise rechecks the session periodically.
     async fn good_ticket(&self, newest: &Mutex<Arc<Ticket>>) -> Result<Arc<Ticket>, Refusal> {
         use std::sync::atomic::Ordering;
         let ticket = Arc::clone(&newest.lock().unwrap_or_else(PoisonError::into_inner));
@@ -282,11 +282,11 @@ impl Engine {
         Ok(ticket)
     }
 
-    /// Looks for a chunk where its volume is now: slots may have moved since the ticket was given.
+    /// Updates a chunk's volume, because slots may have moved since the ticket was issued.
     fn follow_moves(&self, chunk: &mut StoredChunk) -> Result<(), Refusal> {
         let rows = self.catalog.read_here()?;
         let volume = read::volume(&*rows, chunk.volume.id).map_err(|error| broken(&error))?;
-        // Rows that are behind know less than the ticket.
+        // The local replica may be older than the ticket.
         if let Some(now) = volume.filter(|now| now.placement_epoch > chunk.volume.placement_epoch) {
             chunk.volume = Arc::new(now);
         }
@@ -317,7 +317,7 @@ impl Engine {
     }
 }
 
-/// What a sealed chunk is opened with and compared with.
+/// The parameters to decrypt a chunk and verify its plaintext.
 #[derive(Clone)]
 pub(crate) struct Opening {
     key: ItemKey,

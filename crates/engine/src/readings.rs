@@ -1,7 +1,7 @@
-//! Clock readings as voters sign them, and which of them a tick counts (rule C2).
+//! Signs and verifies voters' clock readings, and selects those that a tick counts (rule C2).
 //!
-//! Every replica verifies the signatures itself, against the keys that its own rows name: a leader can hold readings
-//! back, but cannot make them up. A reading that does not verify, or is not a voter's, is ignored.
+//! Every replica verifies the signatures itself, against the keys in its own rows: a leader can withhold readings, but
+//! cannot forge them. A reading that does not verify, or is not a voter's, is ignored.
 
 use aws_lc_rs::signature::{ED25519, Ed25519KeyPair, UnparsedPublicKey};
 use minicbor::bytes::ByteVec;
@@ -13,7 +13,7 @@ use strongroom_types::{
     rows::{RowError, Rows, encode},
 };
 
-/// Begins the text that a clock key signs, so that the signature fits nothing else.
+/// Prefix of the signed bytes, for domain separation.
 const DOMAIN: &[u8] = b"strongroom clock reading v1\n";
 
 /// A reading with its signature, as it goes over the wire and into the log.
@@ -27,26 +27,22 @@ struct SignedReading {
     signature: ByteVec,
 }
 
-/// Why a reading does not count.
+/// Why a reading is rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadingError {
-    /// Bytes that are no signed reading.
     #[error("it does not decode: {0}")]
     NotAReading(String),
-    /// It speaks for another node.
     #[error("it speaks for {found}, not for {expected}")]
     OtherNode {
-        /// Whose it should be.
+        /// The node that was asked.
         expected: NodeId,
-        /// Whose it says it is.
+        /// The node that the reading names.
         found: NodeId,
     },
-    /// The key does not verify it.
     #[error("its signature is not valid")]
     Signature,
 }
 
-/// Signs what a node's clocks say.
 #[must_use]
 pub fn sign(pair: &Ed25519KeyPair, reading: &Reading) -> Vec<u8> {
     let reading = encode(reading);
@@ -54,10 +50,7 @@ pub fn sign(pair: &Ed25519KeyPair, reading: &Reading) -> Vec<u8> {
     encode(&SignedReading { reading: reading.into(), signature: signature.as_ref().to_vec().into() })
 }
 
-/// The reading of `node`, where `vkey` verifies it.
-///
-/// # Errors
-/// [`ReadingError`] where it does not count.
+/// Decodes a reading, and checks that it is from `node` and signed by `vkey`.
 pub fn verify(node: NodeId, vkey: &VerifierKey, bytes: &[u8]) -> Result<Reading, ReadingError> {
     let (signed, reading) = decode(bytes)?;
     if reading.node != node {
@@ -69,10 +62,10 @@ pub fn verify(node: NodeId, vkey: &VerifierKey, bytes: &[u8]) -> Result<Reading,
     Ok(reading)
 }
 
-/// The tick that these readings make: those of registered voters that verify, and how many voters there are.
+/// Builds a tick from the valid readings of registered voters, and the number of voters.
 pub(crate) fn counted(rows: &dyn Rows, signed: &[ByteVec]) -> Result<Tick, RowError> {
     let voters: Vec<_> = read::nodes(rows)?.into_iter().filter(|node| node.voter).collect();
-    // Whatever a leader sends along, no more is verified than there are voters.
+    // Verify no more readings than there are voters, however many the leader sends.
     let readings = signed.iter().take(voters.len()).filter_map(|bytes| {
         let (_, reading) = decode(bytes).ok()?;
         let voter = voters.iter().find(|voter| voter.id == reading.node)?;

@@ -17,7 +17,7 @@ use crate::{
     system::Engine,
 };
 
-/// How long a caller of seal waits for the checkpoint before it is told to come back.
+/// How long a caller of seal waits for the checkpoint before it is told to retry.
 pub(crate) const RECEIPT_WAIT_MS: u64 = 10_000;
 
 /// Reads custody's records for receipts and their verifier.
@@ -80,10 +80,10 @@ impl RecordFacts for CustodyRecords {
 }
 
 impl Engine {
-    /// The receipt of a sealed item. Waits a little for its checkpoint.
+    /// The receipt of a sealed item. Waits briefly for its checkpoint.
     ///
     /// # Errors
-    /// `RECEIPT_PENDING` where the voters have not cosigned a checkpoint that covers the seal yet.
+    /// `RECEIPT_PENDING` if no cosigned checkpoint covers the seal yet.
     pub async fn receipt(&self, item: ItemId, seq: RecordSeq) -> Result<Vec<u8>, Refusal> {
         if !self.catalog.checkpoint_covers(seq.0 + 1, RECEIPT_WAIT_MS).await {
             return Err(pending(item));
@@ -94,7 +94,7 @@ impl Engine {
     /// The receipt from these rows, without waiting.
     ///
     /// # Errors
-    /// `RECEIPT_PENDING`, or a fault of ours.
+    /// `RECEIPT_PENDING`, or `INTERNAL`.
     pub fn receipt_now(&self, rows: &Snapshot, item: ItemId) -> Result<Vec<u8>, Refusal> {
         let rows = &**rows;
         let seq = custody::item::sealed(rows, item).map_err(refusal_of)?.seq;
@@ -115,10 +115,10 @@ pub(crate) fn under(rows: &dyn Rows, seq: RecordSeq, checkpoint: &CheckpointRow)
     Ok(receipt.to_bytes())
 }
 
-/// A proof from records of this replica, under its newest checkpoint. `done` says that there is something to prove.
+/// Builds a proof from this replica's records, under its newest checkpoint. `done` names the outcome in a refusal.
 ///
 /// # Errors
-/// `RECEIPT_PENDING` if the last record is not cosigned yet, or a fault of ours.
+/// `RECEIPT_PENDING` if the last record is not cosigned yet, or `INTERNAL`.
 pub(crate) fn prove<T>(
     rows: &dyn Rows,
     about: T,
@@ -149,13 +149,13 @@ where
 /// A record with everything that proves it under the checkpoint of `size` records.
 ///
 /// # Errors
-/// A fault of ours, or `NOT_FOUND` where the record was erased.
+/// `NOT_FOUND` if the record was erased, or `INTERNAL`.
 pub fn evidence(rows: &dyn Rows, seq: RecordSeq, size: u64, note: &[u8]) -> Result<Evidence, Refusal> {
     let (_, policy) = policies::of_checkpoint(rows, size).map_err(|error| broken(&error))?;
     evidence_under(rows, seq, size, note, policy.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)
 }
 
-/// As [`evidence`], where the policy that the checkpoint satisfies is known.
+/// As [`evidence`], for a caller that knows the checkpoint's policy.
 pub(crate) fn evidence_under(
     rows: &dyn Rows,
     seq: RecordSeq,
@@ -180,7 +180,7 @@ pub(crate) fn evidence_under(
     })
 }
 
-/// Reads the record of something that was done.
+/// Decodes a record, and rejects the record of a refusal.
 pub(crate) fn done(bytes: &[u8]) -> Result<Record, FactsError> {
     let record = Record::from_bytes(bytes).map_err(|error| FactsError(error.to_string()))?;
     match record.refused {

@@ -1,7 +1,8 @@
-//! Stores narrow footage again in its class's scheme. This needs no key, and keeps no state: a crash repeats one step.
+//! Re-encodes footage from narrow volumes into its class's scheme. This needs no key, and keeps no state: a crash
+//! repeats one step.
 //!
-//! The order is that of an upload: shards durable, then the manifest. The old shards stay for as long as a backup may name them,
-//! because restored metadata would not know the new ones.
+//! The order is that of an upload: shards durable, then the manifest. The old shards stay for as long as a backup may
+//! name them, because restored metadata would not know the new ones.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -36,23 +37,23 @@ use crate::{
     repair::{Busy, give_way},
 };
 
-/// Old shards stay at least this long: for reads under way, and for a restore from a node that was behind.
+/// Old shards stay at least this long: for reads in flight, and for a restore from a lagging node.
 pub const KEPT_MS: i64 = 24 * 3600 * 1000;
-/// Searching a volume that grows takes at most one part in so many of the time.
+/// Searching a growing volume takes at most 1/`SEARCH_PARTS` of the time.
 const SEARCH_PARTS: u32 = 100;
 /// Chunks that an idle node works on at once.
 const AT_ONCE: usize = 2;
 
-/// What one node contributes.
+/// One node's share of the re-encoding, and its limits.
 pub struct Worker<'a> {
-    /// Whether an item is this node's. Where two nodes take the same, one of them is overtaken.
+    /// Whether an item is assigned to this node. If two nodes take the same item, the slower one's commit is refused.
     pub takes: &'a (dyn Fn(ItemId) -> bool + Sync),
     /// Whether these disks can take another chunk now. Otherwise the work ends.
     pub has_room: &'a (dyn Fn(&[DiskId]) -> bool + Sync),
     pub is_busy: &'a Busy,
 }
 
-/// The volumes of whole chunks in which no long chunk was found, each with its size then and the earliest next search.
+/// Replicated (1+m) volumes in which no large chunk was found, each with its size then and the earliest next search.
 #[derive(Default)]
 pub struct Searched(BTreeMap<VolumeId, (u64, Instant)>);
 
@@ -76,7 +77,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Retires the volumes that are empty, and releases those whose shards nobody needs any more.
+    /// Retires the empty volumes, and releases those whose shards are no longer needed.
     pub async fn end_reencoding(&self) -> Result<(), Refusal> {
         for row in self.read_rows(narrow::all)? {
             let next = match row.stage {
@@ -91,10 +92,10 @@ impl Engine {
         Ok(())
     }
 
-    /// Goes once through the volumes that are being emptied. A chunk that cannot be read now stays for the next time.
+    /// Makes one pass over the volumes that are being emptied. An unreadable chunk is left for the next pass.
     ///
     /// # Errors
-    /// Where no wide volume takes a chunk, or the catalog cannot be asked or told now.
+    /// If no wide volume accepts a chunk, or the catalog is unavailable.
     pub async fn reencode(&self, worker: &Worker<'_>) -> Result<(), Refusal> {
         for volume in self.read_rows(narrow::candidates)? {
             if self.read_rows(|rows| {
@@ -141,7 +142,7 @@ impl Engine {
         failed
     }
 
-    /// Commits new places of chunks, and answers whether this node was the first to.
+    /// Commits the new locations of chunks. Returns false if another node or a disposal came first.
     pub(crate) async fn relocate(&self, item: ItemId, command: Command) -> Result<bool, Refusal> {
         match self.catalog.submit(Actor::Node(self.node), command.into(), None).await {
             Err(refusal) if refusal.reason == relocation::overtaken(item).reason => Ok(false),
@@ -149,7 +150,7 @@ impl Engine {
         }
     }
 
-    /// None where the chunk cannot be read now.
+    /// None if the chunk cannot be read now.
     async fn store_wide(&self, worker: &Worker<'_>, chunk: &StoredChunk) -> Result<Option<ManifestRun>, Refusal> {
         let (began, id) = (Instant::now(), ChunkId { item: chunk.item, epoch: chunk.upload_epoch, index: chunk.index });
         let volume = self.volumes.open_volume(chunk.plain_bytes, id.spread(), self.system.clock.boottime_ms()).await?;
@@ -207,14 +208,14 @@ pub(crate) fn is_due(rows: &dyn Rows, volume: VolumeId, next: Stage) -> Result<b
             };
             clock::read(rows)?.wall.since_ms(at) >= KEPT_MS && backups::folders(rows)?.iter().all(has_only_newer)
  && narrow::is_releasable(rows, volume)?
- // They may be the last shards of a lost item.
+ // The old shards may be the last ones of a lost item.
  && loss::open(rows, 1)?.is_empty()
         }
         (Stage::Released, Some(Stage::Leaving | Stage::Released) | None) => false,
     })
 }
 
-/// Why chunks may not go where a command puts them, if that is so.
+/// Refuses a command that would re-encode chunks of a volume that is not being emptied, or into one that is no better.
 pub(crate) fn hindrance(rows: &dyn Rows, told: &ReencodeChunks) -> Result<Option<Refusal>, RowError> {
     let from = read::volume(rows, told.from)?.map(Arc::new);
     let (Some(from), Some(_)) = (from, narrow::of_volume(rows, told.from)?) else { return Ok(Some(waits())) };
@@ -228,7 +229,7 @@ pub(crate) fn hindrance(rows: &dyn Rows, told: &ReencodeChunks) -> Result<Option
     Ok(None)
 }
 
-/// Whether a chunk would be wide in another volume, with as many shards to spare.
+/// Whether the chunk would not be narrow in `to`, and `to` has at least as much redundancy as the chunk's scheme.
 fn is_better(rows: &dyn Rows, chunk: &StoredChunk, to: VolumeId) -> Result<bool, RowError> {
     let (Some(to), Some(class)) = (read::volume(rows, to)?, read::class(rows, &chunk.volume.class)?) else {
         return Ok(false);
@@ -238,7 +239,7 @@ fn is_better(rows: &dyn Rows, chunk: &StoredChunk, to: VolumeId) -> Result<bool,
         && moves::spares(rows, to.id)? >= Some(chunk.volume.scheme.parity()))
 }
 
-/// The chunks of an item in a volume. An upload waits for its seal, and a lost chunk for its recovery.
+/// An item's chunks in a volume that can be re-encoded. An upload must first be sealed, and a lost chunk recovered.
 fn movable(rows: &dyn Rows, volume: VolumeId, item: ItemId) -> Result<Vec<StoredChunk>, RowError> {
     let (Some(volume), Some(_)) = (read::volume(rows, volume)?, ITEMS.read(rows, &item)?) else {
         return Ok(Vec::new());

@@ -1,9 +1,9 @@
-//! Updates that a registered node gives of itself: its present address, its labels, its new disks
+//! A registered node's updates about itself: its current addresses, labels and new disks
 //! (`docs/dev/design/consensus.md`).
 //!
-//! The node signs them with the clock key that it is registered with, and every replica verifies this. So the leader,
-//! or a node that passes an update on, can hold it back but cannot change it. Each update of a node has a number, and
-//! one with an older number does not count.
+//! The node signs them with its registered clock key, and every replica verifies the signature. So the leader, or a
+//! relaying node, can withhold an update but cannot change it. Each update has a sequence number (`turn`), and is
+//! refused unless that is higher than the node's last.
 
 use minicbor::bytes::ByteVec;
 use strongroom_ledger::VerifierKey;
@@ -15,27 +15,27 @@ use strongroom_types::{
 
 use crate::rules;
 
-/// The turn of the newest word of each node.
+/// The sequence number of each node's newest update.
 pub(crate) const TURNS: Table<NodeId, u64> = Table::new(174, "registration_turns");
-/// The signed bytes begin with this, so that the signature fits nothing else.
+/// Prefix of the signed bytes, for domain separation.
 const DOMAIN: &[u8] = b"strongroom registration v1\n";
 
-/// A word of a node.
+/// A node's update about itself.
 #[derive(minicbor::Encode, minicbor::Decode)]
 struct Word {
     #[n(0)]
     cluster: ClusterId,
-    /// Grows with each word.
+    /// The sequence number, which grows with each update.
     #[n(1)]
     turn: u64,
     #[n(2)]
     registration: Registration,
-    /// The newest version of the rules that its program knows: [`crate::rules`].
+    /// The newest rules version that the node supports: [`crate::rules`].
     #[n(3)]
     rules: u32,
 }
 
-/// A word with its signature, as it goes over the wire and into the log.
+/// An update with its signature, as it goes over the wire and into the log.
 #[derive(minicbor::Encode, minicbor::Decode)]
 struct SignedWord {
     /// [`Word`] in stored form.
@@ -46,7 +46,7 @@ struct SignedWord {
     signature: ByteVec,
 }
 
-/// What a node brings to the others: its registration as it is now and the rules that its program knows, signed.
+/// Encodes and signs an update: the node's current registration and the rules version that it supports.
 #[must_use]
 pub fn signed(
     cluster: ClusterId,
@@ -60,26 +60,26 @@ pub fn signed(
     encode(&SignedWord { word: word.into(), signature })
 }
 
-/// The turn of a node's newest word; 0 before the first.
+/// The sequence number of a node's newest update; 0 before the first.
 pub fn turn(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u64, RowError> {
     Ok(TURNS.read(rows, &node)?.unwrap_or(0))
 }
 
-/// The rules that the program of whoever signed this knows, as it says.
+/// The rules version that an update claims to support. The signature is not checked.
 #[must_use]
 pub fn rules_in(signed: &[u8]) -> Option<u32> {
     let signed: SignedWord = minicbor::decode(signed).ok()?;
     Some(minicbor::decode::<Word>(&signed.word).ok()?.rules)
 }
 
-/// A word that is good.
+/// A verified update.
 pub(crate) struct Said {
     pub(crate) turn: u64,
     pub(crate) update: NodeUpdate,
     pub(crate) rules: u32,
 }
 
-/// What a signed word says, where it is good.
+/// Decodes and verifies a signed update.
 pub(crate) fn read(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusal>, RowError> {
     let decoded =
         minicbor::decode::<SignedWord>(signed).and_then(|signed| Ok((minicbor::decode::<Word>(&signed.word)?, signed)));
@@ -107,7 +107,7 @@ pub(crate) fn read(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusa
     }
     let mut disks = row.disks;
     for disk in registration.disks {
-        // What was removed is still in the node's configuration, perhaps.
+        // A removed disk may still be in the node's configuration.
         if disks.iter().all(|known| known.id != disk) && !topology::read::is_removed_disk(rows, id, disk)? {
             disks.push(DiskRow { id: disk, state: DiskState::InService });
         }

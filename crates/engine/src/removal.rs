@@ -1,4 +1,4 @@
-//! Removals 移交涉密载体: the copies that the ledger tells of, and certificates, from the rows of one replica.
+//! Removals 移交涉密载体: the copies that the ledger shows, and certificates, from the rows of one replica.
 
 use std::collections::BTreeSet;
 
@@ -30,8 +30,8 @@ use crate::{
     receipt::{CustodyRecords, done, missing, prove},
 };
 
-/// Copies of a removal's items that the ledger tells of, oldest first: the spool of the station that sent each, what was
-/// handed out, what another removal put on a carrier, and backups, which hold labels and keys. What it cannot know, people tell.
+/// The copies of a removal's items that the ledger shows, oldest first: the sending station's spool, copy-outs, and the
+/// carriers of other removals. Backups follow, because they hold labels and keys. People must report any other copy.
 pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
     let items: Vec<ItemId> = removals::items(rows, id)?.into_iter().map(|(item, _)| item).collect();
     let mut seqs = BTreeSet::new();
@@ -64,7 +64,7 @@ pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
     Ok(found)
 }
 
-/// The copy that a record tells of.
+/// The copy that a record shows, if any.
 fn told_by(rows: &dyn Rows, record: &Record, seq: RecordSeq, own: RemovalId) -> Result<Option<CopyAt>, RowError> {
     if record.refused.is_some() {
         return Ok(None);
@@ -108,11 +108,11 @@ fn corrupt(detail: &str) -> RowError {
     RowError::Corrupt { table: RECORDS_BY_ITEM.name, detail: detail.to_owned() }
 }
 
-/// The certificate of a closed removal. It is verified before it is given out.
+/// The certificate of a closed removal, verified before it is returned.
 ///
 /// # Errors
-/// `DISPOSAL_INCOMPLETE` where it is not closed, `RECEIPT_PENDING` where its last record is not cosigned yet, or a fault of
-/// ours.
+/// `DISPOSAL_INCOMPLETE` if the removal is not closed, `RECEIPT_PENDING` if its last record is not cosigned yet, or
+/// `INTERNAL`.
 pub fn certificate(rows: &dyn Rows, id: RemovalId) -> Result<Vec<u8>, Refusal> {
     let row = removals::read(rows, id).map_err(refusal_of)?;
     let (RemovalState::Closed, Some(execution), Some(signed)) = (&row.state, &row.execution, &row.signed) else {
@@ -180,7 +180,7 @@ impl Records<Removal> for CustodyRecords {
     }
 }
 
-/// Reads an execution, if it is a permit: the receiver signed for exactly what goes.
+/// Parses an execution record, and checks that it is a permit: the receiver signed for exactly the erased items.
 fn executed(about: &Removal, record: &Record, bytes: &[u8]) -> Result<RemovalExecution, FactsError> {
     let permitted = erasure::permitted(bytes).map_err(|error| FactsError(error.to_string()))?;
     if permitted.kind != PermitKind::Removal {

@@ -1,13 +1,13 @@
-//! Repair: what waits in the queue of a disk is made good there, by the node that has the disk.
+//! Repair: each node rebuilds the shards that are queued for its own disks.
 //!
 //! ```text
-//!  most urgent first ─ there after all? ─ no ─► made anew out of the others ─► written ─► read back ─► out of the queue
-//!                             └─ yes ──────────────────────────────────────────────────────────────────────▲
+//!  most urgent first ─ already good? ─ no ─► rebuild from the others ─► write ─► read back ─► dequeue
+//!                            └─ yes ─────────────────────────────────────────────────────────────▲
 //! ```
 //!
-//! Nothing is remembered but the queue itself and what is on the disk, so that every step can be repeated: after a crash the
-//! shard is found in its place or made once more. What cannot be made good now stays in the queue and says why. Whoever works
-//! here gives way to others ([`Busy`]), except for a chunk that has no shard to lose.
+//! The only durable state is the queue and the disk, so every step can be repeated: after a crash the shard is either
+//! found or rebuilt again. A shard that cannot be repaired now stays queued, with the reason. Repair yields to uploads
+//! and reads ([`Busy`]), except for a chunk with no redundancy left.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -38,37 +38,37 @@ use crate::{
 };
 use strongroom_custody::loss::NoteLoss;
 
-/// Shards that are chosen together; what came of them is committed together.
+/// Shards per round. Their outcomes are committed together.
 const CHOSEN_MAX: usize = 128;
-/// Shards that are made at once on one disk: a few hide the way to the others.
+/// Concurrent rebuilds on one disk. A few are enough to hide the network latency.
 const AT_ONCE: usize = 4;
-/// What could not be made good is tried again after as long as repair has been hindered, within these bounds: a node that only
-/// restarts is back in seconds.
+/// Bounds of the backoff for a failed repair, which equals the time for which repairs have been failing. It starts
+/// short, because a node that only restarts is back in seconds.
 const REST_MS_MIN: i64 = 3000;
 const REST_MS: i64 = 60_000;
-/// Work in the background rests this many times as long as it took while others need the node: a tenth of its time is left.
+/// On a busy node, background work pauses this many times as long as it ran, and so gets a tenth of the time.
 const RESTS: u32 = 9;
-/// And no longer than this, so that something that hung does not cost minutes.
+/// Limit on that pause, so that one hung call does not cost minutes.
 const REST_MAX: Duration = Duration::from_secs(5);
 
 /// Whether uploads and reads need this node now.
 pub type Busy = dyn Fn() -> bool + Send + Sync;
 
-/// Lets others go first after a piece of work that began at `began`.
+/// Throttles background work on a busy node, in proportion to the time since `began`.
 pub(crate) async fn give_way(busy: &Busy, began: Instant) {
     if busy() {
         tokio::time::sleep((began.elapsed() * RESTS).min(REST_MAX)).await;
     }
 }
 
-/// What one round came to.
+/// The result of one round.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Repaired {
-    /// Shards that were tried; none where none waits or all of them rest.
+    /// Shards that were tried. Zero if none is queued or all are in backoff.
     pub tried: u64,
-    /// Those that are good now.
+    /// Shards that are good now.
     pub shards: u64,
-    /// What was written for them.
+    /// Bytes written for them.
     pub bytes: u64,
 }
 
@@ -76,9 +76,9 @@ pub struct Repaired {
 pub struct Repairer {
     keeper: Arc<dyn DiskKeeper>,
     disk: DiskId,
-    /// Until when what is hindered is left alone, by boot time.
+    /// Boot time at which each failed shard's backoff ends.
     resting: BTreeMap<Shard, i64>,
-    /// Since when something has been hindered without a break.
+    /// Boot time since which some repair has been failing without a break.
     hindered_since: Option<i64>,
 }
 
@@ -95,10 +95,10 @@ impl Repairer {
         Self { keeper, disk, resting: BTreeMap::new(), hindered_since: None }
     }
 
-    /// Tries the most urgent shards that wait, and tells the catalog what came of them. Nothing where none waits.
+    /// Tries to repair the most urgent queued shards, and commits the outcomes.
     ///
     /// # Errors
-    /// Why the catalog cannot be asked or told now. What was made good is found so the next time.
+    /// If the catalog is unavailable. The next round finds the repaired shards good.
     pub async fn round(&mut self, engine: &Engine, busy: &Busy) -> Result<Repaired, Refusal> {
         let now = engine.system.clock.boottime_ms();
         self.resting.retain(|_, until| *until > now);
@@ -120,7 +120,7 @@ impl Repairer {
         let (mut mended, mut report) = (Repaired::default(), Vec::new());
         let mut lost = BTreeMap::<ItemId, Vec<ChunkIndex>>::new();
         for (row, tried) in tried {
-            // What could not even be looked up now is looked up again.
+            // A catalog error ends the round. The next round retries its shards.
             let Tried { outcome, bytes, is_lost } = tried?;
             if is_lost {
                 lost.entry(row.item).or_default().push(row.chunk);
@@ -144,13 +144,13 @@ impl Repairer {
             let (volume, slot, item, chunk) = shard_of(&row);
             report.push(TriedShard { volume, slot, item, chunk, outcome });
         }
-        // The mark takes their shards out of the queue, where they would keep others out.
+        // Marking chunks as lost dequeues their shards, which would otherwise take up room in the queue.
         let lost = lost.into_iter().map(|(item, chunks)| (item, chunks.into_iter().collect())).collect();
         engine.note_loss(NoteLoss { lost, readable: Vec::new() }).await?;
         if !report.is_empty() {
             let report = RepairReport { node: engine.node, disk, shards: report };
             engine.catalog.submit(Actor::Node(engine.node), Command::SettleRepairs(report).into(), None).await?;
-            // Waits until this node's own rows show it, or the next round would try them again.
+            // Wait until the local replica has applied the report, or the next round would try these shards again.
             engine.catalog.read().await?;
         }
         if mended.shards > 0 {
@@ -159,8 +159,8 @@ impl Repairer {
         Ok(mended)
     }
 
-    /// The most urgent shards that wait and do not rest: those of chunks with the fewest spares, and of those the items under
-    /// a hold first. What rests is passed over, so that what is hopeless never stands in the way.
+    /// Picks the queued shards whose chunks have the least redundancy, and among equals puts items under a hold first.
+    /// Skips shards in backoff, so that unrecoverable ones do not block the queue.
     fn choose(&self, rows: &dyn Rows) -> Result<Vec<Waiting>, RowError> {
         let (mut chosen, mut after) = (Vec::new(), None::<Vec<u8>>);
         while chosen.len() < CHOSEN_MAX {
@@ -189,23 +189,24 @@ impl Repairer {
     }
 }
 
-/// What came of one shard.
+/// The result of one repair attempt.
 struct Tried {
     outcome: RepairOutcome,
-    /// What was written.
+    /// Bytes written.
     bytes: u64,
-    /// Whether its chunk has too few shards left, whoever answers.
+    /// Whether the chunk has too few shards left, even if every unreachable disk returns.
     is_lost: bool,
 }
 
 impl Engine {
-    /// Makes one shard good on a disk of this node.
+    /// Repairs one shard on a disk of this node.
     async fn mend(&self, keeper: &dyn DiskKeeper, disk: DiskId, row: &RepairRow) -> Result<Tried, Refusal> {
         let done = |outcome| Ok(Tried { outcome, bytes: 0, is_lost: false });
         let needed = chunk_of(&*self.catalog.read_here()?, disk, row).map_err(|error| broken(&error))?;
         let Some(chunk) = needed else { return done(RepairOutcome::NotNeeded) };
         let address = chunk.address(row.slot);
-        // It may have come late, or only the way to it was bad. Of one that lies the disk itself cannot tell.
+        // The shard may have arrived late, or only the network was at fault. But a local check cannot detect wrong
+        // content with a valid checksum.
         if row.kind != FaultKind::Lying {
             let there = keeper.scrub(disk, &address).await;
             if there.is_ok_and(|header| chunk.is_claimed_by(&header)) {
@@ -229,7 +230,7 @@ impl Engine {
     }
 }
 
-/// The chunk of a shard that waits; none where the shard does not have to be on the disk any more.
+/// The chunk of a queued shard. None if the shard no longer belongs on the disk.
 fn chunk_of(rows: &dyn Rows, disk: DiskId, row: &RepairRow) -> Result<Option<StoredChunk>, RowError> {
     let Some(volume) = read::volume(rows, row.volume)? else { return Ok(None) };
     if volume.slots.get(usize::from(row.slot.0)).is_none_or(|slot| slot.disk != disk) {
@@ -275,7 +276,7 @@ mod tests {
         }
     }
 
-    /// MinIO #18687: the healing of a drive stood still at one file.
+    /// MinIO #18687: the healing of a drive stalled at one file.
     #[test]
     fn what_is_hopeless_does_not_stand_before_what_can_be_mended() {
         let mut rows = MemoryRows::default();

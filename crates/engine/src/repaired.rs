@@ -1,7 +1,8 @@
 //! Remembers the latest repairs, so that a bad shard is recorded once.
 //!
-//! Two nodes can find the same bad shard, and the second report can arrive after the repair. So a reporter says how many
-//! repairs had ended before it asked for the shard. If that shard's repair has ended since, the report is stale.
+//! Two nodes can find the same bad shard, and the second report can arrive after the repair. So a report carries the
+//! count of repairs that had finished before the shard was read. If that shard has been repaired since, the report is
+//! stale.
 
 use minicbor::bytes::ByteVec;
 use strongroom_custody::base::rules::Rules;
@@ -20,7 +21,7 @@ const BY_SHARD: Table<Shard, u64> = Table::new(176, "repaired");
 /// The keys of [`BY_SHARD`], by index modulo [`REMEMBERED`].
 const RING: Table<u64, ByteVec> = Table::new(177, "repaired_ring");
 
-/// A report that is later than this many repairs is recorded again, and its shard is found to be good.
+/// A report that is more than this many repairs late is recorded again, and repair then finds its shard good.
 const REMEMBERED: u64 = 65_536;
 
 /// How many repairs have ended.
@@ -28,14 +29,14 @@ pub(crate) fn count(rows: &dyn Rows) -> Result<u64, RowError> {
     Ok(COUNT.read(rows, &())?.unwrap_or(0))
 }
 
-/// Whether the shard was repaired after its reporter had asked for it.
+/// Whether the shard was repaired after its reporter read it.
 pub(crate) fn is_stale(rows: &dyn Rows, fault: &ShardFault) -> Result<bool, RowError> {
     let Some(before) = fault.repairs_before else { return Ok(false) };
     let latest = BY_SHARD.read(rows, &key(fault.volume, fault.slot, fault.item, fault.chunk))?;
     Ok(latest.is_some_and(|index| index >= before))
 }
 
-/// The queued shards that a report calls good. Ask before it is applied, and pass them to [`note`] afterwards.
+/// The queued shards that a report settles. Call this before applying the report, and [`note`] afterwards.
 pub(crate) fn ending(rows: &dyn Rows, report: &RepairReport) -> Result<Vec<TriedShard>, RowError> {
     let mut ending = Vec::new();
     if Rules::read(rows)?.remembers_repairs() {
@@ -48,7 +49,7 @@ pub(crate) fn ending(rows: &dyn Rows, report: &RepairReport) -> Result<Vec<Tried
     Ok(ending)
 }
 
-/// Remembers those of the shards that have left the queue.
+/// Remembers the given shards that have left the queue.
 pub(crate) fn note(rows: &mut dyn Rows, shards: &[TriedShard]) -> Result<(), RowError> {
     for tried in shards {
         if !waits(rows, tried)? {

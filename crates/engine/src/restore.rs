@@ -1,7 +1,7 @@
-//! The cluster begins anew 恢复 after most voters were lost: what people are shown and sign, and the command that it comes to.
+//! Restores 恢复 a cluster after its quorum was lost: the plan that people check and sign, and the resulting command.
 //!
 //! ```text
-//!  rows of the newest replica ─▶ plan, and proofs of who may sign it ─▶ two signatures ─▶ command: the new group's first
+//!  rows of the newest replica ─▶ plan, and proofs of who may sign ─▶ two signatures ─▶ the new group's first command
 //! ```
 
 use minicbor::bytes::ByteVec;
@@ -31,14 +31,11 @@ use crate::{
     receipt::evidence_under,
 };
 
-/// The first people are registered by the genesis: among so many records.
+/// The genesis registers the first people within this many records.
 const FIRST_RECORDS: u64 = 10_000;
 
-/// The key that signs checkpoints from then on. Whoever has the key-encryption key can make it, so the voters to come need no other
-/// secret, and those of before, who may come back, have another.
-///
-/// # Errors
-/// Where no key can be made of it.
+/// The key that signs checkpoints after the restore. It is derived from the key-encryption key, so the new voters need
+/// no other secret. It differs from the key of the old voters, which may come back.
 pub fn log_key(origin: &KeyName, kek: &KeyEncryptionKey, plan_key: &str) -> Result<LogKey, Refusal> {
     LogKey::from_seed(origin.clone(), log_seed(kek, plan_key)).map_err(|error| broken(&error))
 }
@@ -49,7 +46,7 @@ pub fn log_seed(kek: &KeyEncryptionKey, plan_key: &str) -> Zeroizing<[u8; 32]> {
     kek.derive(&format!("log of the cluster after restore {plan_key}"))
 }
 
-/// The policy under which these nodes vote. The witnesses stay: they will say whether records were lost.
+/// The policy with these nodes as voters. The witnesses stay, because they will reveal whether records were lost.
 ///
 /// # Errors
 /// `NOT_FOUND` for a node that is not registered.
@@ -65,10 +62,10 @@ pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result
         .map_err(|error| Refusal::invalid(msg!("policy-invalid", error)))
 }
 
-/// The registrations of everybody who may decide that the cluster begins anew, proved under the policy of now.
+/// The registrations of everybody who may sign a restore, proved under the current policy.
 ///
 /// # Errors
-/// `WRONG_STATE` where the voters of now have cosigned no checkpoint yet, or a fault of ours.
+/// `WRONG_STATE` if the current voters have not cosigned a checkpoint yet, or `INTERNAL`.
 pub fn people(rows: &dyn Rows) -> Result<Vec<ShownRecord>, Refusal> {
     let read = |error: RowError| broken(&error);
     let wrong = || Refusal::new(Reason::WrongState, "C3", msg!("current-voters-without-checkpoint"), Message::none());
@@ -91,7 +88,7 @@ pub fn people(rows: &dyn Rows) -> Result<Vec<ShownRecord>, Refusal> {
     Ok(proved)
 }
 
-/// Records that registered those who may decide, or gave them another key, oldest first.
+/// The records that registered the people who may sign a restore, or rotated their keys, oldest first.
 fn registrations(rows: &dyn Rows) -> Result<Vec<RecordSeq>, RowError> {
     let (mut wanted, mut officers) = (Vec::new(), Vec::new());
     let mut after = None::<Vec<u8>>;
@@ -122,7 +119,7 @@ fn registrations(rows: &dyn Rows) -> Result<Vec<RecordSeq>, RowError> {
             found.push(seq);
         }
     }
-    // Everybody later was registered by a security officer, who signed it.
+    // Later people were registered by a security officer's signed decision.
     for officer in officers {
         let mut after = None::<Vec<u8>>;
         loop {
@@ -141,7 +138,7 @@ fn registrations(rows: &dyn Rows) -> Result<Vec<RecordSeq>, RowError> {
     Ok(found)
 }
 
-/// The command of a signed order, the same each time that it is made.
+/// Builds the command for a signed order, deterministically.
 #[must_use]
 pub fn command(order: &RestoreOrder) -> Envelope {
     let wall = order.signatures.iter().map(|signature| signature.at).max().unwrap_or(UnixMillis(0));
@@ -156,13 +153,13 @@ pub fn command(order: &RestoreOrder) -> Envelope {
     }
 }
 
-/// What custody has to know to let the cluster begin anew.
+/// The facts that custody needs to decide a restore.
 pub(crate) fn now(rows: &dyn Rows, order: &RestoreOrder) -> Result<RestoreNow, RowError> {
     let voters = topology::read::voters(rows)?;
     Ok(RestoreNow { impossible: impossible(rows, order)?, voters })
 }
 
-/// Why an order is not of this state, or would lead nobody to the voters that it names.
+/// Refuses an order that was made for another state, or that does not validly lead to the voters that it names.
 fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, RowError> {
     let plan = &order.plan;
     let remedy = msg!("hint-redo-restore-plan");
@@ -191,10 +188,10 @@ fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, 
     Ok(changed.err())
 }
 
-/// What the new machines of a plan are registered as.
+/// The registrations of a plan's new machines.
 ///
 /// # Errors
-/// `INVALID_ARGUMENT` where a request does not read.
+/// `INVALID_ARGUMENT` if a node request is malformed.
 pub fn registrations_of(origin: &str, machines: &[(NodeId, ByteVec)]) -> Result<Vec<Registration>, Refusal> {
     let unnamed = |error: strongroom_ledger::key::KeyError| Refusal::invalid(msg!("node-keys-unnamed", error));
     let origin: KeyName = origin.parse().map_err(unnamed)?;
@@ -204,7 +201,7 @@ pub fn registrations_of(origin: &str, machines: &[(NodeId, ByteVec)]) -> Result<
     machines.iter().map(registration).collect()
 }
 
-/// Registers the new machines of a plan, gives the votes, and calls the machines before them lost.
+/// Sets a plan's voters. If it has new machines, registers them and marks all old nodes as lost.
 pub(crate) fn change_nodes(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<Result<(), Refusal>, RowError> {
     let origin = CLUSTER.read(rows, &())?.map(|cluster| cluster.origin).unwrap_or_default();
     let (mut commands, mut lost) = (Vec::new(), Vec::new());

@@ -1,9 +1,9 @@
-//! The steps of a rotation of keys after its approval (`docs/dev/design/identity.md`).
+//! The steps of an approved key rotation (`docs/dev/design/identity.md`).
 //!
 //! ```text
-//!  leader: next ─▶ each voter: confirm, by working it out itself ─▶ most sign ─▶ every replica: now
+//!  leader: next ─▶ each voter: confirm, by recomputing it ─▶ a majority signs ─▶ every replica: now
 //! ```
-//! So one voter that lies changes no item key, and puts no key in force that it alone holds.
+//! So one dishonest voter can neither change an item key nor put in force a key that it alone holds.
 
 use minicbor::bytes::ByteVec;
 use strongroom_codec::wrap::{self, KekId, WrappedKey};
@@ -26,25 +26,25 @@ use crate::{
 
 /// Items of one step: about 50 KiB of the log.
 pub const BATCH_ITEMS: usize = 500;
-/// A voter looks at so many for one step: new items may have come into its range.
+/// The limit when a voter recomputes a step: new items may have entered its range.
 const BATCH_ITEMS_MAX: usize = 2 * BATCH_ITEMS;
-/// Begins the text that a cosigner key signs here, so that the signature fits nothing else.
+/// Prefix of the signed bytes, for domain separation.
 const DOMAIN: &[u8] = b"strongroom key step v1\n";
 
-/// The keys that a node is to hold: for a voter those in force and those that are approved, for any other node none.
+/// The keys that a node should hold: for a voter those in force and those approved, for any other node none.
 pub fn due_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<NewKeys>, RowError> {
     let Some(newest) = rotation::newest(rows)? else { return Ok(Vec::new()) };
     let votes = read::voters(rows)?.contains(&node);
-    // One that is being replaced may still have to cosign that.
+    // A voter that is being replaced may still have to cosign its replacement.
     let cosigns = votes || policies::cosigners(rows)?.0.contains(&node);
     let approved = (votes && newest.state == RotationState::Approved).then_some(newest.keys);
     Ok(rotation::in_force(rows)?.filter(|_| cosigns).into_iter().chain(approved).collect())
 }
 
-/// The step that is due, where there is one.
+/// The next step, if one is due.
 ///
 /// # Errors
-/// Where a key is missing, or the new one was in force before.
+/// If a key is missing, or the new key was in force before.
 pub fn next(rows: &dyn Rows, ring: &KeyRing) -> Result<Option<KeyStep>, Refusal> {
     let through = match rotation::newest(rows).map_err(|error| broken(&error))?.map(|row| row.state) {
         Some(RotationState::Wrapping(after)) => {
@@ -55,10 +55,10 @@ pub fn next(rows: &dyn Rows, ring: &KeyRing) -> Result<Option<KeyStep>, Refusal>
     due(rows, ring, through)
 }
 
-/// What a voter signs for a step, if it comes to the very same with its own rows and keys.
+/// The bytes that a voter signs for a step, if it computes the same step from its own rows and keys.
 ///
 /// # Errors
-/// `OUT_OF_ORDER` where it does not; as [`next`].
+/// `OUT_OF_ORDER` if it does not; otherwise as [`next`].
 pub fn confirm(rows: &dyn Rows, ring: &KeyRing, step: &KeyStep) -> Result<Vec<u8>, Refusal> {
     let through = match &step.work {
         KeyWork::Change(_) => None,
@@ -83,7 +83,7 @@ pub fn is_signed(policy: &Policy, step: &KeyStep, signatures: &[ByteVec]) -> boo
     voters.iter().filter(signed).count() >= policy.majority()
 }
 
-/// What custody has to know to take a step, where most voters signed it.
+/// The facts that custody needs to apply a step, if a majority of voters signed it.
 pub(crate) fn now(rows: &dyn Rows, told: &StepKeys) -> Result<Result<KeysNow, Refusal>, RowError> {
     let policy = policies::current(rows)?.and_then(|text| Policy::parse_canonical(&text).ok());
     let Some(policy) = policy.filter(|policy| is_signed(policy, &told.step, &told.signatures)) else {
@@ -106,7 +106,8 @@ pub(crate) fn now(rows: &dyn Rows, told: &StepKeys) -> Result<Result<KeysNow, Re
         KeyWork::Rewrap(batch) => {
             let (kek, mut wrapped) = (KekId::new(told.step.keys.kek), Vec::new());
             for (item, masked) in &batch.masked {
-                // A key that was destroyed meanwhile stays so. Any row but the one that the voters saw gives noise.
+                // A key that was destroyed meanwhile stays destroyed. Unmasking with any row but the one that the
+                // voters saw gives noise.
                 let row = ITEM_KEYS.read(rows, item)?.map(|before| wrap::mask(&before, kek, masked));
                 wrapped.extend(row.filter(|row| wrapped_by(row) == Some(kek)).map(|row| (*item, row.into())));
             }
@@ -115,7 +116,7 @@ pub(crate) fn now(rows: &dyn Rows, told: &StepKeys) -> Result<Result<KeysNow, Re
     }
 }
 
-/// Why a new item cannot have this key: it was wrapped just before a rotation, whose batches may be past its place by now.
+/// Refuses a new item's key that was wrapped just before a rotation, whose batches may already have passed its id.
 pub(crate) fn outdated(rows: &dyn Rows, wrapped: &[u8]) -> Result<Option<Refusal>, RowError> {
     let is_old = rotation::in_force(rows)?.is_some_and(|keys| wrapped_by(wrapped) != Some(KekId::new(keys.kek)));
     Ok(is_old.then(|| {

@@ -1,6 +1,6 @@
-//! By which version of the rules a cluster decides. All replicas have to come to the same rows, so a change of the rules counts from one
-//! entry of the log on: the tick at which every node that is not removed has said that its program knows it. Until then a newer
-//! program decides as the older ones do, and any of them can go back to its older release.
+//! The cluster's rules version. All replicas must compute the same rows, so a change of the rules takes effect at one
+//! log entry: the tick at which every node that is not removed has reported support for it. Until then a newer release
+//! decides as the older ones do, and any node can be downgraded.
 //!
 //! A new cluster starts on the version in its genesis file. `docs/dev/releases.md` says how to change the rules.
 
@@ -15,15 +15,15 @@ use strongroom_types::{
 pub const NEWEST: u32 = Rules::NEWEST.0;
 /// The first version whose programs can read `Command::RaiseRules`.
 pub const RAISES_WITHOUT_LOST: u32 = 3;
-/// The newest version that the program of each node knows, as that says itself. Absent: 1.
+/// The newest version that each node reports it supports. Absent: 1.
 const KNOWN: Table<NodeId, u32> = Table::new(214, "known_rules");
 
-/// The version by which the cluster decides now.
+/// The version in force.
 pub fn version(rows: &(impl Rows + ?Sized)) -> Result<u32, RowError> {
     Ok(Rules::read(rows)?.0)
 }
 
-/// Refuses a program that knows less than the cluster decides by: it would come to other rows.
+/// Refuses a release that does not support the version in force: it would compute different rows.
 ///
 /// # Errors
 /// `WRONG_STATE`, with both versions.
@@ -35,21 +35,21 @@ pub fn refuse_older(version: u32, known: u32) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-install-matching-release")))
 }
 
-/// Stops a program that knows less than the cluster decides by, before it does anything: a newer one goes on from there.
+/// Stops this release before it applies anything, if the version in force is too new. A newer release resumes there.
 ///
 /// # Errors
-/// [`RowError`] with both versions, or where the row cannot be read.
+/// [`RowError`] with both versions, or if the row cannot be read.
 pub fn refuse_unknown(rows: &(impl Rows + ?Sized)) -> Result<(), RowError> {
     let refused = refuse_older(version(rows)?, NEWEST);
     refused.map_err(|refusal| RowError::Store(format!("{refusal}: {}", refusal.remedy.english())))
 }
 
-/// The newest version that a node's program knows, as it said last.
+/// The newest version that a node supports, by its last report.
 pub fn known(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u32, RowError> {
     Ok(KNOWN.read(rows, &node)?.unwrap_or(1))
 }
 
-/// Notes what a node's program knows.
+/// Stores the newest version that a node supports.
 pub(crate) fn note(rows: &mut dyn Rows, node: NodeId, known: u32) -> Result<(), RowError> {
     if self::known(rows, node)? != known {
         KNOWN.write(rows, &node, &known);
@@ -57,7 +57,7 @@ pub(crate) fn note(rows: &mut dyn Rows, node: NodeId, known: u32) -> Result<(), 
     Ok(())
 }
 
-/// Which nodes have to know a version before it counts. Removed nodes never have to.
+/// Which nodes must support a version before it takes effect. Removed nodes never have to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Awaited {
     All,
@@ -65,7 +65,7 @@ pub enum Awaited {
     NotLost,
 }
 
-/// The newer version that the awaited nodes all know, if there is one.
+/// A newer version that all awaited nodes support, if there is one.
 pub fn next(rows: &dyn Rows, awaited: Awaited) -> Result<Option<u32>, RowError> {
     let away = if awaited == Awaited::NotLost { unreachable::away(rows)? } else { Vec::new() };
     let is_lost = |node| away.iter().any(|row| row.lost && row.part == Part { node, disk: None });
@@ -83,7 +83,7 @@ pub(crate) fn set(rows: &mut dyn Rows, new: u32) -> Result<(), RowError> {
     Ok(())
 }
 
-/// Refuses to propose a command that needs a newer version than the cluster decides by.
+/// Refuses to propose a command that needs a newer version than the one in force.
 ///
 /// # Errors
 /// `WRONG_STATE`, with both versions.

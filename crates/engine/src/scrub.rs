@@ -1,16 +1,17 @@
-//! Scrub: every shard of a disk is read from the medium again and again, long before anybody needs it.
+//! Scrub: rereads every shard of a disk periodically, to find damage long before a reader needs the shard.
 //!
 //! ```text
-//!  what the volumes say is on the disk ─ read each ─► missing, corrupt, lying: into the repair queue
-//!  what is on the disk ─ look each up ──────────────► named by nothing, or its slot is elsewhere: counted, never erased
+//!  shards that the metadata expects ─ read each ─► missing, corrupt or wrong: into the repair queue
+//!  shards on the disk ─ look each up ────────────► unreferenced or misplaced: counted, never erased
 //! ```
 //!
-//! A pass takes [`limits::SCRUB_PASS_MS`], evenly, so that nobody notices it; one that somebody asked for goes as fast as
-//! others let it. Where it is, its node commits now and then: a restart repeats minutes. A pass rests while operators want
-//! that. What it finds is repaired by the same road as what a reader finds.
+//! A pass is spread evenly over [`limits::SCRUB_PASS_MS`], to keep its load low. A requested pass runs as fast as
+//! uploads and reads allow. The node commits its position periodically, so a restart repeats only minutes. Operators
+//! can pause a pass. Its findings go to the same repair queue as a reader's.
 //!
-//! A disk that is taken up may be an emptied one, or an older image of itself, and would count as whole for a month. So a few shards of each
-//! of its volumes are read first; where one is not there, a pass begins at once, at full speed.
+//! A disk that comes into service may have been wiped or rolled back to an older image, and would pass as intact for a
+//! month. So a few shards of each of its volumes are read first. If one is missing, a pass starts at once, at full
+//! speed.
 
 use std::{sync::Arc, time::Duration};
 
@@ -44,41 +45,41 @@ use crate::{
     system::Engine,
 };
 
-/// Shards that are looked at between two looks at the clock and at what operators want.
+/// Shards per step. The clock and the operators' orders are checked between steps.
 const STEP_SHARDS: usize = 256;
 /// Shards that are read at once on one disk.
 const AT_ONCE: usize = 2;
-/// Items of each volume that are looked for on a disk that is taken up. Ids are random, so the first ones are a fair sample.
+/// Items sampled per volume when a disk comes into service. Ids are random, so the first ones are a fair sample.
 const SAMPLED_ITEMS: usize = 4;
-/// Where a pass is, is committed this often.
+/// How often the position of a pass is committed.
 const SAY_EVERY: Duration = Duration::from_secs(600);
-/// The same of a pass that somebody asked for, and looks at.
+/// The same for a requested pass, whose progress somebody is watching.
 const SAY_EVERY_WHEN_ASKED: Duration = Duration::from_secs(5);
-/// Longest time without a look at what operators want.
+/// The longest time between two checks of the operators' orders.
 const POLL_EVERY: Duration = Duration::from_secs(5);
-/// A bad shard for which the queue has no room is said again after this long, and so many times.
+/// Backoff and number of attempts for reporting a bad shard while the repair queue is full.
 const NO_ROOM_PAUSE: Duration = Duration::from_secs(5);
 const NO_ROOM_TRIES: u32 = 24;
-/// A shard that is stored is named by something after this long, or by nothing.
+/// A stored shard that no manifest names after this long counts as unreferenced.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Looks through one disk of this node, for as long as the node runs.
+/// Scrubs one disk of this node, for as long as the node runs.
 pub struct Scrubber {
     keeper: Arc<dyn DiskKeeper>,
     disk: DiskId,
-    /// The pass as this node knows it, and when that was committed last.
+    /// The local state of the pass, and when it was last committed.
     pass: Option<(ScrubRow, Instant)>,
-    /// Whether the disk was sampled since it was taken up.
+    /// Whether the disk has been sampled since it came into service.
     is_sampled: bool,
     /// Whether the sample has queued a missing shard that the pass has not counted yet.
     has_queued: bool,
 }
 
-/// What the pass through a disk does next.
+/// The scrubber's next action.
 enum Next {
-    /// Nothing for so long.
+    /// Wait this long.
     Rest(Duration),
-    /// A new one begins.
+    /// Start a new pass.
     Begin {
         asked_for: bool,
     },
@@ -91,10 +92,10 @@ impl Scrubber {
         Self { keeper, disk, pass: None, is_sampled: false, has_queued: false }
     }
 
-    /// Takes the pass a little further, where its time has come. Answers how long to wait before the next step.
+    /// Advances the pass by one step, if that is due. Returns how long to wait before the next step.
     ///
     /// # Errors
-    /// Why the catalog or the disk cannot be asked now; nothing is skipped.
+    /// If the catalog or the disk is unavailable. No shard is skipped.
     pub async fn step(&mut self, engine: &Engine, stat: &DiskStat, busy: &Busy) -> Result<Duration, Refusal> {
         let wall = engine.system.clock.wall();
         let (orders, now, committed) = {
@@ -105,7 +106,7 @@ impl Scrubber {
             };
             read().map_err(|error| broken(&error))?
         };
-        // What is committed is older than what this node knows, unless another pass has begun.
+        // The local state is ahead of the committed one, unless another pass has begun.
         let ours = self.pass.map(|(row, _)| row.began);
         if let Some(row) = committed.filter(|row| ours != Some(row.began)) {
             self.pass = Some((row, Instant::now()));
@@ -150,7 +151,7 @@ impl Scrubber {
         Ok(Duration::ZERO)
     }
 
-    /// Whether one of a few shards that have to be on the disk is not.
+    /// Samples the shards that should be on the disk, and returns whether one is missing.
     async fn lacks_a_sample(&mut self, engine: &Engine) -> Result<bool, Refusal> {
         let sample = sample(&*engine.catalog.read_here()?, self.disk).map_err(|error| broken(&error))?;
         for (chunk, slot) in sample {
@@ -166,7 +167,7 @@ impl Scrubber {
         Ok(false)
     }
 
-    /// Remembers where the pass is, and commits it now and then.
+    /// Updates the position of the pass, and commits it periodically.
     async fn note(&mut self, engine: &Engine, stat: &DiskStat, row: ScrubRow) -> Result<(), Refusal> {
         let said_at = self.pass.map_or_else(Instant::now, |(_, said_at)| said_at);
         let every = if row.asked_for { SAY_EVERY_WHEN_ASKED } else { SAY_EVERY };
@@ -177,12 +178,12 @@ impl Scrubber {
         }
         let report = ScrubReport { place: Some(row.place), ..report(engine, self.disk, stat, row.counts) };
         say(engine, report).await?;
-        // The end is taken from what is committed: it says when the next pass is due.
+        // A finished pass is reloaded from the committed row, which decides when the next is due.
         self.pass = (!is_done).then(|| (row, Instant::now()));
         Ok(())
     }
 
-    /// Reads the next shards that have to be there.
+    /// Reads the next shards that the metadata expects on the disk.
     async fn read_named(
         &self,
         engine: &Engine,
@@ -215,7 +216,7 @@ impl Scrubber {
         Ok((place, counts))
     }
 
-    /// Looks up the next shards that are there.
+    /// Looks up the disk's next shards in the metadata.
     async fn look_up_listed(
         &self,
         engine: &Engine,
@@ -255,7 +256,7 @@ impl Scrubber {
         }
         for (address, standing) in strange {
             if let Err(GetError::Erased { .. }) = self.keeper.scrub(self.disk, &address).await {
-                // It went after it was listed.
+                // The shard was erased after it was listed.
                 continue;
             }
             if standing == Standing::Misplaced {
@@ -269,7 +270,7 @@ impl Scrubber {
         Ok((ScrubPlace::Listed { after }, counts))
     }
 
-    /// Those of these shards that do not belong on the disk.
+    /// The listed shards that do not belong on the disk.
     fn strange(&self, rows: &dyn Rows, listed: Vec<ShardAddress>) -> Result<Vec<(ShardAddress, Standing)>, Refusal> {
         let mut strange = Vec::new();
         for address in listed {
@@ -295,14 +296,14 @@ fn report(engine: &Engine, disk: DiskId, stat: &DiskStat, counts: ScrubCounts) -
     }
 }
 
-/// Commits where a pass is, and waits until this node's own rows show it.
+/// Commits the position of a pass, and waits until the local replica has applied it.
 async fn say(engine: &Engine, report: ScrubReport) -> Result<(), Refusal> {
     engine.catalog.submit(Actor::Node(engine.node), Command::NoteScrub(report).into(), None).await?;
     engine.catalog.read().await.map(drop)
 }
 
-/// What is to be done now. `now` is the time of commands, in which operators speak; `wall` is this node's own clock, by which
-/// passes are paced.
+/// Decides the next action. `now` is the cluster's time, which operators' orders use. `wall` is this node's clock,
+/// which paces the pass.
 fn next(pass: Option<&ScrubRow>, orders: &ScrubOrders, (now, wall): (UnixMillis, UnixMillis), shards: u64) -> Next {
     if let Some(until) = orders.rests_until.filter(|until| *until > now) {
         return Next::Rest(time(until.since_ms(now)));
@@ -320,8 +321,8 @@ fn next(pass: Option<&ScrubRow>, orders: &ScrubOrders, (now, wall): (UnixMillis,
     if pass.asked_for {
         return Next::Go;
     }
-    // A step is due when the share of the time is over that its shards have in all. Looking up what is there takes no time of
-    // its own, and comes at the end.
+    // A step is due when the elapsed share of the pass's time reaches the share of shards read, this step included. The
+    // lookup of listed shards has no time budget, and comes at the end.
     let read = match pass.place {
         ScrubPlace::Named { .. } => (pass.counts.shards + STEP_SHARDS as u64).min(shards),
         ScrubPlace::Listed { .. } | ScrubPlace::Done => shards,
@@ -335,7 +336,7 @@ fn time(ms: i64) -> Duration {
     Duration::from_millis(u64::try_from(ms).unwrap_or(0))
 }
 
-/// The address behind every shard of an item.
+/// An address that sorts after every shard of an item.
 const fn last_address_of(item: ItemId) -> ShardAddress {
     ShardAddress {
         item,
@@ -347,7 +348,7 @@ const fn last_address_of(item: ItemId) -> ShardAddress {
     }
 }
 
-/// The next shards that have to be on a disk, whole items, and the place behind them.
+/// The next shards that should be on a disk, in whole items, and the position after them.
 fn next_named(
     rows: &dyn Rows,
     disk: DiskId,
@@ -362,7 +363,7 @@ fn next_named(
             let Some(item) = manifest::in_volume(rows, volume, last, 1)?.pop() else { break };
             last = Some(item);
             let chunks = StoredChunk::all_of(rows, &row, item)?;
-            // What waits for repair is known to be bad.
+            // Skip shards that are already queued for repair.
             shards.extend(chunks.into_iter().filter(|chunk| !chunk.bad.contains(&slot)).map(|chunk| (chunk, slot)));
         }
         if last != after {
@@ -385,7 +386,7 @@ fn next_named(
 /// A few shards of each volume that has a slot on a disk.
 fn sample(rows: &dyn Rows, disk: DiskId) -> Result<Vec<(StoredChunk, ShardIndex)>, RowError> {
     let (mut sample, mut after) = (Vec::new(), None);
-    // A slot that has just come is being completed by its move.
+    // Skip slots that are still being filled by a move.
     let coming: Vec<_> = moves::coming(rows)?.iter().filter(|row| row.to.disk == disk).map(|row| row.volume).collect();
     loop {
         let page = read::volumes(rows, after, limits::PAGE_ROWS_MAX)?;
@@ -406,10 +407,10 @@ fn slot_on(volume: &VolumeRow, disk: DiskId) -> Option<ShardIndex> {
     (0..).map(ShardIndex).zip(&volume.slots).find(|(_, slot)| slot.disk == disk).map(|(index, _)| index)
 }
 
-/// What a shard on a disk is to the cluster.
+/// How a shard on a disk relates to the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Standing {
-    /// It belongs there, or will go by an order that exists, or its upload is under way.
+    /// The shard belongs there, is due to be erased, or is part of an open upload.
     Named,
     /// Its chunk is in this volume, and the slot is on another disk.
     Misplaced,
@@ -430,7 +431,7 @@ fn standing(rows: &dyn Rows, disk: DiskId, address: &ShardAddress) -> Result<Sta
     }
     let goes = match tombstone::tombstone(rows, address.item)? {
         Some(gone) => erasure::followed(rows, disk)? < Some(gone.record()),
-        // The shards that a recovered item has left behind go with the item, and re-encoded ones with their volume.
+        // The old shards of a recovered item are erased with the item, and re-encoded ones with their volume.
         None => {
             strongroom_topology::narrow::of_volume(rows, address.volume)?.is_some()
                 || RECOVERED.read(rows, &address.item)?.is_some()
@@ -441,17 +442,17 @@ fn standing(rows: &dyn Rows, disk: DiskId, address: &ShardAddress) -> Result<Sta
     Ok(if goes || comes { Standing::Named } else { Standing::Extra })
 }
 
-/// What one look at a shard came to.
+/// The result of reading one shard.
 #[derive(Clone, Copy, Debug, Default)]
 struct Looked {
     /// Bytes that are good.
     bytes: u64,
-    /// What is wrong with it, and waits for repair now.
+    /// Set if the shard is bad and now queued for repair.
     fault: Option<FaultKind>,
 }
 
 impl Engine {
-    /// Reads one shard from the medium, and has it repaired where it is not what it should be.
+    /// Reads one shard from the medium, and queues it for repair if it is bad.
     async fn look(
         &self,
         keeper: &dyn DiskKeeper,
@@ -465,7 +466,8 @@ impl Engine {
                 return Ok(Looked { bytes: header.payload_bytes.into(), fault: None });
             }
             Ok(_) => FaultKind::Lying,
-            // What went after it was listed is not queued. Restored metadata may name what was erased since.
+            // The rules do not queue a shard whose item was disposed of since the listing. But restored metadata may
+            // still name an erased shard.
             Err(GetError::NotFound { .. } | GetError::Erased { .. }) => FaultKind::Missing,
             Err(GetError::Corrupt { .. }) => FaultKind::Corrupt,
             Err(
@@ -480,8 +482,8 @@ impl Engine {
         Ok(Looked { bytes: 0, fault: is_queued.then_some(fault) })
     }
 
-    /// Whether the shard waits for repair now. One that does not have to be there any more does not.
-    /// Without room in the queue the step fails, and the pass repeats it.
+    /// Queues a bad shard for repair. Returns false if it no longer belongs on the disk. If the queue stays full, the
+    /// step fails and the pass repeats it.
     async fn queue_for_repair(&self, bad: BadShard) -> Result<bool, Refusal> {
         for _ in 0..NO_ROOM_TRIES {
             let volume =

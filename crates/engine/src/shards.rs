@@ -19,7 +19,6 @@ impl Shards {
         self.stores.write().unwrap_or_else(PoisonError::into_inner).insert(node, store);
     }
 
-    /// The store of a node, where one is known.
     #[must_use]
     pub fn of(&self, node: NodeId) -> Option<Arc<dyn ShardStore>> {
         self.stores.read().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()

@@ -1,6 +1,6 @@
-//! How a node that was away learns who votes now. A voter shows it each replacement since the genesis, with a proof
-//! that the voters before it signed (`docs/dev/design/consensus.md`). No other node has to be there for that, and the
-//! voter's word alone counts for nothing.
+//! How a node that was offline learns the current voters. A voter sends it each replacement since the genesis, with a
+//! proof that the previous voters signed (`docs/dev/design/consensus.md`). No other node has to be reachable, and the
+//! sending voter is not trusted.
 
 use strongroom_custody::organisation::voters;
 use strongroom_ledger::{
@@ -15,7 +15,7 @@ use crate::{
     policies::{self, PolicyChangeRow},
 };
 
-/// A replacement of a voter. Nothing in it is believed.
+/// A replacement of a voter, not yet verified.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Succession {
     /// The exact bytes of the record, which names the next policy by its fingerprint.
@@ -27,7 +27,7 @@ pub struct Succession {
     /// Its leaf in stored form.
     #[cbor(n(2), with = "minicbor::bytes")]
     pub leaf: Vec<u8>,
-    /// From the leaf to a checkpoint that the voters before cosigned; empty where they were lost, and people signed the record.
+    /// The inclusion proof under a checkpoint of the previous voters. Empty for a restore, whose record people signed.
     #[n(3)]
     pub proof: String,
     /// Text of the next policy.
@@ -35,36 +35,31 @@ pub struct Succession {
     pub next: String,
 }
 
-/// Why a replacement does not lead from the voters before it to others.
+/// Why a replacement fails verification.
 #[derive(Debug, thiserror::Error)]
 pub enum SuccessionError {
-    /// The steps do not decode.
     #[error("could not read the steps")]
     Steps(#[from] minicbor::decode::Error),
-    /// The leaf does not decode.
     #[error("could not read its leaf")]
     Leaf(#[from] LeafError),
-    /// The proof does not read.
     #[error("could not read its proof")]
     Proof(#[from] ProofError),
-    /// The next policy does not read.
     #[error("could not read the next policy")]
     Policy(#[from] PolicyError),
-    /// The voters before did not cosign it.
+    /// The previous voters did not cosign it.
     #[error("record {0} is not proved under the voters before it")]
     NotProved(RecordSeq, #[source] EvidenceError),
-    /// The record is of something else.
+    /// The record is not a valid change of policy.
     #[error("{0}")]
     Record(String),
-    /// A replacement again, or one from before: what the voters before signed once would lead to any number of steps.
+    /// A repeated or older replacement. Otherwise one signed record could be replayed for any number of steps.
     #[error("record {0} does not come after the replacement before it")]
     Order(RecordSeq),
-    /// The record leads elsewhere.
     #[error("the record does not lead to policy {0}")]
     OtherNext(PolicyFingerprint),
 }
 
-/// Every replacement that the voters before it have cosigned, oldest first.
+/// Every policy change that has taken effect, oldest first.
 pub fn all(rows: &dyn Rows) -> Result<Vec<Succession>, Refusal> {
     let steps = policies::changes(rows).map_err(|error| broken(&error))?;
     steps.iter().filter(|step| step.counts()).map(|step| shown(rows, step)).collect()
@@ -82,7 +77,7 @@ fn shown(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<Succession, Refusal>
             next,
         });
     }
-    // Two people signed it, and that is the proof: the voters after it cannot cosign anything before others follow them.
+    // Two people's signatures prove a restore: the new voters cannot cosign anything until other nodes follow them.
     let stored = tree::record(rows, step.seq).map_err(|error| broken(&error))?;
     let leaf = tree::leaf(rows, step.seq).map_err(|error| broken(&error))?;
     let (Some(stored), Some(leaf)) = (stored, leaf) else {
@@ -92,10 +87,10 @@ fn shown(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<Succession, Refusal>
     Ok(Succession { record: stored.record, salt, leaf, proof: String::new(), next })
 }
 
-/// Every policy from `first` on, oldest first, by the encoded steps of [`all`].
+/// Verifies the encoded steps of [`all`], and returns every policy from `first` on, oldest first.
 ///
 /// # Errors
-/// [`SuccessionError`] for the first step that does not hold.
+/// [`SuccessionError`] for the first invalid step.
 pub fn history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionError> {
     let steps: Vec<Succession> = minicbor::decode(steps)?;
     follow(first.clone(), steps.clone())?;
@@ -106,7 +101,7 @@ pub fn history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionErr
 /// The policy that these replacements lead to from `first`.
 ///
 /// # Errors
-/// [`SuccessionError`] for the first of them that does not hold.
+/// [`SuccessionError`] for the first invalid replacement.
 pub fn follow(first: Policy, shown: Vec<Succession>) -> Result<Policy, SuccessionError> {
     let (mut policy, mut before) = (first, None);
     for Succession { record, salt, leaf, proof, next } in shown {

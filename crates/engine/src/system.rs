@@ -32,11 +32,11 @@ impl System {
     }
 }
 
-/// Up to here, work on a chunk takes less time than handing it to another thread and back.
+/// Up to this size, work on a chunk takes less time than handing it to another thread and back.
 const INLINE_BYTES_MAX: usize = 64 << 10;
 
-/// Hashing, sealing and encoding take milliseconds of one core for a full chunk: not on the threads that serve
-/// connections. For a small one they stay where they are.
+/// Runs `work` on a blocking thread, or inline for a small chunk. Hashing, encrypting and encoding a full chunk take
+/// milliseconds of CPU, which must not block the threads that serve connections.
 pub(crate) async fn off_the_runtime<T: Send + 'static>(bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
     if bytes <= INLINE_BYTES_MAX {
         return work();
@@ -58,16 +58,15 @@ pub struct Engine {
     pub(crate) checks: Arc<crate::loss::Checks>,
     pub(crate) first_streams: Arc<FirstStreams>,
     pub(crate) last_source: Arc<std::sync::OnceLock<Arc<dyn crate::last_source::LastSource>>>,
-    /// One permit for each chunk that this node holds in memory, whatever for.
+    /// One permit for each chunk in memory for an upload, read, check or recovery.
     pub(crate) chunks: Arc<Permits>,
-    /// One more for each chunk of an upload stream. Reads and small originals have deadlines, and do not wait for these.
+    /// A second permit for each chunk of an upload stream. Reads and small originals have timeouts, and skip these.
     pub(crate) streamed_chunks: Arc<Permits>,
-    /// One permit for each chunk that counts and is held for shards that come late.
+    /// One permit for each chunk that meets its policy and stays in memory for its late puts.
     pub(crate) late_chunks: Arc<Semaphore>,
 }
 
 impl Engine {
-    /// An engine for `node`.
     #[must_use]
     pub fn new(
         node: NodeId,
@@ -94,25 +93,23 @@ impl Engine {
         }
     }
 
-    /// Metadata.
     #[must_use]
     pub fn catalog(&self) -> &Arc<dyn Catalog> {
         &self.catalog
     }
 
-    /// Shards that reading found bad.
+    /// Bad shards that reads have found.
     #[must_use]
     pub fn faults(&self) -> &Arc<Faults> {
         &self.faults
     }
 
-    /// Whether footage comes in or goes out through this node now.
+    /// Whether this node is uploading, reading, checking or recovering a chunk now.
     #[must_use]
     pub fn is_busy(&self) -> bool {
         self.chunks.is_busy()
     }
 
-    /// Which peers answer.
     #[must_use]
     pub fn health(&self) -> &Arc<Health> {
         &self.health

@@ -1,9 +1,9 @@
 //! Streams of one upload take turns at this node.
 //!
-//! A client whose link broke is back before its old stream has noticed. So a new stream asks the old one to leave, and
-//! waits until that has committed what was durable. The received part of a chunk that is not full yet stays here, in
-//! memory, and the new stream begins with it: an original gets through a link that breaks sooner than it carries a
-//! chunk. If the node stops, the client sends that part again.
+//! A client whose link broke reconnects before its old stream has noticed. So a new stream asks the old one to leave,
+//! and waits until it has committed its durable chunks. The partial last chunk stays in memory here, and the new stream
+//! starts with it. An original thus gets through even a link that breaks before it has carried one whole chunk. If the
+//! node stops, the client resends that part.
 
 use std::{
     collections::HashMap,
@@ -15,21 +15,21 @@ use strongroom_codec::chunker::PlainChunk;
 use strongroom_types::{ItemId, limits};
 use tokio::sync::watch;
 
-/// The stream before has this long to commit what it has. One that hangs is cut off by the epoch of its successor.
+/// The old stream has this long to commit its chunks. If it hangs, the new stream's epoch fences it.
 const LEAVE_MAX: Duration = Duration::from_secs(5);
 
-/// What the streams of uploads at this node leave to those after them.
+/// The active stream and the leftover partial chunk of each upload on this node.
 #[derive(Default)]
 pub(crate) struct Turns(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    /// By which the stream that has its turn is asked to leave.
+    /// The channel that asks each upload's active stream to leave.
     open: HashMap<ItemId, watch::Sender<bool>>,
     rests: HashMap<ItemId, Backoff>,
 }
 
-/// The beginning of a chunk, with the boot time at which it was left.
+/// A partial chunk, with the boot time at which its stream left it.
 struct Backoff {
     begun: PlainChunk,
     at_ms: i64,
@@ -43,7 +43,7 @@ pub(crate) struct Turn {
 }
 
 impl Turns {
-    /// Takes the turn at an upload, from the stream that has it.
+    /// Takes over an upload from its active stream.
     pub(crate) async fn take(self: &Arc<Self>, item: ItemId) -> Turn {
         let (ask, asked) = watch::channel(false);
         let turn = Turn { of: Arc::clone(self), item, asked };
@@ -58,7 +58,7 @@ impl Turns {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        // Whole after every step.
+        // The state is consistent after every operation, so a poisoned lock is safe to use.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -70,7 +70,7 @@ impl Turn {
         let _ = self.asked.clone().wait_for(|asked| *asked).await;
     }
 
-    /// Leaves the beginning of a chunk to the next stream.
+    /// Leaves a partial chunk for the next stream.
     pub(crate) fn leave(&self, begun: PlainChunk, now_ms: i64) {
         let mut state = self.of.lock();
         state.rests.retain(|_, rest| now_ms - rest.at_ms < limits::UPLOAD_REST_MS);
@@ -81,7 +81,7 @@ impl Turn {
         state.rests.insert(self.item, Backoff { begun, at_ms: now_ms });
     }
 
-    /// What the stream before has left, where one did at this node.
+    /// Takes the partial chunk that the previous stream left on this node, if any.
     pub(crate) fn take_rest(&self) -> Option<PlainChunk> {
         Some(self.of.lock().rests.remove(&self.item)?.begun)
     }
@@ -90,7 +90,7 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         let mut state = self.of.lock();
-        // Somebody newer may stand there already.
+        // A newer stream may already have replaced the entry.
         if state.open.get(&self.item).is_some_and(|ask| ask.subscribe().same_channel(&self.asked)) {
             state.open.remove(&self.item);
         }

@@ -1,6 +1,6 @@
-//! What outsiders have signed of the ledger: cosignatures of witnesses, and time-stamps (`docs/dev/design/ledger.md`).
-//! Every replica verifies them before it keeps them. They come seconds after the voters' checkpoint, and no receipt
-//! waits for them.
+//! Outside signatures on the ledger: cosignatures of witnesses, and time-stamps (`docs/dev/design/ledger.md`). Every
+//! replica verifies them before it stores them. They arrive seconds after the voters' checkpoint, and no receipt waits
+//! for them.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -42,7 +42,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Engine {
-    /// Waits a little until witnesses have cosigned `size` records. Does not wait for those that are known not to cosign.
+    /// Waits briefly until witnesses have cosigned `size` records, unless they are all known not to cosign.
     pub async fn wait_for_witnesses(&self, size: u64) {
         let is_expected = || {
             let rows = self.catalog.read_here().ok()?;
@@ -70,7 +70,7 @@ pub(crate) fn keep(
     note: &[u8],
 ) -> Result<(), RowError> {
     let (size, cosigners) = (verified.head().size, verified.cosigned_by());
-    // A checkpoint from before a step is proved under the policy of then, which may not know this witness.
+    // A checkpoint from before a policy change is proved under the old policy, which may not list this witness.
     if cosigners.iter().all(|by| by.is_voter) || policies::of_checkpoint(rows, size)?.1.as_ref() != Some(policy) {
         return Ok(());
     }
@@ -80,14 +80,15 @@ pub(crate) fn keep(
         Some((key.to_string(), now.max(before.get(&key.to_string()).copied())?))
     };
     COSIGNED.write(rows, &(), &policy.outside().iter().filter_map(newest).collect());
-    // Of two with one size, the longer note has more cosignatures.
+    // Of two checkpoints with the same size, the longer note has more cosignatures.
     if WITNESSED.read(rows, &())?.is_none_or(|known| (known.size, known.note.len()) <= (size, note.len())) {
         WITNESSED.write(rows, &(), &CheckpointRow { size, note: note.to_vec().into() });
     }
     Ok(())
 }
 
-/// Checks and completes what custody cannot know of the commands about witnesses, time-stamps and SM3. None where nothing is added.
+/// Checks the commands about witnesses, time-stamps and SM3, and adds the facts that custody cannot know. None if
+/// nothing is added.
 pub(crate) fn filled_in(rows: &dyn Rows, actor: &Actor, command: &Command) -> Result<Option<Command>, Stop> {
     if let (Command::NoteWitness(_) | Command::StampCheckpoint(_) | Command::NoteSm3(_), Actor::Node(node)) =
         (command, actor)
@@ -122,10 +123,10 @@ pub(crate) fn filled_in(rows: &dyn Rows, actor: &Actor, command: &Command) -> Re
     })
 }
 
-/// The policy in force, where no step to another is under way.
+/// The policy in force.
 ///
 /// # Errors
-/// `RECEIPT_PENDING` while one is.
+/// `RECEIPT_PENDING` while a policy change is pending.
 pub fn settled_policy(rows: &dyn Rows) -> Result<Policy, Stop> {
     if policies::unsettled(rows)?.is_some() {
         let message = msg!("policy-change-not-cosigned");
@@ -134,10 +135,10 @@ pub fn settled_policy(rows: &dyn Rows) -> Result<Policy, Stop> {
     Ok(policies::parsed(&policies::current(rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)?)
 }
 
-/// A time-stamp with its size and time, where the cluster's authority gave it for a checkpoint of this ledger.
+/// Verifies that the cluster's time-stamp authority stamped a checkpoint of this ledger, and fills in size and time.
 ///
 /// # Errors
-/// `INVALID_ARGUMENT` with what is wrong.
+/// `INVALID_ARGUMENT` with the cause.
 pub fn verified_stamp(rows: &dyn Rows, told: &StampCheckpoint) -> Result<StampCheckpoint, Stop> {
     let authority =
         time_stamps::authority(rows)?.ok_or_else(|| Refusal::not_found(msg!("the-time-stamp-authority")))?;
@@ -160,10 +161,10 @@ pub fn verified_stamp(rows: &dyn Rows, told: &StampCheckpoint) -> Result<StampCh
     }
 }
 
-/// None where only an address changes.
+/// The policy after a witness is added or removed. None if only an address changes.
 fn next_policy(rows: &dyn Rows, told: &SetWitness) -> Result<Option<String>, Stop> {
     let policy = settled_policy(rows)?;
-    // Names under the log's own are for nodes, also for those that are still to come.
+    // Key names under the log's origin are reserved for nodes, including future ones.
     let is_outside = |key: &VerifierKey| !key.name().as_str().starts_with(policy.origin().as_str());
     let key = told.key.parse().ok().filter(is_outside).ok_or_else(|| Refusal::invalid(msg!("witness-key-invalid")))?;
     let mut outside = policy.outside().to_vec();

@@ -1,5 +1,5 @@
-//! What a command of custody is completed with before it is decided, because custody cannot know it: disks and replicas, voters,
-//! keys of nodes, and shards that went elsewhere meanwhile.
+//! Completes a custody command, before it is decided, with facts that custody cannot know: disks and replicas, voters,
+//! node keys, and shards whose slots have moved meanwhile.
 
 use strongroom_custody::{
     Actor,
@@ -154,7 +154,7 @@ pub(super) fn filled_in(
         return Ok(Ok(Some(Of::ProposeVoter(Box::new(ProposeVoter { now, ..(**told).clone() })))));
     }
     if let Of::ApproveVoter(told) = command {
-        // Custody says where there is no such proposal.
+        // Custody refuses an unknown proposal itself.
         let now = match voters::read(rows, told.change) {
             Ok(row) => voters_now(rows, (row.old, row.new), &row.wanted)?,
             Err(Stop::Refused(_)) => VotersNow::default(),
@@ -169,7 +169,7 @@ pub(super) fn filled_in(
         return Ok(Ok(Some(Of::ProposeNode(Box::new(ProposeNode { candidate, ..(**told).clone() })))));
     }
     if let Of::ApproveNode(told) = command {
-        // Custody says where there is no such proposal.
+        // Custody refuses an unknown proposal itself.
         let candidate = match admission::read(rows, told.admission) {
             Ok(row) => candidate(rows, row.node, &row.request, row.renews)?,
             Err(Stop::Refused(_)) => Candidate::default(),
@@ -193,7 +193,7 @@ pub(super) fn filled_in(
     }
 }
 
-/// What custody has to know of a machine to let it become a node.
+/// The facts that custody needs to admit a machine as a node.
 fn candidate(rows: &dyn Rows, node: NodeId, request: &[u8], renews: bool) -> Result<Candidate, RowError> {
     let registration = match registration_of(rows, node, request)? {
         Ok(registration) => registration,
@@ -210,13 +210,14 @@ fn candidate(rows: &dyn Rows, node: NodeId, request: &[u8], renews: bool) -> Res
     })
 }
 
-/// What the topology is told of a machine that was approved.
+/// The topology command for an approved machine.
 pub(super) const fn taking_in(registration: topology::Registration, renews: bool) -> topology::Command {
     if renews { topology::Command::ReplaceKeys(registration) } else { topology::Command::RegisterNode(registration) }
 }
 
-/// Why a machine cannot have its names: with a certificate for another node's, it could answer clients in that node's place. The
-/// nodes of a trial cluster are one machine, and a lost node leaves its names to the machine that replaces it.
+/// Refuses a host name that another node has: with a certificate for it, the machine could impersonate that node to
+/// clients. Trial clusters are exempt, because their nodes share a machine. A lost node's names are free for its
+/// replacement.
 fn taken_name(rows: &dyn Rows, new: &topology::Registration) -> Result<Option<Refusal>, RowError> {
     if CLUSTER.read(rows, &())?.is_some_and(|cluster| cluster.trial) {
         return Ok(None);
@@ -234,7 +235,7 @@ fn taken_name(rows: &dyn Rows, new: &topology::Registration) -> Result<Option<Re
     Ok(taken.next())
 }
 
-/// A machine as a node of this cluster, by its request.
+/// Builds a machine's registration in this cluster from its node request.
 pub(super) fn registration_of(
     rows: &dyn Rows,
     node: NodeId,
@@ -249,7 +250,7 @@ pub(super) fn registration_of(
     Ok(named.map_err(|error| Refusal::invalid(msg!("node-keys-unnamed", error))))
 }
 
-/// What custody has to know of voters to let one be replaced by another, or their number change.
+/// The facts that custody needs to replace a voter or to change the number of voters.
 pub fn voters_now(rows: &dyn Rows, replaced: (NodeId, NodeId), wanted: &[NodeId]) -> Result<VotersNow, RowError> {
     let (nodes, voters) = (topology::read::nodes(rows)?, topology::read::voters(rows)?);
     let policy = policies::with_voters(rows, &voters, &voters::after(replaced, wanted, &voters))?;
@@ -262,7 +263,7 @@ pub fn voters_now(rows: &dyn Rows, replaced: (NodeId, NodeId), wanted: &[NodeId]
     })
 }
 
-/// What keeps shards, and what keeps keys.
+/// The disks, which hold shards, and the metadata replicas, which hold keys.
 fn keepers(rows: &dyn Rows) -> Result<(Vec<DiskOfNode>, Vec<NodeId>), RowError> {
     let nodes = living(rows)?;
     let of = |node: &NodeRow| {
@@ -272,14 +273,14 @@ fn keepers(rows: &dyn Rows) -> Result<(Vec<DiskOfNode>, Vec<NodeId>), RowError> 
     Ok((nodes.iter().flat_map(of).collect(), nodes.iter().map(|node| node.id).collect()))
 }
 
-/// Every node that is not gone for good.
+/// Every node that is not removed.
 fn living(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
     let mut nodes = topology::read::nodes(rows)?;
     nodes.retain(|node| node.state != NodeState::Removed);
     Ok(nodes)
 }
 
-/// The registered key of the node that speaks, where it signed what it says and the disk is one of its own.
+/// The registered key of the submitting node, if its signature is valid and `disk`, where given, is its own.
 fn signer(
     rows: &dyn Rows,
     actor: &Actor,

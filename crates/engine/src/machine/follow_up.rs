@@ -1,4 +1,5 @@
-//! What a granted command of custody means for the other parts of the state: votes, nodes and disks, volumes, shards to make good.
+//! Applies the effects of an accepted custody command on the rest of the state: voters, nodes, disks, volumes and the
+//! repair queue.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +38,6 @@ use super::{
 };
 use crate::policies::{self, POLICY_CHANGES, PolicyChangeRow};
 
-/// What a granted command means for the other parts of the state.
 pub(super) fn follow_up(
     rows: &mut dyn Rows,
     envelope: &Envelope,
@@ -59,7 +59,7 @@ pub(super) fn follow_up(
         && let (KeyWork::Change(_), strongroom_custody::Answer::Recorded(seq)) = (&told.step.work, answer)
         && let Some(before) = policies::current(rows)?
     {
-        // The log's new key counts as a new voter does: once the policy before has taken a checkpoint of this record.
+        // Like a new voter, the new log key takes effect once a checkpoint under the old policy covers this record.
         let row = PolicyChangeRow { seq: *seq, before, after: told.now.policy.clone(), settled: None, restored: None };
         POLICY_CHANGES.write(rows, seq, &row);
     }
@@ -102,7 +102,7 @@ pub(super) fn follow_up(
             queue_absent(rows, envelope, (progress.item, *gateway), &progress.step)?;
         }
     }
-    // Answered with an item that was there, nothing of it is kept.
+    // If the answer names an existing item, the upload was a duplicate and none of it is kept.
     if let strongroom_custody::Command::SealOriginal(seal) = command
         && matches!(answer, strongroom_custody::Answer::Sealed(item, ..) if *item == seal.open.item)
     {
@@ -112,7 +112,7 @@ pub(super) fn follow_up(
     follow_losses(rows, envelope, command)
 }
 
-/// What losses and their end mean for the repair queue, for abandoned volumes and for disks.
+/// Applies the effects of losses, recoveries, re-encoding and disk transfers on the repair queue, volumes and disks.
 fn follow_losses(
     rows: &mut dyn Rows,
     envelope: &Envelope,
@@ -157,7 +157,7 @@ fn follow_losses(
         _ => {}
     }
     for command in commands {
-        // A transfer was tried before, and the others are refused only for a volume that does not exist.
+        // A transfer has passed a dry run, and the others are refused only for a volume that does not exist.
         let _ = topology::apply(rows, &command)?;
     }
     Ok(())
@@ -178,11 +178,11 @@ fn by_volume(
     Ok(found)
 }
 
-/// Applies what operators decide about a node or disk; over an overlay it says what that would come to. What its record says is
-/// not recorded again.
+/// Applies an operator's decision about a node or disk. On an overlay it is a dry run. It writes no record, because the
+/// decision has its own.
 ///
 /// # Errors
-/// [`RowError`] where the rows cannot be read; the refusal inside is the topology's.
+/// [`RowError`] if the rows cannot be read. The inner refusal is the topology's.
 pub fn change_machine(rows: &mut dyn Rows, told: &ChangeMachine) -> Result<Result<(), Refusal>, RowError> {
     for command in machine_commands(rows, told)? {
         if let Err(refusal) = topology::apply(rows, &command)? {
@@ -192,7 +192,7 @@ pub fn change_machine(rows: &mut dyn Rows, told: &ChangeMachine) -> Result<Resul
     Ok(Ok(()))
 }
 
-/// The steps of the topology that a decision comes to.
+/// Translates a decision into topology commands.
 fn machine_commands(rows: &dyn Rows, told: &ChangeMachine) -> Result<Vec<topology::Command>, RowError> {
     let (node, part) = (told.node, Part { node: told.node, disk: told.disk });
     let row = topology::read::node(rows, node)?;
@@ -226,7 +226,7 @@ fn machine_commands(rows: &dyn Rows, told: &ChangeMachine) -> Result<Vec<topolog
         (MachineChange::Remove, _, row) => {
             let is_lost = topology::unreachable::away(rows)?.iter().any(|away| away.lost && away.part == part);
             let before = match row.map(|row| row.state) {
-                // What is lost need not be drained: its slots have gone, or the next step is refused.
+                // A lost node needs no drain: either its slots have moved, or the next step is refused.
                 Some(NodeState::InService) if is_lost => &[NodeState::Draining, NodeState::Drained][..],
                 Some(NodeState::Draining) => &[NodeState::Drained],
                 _ => &[],
@@ -236,14 +236,14 @@ fn machine_commands(rows: &dyn Rows, told: &ChangeMachine) -> Result<Vec<topolog
     })
 }
 
-/// The committed time by which it is counted how long a node is away: compliance time, without what a trial cluster's clock was
-/// set ahead.
+/// The committed time that measures how long a node is unreachable: compliance time, minus any amount by which a trial
+/// cluster's clock was set ahead.
 pub fn machine_time(rows: &dyn Rows) -> Result<UnixMillis, RowError> {
     let clock = clock::read(rows)?;
     Ok(clock.t.plus_ms(clock.trial_ms.saturating_neg()))
 }
 
-/// Gives the votes to those who are to have them, in the rows of nodes and for the policy that follows once this is cosigned.
+/// Sets the new voters in the topology, and stores the policy that takes effect once this change is cosigned.
 fn replace_voter(rows: &mut dyn Rows, approved: &ApproveVoter) -> Result<(), RowError> {
     let corrupt = |detail: String| RowError::Corrupt { table: voters::VOTER_CHANGES.name, detail };
     let change = voters::read(rows, approved.change).map_err(|stop| match stop {
@@ -256,17 +256,18 @@ fn replace_voter(rows: &mut dyn Rows, approved: &ApproveVoter) -> Result<(), Row
         PolicyChangeRow { seq: end.seq, before, after: approved.now.policy.clone(), settled: None, restored: None };
     POLICY_CHANGES.write(rows, &row.seq, &row);
     let voters = change.after(&approved.now.voters);
-    // The record of the approval says it; custody has looked at what the topology would refuse.
+    // The approval is already recorded, and custody has checked that the topology will accept this.
     match topology::apply(rows, &topology::Command::SetVoters { voters })? {
         Ok(_) => Ok(()),
         Err(refusal) => Err(corrupt(refusal.to_string())),
     }
 }
 
-/// Gives the votes to those whom two people named after most voters were lost, and keeps what may be on disks of after this state.
+/// Applies a restore: sets the voters that two people named after the quorum was lost, and protects any shards on the
+/// disks that are newer than this state.
 fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result<(), RowError> {
     let corrupt = |refusal: Refusal| RowError::Corrupt { table: POLICY_CHANGES.name, detail: refusal.to_string() };
-    // A replacement that nobody cosigned never will be.
+    // A pending policy change can no longer be cosigned.
     for change in policies::changes(rows)?.into_iter().filter(|change| !change.counts()) {
         POLICY_CHANGES.remove(rows, &change.seq);
     }
@@ -280,7 +281,7 @@ fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result
     Ok(())
 }
 
-/// Registers a node that was approved, or its new keys. The record of the approval says it; it was tried before.
+/// Registers an approved node, or its new keys. The approval is already recorded, and has passed a dry run.
 fn take_in(rows: &mut dyn Rows, approved: &ApproveNode) -> Result<(), RowError> {
     let corrupt =
         |refusal: Refusal| RowError::Corrupt { table: admission::ADMISSIONS.name, detail: refusal.to_string() };
@@ -292,20 +293,19 @@ fn take_in(rows: &mut dyn Rows, approved: &ApproveNode) -> Result<(), RowError> 
     topology::apply(rows, &taking_in(registration, row.renews))?.map(|_| ()).map_err(corrupt)
 }
 
-/// Counts committed bytes into their volumes, which close when they are full. All chunks of a step are full but,
-/// perhaps, the last.
+/// Adds committed bytes to their volumes, which close when full. Only the last chunk of a step can be short.
 fn fill_volumes(rows: &mut dyn Rows, step: &ManifestStep, bytes: u64) -> Result<(), RowError> {
     let mut left = bytes;
     for run in &step.runs {
         let bytes = left.min(run.chunks.len() as u64 * limits::CHUNK_BYTES as u64);
         left -= bytes;
-        // A volume that is gone or closed meanwhile refuses nothing that is durable: the bytes just are not counted.
+        // A volume that has closed or gone meanwhile must not fail a durable write. The bytes are just not counted.
         let _ = topology::apply(rows, &topology::Command::AddVolumeBytes { volume: run.volume, bytes })?;
     }
     Ok(())
 }
 
-/// Has the shards made good that chunks of a committed step counted without.
+/// Queues for repair the shards that a committed step lists as absent.
 fn queue_absent(
     rows: &mut dyn Rows,
     envelope: &Envelope,
@@ -316,7 +316,7 @@ fn queue_absent(
     for run in step.runs.iter().filter(|run| !run.absent.is_empty()) {
         let shards = run.absent.iter().map(|absent| (absent.chunk, absent.slot)).collect();
         let absent = AbsentShards { item, volume: run.volume, shards, reporter, seen_at };
-        // Refused only where there is no such volume, and then nothing of it can be repaired.
+        // Refused only if the volume does not exist, and then there is nothing to repair.
         let _ = topology::apply(rows, &topology::Command::NoteAbsentShards(absent))?;
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! What nodes ask of the topology: which of it each may say, and what becomes a record.
+//! Topology commands from nodes: which ones a node may submit, and which are recorded.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,7 +45,7 @@ pub(super) fn decide_topology(
             }
             if strongroom_custody::item::loss::is_lost(rows, told.item, told.chunk)? || repaired::is_stale(rows, told)?
             {
-                // Nothing can be repaired of it, or it is good again.
+                // The chunk is lost, or the shard has been repaired since.
                 return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
             }
             let seen_at = clock::read(rows)?.bounded_wall(envelope.wall);
@@ -63,7 +63,7 @@ pub(super) fn decide_topology(
                 {
                     return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
                 }
-                // It went off before its maintenance, and its time begins anew after that.
+                // The node went down before its maintenance began. Its timeout restarts afterwards.
                 says = Reachability::Back;
             }
             filled = topology::Command::NoteReachability(ReachabilityNote { at: machine_time(rows)?, says, ..*told });
@@ -85,7 +85,7 @@ pub(super) fn decide_topology(
     change_topology(rows, envelope, node, command)
 }
 
-/// Notes what a node says of itself; `by` only passes it on.
+/// Applies a node's signed update about itself. `by` only relays it.
 pub(super) fn node_says(
     rows: &mut dyn Rows,
     envelope: &Envelope,
@@ -105,7 +105,7 @@ pub(super) fn node_says(
     Ok(outcome)
 }
 
-/// Raises the version of the rules where every node knows a newer one, with a record: what comes after this entry goes by it.
+/// Raises the rules version, with a record, if every awaited node supports a newer one. It applies from the next entry.
 pub(super) fn raise_rules(rows: &mut dyn Rows, envelope: &Envelope, awaited: rules::Awaited) -> Result<(), RowError> {
     let (before, Some(now)) = (rules::version(rows)?, rules::next(rows, awaited)?) else { return Ok(()) };
     rules::set(rows, now)?;
@@ -125,7 +125,7 @@ fn record_state(rows: &mut dyn Rows, envelope: &Envelope, state: Value) -> Resul
     append(rows, &envelope.seed, &[record])
 }
 
-/// Applies a command that may be given, and records what it changes.
+/// Applies an authorized command, and records its events.
 fn change_topology(
     rows: &mut dyn Rows,
     envelope: &Envelope,
@@ -150,10 +150,10 @@ fn change_topology(
     Ok(Outcome::Done(Answer::Topology(applied.answer)))
 }
 
-/// Why a node may not give this command, although it has a certificate. Once there are voters, only two people can
-/// change them, and take in a further node. A node signs its own address, labels and disks, because a command shows only who
-/// is said to have given it. What becomes of nodes and disks is decided by operators, and a slot moves as it was planned, on
-/// the word of the node that has its shards then.
+/// Refuses the commands that a node's certificate alone does not authorize. Once there are voters, changing them or
+/// admitting a node takes two people. A node must sign its own address, labels and disks, because a command only claims
+/// its sender. Operators decide the states of nodes and disks. A slot moves only as planned, and only the target node
+/// may report the move.
 fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Result<Option<Refusal>, RowError> {
     let refusal = |what, remedy| Some(Refusal::new(Reason::RoleNotAllowed, "C3", what, remedy));
     Ok(match command {
@@ -246,7 +246,7 @@ fn is_first_or_same(rows: &dyn Rows, wanted: &[NodeId]) -> Result<bool, RowError
     Ok(voters.is_empty() || voters == wanted)
 }
 
-/// Why a report is not of a shard that a manifest names.
+/// Refuses a report about a shard that no manifest names.
 fn fault_not_of_a_chunk(rows: &dyn Rows, told: &ShardFault) -> Result<Option<Refusal>, RowError> {
     let is_kept = upload::stored_bytes(rows, told.item)?.is_some();
     let run = upload::run_of(rows, told.item, told.chunk)?;
@@ -266,8 +266,8 @@ fn fault_not_of_a_chunk(rows: &dyn Rows, told: &ShardFault) -> Result<Option<Ref
     ))))
 }
 
-/// Whether a granted command of this kind leaves a record; then its refusal leaves one as well. Where chunks go is
-/// housekeeping, decided thousands of times a day.
+/// Whether the refusal of this kind of command is recorded. Chunk placement is housekeeping, decided thousands of times
+/// a day.
 pub(super) const fn is_recorded(command: &topology::Command) -> bool {
     match command {
         topology::Command::RegisterNode(_)
@@ -414,7 +414,7 @@ const fn node_change(
     Record { wall, stamp, act, refused: None, rule: String::new(), items, facts }
 }
 
-/// What a record says of a node or disk.
+/// The facts that a record holds about a node or disk.
 fn part_facts(part: &Part, state: Value) -> BTreeMap<Fact, Value> {
     let mut facts = BTreeMap::from([(Fact::Node, part.node.to_string().into()), (Fact::State, state)]);
     facts.extend(part.disk.map(|disk| (Fact::Disk, disk.as_bytes().as_slice().into())));

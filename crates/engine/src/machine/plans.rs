@@ -1,4 +1,5 @@
-//! Changes of the cluster that were planned together: tried over an overlay, and carried out while it is still what they were planned for.
+//! Applies a plan of several cluster changes, after a dry run on an overlay, if the cluster has not changed since the
+//! plan was made.
 
 use std::collections::BTreeSet;
 
@@ -14,13 +15,13 @@ use strongroom_types::{
 
 use super::follow_up::change_machine;
 
-/// Differences that a refusal names.
+/// The most differences that a refusal lists.
 const NAMED_MAX: usize = 5;
 
-/// Carries out a plan, where the cluster is what it was planned for. Over an overlay it says what that would come to.
+/// Applies a plan if the cluster has not changed since it was made. On an overlay it is a dry run.
 ///
 /// # Errors
-/// [`RowError`] where the rows cannot be read; the refusal inside says what is different, or what the topology refuses.
+/// [`RowError`] if the rows cannot be read. The inner refusal lists the differences, or is the topology's.
 pub fn apply_plan(rows: &mut dyn Rows, told: &ApplyPlan) -> Result<Result<(), Refusal>, RowError> {
     if let Err(refusal) = is_the_same(&told.planned_for, &topology::read::shape(rows)?) {
         return Ok(Err(refusal));
@@ -44,7 +45,7 @@ pub fn apply_plan(rows: &mut dyn Rows, told: &ApplyPlan) -> Result<Result<(), Re
     Ok(Ok(()))
 }
 
-/// Refuses a plan for another cluster than that of now, and says what is different.
+/// Refuses a plan that was made for another cluster state, and lists the differences.
 fn is_the_same(planned_for: &[String], now: &[String]) -> Result<(), Refusal> {
     let [before, after] = [planned_for, now].map(|lines| lines.iter().collect::<BTreeSet<_>>());
     let gone = before.difference(&after).map(|line| msg!("plan-line-removed", line));
@@ -57,7 +58,7 @@ fn is_the_same(planned_for: &[String], now: &[String]) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-plan-cluster-again")))
 }
 
-/// A class as it is to be. What is not said stays.
+/// The class after the planned change. If the plan gives no durability policy, the current one stays.
 fn class_row(rows: &dyn Rows, class: &PlannedClass) -> Result<Result<ClassRow, Refusal>, RowError> {
     let (name, widest) =
         match (class.name.parse::<topology::ClassName>(), class.scheme.parse::<strongroom_types::ErasureScheme>()) {
