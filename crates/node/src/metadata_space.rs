@@ -109,10 +109,10 @@ impl MetadataSpace {
 
 /// The voters' free metadata space, as far as this node knows. Clones share the state.
 #[derive(Clone, Default)]
-pub(crate) struct VotersSpace(Arc<Mutex<Known>>);
+pub(crate) struct VotersSpace(Arc<Mutex<Shortage>>);
 
 #[derive(Default)]
-struct Known {
+struct Shortage {
     /// Bytes that are free on a majority of the voters, if that is less than an upload needs.
     short_bytes: Option<u64>,
     /// The voters with less than an upload needs.
@@ -128,7 +128,7 @@ impl VotersSpace {
         let mut said: Vec<_> = free_bytes.iter().filter_map(|(_, free)| *free).collect();
         said.sort_unstable_by(|a, b| b.cmp(a));
         // If no majority answers, nothing commits anyway, and callers should get that error instead.
-        let now = Known { short_bytes: said.get(majority - 1).copied().filter(is_short), short: short.collect() };
+        let now = Shortage { short_bytes: said.get(majority - 1).copied().filter(is_short), short: short.collect() };
         let mut known = self.lock();
         if now.short_bytes.is_some() != known.short_bytes.is_some() {
             let (free_bytes, short) = (now.short_bytes, now.short_bytes.is_some());
@@ -137,7 +137,7 @@ impl VotersSpace {
         *known = now;
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
+    fn lock(&self) -> MutexGuard<'_, Shortage> {
         // Poisoning is harmless: every update leaves the state consistent.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

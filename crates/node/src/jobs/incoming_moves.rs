@@ -34,11 +34,11 @@ const LATELY: Duration = Duration::from_secs(30);
 /// The progress of moves to this node, for status reports.
 #[derive(Default)]
 pub(crate) struct IncomingMoves {
-    known: Mutex<Known>,
+    known: Mutex<Transfers>,
 }
 
 #[derive(Default)]
-struct Known {
+struct Transfers {
     under_way: BTreeMap<VolumeId, Arc<Progress>>,
     /// Bytes transferred by moves that have ended.
     finished: u64,
@@ -89,12 +89,12 @@ impl IncomingMoves {
         known.sample(Instant::now(), brought);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
+    fn lock(&self) -> MutexGuard<'_, Transfers> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Known {
+impl Transfers {
     fn sample(&mut self, now: Instant, brought: u64) {
         // Idle time must not lower the measured rate.
         if self.under_way.is_empty() {

@@ -37,7 +37,7 @@ const RECORD_GAP: Duration = Duration::from_secs(600);
 
 /// This leader's in-memory state for one witness. A new leader starts from scratch.
 #[derive(Default)]
-struct Known {
+struct WitnessState {
     /// The ledger size that the witness says it has cosigned.
     seen: u64,
     /// The end of the backoff; set while the witness does not cosign.
@@ -47,7 +47,7 @@ struct Known {
 
 #[derive(Default)]
 struct Asking {
-    known: BTreeMap<String, Known>,
+    known: BTreeMap<String, WitnessState>,
     /// The size of the last checkpoint sent, and when it was sent.
     shown: Option<(u64, Instant)>,
 }
@@ -114,7 +114,7 @@ struct Witness<'a> {
     node: &'a Node,
     key: &'a VerifierKey,
     row: &'a WitnessRow,
-    known: &'a mut Known,
+    known: &'a mut WitnessState,
 }
 
 impl Witness<'_> {
