@@ -1,6 +1,7 @@
 //! Copies the chunks of queued items into packs, held items first. This needs no key.
 //!
-//! A large item has packs of its own, and small ones share one. A pack counts once its note is committed, so a crash costs one pack.
+//! A large item gets its own packs, and small items share one. A pack exists for the cluster once its note is
+//! committed, so a crash wastes one pack.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -23,22 +24,22 @@ use crate::{
     site::{DAY_MS, IDLE, Job, Share, Site, Stop, is_held},
 };
 
-/// An item of this size shares no pack, so that its room is free when it is disposed of.
+/// An item of this size shares no pack, so that its disposal frees its space.
 const LARGE_BYTES: u64 = 32 << 20;
-/// A pack of small items is full with so many bytes, or so many items.
+/// A pack of small items is full at this many bytes or items.
 const SHARED_BYTES: u64 = 128 << 20;
 const SHARED_ITEMS: usize = 500;
 /// A gibibyte.
 const PACK_CHUNKS_MAX: usize = 256;
-/// Entries of the queue that one step looks at.
+/// Queue entries that one step scans.
 const LOOKED_MAX: usize = 4 * limits::PAGE_ROWS_MAX;
 const READ_AHEAD: usize = 2;
-/// An item that could not be read is left alone for this long.
+/// Backoff for an item that could not be read.
 const REST: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(crate) struct Copier {
-    /// Where the search for held items goes on.
+    /// The cursor of the search for items under a hold.
     held_after: Option<Vec<u8>>,
     resting: BTreeMap<ItemId, Instant>,
 }
@@ -90,7 +91,7 @@ impl Job for Copier {
             site.pace(share, chunk.plain_bytes, began).await;
             began = Instant::now();
         }
-        // An item may have become a secret meanwhile. A pack that is not finished is not locked, and goes.
+        // An item may have been withheld as a secret meanwhile. An unfinished pack is not locked, and is discarded.
         let rows = site.host.catalog.read().await?;
         for item in &items {
             if COPIES.read(&*rows, &(site.id, *item))?.is_some_and(|row| row.state == CopyState::Withheld) {
@@ -108,7 +109,7 @@ impl Job for Copier {
 }
 
 impl Copier {
-    /// The items of the next pack; none where it is worth waiting for more.
+    /// The items of the next pack. Empty if it is worth waiting for more.
     fn choose(&mut self, site: &Site, rows: &dyn Rows, share: Share) -> Result<Vec<Queued>, Stop> {
         let (first, _) = self.page(site, rows, share, None)?;
         let (large, small): (Vec<_>, Vec<_>) = first.iter().partition(|(_, row)| row.size_bytes >= LARGE_BYTES);
@@ -131,7 +132,7 @@ impl Copier {
         Ok(one_pack(first.into_iter().filter(|(_, row)| is_small_due || row.size_bytes >= LARGE_BYTES).collect()))
     }
 
-    /// This node's items in a stretch of the queue, and where the next stretch begins.
+    /// This node's items in one page of the queue, and the cursor for the next page.
     fn page(
         &self,
         site: &Site,
@@ -165,7 +166,7 @@ fn one_pack(mut queued: Vec<Queued>) -> Vec<Queued> {
     queued.into_iter().filter(|(_, row)| row.size_bytes < LARGE_BYTES).take_while(fits).take(SHARED_ITEMS).collect()
 }
 
-/// The ciphertext and the tag. It is a task of its own, so that its deadlines do not run out while the target is slow.
+/// Reads a chunk's ciphertext and tag. It runs as its own task, so that a slow target does not make it time out.
 fn read(site: &Site, chunk: StoredChunk) -> impl Future<Output = (StoredChunk, Option<[Bytes; 2]>)> + use<> {
     let (mut task, engine, asked) = (JoinSet::new(), site.host.engine.clone(), chunk.clone());
     task.spawn(async move { engine.sealed(&asked).await.ok() });

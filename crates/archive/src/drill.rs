@@ -1,4 +1,4 @@
-//! Checks, from restored metadata, that an archive would give its items back. It only ever reads the archive.
+//! Checks, from restored metadata, that an archive's items can be recovered. It only reads the archive.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ use crate::{
     targets::{self, Source},
 };
 
-/// Items that a report names.
+/// The most items that a report lists.
 const NAMED_MAX: usize = 1000;
 
 pub struct Drill<'a> {
@@ -30,7 +30,7 @@ pub struct Drill<'a> {
     pub archive: RecordSeq,
     pub head: &'a Head,
     pub kek: &'a KeyEncryptionKey,
-    /// Whether the next item is read.
+    /// Decides whether the next item is sampled.
     pub takes: &'a mut dyn FnMut() -> bool,
 }
 
@@ -46,7 +46,7 @@ pub struct Findings {
 
 impl Drill<'_> {
     /// # Errors
-    /// Where the target does not answer. What it lacks, or keeps in cold storage, is a finding.
+    /// If the target does not answer. An object that is missing or in cold storage is a finding instead.
     pub async fn run(mut self, rows: &dyn Rows) -> Result<Findings, Refusal> {
         self.check(rows).await.map_err(|Stop(refusal)| refusal)
     }
@@ -76,7 +76,7 @@ impl Drill<'_> {
         }
     }
 
-    /// Whether the packs and the key give the bytes that were sealed.
+    /// Whether the packs decrypt, with the item's key, to the original that was sealed.
     async fn comes_back(
         &self,
         rows: &dyn Rows,
@@ -99,10 +99,10 @@ impl Drill<'_> {
     }
 }
 
-/// Counts the items that need a pack which the place does not list, as in a copy that was interrupted. It reads no pack.
+/// Counts the items that need a pack which the target does not list, as after an interrupted copy. It reads no pack.
 ///
 /// # Errors
-/// Where the target does not answer.
+/// If the target does not answer.
 pub async fn absent(target: &dyn Source, archive: RecordSeq, rows: &dyn Rows) -> Result<usize, Refusal> {
     let count = async {
         let (names, mut items) = (names_of(rows, archive)?, BTreeSet::new());

@@ -1,10 +1,11 @@
-//! The histories of a cluster. Each restore begins one, and every head's name says which wrote it and how far it was.
+//! The histories of a cluster. Each restore starts a new one. A head's name gives its history and its record count.
 //!
 //! ```text
 //!  first ──●──────●──────●      left behind: it has records that the restored state lacked
 //!          └─ 5c1e… ──●──●      descends from the first head only
 //! ```
-//! Names decide, because a head under a later key cannot be opened. A forged name can hold deletions up, and never cause one.
+//! Only names are compared, because a head under a later key cannot be decrypted. A forged name can delay deletions,
+//! but never cause one.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -22,7 +23,7 @@ const TAG_DIGITS: usize = 12;
 pub struct History {
     /// The first Raft term after its restore; 0 for the first history.
     pub term: u64,
-    /// Tells two restores of one state apart. Empty for the first history, and in the names that f714812 wrote.
+    /// Tells two restores of one state apart. Empty for the first history, and in names from release f714812.
     pub tag: String,
 }
 
@@ -34,7 +35,7 @@ pub struct Position {
     pub at: UnixMillis,
 }
 
-/// What the name of a head says.
+/// The parsed name of a head.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HeadName {
     pub position: Position,
@@ -43,18 +44,18 @@ pub struct HeadName {
     pub archive: RecordSeq,
 }
 
-/// The histories that a state descends from, its own first, each with the number of records that it has of them.
+/// The histories that a state descends from, its own first, each with the number of records that it shares with them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Lineage(Vec<(History, u64)>);
 
 impl History {
-    /// Whether a name means this history.
+    /// Whether `named`, which was parsed from a name and may lack the tag, is this history.
     #[must_use]
     pub fn is(&self, named: &Self) -> bool {
         self.term == named.term && (named.tag.is_empty() || self.tag == named.tag)
     }
 
-    /// How the names of its heads and parts end.
+    /// The suffix of the names of its heads and parts.
     pub(crate) fn suffix(&self) -> String {
         if self.tag.is_empty() { String::new() } else { format!("-{}", self.tag) }
     }
@@ -110,7 +111,7 @@ impl Lineage {
         self.0.iter().any(|(history, records)| history.is(&state.history) && state.records <= *records)
     }
 
-    /// The newest state of each history among these that it does not descend from.
+    /// The forks among `states`: for each history, the newest state that this lineage does not descend from.
     pub(crate) fn forks(&self, states: impl Iterator<Item = Position>) -> BTreeMap<String, Tip> {
         let mut states: Vec<_> = states.filter(|state| !self.descends_from(state)).collect();
         states.sort();

@@ -3,7 +3,7 @@
 //! ```text
 //!  heads/ID-…   the list of everything else in meta/      locked for the key lock
 //!  meta/ID-…    tables of the metadata, and indexes       locked while the newest head lists them
-//!  packs/ID/…   sealed chunks, and nothing else           locked while an item in them is kept
+//!  packs/ID/…   encrypted chunks, and nothing else        locked while an item in them is kept
 //!  tools/…      recover.py, and that description          locked as the heads are
 //! ```
 
@@ -36,7 +36,7 @@ pub const FORMAT: &str = "strongroom-archive/1";
 /// In a folder that [`download`] has filled, the file with [`Head::contents`]. Each table has its id as its name.
 pub const CONTENTS: &str = "contents";
 
-/// Ends the id of a second copy.
+/// The suffix of a second copy's id.
 pub(crate) const SPARE: &str = "+spare";
 const HEAD_BYTES_MAX: usize = 256 << 20;
 const RANGE_BYTES: usize = 8 << 20;
@@ -45,24 +45,24 @@ const RANGE_BYTES: usize = 8 << 20;
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Head {
     pub format: String,
-    /// Of its own object, so that an old head cannot pass for a newer one.
+    /// The name of its own object, so that an old head cannot pass for a newer one.
     pub name: String,
     pub at_unix_ms: i64,
     pub records: u64,
     /// The genesis file, in hex.
     pub genesis: String,
-    /// The certificates of the authorities of people.
+    /// The certificates of the client CAs.
     pub client_ca: String,
-    /// What a backup's head holds, in hex.
+    /// The contents of a backup's head, in hex.
     pub contents: String,
     pub tables: Vec<Part>,
     pub indexes: Vec<Part>,
-    /// A second copy of each table and index. Heads of f714812 lack this and what follows.
+    /// A second copy of each table and index. Heads from release f714812 lack this field and the following ones.
     #[serde(default)]
     pub spares: Vec<Part>,
     #[serde(default)]
     pub lineage: Lineage,
-    /// Of the ledger at `records`, in hex.
+    /// The ledger's root at `records`, in hex.
     pub root: Option<String>,
     pub items: Option<u64>,
 }
@@ -83,19 +83,19 @@ impl Head {
 /// An object below `meta/`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Part {
-    /// Parts with the same id hold the same.
+    /// Parts with the same id have the same content.
     pub id: String,
-    /// Of the archive when it was written.
+    /// The archive's count of metadata rewrites when this part was written.
     pub rewrites: u64,
     #[serde(flatten)]
     pub object: Object,
     pub size_bytes: u64,
-    /// Of the stored bytes.
+    /// The digest of the stored bytes.
     pub blake3: String,
     pub locked_until_unix_ms: i64,
 }
 
-/// What every name of one archive of one cluster holds, so that several can share a place.
+/// Builds object names. Each holds the ids of the cluster and the archive, so that several archives can share a target.
 #[derive(Clone)]
 pub(crate) struct Names(String);
 
@@ -123,19 +123,19 @@ impl Names {
         )
     }
 
-    /// A part that holds no key which was taken out before the record `clean` of this history.
+    /// The name of a part that holds no key which was deleted before the record `clean` of this history.
     pub(crate) fn part(&self, history: &History, clean: RecordSeq, random: [u8; 12]) -> String {
         format!("{}{}-{}{}", self.parts(), clean.0, hex::encode(random), history.suffix())
     }
 
-    /// The `clean` in the name of a part. That of another history counts other records, and promises nothing.
+    /// Parses `clean` from a part's name. Returns 0 for another history, whose record numbers mean nothing here.
     pub(crate) fn clean_of(&self, history: &History, name: &str) -> RecordSeq {
         let mut words = name.strip_prefix(&self.parts()).unwrap_or_default().split('-');
         let number = words.next().and_then(|clean| clean.parse().ok());
         RecordSeq(number.filter(|_| words.nth(1).unwrap_or_default() == history.tag).unwrap_or(0))
     }
 
-    /// The chunk at one of its places, verified by its name; none where it is missing or changed.
+    /// Reads a chunk from one extent, and verifies it against its name. None if it is missing or changed.
     pub(crate) async fn read(
         &self,
         target: &dyn Source,
@@ -170,10 +170,10 @@ pub async fn heads(target: &dyn Source, start: &str) -> Result<Vec<(HeadName, (O
     Ok(heads)
 }
 
-/// Refuses to move an archive to a place that lacks it, and to take one that has moved for another.
+/// Refuses to move an archive to a place that lacks its heads, and to add a moved archive as a new one.
 ///
 /// # Errors
-/// Those of the target too.
+/// Also if the target fails.
 pub async fn check_place(
     target: &dyn Target,
     cluster: ClusterId,
@@ -203,7 +203,7 @@ pub async fn check_place(
     Ok(())
 }
 
-/// None where it is not a head of this name under this key.
+/// Reads and decrypts a head. None unless the object is a head with this name, encrypted under this key.
 pub async fn open_head(
     target: &dyn Source,
     key: &BackupKey,
@@ -217,7 +217,7 @@ pub async fn open_head(
     Ok(head.filter(|head| head.format == FORMAT && head.name == object.name))
 }
 
-/// Reads a part range by range, and answers whether it is the one that its head names.
+/// Reads a part range by range, and returns whether it matches the digest in its head.
 pub(crate) async fn read_part(
     target: &dyn Source,
     part: &Part,
@@ -237,7 +237,7 @@ pub(crate) async fn read_part(
 /// Writes the tables of a head into a folder, as they are: encrypted. `progress` gets the size of each range.
 ///
 /// # Errors
-/// Those of the target and the folder, and where both copies of a table are missing or changed.
+/// If the target or the folder fails, or both copies of a table are missing or changed.
 pub async fn download(target: &dyn Source, head: &Head, folder: &Path, progress: impl Fn(u64)) -> Result<(), Refusal> {
     let unwritten = |error: std::io::Error| {
         trouble(msg!("path-write-failed", path = folder).because(Message::of_error(&error)), Message::none())

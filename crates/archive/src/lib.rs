@@ -1,6 +1,8 @@
-//! Off-site archives: what nodes write there, keep locked, read back and recover from (`docs/dev/design/archive.md`).
+//! Off-site archives: nodes write them, keep them locked, read them back and recover from them
+//! (`docs/dev/design/archive.md`).
 //!
-//! Rows change only through `custody::archive::notes`, after the target has confirmed. Nothing here is on the path of an upload.
+//! Rows change only through `custody::archive::notes`, after the target has confirmed. Nothing here is on the path of
+//! an upload.
 
 mod copy;
 pub mod drill;

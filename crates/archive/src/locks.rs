@@ -1,6 +1,6 @@
-//! Goes round the packs: extends their locks as retention asks, and deletes those that no item needs.
+//! Cycles through the packs: extends their locks as retention requires, and deletes the packs that no item needs.
 //!
-//! A pack is locked for as long as any item in it is in the catalogue, because only a disposal ends the duty to keep it.
+//! A pack stays locked while any of its items is in the catalogue, because only a disposal ends the duty to keep it.
 
 use std::{sync::Arc, time::Duration};
 
@@ -22,12 +22,12 @@ use strongroom_types::{
 
 use crate::site::{DAY_MS, FAILURES_MAX, Job, Share, Site, Stop};
 
-/// The lock runs this far ahead of an item whose retention has ended, and of one whose retention has no end.
+/// How far ahead a pack is locked for an item whose retention has ended, and for one whose retention has no end.
 const AHEAD_MS: i64 = 30 * DAY_MS;
 const AHEAD_OPEN_MS: i64 = 2 * 365 * DAY_MS;
 /// Nobody can shorten a lock, so a mistaken extension must not cost a century of storage.
 pub(crate) const AHEAD_MS_MAX: i64 = 10 * 365 * DAY_MS;
-/// Between two pages.
+/// The longest pause between two pages.
 const PAUSE_MS_MAX: i64 = 10_000;
 
 #[derive(Default)]
@@ -35,7 +35,7 @@ pub(crate) struct Locker {
     after: Option<Vec<u8>>,
 }
 
-/// The lock of a pack.
+/// The lock that a pack should have.
 pub(crate) struct Wanted {
     pub(crate) until: UnixMillis,
     /// A lock that ends before this is extended.
@@ -99,7 +99,7 @@ impl Job for Locker {
         if !locked.is_empty() {
             site.note(Note::Locked(locked)).await?;
         }
-        // The newest head may need them still, or another history.
+        // The newest head, or another history, may still need these packs.
         if !unneeded.is_empty() && (!site.rows()?.1.unsent.is_empty() || !crate::prune::survey(site).await?.is_alone) {
             unneeded.clear();
         }
@@ -131,7 +131,7 @@ pub(crate) async fn missing(site: &Site, pack: &PackRow) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The items of a pack, without those that are known to be damaged there.
+/// The items of a pack, except those whose copy in it is known to be damaged.
 pub(crate) fn items_in(site: &Site, pack: &PackRow) -> Result<Vec<ItemId>, Stop> {
     let mut items = Vec::new();
     for item in &pack.items {

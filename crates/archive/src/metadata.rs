@@ -1,6 +1,6 @@
 //! Writes the metadata to an archive, and keeps its newest state locked.
 //!
-//! States share their parts, so one bad sector would spoil all of them. Every part and every head is therefore written twice.
+//! States share their parts, so one bad sector would spoil them all. Every part and head is therefore written twice.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -44,9 +44,10 @@ use crate::{
     voter::Tables,
 };
 
-/// A head under way keeps this replica from erasing keys, so it gives way. But not for good, because locks have to be extended.
+/// Writing a head keeps this replica from erasing keys, so it yields to an erasure. It yields only this long, because
+/// locks have to be extended.
 const GIVE_WAY_MAX: Duration = Duration::from_secs(600);
-/// The same for a head with an urgent decision. A small catalogue is compacted by then.
+/// The same limit for a head with an urgent decision. A small catalogue is compacted by then.
 const URGENT_WAIT_MAX: Duration = Duration::from_secs(10);
 const TOOLS: [(&str, &str); 2] = [
     ("recover.py", include_str!("../../../docs/formats/recover.py")),
@@ -55,44 +56,44 @@ const TOOLS: [(&str, &str); 2] = [
 
 #[derive(Default)]
 pub(crate) struct Writer {
-    /// Parts that the archive has confirmed, by id; none before the newest head was read.
+    /// Parts that the archive has confirmed, by id. None until the newest head has been read.
     parts: Option<BTreeMap<String, Part>>,
     pruner: Pruner,
     /// Since when an urgent decision has waited.
     urgent_since: Option<Instant>,
-    /// No head goes out of turn before then, so that those take a quarter of the time at most.
+    /// No urgent head is written before then, so that urgent heads take at most a quarter of the time.
     rests_until: Option<Instant>,
-    /// What the last head was of, and when it was done.
+    /// The state of the last head, and when it was finished.
     last: Option<(State, Instant)>,
-    /// The last copy that this writer has left a record after.
+    /// The number of the newest copy that this writer has covered with a ledger record.
     recorded_copy: u64,
-    /// When the place was last compared with the rows.
+    /// When the target was last compared with the rows.
     stock_taken_at: Option<Instant>,
     /// Whether this replica is known to have compacted the keys of disposals that it had no part in.
     is_compacted: bool,
-    /// The erasure that this replica works at, and since when.
+    /// The erasure that is pending on this replica, and since when.
     erasing: Option<(RecordSeq, Instant)>,
 }
 
-/// What makes a new head worth writing.
+/// A change in any of these fields makes a new head worth writing.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct State {
     records: u64,
     last_copy: u64,
     rewrites: u64,
-    /// This replica holds no key that was taken out before this record.
+    /// This replica holds no key that was deleted before this record.
     clean: RecordSeq,
 }
 
-/// One head under way.
+/// The writing of one head.
 struct Round<'a> {
     site: &'a Arc<Site>,
     share: Share,
     state: State,
     history: &'a History,
-    /// Every part is locked until then.
+    /// Every part must be locked at least until then.
     least: UnixMillis,
-    /// And a new lock runs until then, so that the next heads need not extend it.
+    /// A new lock runs until then, so that the next heads need not extend it.
     until: UnixMillis,
     known: &'a mut BTreeMap<String, Part>,
 }
@@ -102,7 +103,7 @@ impl Job for Writer {
     async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop> {
         let (state, row) = site.rows().and_then(|(rows, row)| Ok((self.state(site, &*rows, &row)?, row)))?;
         let waited_ms = |at: Instant| i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX);
-        // A head does this too. Without one for so long, nothing else would notice an older copy.
+        // Writing a head runs this check too. Between heads, nothing else would notice a rolled-back archive.
         if self.stock_taken_at.is_some_and(|at| waited_ms(at) >= 2 * site.settings.every_ms) {
             self.take_stock(site, &row).await?;
         }
@@ -151,7 +152,8 @@ fn gives_way(site: &Site, erasing: &mut Option<(RecordSeq, Instant)>) -> bool {
 
 impl Writer {
     fn state(&self, site: &Site, rows: &dyn Rows, row: &ArchiveRow) -> Result<State, Stop> {
-        // The tables hold a deleted key until this replica has compacted them. Nobody asks that of one that was closed as lost.
+        // The tables hold a deleted key until this replica has compacted them. A replica that was closed as lost is
+        // never asked to.
         let is_asked = erasure::LOST.read(rows, &Keeper::Replica(site.host.node))?.is_none();
         let records = tree::size(rows)?;
         let clean = if self.is_compacted && is_asked {
@@ -162,12 +164,12 @@ impl Writer {
         Ok(State { records, last_copy: row.counts.last_copy, rewrites: row.rewrites, clean })
     }
 
-    /// Where the place lacks the newest state, this forgets what was written, so that a whole new one is due.
+    /// If the target lacks the newest state, forgets the written parts, so that a complete new state is due.
     async fn take_stock(&mut self, site: &Site, row: &ArchiveRow) -> Result<(), Stop> {
         match stock::take(site, row).await {
             Ok(true) => {}
             Ok(false) => (self.parts, self.last) = (None, None),
-            // Whoever has the credentials can make a listing too long. The locks must be extended all the same.
+            // Anybody with the credentials can make a listing too long. The locks must be extended regardless.
             Err(Stop(refusal)) if refusal == targets::too_many() => {}
             Err(stop) => return Err(stop),
         }
@@ -184,7 +186,7 @@ impl Writer {
                 Err(Stop(refusal)) if refusal == targets::too_many() => None,
                 newest => newest?,
             };
-            // A further head would hide the one that shows it.
+            // If our ledger does not continue the newest head's, a new head would hide the one that shows this.
             let rows = site.host.catalog.read().await?;
             if let Some(head) = newest.as_ref().filter(|head| !head.is_continued_by(&*rows)) {
                 return Err(trouble(
@@ -197,7 +199,7 @@ impl Writer {
                 Some(newest.iter().flat_map(Head::parts).map(|part| (part.id.clone(), part.clone())).collect());
         }
         site.host.catalog.read().await?;
-        // A state that lacks these copies must have fewer records than this head, or a restore of it would prune this one.
+        // A state without these copies must have fewer records than this head, or its restore would prune this head.
         let (copied, claimed) =
             site.rows().map(|(_, row)| (row.counts.last_copy, row.head.map_or(0, |head| head.last_copy)))?;
         if copied > claimed.max(self.recorded_copy) && site.knows_histories()? {
@@ -251,13 +253,13 @@ impl Writer {
         site.note(Note::Head(archive::Head { at, records, last_copy, covers, locked_until: least })).await?;
         self.parts = Some(head.parts().map(|part| (part.id.clone(), part.clone())).collect());
         (self.last, self.urgent_since) = (Some((state, Instant::now())), None);
-        // Its own trouble, because another voter that took over would meet the same.
+        // Pruning reports its failures separately, because another voter that took over would meet them too.
         let pruned = self.pruner.prune(site, &needed, (&history, state.clean)).await;
         site.report(Work::Prune, pruned.and(carry_tools(site).await).err()).await
     }
 }
 
-/// Keeps in the archive what reads it without this program.
+/// Keeps the recovery script and the format description in the archive, so that it can be read without this program.
 async fn carry_tools(site: &Site) -> Result<(), Stop> {
     let until = site.now().plus_ms(site.settings.key_lock_ms);
     for (name, text) in TOOLS {
@@ -285,12 +287,12 @@ async fn carry_tools(site: &Site) -> Result<(), Stop> {
 }
 
 impl Round<'_> {
-    /// A bucket refuses a lock that has ended, which a short one may have during a long round.
+    /// Moves `until` forward if needed: a bucket refuses a lock in the past, and a short one can expire mid-round.
     fn fresh(&self, until: UnixMillis) -> UnixMillis {
         until.max(self.site.now().plus_ms(self.site.settings.key_lock_ms))
     }
 
-    /// Refuses a head of which a part has gone meanwhile, and locks those again that a long round has left short.
+    /// Fails if a part of the head has vanished meanwhile, and extends the locks that a long round has run down.
     async fn confirm(&mut self, lists: [&mut Vec<Part>; 3]) -> Result<(), Stop> {
         let (site, mut is_whole) = (self.site, true);
         let listed = site.target.list(&site.names.parts()).await.ok().map(BTreeSet::from_iter);
@@ -346,7 +348,8 @@ impl Round<'_> {
         }
     }
 
-    /// The part of this id, locked for long enough. Where the archive lacks it, `fill` sends its bytes, and may block.
+    /// Returns the part with this id, locked for long enough. If the archive lacks it, `fill` sends its bytes, and may
+    /// block.
     async fn part(
         &mut self,
         id: String,
@@ -387,7 +390,7 @@ impl Round<'_> {
     }
 }
 
-/// The newest head of this cluster's own history that the key in force opens.
+/// The newest head of this cluster's own history that the key in force decrypts.
 pub(crate) async fn newest_head(site: &Site) -> Result<Option<Head>, Stop> {
     let (key, own) = (site.host.voter.backup_key()?, Lineage::read(&*site.rows()?.0)?.own());
     let mut heads = layout::heads(&*site.target, &site.names.heads()).await?;
@@ -399,7 +402,7 @@ pub(crate) async fn newest_head(site: &Site) -> Result<Option<Head>, Stop> {
             Ok(None) => {}
             Err(refusal) => failures.push(refusal),
         }
-        // Two are the copies of one state.
+        // Each state has two heads, so stop after two failures.
         if failures.len() > 1 {
             break;
         }

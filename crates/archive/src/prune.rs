@@ -1,7 +1,7 @@
 //! Deletes older states of the metadata when their locks end, unless another history may need them.
 //!
-//! Item keys are only in those, never in a pack. So a key has left the archive once every part that may hold it is deleted, and an
-//! erasure is reported only after a listing has shown that.
+//! Item keys are only in those states, never in a pack. So a key has left the archive once every part that may hold it
+//! is deleted. An erasure is reported only after a listing has shown that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,18 +24,18 @@ use crate::{
 pub(crate) struct Pruner {
     /// For parts that a head of ours has listed, the `clean` of the last such head.
     clean: BTreeMap<String, RecordSeq>,
-    /// The locks of objects that wait for their deletion.
+    /// Cached lock expiry times of the objects that await deletion.
     locks: BTreeMap<Object, UnixMillis>,
-    /// Whether heads out of turn could make a listing too long.
+    /// Whether extra, urgent heads could make a listing too long.
     pub(crate) is_crowded: bool,
 }
 
 /// The heads in an archive.
 pub(crate) struct Survey {
     heads: Vec<Object>,
-    /// Those of histories that legal and the head have given up.
+    /// The heads of histories that the legal office and the agency's head have discarded.
     discarded: Vec<Object>,
-    /// Whether this cluster descends from all others.
+    /// Whether this cluster descends from every head that is not discarded, and no fork is still open.
     pub(crate) is_alone: bool,
 }
 
@@ -69,7 +69,8 @@ pub(crate) async fn survey(site: &Site) -> Result<Survey, Stop> {
 }
 
 impl Pruner {
-    /// Deletes all but what the newest head has `needed`, and reports the erasures that this completes.
+    /// Deletes every unlocked head and part that is not `needed` by the newest head, and reports the erasures that this
+    /// completes.
     pub(crate) async fn prune(
         &mut self,
         site: &Site,
@@ -77,7 +78,7 @@ impl Pruner {
         (history, mut clean): (&History, RecordSeq),
     ) -> Result<(), Stop> {
         self.clean.extend(needed.iter().map(|name| (name.clone(), clean)));
-        // Parts first: one that another history writes meanwhile is then either unlisted, or locked.
+        // List the parts first: a part that another history writes meanwhile is then either unlisted or locked.
         let (parts, survey) = (site.target.list(&site.names.parts()).await?, survey(site).await?);
         self.is_crowded = parts.len() > LISTED_MAX / 4 * 3;
         let listed: Vec<_> = survey.heads.into_iter().chain(parts.into_iter().map(|(object, _)| object)).collect();
@@ -88,7 +89,7 @@ impl Pruner {
         }
         self.clean.retain(|name, _| names.contains(name));
         self.locks.retain(|object, _| names.contains(&object.name));
-        // After a restore, people first make sure that it was the right one.
+        // Delete nothing after a restore until people have confirmed that it was the right one.
         if freeze::in_force(&*site.rows()?.0)?.is_some() {
             return Ok(());
         }
@@ -118,7 +119,8 @@ impl Pruner {
         Ok(())
     }
 
-    /// Whether an object is deleted now. One that has vanished counts only once a listing lacks it.
+    /// Deletes an object if its lock has ended, and returns whether it did. An object that has vanished counts as
+    /// deleted only once a listing lacks it.
     async fn delete(&mut self, site: &Site, object: &Object) -> Result<bool, Stop> {
         let until = match self.locks.get(object) {
             Some(until) if *until >= site.now() => return Ok(false),

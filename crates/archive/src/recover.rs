@@ -1,4 +1,4 @@
-//! Stores the chunks of lost items again out of an archive, held items first. This needs no key, and nobody's hand.
+//! Recovers the chunks of lost items from an archive, items under a hold first. This needs no key and no operator.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,14 +21,14 @@ use tokio::time::Instant;
 use crate::site::{IDLE, Job, Share, Site, Stop, is_held};
 
 const ITEMS_AT_ONCE: usize = 3;
-/// Looking through the losses takes at most one part in so many of the time.
+/// Scanning the losses takes at most 1/`LOOK_PARTS` of the time.
 const LOOK_PARTS: u32 = 10;
 /// Other items are recovered for at least this long before held ones are looked for again.
 const ROUND_MIN: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(crate) struct Recoverer {
-    /// Where the items without a hold go on.
+    /// The cursor for the items without a hold.
     after: Option<Vec<u8>>,
     /// The first failure of this step.
     failed: Option<Stop>,
@@ -78,7 +78,7 @@ enum Order {
     Rest,
 }
 
-/// This node's items in the next page of losses. `after` is none again behind the last page.
+/// This node's items in the next page of losses. Resets `after` to none after the last page.
 fn page(site: &Site, share: Share, after: &mut Option<Vec<u8>>, order: Order) -> Result<Vec<ItemId>, Stop> {
     const PAGE: usize = limits::PAGE_ROWS_MAX / 10;
     let (snapshot, _) = site.rows()?;
@@ -91,7 +91,7 @@ fn page(site: &Site, share: Share, after: &mut Option<Vec<u8>>, order: Order) ->
         if ITEMS.read(rows, &loss.item)?.is_some_and(|item| item.was_erased()) {
             continue;
         }
-        // The first archive that has it and is in no trouble does it.
+        // The item is recovered from the first archive that has it and reports no recovery failure.
         for archive in &register.archives {
             let has_it = COPIES.read(rows, &(archive.id, loss.item))?.is_some_and(|copy| covers(&copy, loss));
             if has_it && archive.id == site.id && is_held(rows, &keepers, loss.item)? == (order == Order::Held) {
@@ -107,7 +107,7 @@ fn page(site: &Site, share: Share, after: &mut Option<Vec<u8>>, order: Order) ->
 
 fn covers(copy: &CopyRow, loss: &LossRow) -> bool {
     let is_there = |end: u64| copy.places(end.saturating_sub(1) / limits::CHUNK_BYTES as u64).next().is_some();
-    // A damaged copy is tried until people give the item up: it may only be incomplete so far.
+    // A damaged copy is tried until the item is written off: it may only be incomplete so far.
     (copy.suspect.is_empty() || !loss.is_written_off())
         && loss.chunks.byte_ranges(copy.size_bytes).all(|(_, end)| is_there(end))
 }

@@ -1,7 +1,8 @@
-//! Starts the jobs of each archive that this node works for, shares them out, and reports their troubles.
+//! Starts the jobs of each archive that this node serves, partitions their work among nodes, and reports their
+//! failures.
 //!
-//! No node hands out work. Each reckons its share from the nodes that answer and have no trouble with that job. Where two reckon
-//! differently for a while, something is written twice, and nothing is lost.
+//! There is no coordinator. Each node computes its share from the nodes that are reachable and report no failure of
+//! that job. If two nodes disagree for a while, some data is written twice, and nothing is lost.
 
 use std::{
     sync::{Arc, Weak},
@@ -32,14 +33,15 @@ use crate::{
     voter::Voter,
 };
 
-/// Pauses after failures double up to this.
+/// The limit of the exponential backoff after failures.
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
-/// The cluster's own troubles pass, and the status shows them. One that lasts this long is this node's.
+/// A missing leader is usually transient, and the cluster's status shows it. After this long it is reported as this
+/// node's failure.
 const NO_LEADER_MAX: Duration = Duration::from_secs(180);
-/// A read waits so long for each archive.
+/// Timeout for reading a chunk from one archive.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
-/// A read waits so long for its turn behind other reads.
+/// How long a read may queue behind other reads.
 const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 
 type Open = dyn Fn(ArchiveSettings) -> BoxFuture<'static, Result<Arc<dyn Target>, Refusal>> + Send + Sync;
@@ -48,7 +50,7 @@ type Open = dyn Fn(ArchiveSettings) -> BoxFuture<'static, Result<Arc<dyn Target>
 pub struct Host {
     pub node: NodeId,
     pub genesis: Genesis,
-    /// The certificates of the authorities of people, in PEM.
+    /// The certificates of the client CAs, in PEM.
     pub client_ca: String,
     pub engine: Engine,
     pub catalog: Arc<dyn Catalog>,
@@ -56,7 +58,7 @@ pub struct Host {
     /// [`crate::targets::open`], outside tests.
     pub open: Box<Open>,
     pub system: System,
-    /// The nodes that answer, by id; none until this node trusts its own metadata.
+    /// The reachable nodes, by id. Empty until this node trusts its own metadata.
     pub members: Box<dyn Fn() -> Vec<Member> + Send + Sync>,
 }
 
@@ -66,7 +68,7 @@ pub struct Member {
     pub votes: bool,
 }
 
-/// The archives that this node works for. Whoever asks first opens them, so a read never waits for the jobs to start.
+/// The archives that this node serves. They are opened on first use, so a read never waits for the jobs to start.
 struct Sites {
     host: Arc<Host>,
     opened: Mutex<Arc<Opened>>,
@@ -78,14 +80,14 @@ struct Opened {
     sites: Vec<Arc<Site>>,
 }
 
-/// Any archive, for reads. It does not keep the engine alive that holds it.
+/// Reads a chunk from any archive. The reference is weak, because the engine holds this and would never be dropped.
 struct Any {
     sites: Weak<Sites>,
-    /// Each read holds a chunk's permit of the engine, and an archive that hangs must leave some to uploads.
+    /// Each read holds one of the engine's chunk permits, and a hung archive must leave some for uploads.
     reads: Semaphore,
 }
 
-/// Works until it is dropped.
+/// Runs the jobs until the future is dropped.
 pub async fn run(host: Host) {
     let sites = Arc::new(Sites { host: Arc::new(host), opened: Mutex::default() });
     sites.host.engine.fall_back_on(Arc::new(Any {
@@ -111,7 +113,7 @@ pub async fn run(host: Host) {
 }
 
 impl Sites {
-    /// As this node's rows have them now.
+    /// The archives that the local replica lists now, reopened if they have changed.
     async fn current(&self) -> Arc<Opened> {
         let (host, mut opened) = (&self.host, self.opened.lock().await);
         let Some(register) = host.catalog.read_here().ok().and_then(|rows| Register::read(&*rows).ok()) else {
@@ -150,7 +152,7 @@ async fn work(site: Arc<Site>, work: Work, mut job: Box<dyn Job>) {
         let pause = match outcome {
             Ok(pause) => {
                 (backoff, well_at) = (IDLE, Instant::now());
-                // The next step says it again.
+                // If the report fails, the next step repeats it.
                 let _ = site.report(work, None).await;
                 pause
             }
@@ -165,7 +167,7 @@ async fn work(site: Arc<Site>, work: Work, mut job: Box<dyn Job>) {
     }
 }
 
-/// A node in trouble goes on trying a share, while the others do its work too.
+/// This node's share of a job. A failing node keeps retrying a share, while the others cover its work too.
 fn share(row: &ArchiveRow, work: Work, own: NodeId, members: &[Member]) -> Option<Share> {
     let is_able = |member: &&Member| {
         let is_well = member.node == own || !row.troubles.contains_key(&(member.node, work));
@@ -174,7 +176,7 @@ fn share(row: &ArchiveRow, work: Work, own: NodeId, members: &[Member]) -> Optio
     let able: Vec<_> = members.iter().filter(is_able).map(|member| member.node).collect();
     let index = able.iter().position(|node| *node == own)? as u64;
     match work {
-        // The first head shows where the archive is.
+        // Other jobs wait for the first head, which marks the target as this archive.
         _ if work != Work::Metadata && row.head.is_none() => None,
         Work::Copy | Work::Recover => Some(Share { index, count: able.len() as u64 }),
         // Always the same node, because another voter's tables are all new.

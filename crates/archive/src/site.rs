@@ -1,4 +1,4 @@
-//! One archive as this node works for it, and what all its jobs share.
+//! One archive as this node serves it, and the state that its jobs share.
 
 use std::{sync::Arc, time::Duration};
 
@@ -45,19 +45,19 @@ pub(crate) struct Share {
     pub(crate) count: u64,
 }
 
-/// Why a step ended.
+/// The error that ended a step.
 pub(crate) struct Stop(pub(crate) Refusal);
 
 /// A job for one archive.
 #[async_trait]
 pub(crate) trait Job: Send {
-    /// Does some work, and answers how long to pause.
+    /// Does some work, and returns how long to pause.
     async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop>;
 }
 
-/// Objects of one step that may fail before it ends. One bad object must not stop the work on those behind it.
+/// A step ends after this many objects have failed. One bad object must not block those after it.
 pub(crate) const FAILURES_MAX: usize = 10;
-/// Between two looks for work.
+/// The polling interval of an idle job.
 pub(crate) const IDLE: Duration = Duration::from_secs(1);
 
 impl From<Refusal> for Stop {
@@ -79,15 +79,15 @@ impl Share {
 }
 
 impl Site {
-    /// The rows as this node has them, and the archive's own.
+    /// A snapshot of the local replica, and this archive's row in it.
     pub(crate) fn rows(&self) -> Result<(Snapshot, ArchiveRow), Stop> {
         let rows = self.host.catalog.read_here()?;
         let row = Register::read(&*rows)?.by_id(self.id)?.clone();
         Ok((rows, row))
     }
 
-    /// The time as locks count. A bucket refuses a clock that is wrong. A folder cannot, so clocks that have jumped ahead would
-    /// end all its locks and set new ones for years: it goes by the time that the voters have measured then.
+    /// The time for locks. A bucket rejects a wrong clock, but a folder cannot: a clock that has jumped ahead would end
+    /// all its locks and set new ones for years. After such a jump, a folder uses the time that the voters measured.
     pub(crate) fn now(&self) -> UnixMillis {
         let wall = self.host.system.clock.wall();
         let clock = self.host.catalog.read_here().ok().and_then(|rows| clock::read(&*rows).ok());
@@ -96,19 +96,19 @@ impl Site {
         measured.filter(|measured| !self.settings.is_bucket() && has_jumped(measured)).unwrap_or(wall)
     }
 
-    /// As rows count, which is ahead in a trial cluster.
+    /// The time as the rows count it, which is ahead in a trial cluster.
     pub(crate) fn cluster_now(&self, rows: &dyn Rows) -> Result<UnixMillis, RowError> {
         Ok(clock::read(rows)?.bounded_wall(self.now()))
     }
 
-    /// Commits a note, and waits until this node's rows show it.
+    /// Commits a note, and waits until the local replica has applied it.
     pub(crate) async fn note(&self, note: Note) -> Result<(), Refusal> {
         let command = Command::from(Box::new(NoteArchive { archive: self.id, note }));
         self.host.catalog.submit(Actor::Node(self.host.node), command.into(), None).await?;
         self.host.catalog.read().await.map(drop)
     }
 
-    /// Commits and logs this node's trouble with a job, or its end, unless the rows have it.
+    /// Commits and logs this node's failure in a job, or clears it, unless the rows already say so.
     pub(crate) async fn report(&self, work: Work, trouble: Option<Stop>) -> Result<(), Stop> {
         let told = trouble.map(|Stop(refusal)| Joint::Semicolon.of([refusal.message, refusal.remedy]).shortened(200));
         let row = self.rows()?.1;
@@ -130,7 +130,8 @@ impl Site {
         trouble(msg!("archive-not-at-place", place = self.settings.place), msg!("hint-archive-bring-back"))
     }
 
-    /// Pauses after bytes have moved since `began`: to keep the rate, and for as long as that took while people use this node.
+    /// Throttles after a transfer that started at `began`, to keep the configured rate. On a busy node it pauses at
+    /// least as long as the transfer took, up to `IDLE`.
     pub(crate) async fn pace(&self, share: Share, bytes: usize, began: Instant) {
         let due_us = (bytes as u64 * share.count * 1_000_000).checked_div(self.settings.bytes_per_second);
         let for_rate = Duration::from_micros(due_us.unwrap_or(0)).saturating_sub(began.elapsed());
@@ -141,7 +142,7 @@ impl Site {
         }
     }
 
-    /// The chunk at one of its places, verified by its name; none where it is missing or changed.
+    /// Reads a chunk from one extent, and verifies it against its name. None if it is missing or changed.
     pub(crate) async fn read(&self, chunk: &StoredChunk, extent: Extent) -> Result<Option<SealedChunk>, Stop> {
         let Some(pack) = PACKS.read(&*self.host.catalog.read_here()?, &(self.id, extent.pack))? else {
             return Ok(None);
@@ -149,7 +150,7 @@ impl Site {
         Ok(self.names.read(&*self.target, chunk, (&pack, extent)).await?)
     }
 
-    /// Whether the rules in force know forks and routine read-backs.
+    /// Whether the rules version in force supports forks and routine read-backs.
     pub(crate) fn knows_histories(&self) -> Result<bool, Stop> {
         Ok(Rules::read(&*self.host.catalog.read_here()?)?.knows_histories())
     }
@@ -168,7 +169,7 @@ impl LastSource for Site {
             COPIES.read(&*self.host.catalog.read_here()?, &(self.id, chunk.item)).map_err(|error| broken(&error))?;
         let places: Vec<_> = row.map(|row| row.places(chunk.index.0).copied().collect()).unwrap_or_default();
         for extent in places {
-            // The second read makes sure that the place was not just away.
+            // Read twice, in case the target was only briefly unavailable.
             for _ in 0..2 {
                 if let Some(sealed) = self.read(chunk, extent).await.map_err(|Stop(refusal)| refusal)? {
                     return Ok(sealed);

@@ -1,7 +1,8 @@
-//! Notices that an older copy of an archive has taken its place: a snapshot that was rolled back, or another disk at the same path.
+//! Detects that an archive was replaced by an older copy: a snapshot that was rolled back, or another disk at the same
+//! path.
 //!
-//! A head is written only after this check. So whichever head is the newest in a place, only packs from about its time on can be
-//! missing there, and two days' listings find them.
+//! A head is written only after this check. So only packs from about the time of the target's newest head onward can be
+//! missing, and the listings start one day before that head.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use crate::{
     site::{DAY_MS, Site, Stop},
 };
 
-/// Reports the packs that the place lacks, so that their items are copied again. Answers whether it has the newest state.
+/// Reports the packs that the target lacks, so that their items are copied again. False if it lacks the newest state.
 pub(crate) async fn take(site: &Site, row: &ArchiveRow) -> Result<bool, Stop> {
     let Some(claimed) = row.head else { return Ok(true) };
     let heads = layout::heads(&*site.target, &site.names.heads()).await?;
@@ -32,7 +33,7 @@ pub(crate) async fn take(site: &Site, row: &ArchiveRow) -> Result<bool, Stop> {
                 let objects = site.target.list(&site.names.packs_of(day)).await?;
                 listed = (day, objects.into_iter().map(|(object, _)| object.name).collect());
             }
-            // It may be newer than the listing.
+            // The pack may be newer than the listing.
             if !listed.1.contains(&object.name)
                 && !locks::items_in(site, &pack)?.is_empty()
                 && site.target.locked_until(&object).await?.is_none()

@@ -1,6 +1,6 @@
-//! Where an archive is: objects that are written once, locked until a time, and read in ranges.
+//! The storage behind an archive: objects that are written once, locked until a given time, and read in ranges.
 //!
-//! No name is used twice, so nothing is ever overwritten. A bucket enforces the locks. In a folder they bind only this program.
+//! No name is reused, so nothing is overwritten. A bucket enforces the locks. In a folder they bind only this program.
 
 mod bucket;
 mod folder;
@@ -12,7 +12,7 @@ use bytes::{Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 use strongroom_types::{ArchiveSettings, Clock, Message, Reason, Refusal, UnixMillis, msg};
 
-/// A target that says nothing for this long is given up.
+/// Timeout for one call to a target.
 const SILENCE_MAX: Duration = Duration::from_secs(300);
 /// Objects in one listing.
 pub(crate) const LISTED_MAX: usize = 1_000_000;
@@ -25,27 +25,28 @@ pub struct Object {
     pub version: String,
 }
 
-/// An archive for restores and drills, which cannot write.
+/// Read-only access to an archive, for restores and drills.
 ///
-/// Each method fails with the cause and the remedy, after the retries that are worth making at once.
+/// Each method retries briefly if that can help, and then fails with the cause and the remedy.
 #[async_trait]
 pub trait Source: Send + Sync {
-    /// Every version whose name begins with `prefix`, with its size, in the order of names. Nothing below the prefix may be a folder.
+    /// Every version whose name begins with `prefix`, with its size, in the order of names. Nothing below the prefix
+    /// may be a folder.
     async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal>;
 
-    /// None where the object is missing or too short. A bad sector is `CORRUPT`.
+    /// None if the object is missing or too short. A bad sector is `CORRUPT`.
     async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal>;
 }
 
 #[async_trait]
 pub trait Target: Source {
-    /// Whether it can be reached, and can be an archive. This writes nothing.
+    /// Checks that the target is reachable and can hold an archive. This writes nothing.
     async fn check(&self) -> Result<(), Refusal>;
 
-    /// Tries all that an archive needs, on small objects below `probes/` with this in their names.
+    /// Tries every operation that an archive needs, on small objects below `probes/` with `random` in their names.
     async fn probe(&self, random: &str) -> Result<(), Refusal>;
 
-    /// Whether anything has such a name.
+    /// Whether any object's name begins with `prefix`.
     async fn has_any(&self, prefix: &str) -> Result<bool, Refusal>;
 
     async fn create(&self, name: &str, locked_until: UnixMillis) -> Result<Box<dyn Upload>, Refusal>;
@@ -56,17 +57,17 @@ pub trait Target: Source {
         upload.finish().await
     }
 
-    /// None where the object is missing.
+    /// None if the object is missing.
     async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal>;
 
-    /// Locks an object at least until then. False where it is missing, or where a fixed retention ends sooner.
+    /// Locks an object at least until then. False if it is missing, or if a fixed retention ends sooner.
     async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal>;
 
-    /// Deletes an object whose lock has ended. False where it is still there.
+    /// Deletes an object whose lock has ended. False if it is still there.
     async fn delete(&self, object: &Object) -> Result<bool, Refusal>;
 }
 
-/// An object under way. Dropped, it leaves nothing.
+/// An object that is being written. Dropping it aborts the write.
 #[async_trait]
 pub trait Upload: Send {
     async fn write(&mut self, bytes: Bytes) -> Result<(), Refusal>;
@@ -75,10 +76,10 @@ pub trait Upload: Send {
     async fn finish(self: Box<Self>) -> Result<Object, Refusal>;
 }
 
-/// The target of these settings. Nothing is asked of it yet.
+/// Opens the target of these settings, without sending it a request.
 ///
 /// # Errors
-/// Where the address is none.
+/// If the address is invalid.
 pub async fn open(settings: &ArchiveSettings, clock: Arc<dyn Clock>) -> Result<Arc<dyn Target>, Refusal> {
     Ok(match settings.is_bucket() {
         true => Arc::new(bucket::Bucket::open(settings, clock).await?),
@@ -90,7 +91,7 @@ pub(crate) fn trouble(cause: Message, remedy: Message) -> Refusal {
     Refusal::new(Reason::WrongState, "", cause, remedy)
 }
 
-/// Whether reading an object again is of no use: it is in cold storage, or on a bad sector.
+/// Whether retrying a read is useless: the object is in cold storage, or on a bad sector.
 #[must_use]
 pub fn is_lasting(refusal: &Refusal) -> bool {
     refusal.reason == Reason::Corrupt || *refusal == cold()
@@ -100,7 +101,7 @@ fn cold() -> Refusal {
     trouble(msg!("archive-object-cold"), msg!("hint-archive-thaw"))
 }
 
-/// Puts the step of a probe before its failure.
+/// Prefixes a failure with the step of the probe that met it.
 fn lacks(step: Message) -> impl FnOnce(Refusal) -> Refusal {
     move |refusal| Refusal { message: msg!("archive-probe-failed", step).because(refusal.message), ..refusal }
 }

@@ -1,7 +1,7 @@
-//! Reads an archive back: every chunk against its name, and then every part of the newest head. This runs by itself, slowly, and at
-//! full rate when somebody asks. The metadata alone is read four times in each key lock.
+//! Reads an archive back: every chunk against its name, and then every part of the newest head. A routine read-back
+//! runs slowly, and a requested one at full rate. The metadata is also read on its own, four times per key lock period.
 //!
-//! What is missing or changed is recorded and written again. A target that refuses or does not answer proves nothing.
+//! A missing or changed object is recorded and written again. A refusal or a timeout proves no damage.
 
 use std::{sync::Arc, time::Duration};
 
@@ -23,7 +23,7 @@ use crate::{
 
 /// Progress is committed this often.
 const STEP: Duration = Duration::from_secs(2);
-/// A node that restarts every day reads the metadata too.
+/// Limit on the first pause, so that even a node that restarts every day reads the metadata.
 const FIRST_PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// A routine read-back begins this long after the last one, and is spread over as long again.
 const ROUTINE_MS: i64 = 90 * DAY_MS;
@@ -33,7 +33,7 @@ const ROUTINE_BYTES_PER_SECOND_MIN: u64 = 4 << 20;
 pub(crate) struct Verifier {
     metadata_read_at: Option<Instant>,
     has_read_metadata: bool,
-    /// A routine read-back keeps its pace by resting until then.
+    /// A routine read-back is throttled until then.
     rests_until: Option<Instant>,
     /// Attempts at the next pack that have failed.
     failures: usize,
@@ -49,7 +49,7 @@ impl Job for Verifier {
             let pause = if self.has_read_metadata { pause } else { pause.min(FIRST_PAUSE_MAX) };
             if self.metadata_read_at.get_or_insert_with(Instant::now).elapsed() >= pause {
                 let read = verify_metadata(site, share).await;
-                // A read-back under way goes on, and counts what is in cold storage.
+                // A running read-back continues, and counts the objects in cold storage.
                 if open.is_none() || !read.as_ref().is_err_and(|stop| targets::is_lasting(&stop.0)) {
                     read?;
                 }
@@ -96,7 +96,7 @@ impl Verifier {
                     (progress.bytes, progress.damaged) = (progress.bytes + bytes, progress.damaged + damaged)
                 }
                 Err(stop) => {
-                    // Only a pack that fails while the rest of the archive answers is passed over.
+                    // Skip a failing pack only while the rest of the archive is reachable.
                     site.confirm().await?;
                     self.failures += 1;
                     if !(targets::is_lasting(&stop.0) || self.failures >= FAILURES_MAX) || !site.knows_histories()? {
@@ -120,13 +120,13 @@ fn is_due(site: &Site) -> Result<bool, Stop> {
         .and_then(|last| last.finished_at)
         .or_else(|| oldest.map(|day| UnixMillis(day.saturating_mul(DAY_MS))));
     let now = site.cluster_now(&*rows)?;
-    // One that is dated in the future was dated by wrong clocks.
+    // A date in the future came from wrong clocks.
     Ok(since.is_some_and(|since| !(-DAY_MS..ROUTINE_MS).contains(&now.since_ms(since))) && site.knows_histories()?)
 }
 
-/// Answers the bytes that are good, and the number of items that are not.
+/// Returns the number of good bytes and the number of damaged items.
 async fn verify_pack(site: &Site, share: Share, pack: &PackRow) -> Result<(u64, u64), Stop> {
-    // A copy of an archive has lost its locks.
+    // Lock the pack again, because a copied archive has lost its locks.
     if pack.locked_until > site.now().plus_ms(DAY_MS) && !pack.items.is_empty() {
         site.target.lock(&site.names.pack(pack.id, &pack.version), pack.locked_until).await?;
     }
@@ -138,7 +138,7 @@ async fn verify_pack(site: &Site, share: Share, pack: &PackRow) -> Result<(u64, 
         for chunk in &chunks {
             let began = Instant::now();
             if !is_good(site, || async move { Ok(site.read(chunk, extent).await?.is_some()) }).await? {
-                // It may have been disposed of meanwhile.
+                // The item may have been disposed of meanwhile.
                 damaged.extend(site.extent_in(pack.id, *item)?.map(|_| *item));
                 break;
             }
@@ -153,7 +153,7 @@ async fn verify_pack(site: &Site, share: Share, pack: &PackRow) -> Result<(u64, 
     Ok((bytes, count))
 }
 
-/// Something is bad if it is missing, changed or on a bad sector twice, while the archive is there.
+/// An object is bad only if two reads find it missing, changed or on a bad sector while the archive is reachable.
 async fn is_good<F: Future<Output = Result<bool, Stop>>>(site: &Site, read: impl Fn() -> F) -> Result<bool, Stop> {
     for _ in 0..2 {
         match read().await {
@@ -165,7 +165,7 @@ async fn is_good<F: Future<Output = Result<bool, Stop>>>(site: &Site, read: impl
     Ok(false)
 }
 
-/// Answers how many parts of the newest state are bad.
+/// Returns the number of bad parts in the newest state.
 async fn verify_metadata(site: &Site, share: Share) -> Result<u64, Stop> {
     let (reported, rewrites, begun) = site.rows().and_then(|(rows, row)| {
         let restored = strongroom_custody::organisation::restore::last(&*rows)?.map(|last| last.seq);
@@ -181,7 +181,7 @@ async fn verify_metadata(site: &Site, share: Share) -> Result<u64, Stop> {
     for part in &parts {
         let (began, size_bytes) = (Instant::now(), usize::try_from(part.size_bytes).unwrap_or_default());
         let read = || async move { Ok(layout::read_part(&*site.target, part, |_| Ok(())).await?) };
-        // One whose lock has ended may have been pruned meanwhile.
+        // A part whose lock has ended may have been pruned meanwhile.
         if !is_good(site, read).await?
             && metadata::newest_head(site).await?.is_none_or(|head| head.parts().any(|now| now.object == part.object))
         {

@@ -1,4 +1,4 @@
-//! What only a voter can give an archive: the signed metadata, and the keys. Tests have one in memory.
+//! The signed metadata and the keys, which only a voter can give an archive. Tests use an in-memory implementation.
 
 use std::{io, sync::Arc, time::Duration};
 
@@ -15,18 +15,18 @@ const COMPACTION_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[async_trait]
 pub trait Voter: Send + Sync {
-    /// A state with at least so many records.
+    /// A snapshot of the metadata with at least `records` records.
     async fn tables(&self, records: u64) -> Result<Arc<dyn Tables>, Refusal>;
 
-    /// Whether its tables now hold no key that was deleted.
+    /// Compacts the tables, and returns whether they now hold no deleted key.
     async fn compact(&self) -> bool;
 
     /// # Errors
-    /// Where it lacks the key in force.
+    /// If this voter lacks the key in force.
     fn backup_key(&self) -> Result<BackupKey, Refusal>;
 
     /// # Errors
-    /// Where it lacks the key in force.
+    /// If this voter lacks the key in force.
     fn item_key(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal>;
 }
 
@@ -41,7 +41,7 @@ pub trait Tables: Send + Sync {
     /// Gives one table to `send`, piece by piece. Blocks.
     ///
     /// # Errors
-    /// Those of `send`, and where the table is damaged.
+    /// If `send` fails, or the table is damaged.
     fn send(&self, name: PartName, send: &mut dyn FnMut(Vec<u8>) -> io::Result<()>) -> io::Result<()>;
 }
 

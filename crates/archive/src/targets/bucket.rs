@@ -1,7 +1,8 @@
 //! A bucket with Object Lock, or with a fixed retention of its own, as a target.
 //!
-//! With Object Lock, every object is locked in compliance mode before it counts, and is read by its version. So neither a later
-//! version nor a delete marker hides it. The bucket checks each part against its MD5, the one checksum that all of them know.
+//! With Object Lock, every object is locked in compliance mode before it counts as written, and is read by its version.
+//! So neither a later version nor a delete marker hides it. The bucket checks each part against its MD5, the one
+//! checksum that every S3 implementation supports.
 
 mod probe;
 mod request;
@@ -18,10 +19,10 @@ use tokio::task::JoinHandle;
 use super::{LISTED_MAX, Object, Source, Target, Upload, too_many, trouble};
 use request::{Answer, Endpoint, Request, unexpected};
 
-/// Every part but the last has at least 5 MiB.
+/// S3 requires at least 5 MiB in every part but the last.
 const PART_BYTES_MIN: usize = 8 << 20;
 const PARTS_AT_ONCE: usize = 2;
-/// Of one name.
+/// The most versions of one name that are listed.
 const VERSIONS_MAX: usize = 10_000;
 
 const MODE: &str = "x-amz-object-lock-mode";
@@ -36,13 +37,13 @@ struct Sending {
     until: UnixMillis,
     unsent: Vec<u8>,
     size_bytes: u64,
-    /// Of the multipart upload, from its first part until it is complete.
+    /// The id of the multipart upload, from its first part until it is complete.
     id: Option<String>,
     running: VecDeque<JoinHandle<Result<String, Refusal>>>,
     tags: Vec<String>,
 }
 
-/// The elements that we read of any answer.
+/// The XML elements that are read from any response.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 struct Elements {
@@ -71,7 +72,7 @@ impl Bucket {
         Ok(Self(Arc::new(Endpoint::open(settings, clock).await?)))
     }
 
-    /// Follows the pages of a listing until it has `enough` versions. Those of one name come newest first.
+    /// Follows the pages of a listing until it has `enough` versions. The versions of one name come newest first.
     async fn versions(&self, prefix: &str, enough: usize) -> Result<Vec<(Object, u64)>, Refusal> {
         let (mut found, mut marker, mut has_versions) =
             (Vec::new(), None::<(String, String)>, self.0.retention_ms().is_none());
@@ -108,8 +109,8 @@ impl Bucket {
         Ok(found)
     }
 
-    /// The version that stands for one which the bucket does not know. A copy of an archive has versions of its own, and of those
-    /// the first is the copy: a later one may be anybody's.
+    /// Finds a substitute for a version that the bucket does not know. A copied archive has its own version ids. The
+    /// oldest version of the name is the copy, since anybody could have written a later one.
     async fn copy_of(&self, object: &Object) -> Result<Option<Object>, Refusal> {
         let versions = self.versions(&object.name, VERSIONS_MAX).await?;
         if versions.iter().any(|(listed, _)| listed == object) {
@@ -118,7 +119,7 @@ impl Bucket {
         Ok(versions.into_iter().map(|(listed, _)| listed).rfind(|listed| listed.name == object.name))
     }
 
-    /// Asks about an object, or else about its copy; none where there is neither.
+    /// Sends a request for an object, or else for its copy. None if neither exists.
     async fn ask_about(
         &self,
         object: &Object,
@@ -126,7 +127,7 @@ impl Bucket {
     ) -> Result<Option<(Object, Answer)>, Refusal> {
         if !object.version.is_empty() || self.0.retention_ms().is_some() {
             let answer = self.0.ask(request(object)).await?;
-            // Another server's version is no valid argument.
+            // A version id from another server is rejected with 400.
             if !answer.is_missing() && answer.status != 400 {
                 return Ok(Some((object.clone(), answer)));
             }
@@ -207,7 +208,7 @@ impl Target for Bucket {
     }
 
     async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal> {
-        // A bucket refuses a time before the one that it has.
+        // A bucket refuses to shorten a lock.
         let object = match self.find(object).await? {
             Some((_, known)) if known >= until => return Ok(true),
             Some((object, _)) if self.0.retention_ms().is_none() => object,
@@ -227,7 +228,7 @@ impl Target for Bucket {
         }
         let answer = self.0.ask(Request::of(Method::Delete, &object)).await?;
         match answer.status {
-            // Its clock may be behind.
+            // The bucket's clock may be behind.
             400 | 403 | 409 if over_ms.unsigned_abs() <= 1000 * request::SKEW_SECONDS_MAX => return Ok(false),
             400 | 403 | 409 => return Err(trouble(msg!("archive-delete-refused"), msg!("hint-archive-check-rights"))),
             _ => {}
@@ -245,7 +246,7 @@ impl Sending {
         }
     }
 
-    /// Begins to send what is unsent as the next part, and answers the id of the upload.
+    /// Starts to send the buffered bytes as the next part, and returns the id of the upload.
     async fn send_part(&mut self) -> Result<String, Refusal> {
         let id = match self.id.clone() {
             Some(id) => id,
@@ -306,7 +307,7 @@ impl Upload for Sending {
         let had_parts = self.id.take().is_some();
         let unconfirmed = || trouble(msg!("archive-write-unconfirmed"), msg!("hint-archive-create-locked-bucket"));
         let is_fixed = self.endpoint.retention_ms().is_some();
-        // With versions, a delete would only hide the keys.
+        // In a versioned bucket, a delete would only hide the item keys.
         if is_fixed && version.is_some() {
             return Err(trouble(msg!("archive-fixed-with-versions"), msg!("hint-archive-create-locked-bucket")));
         }
@@ -338,7 +339,7 @@ impl Drop for Sending {
     }
 }
 
-/// Of exactly this version; none where it is missing.
+/// The size and lock expiry of exactly this version. None if it is missing.
 async fn facts(endpoint: &Endpoint, object: &Object) -> Result<Option<(u64, UnixMillis)>, Refusal> {
     let answer = endpoint.ask(Request::of(Method::Head, object)).await?;
     (!answer.is_missing()).then(|| facts_in(endpoint, answer)).transpose()
@@ -358,7 +359,7 @@ fn facts_in(endpoint: &Endpoint, answer: Answer) -> Result<(u64, UnixMillis), Re
     Ok((size_bytes, UnixMillis(until_ms)))
 }
 
-/// In whole seconds, rounded up.
+/// Formats a time as the next whole second.
 fn date(time: UnixMillis) -> String {
     jiff::Timestamp::from_second(time.0.div_euclid(1000) + 1).unwrap_or(jiff::Timestamp::MAX).to_string()
 }

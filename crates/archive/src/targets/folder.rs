@@ -1,7 +1,7 @@
 //! A folder as a target: a NAS, an LTFS tape, a removable disk.
 //!
-//! Each file is written from start to end, synced, and then renamed. Its modification time is the end of its lock. The folder
-//! itself is never created, because a missing one is a share that is not mounted.
+//! Each file is written from start to end, synced, and then renamed. Its modification time is the end of its lock. The
+//! folder itself is never created, because a missing one is a share that is not mounted.
 
 use std::{
     fs::{self, File},
@@ -19,7 +19,7 @@ use tokio::sync::Semaphore;
 
 use super::{LISTED_MAX, Object, SILENCE_MAX, Source, Target, Upload, lacks, too_many, trouble};
 
-/// A share that hangs keeps its threads, and must not take those of the node's own disks.
+/// A hung share blocks its threads, and must not use up those that the node's own disks need.
 const THREADS_MAX: usize = 8;
 /// Written bytes are synced this often, so that no single call waits for a gigabyte.
 const UNSYNCED_BYTES_MAX: u64 = 64 << 20;
@@ -204,7 +204,7 @@ impl Upload for Writing {
     async fn finish(self: Box<Self>) -> Result<Object, Refusal> {
         let Self { folder, name, until, draft, size_bytes } = *self;
         let finishing = folder.at(&name, move |path| {
-            // A share sets the time again when it flushes.
+            // A network share resets the modification time when it flushes, so fsync before setting the lock.
             draft.file.sync_data()?;
             lock(&draft.file, until)?;
             fs::rename(&draft.path, path)?;

@@ -1,4 +1,5 @@
-//! Tries each thing that an archive will ask of a bucket, so that a missing right shows today and not at the first disposal.
+//! Tries every operation that an archive needs from a bucket, so that a missing permission shows now and not at the
+//! first disposal.
 
 use rusty_s3::Method;
 use strongroom_types::{Refusal, msg};
@@ -13,7 +14,7 @@ const CONTENT: &[u8] = b"probe";
 /// A lock has to be in the future by the bucket's clock too.
 const LOCK_MS: i64 = 2000 * SKEW_SECONDS_MAX.cast_signed();
 
-/// It leaves one locked object of five bytes.
+/// Leaves one locked object of five bytes behind.
 pub(super) async fn run(bucket: &Bucket, random: &str) -> Result<(), Refusal> {
     let (endpoint, name) = (&bucket.0, format!("probes/{random}"));
     let until = endpoint.clock.wall().plus_ms(LOCK_MS);

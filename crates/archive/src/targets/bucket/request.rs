@@ -1,6 +1,7 @@
-//! One request to a bucket: signed, retried where that can help, and its failure put into words.
+//! One request to a bucket: signing, retries, and error messages.
 //!
-//! The credentials are read for each request, so that they can be replaced while the node runs. No message holds a signed address.
+//! The credentials are read for each request, so that they can be replaced while the node runs. No message holds a
+//! signed URL.
 
 use std::{sync::Arc, time::Duration};
 
@@ -19,19 +20,19 @@ use super::Elements;
 use crate::targets::{Object, SILENCE_MAX, cold, trouble};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// After each attempt but the last.
+/// The backoff before each retry.
 const PAUSES: [Duration; 3] = [Duration::from_millis(200), Duration::from_secs(1), Duration::from_secs(4)];
 const SIGNED_SECONDS: u64 = 900;
 /// Locks are times, so the two clocks have to agree.
 pub(super) const SKEW_SECONDS_MAX: u64 = 300;
-/// A listing of 1,000 long names.
+/// Enough for a listing of 1,000 long names.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 
 pub(super) struct Endpoint {
     client: Client,
     /// Ends with a slash.
     bucket: Url,
-    /// Begins every key; empty, or with a slash at its end.
+    /// The prefix of every key: empty, or ending with a slash.
     prefix: String,
     settings: ArchiveSettings,
     pub(super) clock: Arc<dyn Clock>,
@@ -126,7 +127,7 @@ impl Endpoint {
         key.strip_prefix(&self.prefix)
     }
 
-    /// The first answer that does not say to try again, or the last one.
+    /// Sends a request with retries. Returns the first response that is not a transient error, or else the last.
     pub(super) async fn ask(&self, request: Request) -> Result<Answer, Refusal> {
         for pause in PAUSES {
             match self.ask_once(&request, self.signed(&request)?).await {
@@ -148,7 +149,7 @@ impl Endpoint {
         }
         let broken = |error: reqwest::Error| silent(&error.without_url());
         let mut response = sending.send().await.map_err(broken)?;
-        // The room behind the bytes saves a copy when a chunk is cut into shards.
+        // The spare capacity saves a copy when a chunk is cut into shards.
         let mut body = BytesMut::with_capacity(request.expected_bytes + 4096);
         while let Some(piece) = response.chunk().await.map_err(broken)? {
             if body.len() + piece.len() > request.expected_bytes.max(ANSWER_BYTES_MAX) {
@@ -172,7 +173,7 @@ impl Endpoint {
             let mut lines = file.lines().filter_map(|line| line.split_once('='));
             let mut values =
                 lines.by_ref().filter(|(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|(_, value)| value.trim());
-            // Of several profiles, none is guessed.
+            // A file with several profiles is refused, rather than one of them guessed.
             values.next().filter(|_| values.next().is_none())
         };
         let (Some(key), Some(secret)) = (value("aws_access_key_id"), value("aws_secret_access_key")) else {
@@ -225,7 +226,7 @@ impl Answer {
         quick_xml::de::from_str(text.trim_start()).ok().filter(|_| has_root_of_s3(text)).ok_or_else(unexpected)
     }
 
-    /// Of an error; empty where it has none.
+    /// The S3 error code; empty if there is none.
     pub(super) fn code(&self) -> String {
         self.elements().unwrap_or_default().code
     }
