@@ -46,11 +46,11 @@ pub struct Volumes {
     health: Arc<Health>,
     node: NodeId,
     /// Index 0 is for erasure-coded chunks, index 1 for small chunks that are replicated whole.
-    known: [RwLock<Known>; 2],
+    known: [RwLock<CachedVolumes>; 2],
 }
 
 #[derive(Default)]
-struct Known {
+struct CachedVolumes {
     /// The nodes and disks that were avoided when these volumes were fetched.
     avoided: Avoided,
     volumes: Vec<Arc<OpenVolume>>,
@@ -82,7 +82,7 @@ impl Volumes {
     /// Clears the cache after a volume turned out to be closed or unreachable.
     pub fn forget(&self) {
         for known in &self.known {
-            *known.write().unwrap_or_else(PoisonError::into_inner) = Known::default();
+            *known.write().unwrap_or_else(PoisonError::into_inner) = CachedVolumes::default();
         }
     }
 
@@ -120,7 +120,7 @@ impl Volumes {
             }
             answer => answer?,
         };
-        let known = Known { avoided: avoided.clone(), volumes };
+        let known = CachedVolumes { avoided: avoided.clone(), volumes };
         *self.known[usize::from(whole)].write().unwrap_or_else(PoisonError::into_inner) = known;
         Ok(())
     }
