@@ -1,4 +1,4 @@
-//! The seam to the rules: what an entry does to the rows.
+//! The interface to the rules: how a log entry changes the rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,15 +21,14 @@ pub struct EntryPosition {
 /// The members of the Raft group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
-    /// Voters; while a change is under way, those of the old and of the new set.
+    /// The voters; during a membership change, those of both the old and the new set.
     pub voters: BTreeSet<NodeId>,
-    /// The same set by set, the one to come last: a majority of each decides.
+    /// The voter sets: two during a change (joint consensus), the new one last. A quorum is a majority of each.
     pub sets: Vec<BTreeSet<NodeId>>,
     /// Members without a vote.
     pub learners: BTreeSet<NodeId>,
-    /// Where each member is reached.
     pub addresses: BTreeMap<NodeId, String>,
-    /// Whether a change of voters is under way.
+    /// Whether a change of voters is in progress.
     pub changing: bool,
 }
 
@@ -46,29 +45,29 @@ impl From<&RaftMembership> for Members {
     }
 }
 
-/// The rules as the log sees them. Everything here must depend on the rows and the arguments alone: each replica
-/// calls it with the same and must come to the same.
+/// The rules that the log applies. They must be deterministic, depending only on the rows and the arguments: every
+/// replica makes the same calls and must get the same results.
 pub trait Applier: Send + Sync + 'static {
-    /// Applies the commands of one entry, in order, and gives one outcome for each.
+    /// Applies the commands of one entry, in order, and returns one outcome for each.
     ///
     /// # Errors
     /// A [`RowError`] stops the node: nothing of the entry is written.
     fn apply(&self, rows: &mut dyn Rows, at: EntryPosition, commands: &[Bytes]) -> Result<Vec<Vec<u8>>, RowError>;
 
-    /// Whether a command that node `from` sent may be written to the log. Asked of the leader alone, and only about
-    /// commands of other nodes; what it says is not part of the state. Says yes unless overridden.
+    /// Checks whether a command that node `from` forwarded to this node, as its leader, may be written to the log. Not
+    /// called for this node's own commands, and the result is not part of the state. Accepts all by default.
     ///
     /// # Errors
-    /// Why not. A command that could not be applied must not get this far: it would stop every replica.
+    /// The reason for refusing. A command that cannot be applied must be refused here: it would stop every replica.
     fn admit(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
         let _ = (from, command);
         Ok(())
     }
 
-    /// Whether a command that a leader sent can be applied at all. Says yes unless overridden.
+    /// Checks whether a command from the leader can be applied at all. Accepts all by default.
     ///
     /// # Errors
-    /// Why not: then this node does not take the entry, which would stop it.
+    /// The reason for refusing. This node then rejects the entry, which would otherwise stop it.
     fn check_readable(&self, command: &Bytes) -> Result<(), String> {
         let _ = command;
         Ok(())

@@ -1,7 +1,7 @@
-//! A backup is a snapshot that most voters signed, encrypted file by file (`docs/dev/design/restore.md`).
+//! A backup is a snapshot that a majority of voters signed, encrypted file by file (`docs/dev/design/restore.md`).
 //!
-//! Tables of the database never change once they are written, so most parts of a backup are those of the one before it. Whoever
-//! loads one treats it as a snapshot from another node: signatures first, then every file, then the sum of all rows.
+//! SST files are immutable, so a backup shares most of its parts with the previous one. Loading checks it like a
+//! snapshot from another node: first the signatures, then every file, then the sum of all rows.
 
 use std::{
     collections::BTreeMap,
@@ -26,21 +26,21 @@ use crate::{
 /// The public name of an encrypted file.
 pub type PartName = [u8; 32];
 
-/// A backup on its way out. Its snapshot stays on disk for as long as this does.
+/// A backup that is being sent. Its snapshot stays on disk until this is dropped.
 pub struct Backup {
     key: BackupKey,
     snapshot: Arc<SnapshotFolder>,
     files: BTreeMap<PartName, FileRow>,
 }
 
-/// What stands encrypted in the head of a backup.
+/// The encrypted header of a backup.
 #[derive(minicbor::Encode, minicbor::Decode)]
 struct Contents {
     #[n(0)]
     data_version: u32,
     #[n(1)]
     manifest: Opaque,
-    /// That most voters signed the state.
+    /// Proof that a majority of voters signed the state.
     #[n(2)]
     proof: Opaque,
 }
@@ -66,7 +66,7 @@ impl Metastore {
     /// A backup of everything that this node has applied.
     ///
     /// # Errors
-    /// [`ForgetError`] where no snapshot is written and signed `within` that time.
+    /// [`ForgetError`] if no snapshot is written and signed `within` that time.
     pub async fn backup(&self, key: BackupKey, within: Duration) -> Result<Backup, ForgetError> {
         self.snapshot_now(within).await?;
         let snapshot = self.core().state.snapshots().signed().expect("one was signed just now");
@@ -76,7 +76,6 @@ impl Metastore {
 }
 
 impl Backup {
-    /// What it is encrypted with.
     #[must_use]
     pub const fn key(&self) -> &BackupKey {
         &self.key
@@ -95,10 +94,11 @@ impl Backup {
         self.files.iter().map(|(name, file)| (*name, sealed_bytes(file.size_bytes)))
     }
 
-    /// Gives the `wanted` parts to `send`, piece by piece, in the order of [`Self::parts`]. Blocks.
+    /// Passes the `wanted` parts to `send`, piece by piece, in the order of [`Self::parts`]. Blocks.
     ///
     /// # Errors
-    /// Those of `send`, and where a file is damaged. Its last piece is then held back, so that nobody keeps it.
+    /// If `send` fails or a file is damaged. The last piece of a damaged file is withheld, so that the receiver cannot
+    /// keep the file.
     pub fn send(
         &self,
         wanted: impl Fn(&PartName) -> bool,
@@ -120,7 +120,8 @@ impl Backup {
     }
 }
 
-/// Makes a replica of a backup, in an empty folder; `part` opens the backup's parts. After an error the folder is of no use.
+/// Creates a replica from a backup, in an empty folder; `part` opens the backup's parts. After an error the folder is
+/// unusable.
 pub fn load<R: Read>(
     config: &MetastoreConfig,
     (applier, signers): (Arc<dyn Applier>, &dyn StateSigners),
@@ -154,13 +155,13 @@ pub fn load<R: Read>(
             return Err(LoadError::Changed);
         }
     }
-    // Without its signatures, so that it is never sent: it would make voters again of those who voted then.
+    // Stored without its signatures, so that it is never sent to a peer: it would reinstate the former voters.
     state.snapshots().adopt(&reception.read()?, None)?;
     state.catch_up_with_snapshot(None)?;
     Ok(log.begin_after(last)?)
 }
 
-/// Says that this node gives no backup now.
+/// The refusal for a backup that this node cannot make now.
 #[must_use]
 pub fn not_given(error: Message) -> Refusal {
     Refusal::new(Reason::NoLeader, "", msg!("node-backup-unavailable", error), msg!("hint-retry-or-another-node"))

@@ -1,9 +1,9 @@
-//! [`Catalog`] over Raft: the engine's commands proposed, its rows read, and what only a voter can do for it.
+//! [`Catalog`] over Raft: proposes the engine's commands, reads its rows, and does the work that needs a voter's keys.
 //!
-//! Item keys are wrapped by a key that voters alone hold in memory. For others, a voter unwraps one only for the stream that owns
-//! an upload or for a committed session, both looked up in a linearizable read of its own; raw keys go to the asking
-//! node over mTLS and never into the log. Checkpoints are signed by the leader and cosigned by each voter after it has
-//! compared them with its own tree, and remembered outside the database before the cosignature leaves.
+//! Item keys are wrapped by a key that only voters hold, in memory. A voter unwraps an item key for another node only
+//! for the stream that owns an upload or for a committed session, and checks either with its own linearizable read. Raw
+//! keys go to the requesting node over mTLS and never into the log. The leader signs checkpoints. Each voter compares a
+//! checkpoint with its own tree and records it in the rollback guard before it sends its cosignature.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -56,29 +56,30 @@ use crate::{
     network,
 };
 
-/// A command whose fate stays unknown is proposed again for this long.
+/// How long an idempotent command with an unknown outcome is retried.
 const SUBMIT_DEADLINE: Duration = Duration::from_secs(30);
-/// A snapshot is written and signed within this.
+/// Timeout for writing a backup's snapshot and having it signed.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(60);
 const BACKUP_CHECKPOINT_TIMEOUT_MS: u64 = 20_000;
-/// A command waits this long for a right date: a round of pings, and a tick.
+/// How long a command waits for a confirmed time: enough for a round of pings and a tick.
 const TIME_TIMEOUT: Duration = Duration::from_secs(2);
 const TIME_INTERVAL: Duration = Duration::from_millis(50);
-/// One call to another node.
+/// Timeout of one call to another node.
 const CALL_DEADLINE: Duration = Duration::from_secs(3);
-/// The leader looks this often for records without a checkpoint, besides being told.
+/// How often the leader polls for records without a checkpoint. Each applied entry also wakes it.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Checkpoints begin at least this far apart: each costs an entry and a synced cosignature of every voter, and covers
-/// all that came before it. The first record after a pause is not held up.
+/// Minimum interval between the starts of checkpoints: each costs a log entry and an fsync on every voter that cosigns,
+/// and covers all earlier records. The first record after an idle period is not delayed.
 const CHECKPOINT_GAP: Duration = Duration::from_millis(15);
 
-/// Records of uploads that begin wait this long for a checkpoint: the one that covers the seal is usually there sooner.
+/// How long after the last checkpoint the records that open or resume an upload may wait for the next. The checkpoint
+/// that covers the seal usually comes sooner.
 const CHECKPOINT_UNASKED: Duration = Duration::from_secs(1);
-/// More records than this are not looked at one by one.
+/// With more unpublished records than this, a checkpoint is published without inspecting them.
 const CHECKPOINT_LOOK_MAX: u64 = 16;
 
-/// The composed rules as the log's applier.
+/// The [`Applier`] that runs the engine's rules.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MachineApplier;
 
@@ -93,7 +94,7 @@ impl Applier for MachineApplier {
 
     fn admit(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
         let envelope = read_envelope(command)?;
-        // It is the first entry of a new group, which the node that it begins with writes before it starts.
+        // A restore only begins a new group, whose first node writes it to the log before it starts.
         if let Command::Custody(strongroom_custody::Command::RestoreCluster(_)) | Command::Restore(..) =
             envelope.command
         {
@@ -110,7 +111,7 @@ fn read_envelope(command: &[u8]) -> Result<Envelope, String> {
     minicbor::decode(command).map_err(|error| format!("it is no command: {error}"))
 }
 
-/// What a voter holds in memory.
+/// The keys that a voter holds in memory.
 pub struct VoterSecrets {
     /// Wraps item keys.
     pub ring: KeyRing,
@@ -121,7 +122,7 @@ pub struct VoterSecrets {
 }
 
 impl VoterSecrets {
-    /// Signs with the log's key that the policy names: that of the configuration, or one that came with a rotation.
+    /// Signs with the log key that the policy names: the configured one, or one derived from a rotated key.
     fn sign(&self, rows: &dyn Rows, head: TreeHead) -> Result<SignedCheckpoint, Refusal> {
         let policy = policies::current(rows).map_err(|error| broken(&error))?.unwrap_or_default();
         let is_named = |key: &LogKey| policy.contains(&format!("log {}\n", key.verifier()));
@@ -158,10 +159,10 @@ impl RaftCatalog {
         Arc::new(Self { node, metastore, system, secrets, channels, checkpoint })
     }
 
-    /// Whether a command of this node would be recorded at the right time.
+    /// Checks that a command from this node would be recorded with the correct time.
     ///
     /// # Errors
-    /// `NO_LEADER`, with what it waits for.
+    /// `NO_LEADER`, saying what the node is waiting for.
     pub fn check_time(&self) -> Result<(), Refusal> {
         let clock = clock::read(&*self.read_here()?).map_err(|error| broken(&error))?;
         if clock.is_current(self.confirmed_time()?) {
@@ -186,12 +187,12 @@ impl RaftCatalog {
         Ok(())
     }
 
-    // --- What this node does for others ---
+    // --- Handlers for other nodes' calls ---
 
-    /// Makes and wraps a key.
+    /// Generates and wraps an item key.
     ///
     /// # Errors
-    /// `NO_LEADER` where this node is no voter.
+    /// `NO_LEADER` if this node is not a voter.
     pub fn handle_new_item_key(&self, request: &NewItemKeyRequest) -> Result<NewItemKeyResponse, Refusal> {
         let (key, wrapped) = self.new_key_here(convert::fixed("item_id", &request.item_id)?)?;
         Ok(NewItemKeyResponse { key: Bytes::copy_from_slice(key.expose()), wrapped_key: encode(&wrapped).into() })
@@ -200,7 +201,7 @@ impl RaftCatalog {
     /// Unwraps the key of an open upload for the node that serves its newest stream.
     ///
     /// # Errors
-    /// `UPLOAD_SUPERSEDED` where that is not `caller`; `NO_LEADER`.
+    /// `UPLOAD_SUPERSEDED` if that node is not `caller`; `NO_LEADER`.
     pub async fn handle_unwrap_upload_key(
         &self,
         caller: NodeId,
@@ -214,7 +215,7 @@ impl RaftCatalog {
     /// Unwraps a key for a committed session.
     ///
     /// # Errors
-    /// What `custody::request::session::check_session` refuses; `NO_LEADER`.
+    /// The refusals of `custody::request::session::check_session`; `NO_LEADER`.
     pub async fn handle_unwrap_session_key(
         &self,
         request: &UnwrapSessionKeyRequest,
@@ -225,11 +226,11 @@ impl RaftCatalog {
         Ok(UnwrapSessionKeyResponse { key: Bytes::copy_from_slice(key.expose()) })
     }
 
-    /// Cosigns a checkpoint that the log's key signed and that is of this voter's own tree.
+    /// Cosigns a checkpoint that the log key signed and that matches this voter's own tree.
     ///
     /// # Errors
-    /// `CORRUPT` where it is not, `ROLLBACK_SUSPECTED` where this voter cosigned something else before, `NO_LEADER`
-    /// where it is no voter or too far behind.
+    /// `CORRUPT` if either check fails; `ROLLBACK_SUSPECTED` if the rollback guard refuses the checkpoint or cannot
+    /// record it; `NO_LEADER` if this node holds no voter's keys, is too far behind or has no confirmed time.
     pub async fn handle_cosign(&self, request: &CosignRequest) -> Result<CosignResponse, Refusal> {
         let signed = SignedCheckpoint::parse_canonical(&request.checkpoint)
             .map_err(|error| Refusal::invalid(argument!(error)))?;
@@ -240,19 +241,19 @@ impl RaftCatalog {
     /// The key that backups are encrypted with.
     ///
     /// # Errors
-    /// `NO_LEADER` where this node is no voter.
+    /// `NO_LEADER` if this node is not a voter.
     pub fn backup_key(&self) -> Result<BackupKey, Refusal> {
         Ok(BackupKey::of(&self.keys()?.ring.in_force(&*self.metastore.view().rows())?))
     }
 
-    /// A backup of at least so many records, which a cluster can be restored from.
+    /// Makes a backup that holds at least `records` ledger records and that a cluster can be restored from.
     ///
     /// # Errors
-    /// `NO_LEADER` where this node is no voter, or the voters or keys are changing.
+    /// `NO_LEADER` if this node is not a voter, or the voters or keys are changing.
     pub async fn backup(&self, records: u64) -> Result<Backup, Refusal> {
         let key = self.backup_key()?;
         let kek = key.kek();
-        // A restore proves who may sign it by a checkpoint of the present voters, which has to be in the backup.
+        // The backup must hold a checkpoint of the current voters: a restore uses it to prove who may sign the order.
         self.checkpoint_covers(records, BACKUP_CHECKPOINT_TIMEOUT_MS).await;
         let count = |rows: &dyn Rows| policies::count(rows).map_err(|error| broken(&error));
         let changes = {
@@ -268,17 +269,18 @@ impl RaftCatalog {
         Ok(taken)
     }
 
-    /// Signs a statement of this node with its cosigner key; none without one. Its first bytes must be a domain of its own.
+    /// Signs a statement with this node's cosigner key; `None` if it has none. The statement must begin with its own
+    /// domain separator.
     #[must_use]
     pub fn sign_as_cosigner(&self, statement: &[u8]) -> Option<[u8; 64]> {
         self.secrets.as_ref().map(|secrets| secrets.cosigner.sign_statement(statement))
     }
 
-    /// Whether a node that does not vote yet holds what a voter holds: the log's key and the key-encryption key of this
-    /// cluster, its own cosigner key, and the ledger as far as it is published.
+    /// Checks that a candidate for voter has all that a voter needs: this cluster's log key and key-encryption key, its
+    /// own cosigner key, and the ledger up to the published checkpoint.
     ///
     /// # Errors
-    /// `WRONG_STATE`, with what is missing.
+    /// `WRONG_STATE`, saying what is missing.
     pub async fn could_vote(&self, node: NodeId) -> Result<(), Refusal> {
         let cannot = |why: Message| {
             Refusal::new(
@@ -316,7 +318,7 @@ impl RaftCatalog {
         }
     }
 
-    /// As [`Self::cosign`], for a node that may come to vote: nothing is remembered, since it promises nothing by it.
+    /// Like [`Self::cosign`], for a candidate voter. This is only a probe, so the rollback guard does not record it.
     async fn could_cosign(&self, signed: &SignedCheckpoint) -> Result<Cosignature, Refusal> {
         let secrets = self.secrets()?;
         self.compare(signed).await?;
@@ -341,11 +343,11 @@ impl RaftCatalog {
         secrets.cosigner.cosign(signed.checkpoint(), self.confirmed_time()?).map_err(|error| broken(&error))
     }
 
-    /// Whether a checkpoint is signed by the log's key and of this node's own tree; the root that both have.
+    /// Checks that the log key signed a checkpoint and that it matches this node's tree. Returns their common root.
     async fn compare(&self, signed: &SignedCheckpoint) -> Result<TreeHash, Refusal> {
         let secrets = self.secrets()?;
         let head = signed.checkpoint().head();
-        // The log's key is on every voter and its signatures are deterministic: the same bytes or not the log's.
+        // Every voter has the log key and its signatures are deterministic, so sign again and compare the bytes.
         let expected = secrets.sign(&*self.read_here()?, head)?;
         if expected.to_bytes() != signed.to_bytes() {
             return Err(not_ours(head, "it is not signed by the log's key alone"));
@@ -409,8 +411,8 @@ impl RaftCatalog {
         self.secrets.is_some() && self.metastore.metrics().role == RaftRole::Leader
     }
 
-    /// Publishes a checkpoint where there are records without one, and says whether it did. Records for whose proof nobody
-    /// waits are left to the next one, or to `all`.
+    /// Publishes a checkpoint if there are records without one, and returns whether it did. Unless `all` is set,
+    /// records whose proof no client is waiting for are left to a later checkpoint.
     async fn publish_one(&self, all: bool) -> Result<bool, Refusal> {
         let secrets = self.secrets()?;
         let head = {
@@ -431,7 +433,7 @@ impl RaftCatalog {
         self.submit(Actor::Node(self.node), command, None).await.map(|_| true)
     }
 
-    /// The cosignatures of a majority of the voters that the policy names, or of as many as answer.
+    /// Collects cosignatures from a majority of the policy's voters, or from fewer if no more answer.
     async fn collect_cosignatures(&self, signed: &SignedCheckpoint) -> Result<Vec<Cosignature>, Refusal> {
         let members = self.metastore.members();
         let (voters, majority) = {
@@ -470,15 +472,16 @@ impl RaftCatalog {
 
     // --- Keys ---
 
-    /// What this node holds as a voter, or holds ready.
+    /// The voter's keys that this node holds, whether or not it votes.
     ///
     /// # Errors
-    /// `NO_LEADER` where it holds nothing.
+    /// `NO_LEADER` if it holds none.
     pub fn secrets(&self) -> Result<&VoterSecrets, Refusal> {
         self.secrets.as_deref().ok_or_else(|| no_leader(msg!("node-holds-no-voter-keys", node = self.node)))
     }
 
-    /// The keys, if this node votes. A node that only holds them ready, or has lost its vote, must not use them.
+    /// The keys, if this node votes. A node that does not vote yet, or has lost its vote, must not wrap or unwrap with
+    /// them.
     fn keys(&self) -> Result<&VoterSecrets, Refusal> {
         if self.metastore.members().voters.contains(&self.node) {
             return self.secrets();
@@ -486,7 +489,7 @@ impl RaftCatalog {
         Err(no_leader(msg!("node-not-voter", node = self.node)))
     }
 
-    /// A voter that was away during a rotation asks the others, as a learner does, until it has the new key.
+    /// False on a voter that missed a key rotation. Until it has the new key it asks other voters, as a learner does.
     fn has_key_in_force(&self) -> bool {
         self.keys().and_then(|keys| keys.ring.in_force(&*self.read_here()?)).is_ok()
     }
@@ -511,20 +514,21 @@ impl RaftCatalog {
         self.unwrap(&*rows, item)
     }
 
-    /// The key of an item while it waits for its SM3 digest, for this voter itself. No call gives it to another node.
+    /// The key of an item that awaits its SM3 digest, for this voter's own use. No RPC returns it to another node.
     ///
     /// # Errors
-    /// `NO_LEADER` where this node is no voter.
+    /// `NO_LEADER` if this node is not a voter.
     pub async fn sm3_key(&self, item: ItemId) -> Result<Option<ItemKey>, Refusal> {
         let rows = self.read().await?;
         let waits = sm3::is_awaited(&*rows, item).map_err(|error| broken(&error))?;
         waits.then(|| self.unwrap(&*rows, item)).transpose()
     }
 
-    /// The keys of a lost item and of the upload that repeats it, for this voter itself. No call gives them to another node.
+    /// The keys of a lost item and of the upload that repeats it, for this voter's own use. No RPC returns them to
+    /// another node.
     ///
     /// # Errors
-    /// `NO_LEADER` where this node is no voter.
+    /// `NO_LEADER` if this node is not a voter.
     pub async fn recovery_keys(&self, item: ItemId, upload: ItemId) -> Result<Option<[ItemKey; 2]>, Refusal> {
         let rows = self.read().await?;
         if strongroom_engine::loss::copy_of(&*rows, item).map_err(|error| broken(&error))? != Some(upload) {
@@ -570,13 +574,14 @@ impl RaftCatalog {
         ask_in_turn(voters, ask).await
     }
 
-    /// Commits commands in one entry, in their order, and gives the answer to each.
+    /// Commits commands in one entry, in order, and returns the answer to each.
     async fn commit<const N: usize>(&self, asked: [Asked; N]) -> Result<[Result<Answer, Refusal>; N], Refusal> {
         if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.rules_version()).max() {
             let version = strongroom_engine::rules::version(&*self.read().await?).map_err(|error| broken(&error))?;
             strongroom_engine::rules::refuse_newer(version, needed)?;
         }
-        // A node's own commands go on after the wait, because a tick may need them: they found the cluster and bring voters back.
+        // Only clients' commands are refused when the wait times out. A tick may depend on a node's own commands, which
+        // create the cluster and bring voters back.
         if asked.iter().any(|asked| !matches!(asked.command, Command::Tick(_) | Command::PublishCheckpoint(_)))
             && let Err(refusal) = self.await_time().await
             && asked.iter().any(|asked| matches!(asked.actor, Actor::Client(_)))
@@ -596,7 +601,7 @@ impl RaftCatalog {
                 ProposeError::Unknown { .. } if may_repeat && Instant::now() < deadline => {
                     warn!(%error, "a command is proposed again under its idempotency key");
                 }
-                // Where this node has stopped, another one may well take the command.
+                // This node may have stopped while another can still take the command, so the client should retry.
                 ProposeError::Unknown { .. } | ProposeError::NoLeader { .. } | ProposeError::Stopped { .. } => {
                     return Err(no_leader(argument!(error)));
                 }
@@ -691,7 +696,8 @@ impl Catalog for RaftCatalog {
 
 impl RaftCatalog {
     fn envelope(&self, Asked { actor, command, idempotency }: Asked) -> Envelope {
-        // A node's own command gets a key of its own, so that it may be proposed again; a tick may not, and need not.
+        // A command without an idempotency key gets a random one, so that it can be retried. Ticks and checkpoints get
+        // none: they are not retried and need not be.
         let once = matches!(command, Command::Tick(_) | Command::PublishCheckpoint(_));
         let idempotency = idempotency.or_else(|| (!once).then(|| self.own_key()));
         Envelope { command, actor, wall: self.system.clock.wall(), seed: self.system.draw(), idempotency }
@@ -706,7 +712,7 @@ impl RaftCatalog {
 }
 
 self_cell! {
-    /// A consistent look at the rows, with the database it looks at.
+    /// A consistent view of the rows, together with the database that it borrows from.
     struct HeldRows {
         owner: StateView,
         #[covariant]
@@ -745,7 +751,7 @@ fn snapshot(view: StateView) -> Snapshot {
     Snapshot::new(SnapshotRows(HeldRows::new(view, |view| view.rows())))
 }
 
-/// Whether somebody may want to prove one of these records now.
+/// Whether a client may be waiting for the proof of a record in `from..to`.
 fn is_waited_for(rows: &dyn Rows, from: u64, to: u64) -> Result<bool, Refusal> {
     if to - from > CHECKPOINT_LOOK_MAX {
         return Ok(true);
@@ -760,7 +766,7 @@ fn is_waited_for(rows: &dyn Rows, from: u64, to: u64) -> Result<bool, Refusal> {
     Ok(false)
 }
 
-/// Tells waiters of each checkpoint that this node has applied.
+/// Notifies waiters of each checkpoint that this node has applied.
 async fn follow_checkpoints(metastore: Arc<Metastore>, sender: watch::Sender<u64>) {
     let mut applied = metastore.applied_watch();
     loop {
@@ -770,7 +776,7 @@ async fn follow_checkpoints(metastore: Arc<Metastore>, sender: watch::Sender<u64
             CHECKPOINT.read(&*view.rows(), &()).ok().flatten().map_or(0, |row| row.size)
         };
         sender.send_if_modified(|published| std::mem::replace(published, size) != size);
-        // If nothing follows any more, end this task: it may hold the last handle on the database.
+        // End this task when no receiver is left: it may hold the last handle on the database.
         tokio::select! {
             changed = applied.changed() => if changed.is_err() { return },
             () = sender.closed() => return,
@@ -788,7 +794,7 @@ fn raw_key(bytes: &[u8]) -> Result<ItemKey, Refusal> {
         .map_err(|_| Refusal::new(Reason::Internal, "", msg!("voter-key-wrong-length"), Message::none()))
 }
 
-/// Asks voters until one answers; a refusal by the rules is an answer.
+/// Tries each voter in turn until one answers. A refusal that is not retryable counts as an answer.
 async fn ask_in_turn<T, F>(
     voters: Vec<Result<MetaServiceClient, Refusal>>,
     mut ask: impl FnMut(MetaServiceClient) -> F,
@@ -850,7 +856,7 @@ mod tests {
 
     const ITEM: &[u8] = b"the item's id...";
 
-    /// A voter that reads a call and is gone.
+    /// A voter that reads a request and then closes the connection.
     async fn dying() -> MetaServiceClient {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let endpoint = Endpoint::from_shared(format!("http://{}", listener.local_addr().unwrap())).unwrap();

@@ -1,18 +1,18 @@
-//! What a metastore is told when it is opened.
+//! The configuration of a metastore.
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use openraft::SnapshotPolicy;
 use strongroom_types::NodeId;
 
-/// Raft's clocks. Defaults suit districts a few milliseconds apart.
+/// Raft's timeouts. The defaults suit districts a few milliseconds apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RaftTiming {
-    /// The leader lets itself be heard this often; also the time that one small append to a follower may take.
+    /// Interval of the leader's heartbeats; also the timeout of one small append to a follower.
     pub heartbeat: Duration,
-    /// A follower that hears nothing stands for election after at least this.
+    /// Shortest election timeout.
     pub election_min: Duration,
-    /// And at most this.
+    /// Longest election timeout.
     pub election_max: Duration,
 }
 
@@ -26,10 +26,10 @@ impl Default for RaftTiming {
     }
 }
 
-/// Called once with the reason when Raft, the log or the state fails for good. Must not return to business.
+/// Called once with the reason when Raft, the log or the state fails permanently. Must not let the node go on serving.
 pub type FatalHook = Arc<dyn Fn(&str) + Send + Sync>;
 
-/// Says how many bytes the file system of the metadata has free.
+/// Returns the free bytes of the file system that holds the metadata.
 pub type FreeBytes = Arc<dyn Fn() -> u64 + Send + Sync>;
 
 /// Configuration of one node's metastore.
@@ -39,27 +39,26 @@ pub struct MetastoreConfig {
     pub dir: PathBuf,
     /// This node, and its Raft id.
     pub node: NodeId,
-    /// Where the group began anew, the term at which it did. This node takes no part in an earlier one.
+    /// After a restore, the term in which the new group began. This node takes no part in earlier terms.
     pub first_term: u64,
     /// The rollback guard: a file outside `dir`, and outside whatever is backed up or cloned with it.
     pub guard_file: PathBuf,
-    /// Raft's clocks.
     pub timing: RaftTiming,
-    /// Entries after which a snapshot is written; on some nodes up to 14 % more, so that voters do not all write theirs at once.
+    /// Entries between snapshots. Some nodes add up to 14 %, so that voters do not all write theirs at once.
     pub snapshot_after: u64,
-    /// Entries younger than this are kept in the log although the snapshot holds them, for members that were away.
+    /// The log keeps entries younger than this even if a snapshot covers them, so that lagging members can catch up.
     pub log_time_kept: Duration,
-    /// But no more than about so many bytes of them.
+    /// Approximate limit on the size of the entries kept for `log_time_kept`.
     pub log_bytes_kept: u64,
-    /// With little room, nothing more is kept for a member that is behind: it gets a snapshot. With none, a voter that is
-    /// alone takes no command.
+    /// When space is low, no extra entries are kept for a lagging member, which gets a snapshot instead. When the disk
+    /// is almost full, a sole voter refuses commands.
     pub free_bytes: FreeBytes,
-    /// A command, or the question for a read index, is answered within this.
+    /// Timeout for committing a command or a membership change, and for applying the log up to a read index.
     pub propose_timeout: Duration,
-    /// Without a leader that a majority answers, it is refused after this: well before callers give up, so that they
-    /// learn why and turn to another node.
+    /// A command or read is refused after this long without a leader that has a quorum. Well below callers' timeouts,
+    /// so that they learn the reason and try another node.
     pub leader_timeout: Duration,
-    /// What to do when the node has failed for good: [`abort_process`] unless a test watches.
+    /// Called on a fatal failure: [`abort_process`], except in tests.
     pub on_fatal: FatalHook,
 }
 
@@ -93,7 +92,7 @@ impl MetastoreConfig {
             max_payload_entries: 64,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_after.saturating_add(later)),
             replication_lag_threshold: self.snapshot_after.saturating_mul(2),
-            // Purged by `purges`, and by it alone.
+            // Only `purges` purges the log.
             max_in_snapshot_log_to_keep: u64::MAX,
             ..openraft::Config::default()
         };

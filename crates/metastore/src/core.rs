@@ -1,4 +1,4 @@
-//! One node's Raft with what belongs to it, and the two questions that others put to the leader.
+//! One node's Raft instance and stores, and the two requests that go to the leader: propose and read index.
 
 use std::{
     error::Error,
@@ -35,12 +35,12 @@ use crate::{
     state_machine::StateMachine,
 };
 
-/// A round of asking the leader waits this long for news before it asks again.
+/// Longest wait between two attempts to reach the leader.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(50);
-/// While this node waits for a majority, it checks this often whether one still answers.
+/// While the leader waits for a commit, it checks this often that it still has a quorum.
 const LOOK_AROUND_AFTER: Duration = Duration::from_millis(250);
 
-/// What the tasks of one node share.
+/// State shared by the tasks of one node.
 pub(crate) struct Core {
     pub(crate) node: NodeId,
     /// See [`crate::MetastoreConfig::first_term`].
@@ -55,35 +55,35 @@ pub(crate) struct Core {
     pub(crate) led: Led,
     pub(crate) propose_timeout: Duration,
     pub(crate) leader_timeout: Duration,
-    /// A leader that no majority has answered for this long takes nothing more: the others may have elected another.
+    /// A leader without a quorum for this long accepts no more commands: the others may have elected another.
     pub(crate) lease: Duration,
-    /// While this node, which leads, waits for another to lead in its place.
+    /// Set while this node is transferring leadership.
     pub(crate) hands_over: AtomicBool,
-    /// While this node stands for no election; see `doubt`.
+    /// Until when this node starts no election; see `Core::abstain`.
     pub(crate) abstains_until: Arc<Mutex<Option<Instant>>>,
     pub(crate) stopping: AtomicBool,
     pub(crate) free_bytes: FreeBytes,
     pub(crate) on_fatal: FatalHook,
 }
 
-/// A committed entry and what its commands came to.
+/// A committed entry and the outcomes of its commands.
 pub(crate) struct Done {
     pub(crate) log_index: u64,
     pub(crate) outcomes: Vec<Opaque>,
 }
 
-/// Why an attempt to place a batch, or to learn a read index, gave nothing.
+/// Why an attempt to propose a batch, or to get a read index, failed.
 #[derive(Debug)]
 pub(crate) enum AttemptError {
-    /// Nothing was proposed: it may be tried again.
+    /// Nothing was proposed, so a retry is safe.
     NotTaken(Message),
-    /// It may have been proposed, and may still be committed.
+    /// The batch may have been proposed, and may still be committed.
     Unknown(Message),
     /// This node's Raft has stopped, and nothing was proposed.
     Stopped(Message),
 }
 
-/// A batch that openraft was given.
+/// A batch that was submitted to openraft.
 pub(crate) struct Pending {
     mark: LoggedMark,
     answer: oneshot::Receiver<openraft::raft::ClientWriteResult<TypeConfig>>,
@@ -93,9 +93,9 @@ pub(crate) struct Pending {
 pub(crate) enum Leader {
     /// This node.
     Here,
-    /// Another, and where.
+    /// Another node, and its address.
     There(NodeId, String),
-    /// No leader is known, and why.
+    /// No usable leader, and why.
     Nobody(Message),
 }
 
@@ -110,7 +110,7 @@ impl Core {
         let metrics = metrics.borrow();
         match metrics.current_leader {
             Some(leader) if leader == self.node.0 => {
-                // A leader that has lost its vote gives up its place; see `Metastore::change_voters`.
+                // A leader that has lost its vote steps down; see `Metastore::change_voters`.
                 let votes = metrics.membership_config.voter_ids().any(|voter| voter == leader);
                 if !votes {
                     Leader::Nobody(msg!("leader-no-longer-voter"))
@@ -130,26 +130,26 @@ impl Core {
         }
     }
 
-    /// How long ago a majority last answered this node, which leads. Raft says so at least with each heartbeat.
+    /// Time since a quorum last acknowledged this leader. Raft updates it at least with each heartbeat.
     fn since_majority(&self) -> Duration {
         let metrics = self.raft.data_metrics();
         let since = metrics.borrow().millis_since_quorum_ack;
         since.map_or(Duration::ZERO, Duration::from_millis)
     }
 
-    /// Ends when no majority has answered this node, which leads, for as long as patience lasts.
+    /// Returns once this leader has been without a quorum for `leader_timeout`.
     async fn deserted(&self) {
         while self.since_majority() < self.leader_timeout {
             sleep(LOOK_AROUND_AFTER).await;
         }
     }
 
-    /// Waits until the leader may be another one, but not for long.
+    /// Waits briefly for a possible change of leader.
     pub(crate) async fn wait_for_news(&self, deadline: Instant) {
         let mut metrics = self.raft.server_metrics();
         metrics.borrow_and_update();
         let until = deadline.min(Instant::now() + ASK_AGAIN_AFTER);
-        // Either way it is time to look again.
+        // The caller retries after a change and after a timeout alike.
         let _ = timeout_at(until, metrics.changed()).await;
     }
 
@@ -167,8 +167,8 @@ impl Core {
         answer.map(|answer| Pending { mark, answer }).map_err(|fatal| AttemptError::Stopped(Message::prose(fatal)))
     }
 
-    /// Whether there is no room for an entry and this is the only voter. Such a voter waits for room. Where there are
-    /// others, a voter that cannot write ends, and the others go on without it.
+    /// Whether this is the only voter and it has no room for an entry. A sole voter waits for room. One of several
+    /// stops when it cannot write, and the others go on without it.
     fn is_full(&self) -> bool {
         let metrics = self.raft.server_metrics();
         let is_alone = metrics.borrow().membership_config.voter_ids().count() == 1;
@@ -238,9 +238,9 @@ impl Core {
         }
     }
 
-    /// The index that a read must wait for, if this node leads: a majority confirms that it does.
+    /// The read index, if a quorum confirms that this node is the leader.
     pub(crate) async fn read_index_here(&self) -> Result<u64, AttemptError> {
-        // To ask the others would tell them that this node leads on.
+        // The quorum check sends heartbeats, which would keep the others from electing a new leader.
         if self.hands_over.load(Ordering::Acquire) {
             return Err(AttemptError::NotTaken(msg!("leader-transferring-leadership")));
         }
@@ -263,7 +263,7 @@ impl Core {
         address: &str,
         deadline: Instant,
     ) -> Result<u64, AttemptError> {
-        // A question changes nothing: whatever goes wrong, it may be asked again.
+        // The request changes nothing, so every failure can be retried.
         let mut client = network::client(&*self.channels, leader, address)
             .map_err(|error| AttemptError::NotTaken(Message::prose(error)))?;
         let mut request = Request::new(ReadIndexRequest {});
@@ -280,7 +280,7 @@ impl Core {
     }
 }
 
-/// Whether a failed call certainly left no batch at the peer: it was never sent, or the peer says so itself.
+/// Whether a failed call certainly proposed nothing: it never reached the handler, or the peer says so.
 fn was_not_taken(failure: &Status) -> bool {
     let refused_before_the_handler =
         matches!(failure.code(), Code::Unauthenticated | Code::PermissionDenied | Code::Unimplemented);

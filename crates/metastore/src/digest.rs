@@ -1,19 +1,19 @@
-//! Digest of the whole state, so that replicas can be compared at the same entry, and voters can sign what a snapshot holds.
+//! Digest of the whole state, by which replicas are compared at the same entry and voters sign a snapshot.
 //!
-//! The sum of all rows is kept up to date (`types::set_hash`, 2 KiB). The digest is BLAKE3 of what the state
-//! knows of itself: that sum, the last entry, and the voters. It is a commitment: it is not feasible to find other
-//! rows, or other voters, with the same digest (`docs/dev/design/consensus.md`).
+//! The sum of all rows is a set hash that is updated incrementally (`types::set_hash`, 2 KiB). The digest is BLAKE3 of
+//! that sum, the last applied entry and the membership. It is a commitment: it is not feasible to find other rows, or
+//! other voters, with the same digest (`docs/dev/design/consensus.md`).
 
 use std::collections::VecDeque;
 
 use crate::live::Applied;
 
-/// Entries whose digest is remembered, so that replicas a little apart can still be compared.
+/// How many recent entries' digests are kept, so that replicas a few entries apart can still be compared.
 const REMEMBERED: usize = 4096;
 
 pub type StateDigest = [u8; 32];
 
-/// The digest of the state that knows this of itself, in its stored form.
+/// The digest of a state, from its encoded [`Applied`].
 pub(crate) fn of_applied(form: &[u8]) -> StateDigest {
     blake3::derive_key("strongroom 2026 state digest", form)
 }
@@ -25,7 +25,7 @@ pub(crate) struct RecentDigests {
 }
 
 impl RecentDigests {
-    /// A state without any entry is not remembered: it would pass for that after entry 0.
+    /// Skips a state with no applied entry, which would be mistaken for the state after entry 0.
     pub(crate) fn push(&mut self, applied: &Applied) {
         let Some(last) = applied.last else { return };
         if self.digests.len() == REMEMBERED {

@@ -1,7 +1,7 @@
-//! Files that are there after a power cut, or not at all: synced writes, renames and folders.
+//! Crash-safe file operations: fsynced writes, renames and folders.
 //!
-//! Also the data version: each folder says in a plain file what it holds and in which version, and that is read
-//! before anything else in it is opened. An unknown version is refused, never guessed at.
+//! Also the data version: each folder has a plain file that names its kind and version, which is read before anything
+//! else in it is opened. An unknown version is refused.
 
 use std::{
     fs::{self, File},
@@ -11,38 +11,35 @@ use std::{
 
 use strongroom_types::{Message, ToMessage};
 
-/// A file or folder that could not be worked on.
+/// A failed operation on a file or folder.
 #[derive(Debug, thiserror::Error, ToMessage)]
 #[message("file-operation-failed", action = Message::term(act), path, error = source)]
 pub struct FileError {
-    /// What was tried.
+    /// The operation, as a verb.
     pub act: &'static str,
-    /// On what.
     pub path: PathBuf,
-    /// What the system said.
     pub source: io::Error,
 }
 
 /// A folder that this program may not open.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum FormatError {
-    /// Written by a program that we do not know, or not by us.
+    /// An unknown version, or not Strongroom's data.
     #[message("data-format-unknown", path, found = Message::quoted(found), expected = Message::quoted(expected))]
     Unknown {
-        /// The folder.
         path: PathBuf,
-        /// Its header.
+        /// The header in the folder.
         found: String,
-        /// The header that we read and write.
+        /// The header that this release reads and writes.
         expected: String,
     },
-    /// Of the first release.
+    /// Data version 1, which needs a migration.
     #[message("data-version-1-needs-migration", path)]
     Version1 {
         /// The folder.
         path: PathBuf,
     },
-    /// Something is there, but no header.
+    /// The folder has files but no header.
     #[message("data-format-file-missing", path)]
     Missing {
         /// The folder.
@@ -58,7 +55,7 @@ pub const DATA_VERSION: u32 = 3;
 
 const FORMAT_FILE: &str = "FORMAT";
 
-/// Checks the header of a folder of `kind`, or writes it where the folder is new.
+/// Checks the header of a folder of `kind`, or writes it if the folder is new.
 pub(crate) fn claim_folder(folder: &Path, kind: &str) -> Result<(), FormatError> {
     let expected = format!("strongroom {kind} {DATA_VERSION}");
     create_folder(folder)?;
@@ -86,7 +83,7 @@ pub(crate) fn is_of_version_1(folder: &Path, kind: &str) -> bool {
     fs::read_to_string(folder.join(FORMAT_FILE)).is_ok_and(|found| found.trim_end() == format!("strongroom {kind} 1"))
 }
 
-/// Puts `bytes` under `path`, all of them or none, and durable when this returns.
+/// Replaces the file at `path` atomically; durable when this returns.
 pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
     let mut draft = path.as_os_str().to_owned();
     draft.push(".tmp");
@@ -122,7 +119,7 @@ pub(crate) fn rename_folder(from: &Path, to: &Path) -> Result<(), FileError> {
     sync_parent(to)
 }
 
-/// Removes a folder with all that is in it. Its absence is fine.
+/// Removes a folder recursively. A missing folder is not an error.
 pub(crate) fn remove_folder(folder: &Path) -> Result<(), FileError> {
     match fs::remove_dir_all(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -153,7 +150,7 @@ pub(crate) fn names_in(folder: &Path) -> Result<Vec<String>, FileError> {
     list().map_err(|source| FileError { act: "list", path: folder.to_owned(), source })
 }
 
-/// Gives the file `from` a second name, or a copy where the two folders are on different disks. Synced.
+/// Hard-links a file, or copies and syncs it if linking fails, as it does across file systems.
 pub(crate) fn link_or_copy(from: &Path, to: &Path) -> Result<(), FileError> {
     if fs::hard_link(from, to).is_ok() {
         return Ok(());

@@ -1,7 +1,7 @@
-//! Stored and sent forms: CBOR with numbered fields, one mirror type for each openraft type.
+//! Storage and wire formats: CBOR with numbered fields, one mirror type for each openraft type.
 //!
-//! Promises that the same value has one form, that a form is decoded whole or not at all, and that numbers are
-//! never reused; golden bytes below hold it to that. Nothing here depends on how openraft lays out its types.
+//! Each value has exactly one encoding, decoding is all or nothing, and field numbers are never reused; golden-byte
+//! tests enforce this. Nothing here depends on how openraft lays out its types.
 
 use bytes::Bytes;
 use minicbor::{
@@ -22,22 +22,21 @@ use crate::{
     signing::StateAfter,
 };
 
-/// Bytes that are not the stored form they should be.
+/// Bytes that do not decode as the expected type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("could not decode {what}: {detail}")]
 pub struct EncodingError {
-    /// What was expected.
+    /// The name of the expected value.
     pub what: &'static str,
-    /// What the decoder said.
+    /// The decoder's error.
     pub detail: String,
 }
 
-/// The stored form of a value.
 pub(crate) fn to_bytes<T: Encode<()>>(value: &T) -> Vec<u8> {
     minicbor::to_vec(value).expect("encoding into memory cannot fail")
 }
 
-/// The value of a stored form, which must use up all bytes.
+/// Decodes a value, refusing trailing bytes.
 pub(crate) fn from_bytes<T: for<'b> Decode<'b, ()>>(what: &'static str, bytes: &[u8]) -> Result<T, EncodingError> {
     let fail = |detail: String| EncodingError { what, detail };
     let mut decoder = Decoder::new(bytes);
@@ -49,7 +48,7 @@ pub(crate) fn from_bytes<T: for<'b> Decode<'b, ()>>(what: &'static str, bytes: &
     }
 }
 
-/// A stored form in a file of its own: magic, form, BLAKE3 of both.
+/// Encodes a value for a file of its own: magic, CBOR, BLAKE3 of both.
 pub(crate) fn seal<T: Encode<()>>(magic: &[u8; 8], value: &T) -> Vec<u8> {
     let mut bytes = magic.to_vec();
     bytes.extend(to_bytes(value));
@@ -140,7 +139,7 @@ struct MemberRow {
     address: String,
 }
 
-/// Voter sets (two while a change is under way) and all members, each ascending.
+/// Voter sets (two during a change) and all members, each ascending.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct MembershipRow {
     #[n(0)]
@@ -169,7 +168,7 @@ impl From<MembershipRow> for RaftMembership {
     }
 }
 
-/// A membership and the entry that brought it.
+/// A membership and the entry that set it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct StoredMembershipRow {
     #[n(0)]
@@ -231,15 +230,15 @@ impl From<EntryRow> for Entry {
     }
 }
 
-/// What the state database knows of itself, written with the rows of each entry.
+/// The state database's own metadata, written with the rows of each entry.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AppliedRow {
     #[n(0)]
     pub(crate) last: Option<LogIdRow>,
     #[n(1)]
     pub(crate) membership: StoredMembershipRow,
-    // 2 was a weaker sum: with rows that were chosen for it, other rows could have the same sum.
-    /// The sum of all rows; none where an older release wrote this.
+    // Field 2 was a weaker sum, in which crafted rows could collide.
+    /// The sum of all rows; `None` if an older release wrote this.
     #[n(3)]
     pub(crate) sum: Option<ByteVec>,
 }
@@ -366,7 +365,7 @@ pub(crate) struct SnapshotHeaderRow {
     /// The sealed manifest.
     #[n(1)]
     pub(crate) manifest: Opaque,
-    /// What shows that most voters signed the state that it names; none from an older release.
+    /// Proof that a majority of voters signed the manifest's state; `None` from an older release.
     #[n(2)]
     pub(crate) proof: Option<Opaque>,
 }
@@ -395,7 +394,7 @@ pub(crate) struct FileRow {
     pub(crate) blake3: [u8; 32],
 }
 
-/// What a snapshot holds.
+/// The manifest of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ManifestRow {
     #[n(0)]
@@ -404,10 +403,10 @@ pub(crate) struct ManifestRow {
     pub(crate) last: Option<LogIdRow>,
     #[n(2)]
     pub(crate) membership: StoredMembershipRow,
-    // 3 was the digest of an older release.
+    // Field 3 was the digest of an older release.
     #[n(4)]
     pub(crate) files: Vec<FileRow>,
-    /// Of the state; none where an older release wrote this.
+    /// The state digest; `None` if an older release wrote this.
     #[n(5)]
     pub(crate) digest: Option<ByteArray<32>>,
 }
@@ -422,7 +421,7 @@ impl ManifestRow {
         self.files.iter().fold(0, |sum, file| sum.saturating_add(file.size_bytes))
     }
 
-    /// The state that it holds, as voters sign it.
+    /// The snapshot's state, as voters sign it.
     pub(crate) fn state(&self) -> Option<StateAfter> {
         Some(StateAfter { index: self.last?.index, digest: self.digest?.into() })
     }
@@ -436,7 +435,7 @@ impl ManifestRow {
     }
 }
 
-/// What a voter must never fall behind.
+/// The contents of the rollback guard: the databases must never fall behind them.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct GuardRow {
     #[n(0)]
@@ -447,7 +446,7 @@ pub(crate) struct GuardRow {
     pub(crate) log_id: Option<LogIdRow>,
     #[n(3)]
     pub(crate) cosigned: Option<CosignedRow>,
-    /// How many times it has been written.
+    /// Number of writes so far, which identifies the newest copy.
     #[n(4)]
     pub(crate) turn: u64,
 }

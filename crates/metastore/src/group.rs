@@ -1,5 +1,4 @@
-//! The voters: which ones this node knows, how a change that was broken off ends, and how a leader hands over to
-//! another.
+//! The voter set: this node's view of it, finishing an interrupted membership change, and leadership transfer.
 
 use std::sync::atomic::Ordering;
 
@@ -11,13 +10,14 @@ use crate::{
     metastore::{ChangeError, Metastore},
 };
 
-/// Another leader is there after this many leases, or none will be: one lease passes in silence, then somebody stands.
+/// Timeout of a leadership transfer, in leases. One lease passes without heartbeats before a follower starts an
+/// election.
 const LEASES_TO_HAND_OVER: u32 = 4;
 
-/// The voters, as this node's log has them. This may be more than is committed, and less than others know.
+/// The membership in this node's log. It may be uncommitted, or older than that of other nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownGroup {
-    /// The entry that says so; zeros where there is none.
+    /// The entry that set it; zeros if there is none.
     pub since: EntryPosition,
     pub members: Members,
     /// Last entry of the log.
@@ -25,12 +25,12 @@ pub struct KnownGroup {
 }
 
 impl Metastore {
-    /// The voters, as this node's log has them.
+    /// The membership in this node's log.
     ///
     /// # Errors
-    /// [`ChangeError::Unknown`] where Raft has stopped.
+    /// [`ChangeError::Unknown`] if Raft has stopped.
     pub async fn known_group(&self) -> Result<KnownGroup, ChangeError> {
-        // Metrics say nothing yet right after a start. Once Raft has answered anything, they do.
+        // Metrics are empty right after a start, until Raft has answered a call.
         self.is_initialized().await?;
         let metrics = self.core().raft.metrics();
         let metrics = metrics.borrow();
@@ -44,24 +44,25 @@ impl Metastore {
         })
     }
 
-    /// Whether a node may lead, as far as this one knows. While a change is under way, and until this node has applied its
-    /// end, those who lose their vote may: the change may need them to come to its end.
+    /// Whether a node may lead, as far as this node knows. Outgoing voters may lead until this node has applied the end
+    /// of the membership change, which may need them to complete.
     #[must_use]
     pub fn may_lead(&self, node: NodeId) -> bool {
         self.metrics().members.voters.contains(&node) || self.members().voters.contains(&node)
     }
 
-    /// Ends a change of voters whose leader did not live to end it: the set that was to come decides alone.
+    /// Completes a change of voters that its leader left unfinished: the new set becomes the only one.
     ///
     /// # Errors
-    /// [`ChangeError`]; only the leader does this, and [`ChangeError::InProgress`] until the change has begun for good.
+    /// [`ChangeError`]; only the leader does this, and [`ChangeError::InProgress`] until the joint configuration is
+    /// committed.
     pub async fn finish_change(&self) -> Result<u64, ChangeError> {
         let to_come = self.metrics().members.sets.pop().unwrap_or_default();
         self.change_voters(to_come).await
     }
 
-    /// Lets another voter lead: this leader takes nothing more and falls silent, and the others elect one of theirs. Says
-    /// whether they did; otherwise this node goes on leading.
+    /// Transfers leadership: this leader stops taking commands and sending heartbeats, so that the others elect a new
+    /// one. Returns whether they did; otherwise this node goes on leading.
     pub async fn hand_over(&self) -> bool {
         let core = self.core();
         let own = core.node.0;

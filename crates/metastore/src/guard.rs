@@ -1,16 +1,16 @@
-//! The rollback guard: what this node has promised to others, kept outside its databases and their snapshots.
+//! The rollback guard: a record of what this node has acknowledged, kept outside its databases and their snapshots.
 //!
-//! A voter that forgets its vote can vote twice; one that forgets what it cosigned can cosign a fork. Both happen
-//! when somebody puts an old disk image back. The guard remembers the newest vote, the checkpoint that was cosigned
-//! last and the entry that had been applied by then. A node whose databases are behind that does not open: it is
-//! wiped and returns as a learner. Applied state that is behind its own log is not a rollback but ordinary replay.
+//! A voter that forgets its vote can vote twice, and a voter that forgets what it cosigned can cosign a fork. Both
+//! happen when an old disk image is restored. The guard records the newest vote, the last cosigned checkpoint and the
+//! entry that had been applied by then. A node whose databases are behind the guard does not open: it must be wiped and
+//! rejoin as a learner. Applied state that is behind its own log is not a rollback but ordinary replay.
 //!
-//! Order: databases first, guard second, answer third. A crash in between leaves the databases ahead, which is fine.
+//! Order: write the databases, write the guard, reply. A crash in between leaves the databases ahead, which is safe.
 //!
-//! The file is two slots of two equal copies. A write goes to the slot that is not the newest, in place, so that syncing
-//! it needs no entry in the file system's journal: a voter cosigns up to sixty times in a second. Of the copies that decode
-//! the newest counts. A write that a power cut tore costs the slot it went to, which had not been answered for; one copy
-//! that rots costs nothing.
+//! The file has two slots, each with two equal copies. A write overwrites the older slot in place, so that its fsync
+//! needs no entry in the file system's journal: a voter cosigns up to sixty times a second. The newest copy that
+//! decodes is used. A torn write loses only its own slot, which had not been acknowledged; one corrupt copy loses
+//! nothing.
 
 use std::{
     fs::{File, OpenOptions},
@@ -35,32 +35,32 @@ const MAGIC: &[u8; 8] = b"SRGUARD2";
 const COPY_BYTES: usize = 4096;
 /// Copies in a slot, written and synced together.
 const SLOT_COPIES: usize = 2;
-/// Slots, written in turn: the second after an odd number of writes.
+/// Slots are written alternately: odd-numbered writes go to the second.
 const SLOTS: usize = 2;
 
 const WHAT: &str = "the rollback guard";
 
-/// What to do with a node whose metadata is lost or behind. The node cannot know whether the others still have theirs.
+/// Advice for a node whose metadata is lost or behind. The node cannot know whether the others still have theirs.
 pub(crate) const WHEN_LOST: &str = "delete nothing yet. If the cluster serves without this node, first replace it if it votes (`strongroom cluster voter replace`). \
     Once it has no vote, move its metadata and its guard file away and start it: it returns as a learner with its disks. \
     If the other nodes have lost theirs too, keep keys and disks, and restore: `strongroom node load-backup`, \
     as docs/operate/restore.md says under \"All metadata is gone\"";
 
-/// Why the guard lets a node not open.
+/// Why the guard refuses to let a node open.
 #[derive(Debug, thiserror::Error)]
 pub enum GuardError {
-    /// The databases are behind what this node has promised.
+    /// The databases are behind what this node has acknowledged.
     #[error(
         "rollback suspected on node {node}: {what} stands at {found}, but this node has answered for {promised}; \
          {WHEN_LOST}"
     )]
     RollbackSuspected {
         node: NodeId,
-        /// What is behind: the vote or the log.
+        /// The part that is behind: the vote or the log.
         what: &'static str,
-        /// What the databases hold.
+        /// The value in the databases.
         found: String,
-        /// What the guard remembers.
+        /// The value in the guard.
         promised: String,
     },
     /// There are databases but no guard.
@@ -73,14 +73,13 @@ pub enum GuardError {
     /// The guard is another node's.
     #[error("{} is the guard of node {found}, not of {expected}", path.display())]
     OtherNode {
-        /// The file.
         path: PathBuf,
-        /// Whose it is.
+        /// The node that the guard belongs to.
         found: NodeId,
         /// The node that opens it.
         expected: NodeId,
     },
-    /// The guard does not decode. It is never taken for absent.
+    /// The guard does not decode. It is never treated as missing.
     #[error(transparent)]
     Corrupt(#[from] EncodingError),
     /// The guard could not be read or written.
@@ -91,7 +90,7 @@ pub enum GuardError {
 /// Why a checkpoint may not be cosigned.
 #[derive(Debug, thiserror::Error)]
 pub enum CosignError {
-    /// A smaller tree than one that was cosigned before.
+    /// The tree is smaller than one that was cosigned before.
     #[error("this node has cosigned a tree of {cosigned} records and will not cosign one of {asked}")]
     Smaller {
         /// Size cosigned last.
@@ -108,7 +107,7 @@ pub enum CosignError {
 }
 
 impl CosignError {
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -129,7 +128,7 @@ pub(crate) struct Guard {
 struct Kept {
     file: File,
     row: GuardRow,
-    /// A write or sync failed: what the disk holds is unknown until the guard is opened again.
+    /// A write or fsync failed, so the contents on disk are unknown until the guard is reopened.
     failed: bool,
 }
 
@@ -154,12 +153,12 @@ impl Guard {
         let file = OpenOptions::new().write(true).open(path);
         let file = file.map_err(|source| FileError { act: "open", path: path.to_owned(), source })?;
         let guard = Self { path: path.to_owned(), kept: Mutex::new(Kept { file, row, failed: false }) };
-        // Where a copy of the newest slot was torn or has rotted, there are two again.
+        // Write a fresh slot, so that the newest row has two good copies even if one was torn or corrupt.
         guard.write(&mut guard.kept(), |_| ())?;
         Ok(guard)
     }
 
-    /// Compares the databases with what was promised.
+    /// Checks that the databases' vote and last entry are not behind the guard.
     pub(crate) fn check(&self, vote: Option<Vote>, last: Option<LogId>) -> Result<(), GuardError> {
         let row = self.row();
         let promised_vote = row.vote.map(Vote::from);
@@ -181,7 +180,7 @@ impl Guard {
         Ok(())
     }
 
-    /// Remembers a vote that the log store has saved. An older one changes nothing.
+    /// Records a vote that the log store has saved. An older vote changes nothing.
     pub(crate) fn record_vote(&self, vote: Vote) -> Result<(), FileError> {
         let mut kept = self.kept();
         if kept.row.vote.map(Vote::from) >= Some(vote) {
@@ -190,7 +189,7 @@ impl Guard {
         self.write(&mut kept, |row| row.vote = Some(vote.into()))
     }
 
-    /// Remembers a checkpoint before its cosignature leaves, with the entry that this node has `applied`.
+    /// Records a checkpoint before its cosignature is sent, with the entry that this node has `applied`.
     pub(crate) fn record_cosigned(&self, size: u64, root: [u8; 32], applied: Option<LogId>) -> Result<(), CosignError> {
         let mut kept = self.kept();
         if let Some(cosigned) = kept.row.cosigned {
@@ -201,7 +200,8 @@ impl Guard {
                 return if root == cosigned.root { Ok(()) } else { Err(CosignError::OtherRoot { size }) };
             }
         }
-        // Applied, not merely logged: the tail of a log may lawfully be cut, an applied entry never is.
+        // Record the applied entry, not the last logged one: Raft may truncate the log's tail, but never an applied
+        // entry.
         Ok(self.write(&mut kept, |row| {
             row.cosigned = Some(CosignedRow { size, root });
             row.log_id = row.log_id.map(LogId::from).max(applied).map(Into::into);
@@ -244,7 +244,7 @@ impl Guard {
     }
 }
 
-/// The bytes of a slot that says `row`.
+/// Encodes `row` as a slot.
 fn slot(row: &GuardRow) -> Vec<u8> {
     let sealed = encoding::seal(MAGIC, row);
     let length = u32::try_from(sealed.len()).expect("a row is some hundred bytes");
@@ -255,7 +255,7 @@ fn slot(row: &GuardRow) -> Vec<u8> {
     copy.repeat(SLOT_COPIES)
 }
 
-/// The checkpoint that a node cosigned last. Its guard is not written.
+/// Reads the checkpoint that a node cosigned last, without writing to its guard.
 pub(crate) fn read_cosigned(path: &Path, node: NodeId) -> Result<Option<(u64, [u8; 32])>, GuardError> {
     let bytes = durable::read_file(path)?.ok_or_else(|| GuardError::Missing { node, path: path.to_owned() })?;
     Ok(newest(&bytes)?.cosigned.map(|cosigned| (cosigned.size, cosigned.root)))

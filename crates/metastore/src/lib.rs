@@ -1,9 +1,10 @@
-//! Raft metadata: a replicated log of opaque commands, and rows that they change.
+//! Raft metadata: a replicated log of opaque commands, and the rows that they change.
 //!
-//! This crate is all there is of openraft and RocksDB metadata. Below [`catalog`] and [`signers`] it knows nothing of what commands
-//! mean: an [`Applier`] turns the commands of an entry into row changes and outcomes, and this crate promises that every replica applies the
-//! same entries in the same order, each whole or not at all; that what is acknowledged is on the disks of a majority;
-//! that a replica which was put back in time does not open; and that replicas can be compared by digest.
+//! All use of openraft, and of RocksDB for metadata, is in this crate. Apart from [`catalog`], [`signers`] and
+//! [`migration`] it does not interpret commands: an [`Applier`] turns the commands of an entry into row changes and
+//! outcomes. The crate guarantees that every replica applies the same entries in the same order, each atomically; that
+//! an acknowledged entry is on the disks of a majority; that a replica which was rolled back does not open; and that
+//! replicas can be compared by digest.
 //!
 //! ```text
 //!   propose ──► proposer ──► openraft ──► log store (RocksDB, synced)
@@ -12,12 +13,12 @@
 //!   view ◄── live state (RocksDB) ◄── state machine ◄── Applier
 //!                                        │ every so many entries
 //!                                        ▼
-//!                                    snapshots (checkpoints, by hard links) ── signed by most voters ──► InstallSnapshot RPC
+//!                                    snapshots (hard-linked checkpoints) ── signed by a majority ──► InstallSnapshot
 //! ```
 //!
-//! What stops the node: an entry that cannot be applied, a log or state that cannot be written, a failed sync. It
-//! calls the [`FatalHook`], which aborts the process unless a test says otherwise. `docs/formats/metastore.md`
-//! says what lies on disk.
+//! An entry that cannot be applied, a failed write to the log or the state, and a failed fsync stop the node: it calls
+//! the [`FatalHook`], which aborts the process unless a test replaces it. `docs/formats/metastore.md` describes the
+//! files on disk.
 
 mod applier;
 pub mod backup;

@@ -1,14 +1,14 @@
 //! The live state database and consistent views of it.
 //!
-//! Rows live in two column families: `keys` for the wrapped item keys (so that they can be compacted away when an
-//! item is disposed of), `rows` for everything else; a stored key is the table's byte, then the row's key. What
-//! the state knows of itself is one row of `meta`. All three change in one write batch per entry, so that a crash
-//! leaves the state after some entry, never in between.
+//! Rows live in two column families: `keys` for the wrapped item keys (so that they can be compacted away when an item
+//! is disposed of), `rows` for everything else; a stored key is the table's byte, then the row's key. The last applied
+//! entry, the membership and the sum of all rows are one row of `meta`. All three families change in one write batch
+//! per entry, so that a crash leaves the state after some entry, never in between.
 //!
-//! There is no write-ahead log: the Raft log is one. RocksDB skips a zeroed piece of its own without a word, so that a
-//! power cut between blocks could leave a state with rows missing in its middle. Tables are synced before they count
-//! and all column families are flushed as one, so what a crash leaves is the state at a flush: a snapshot flushes, and so
-//! do closing and some seconds of applying (`state_machine`).
+//! RocksDB's write-ahead log is off: the Raft log serves as one. RocksDB silently skips a zeroed part of its own, so a
+//! power cut between blocks could leave a state with rows missing in the middle. SST files are synced before they are
+//! used and all column families are flushed atomically, so a crash leaves the state of the last flush. The state is
+//! flushed by a snapshot, on closing, and after some seconds of applying (`state_machine`).
 //!
 //! A [`StateView`] keeps the database that it was taken from open, even when a snapshot from the leader replaces it
 //! meanwhile; the replaced folder is removed with the last view.
@@ -52,10 +52,10 @@ const KEY_VERSION: &[u8] = b"version";
 /// Keys and values in key order.
 type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
 
-/// Bytes of rows that are written at once where a whole state is.
+/// Size of a write batch when a whole state is copied.
 const BATCH_BYTES: usize = 1 << 20;
 
-/// How far the state is, and what it adds up to.
+/// The last applied entry, with the membership and the sum of all rows after it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Applied {
     pub(crate) last: Option<LogId>,
@@ -65,7 +65,7 @@ pub(crate) struct Applied {
 }
 
 impl Applied {
-    /// What replicas compare and voters sign.
+    /// The digest that replicas compare and voters sign.
     pub(crate) fn digest(&self) -> StateDigest {
         digest::of_applied(&encode_applied(self))
     }
@@ -113,7 +113,7 @@ impl Live {
         Self::open_with(path, &database_options(), column_families())
     }
 
-    /// The same for many rows at once: nothing is sorted before [`Self::compact_all`].
+    /// Like [`Self::open`], for a bulk load: nothing is compacted before [`Self::compact_all`].
     pub(crate) fn open_for_load(path: &Path) -> Result<Self, StoreError> {
         let (mut options, mut columns) = (database_options(), column_families());
         options.set_max_subcompactions(4);
@@ -138,13 +138,13 @@ impl Live {
         Ok(live)
     }
 
-    /// Opens a checkpoint for reading alone, to learn what is in it.
+    /// Reads the [`Applied`] of a RocksDB checkpoint, which it opens read-only.
     pub(crate) fn applied_in_checkpoint(path: &Path) -> Result<Applied, StoreError> {
         let db = open_checkpoint(path)?;
         Ok(read_applied(&db)?.0)
     }
 
-    /// Opens a database of any version for reading alone. Its sum counts only if today's version wrote it.
+    /// Opens a database of any version read-only. The sum is valid only if the current version wrote it.
     pub(crate) fn open_to_read(path: &Path) -> Result<(Self, Applied), StoreError> {
         let db = open_checkpoint(path)?;
         let (applied, _) = read_applied(&db)?;
@@ -155,7 +155,8 @@ impl Live {
         &self.folder.path
     }
 
-    /// How far this database is. What an older release wrote has no sum that counts: it is made anew once, from all rows.
+    /// Reads the [`Applied`] row. A database from an older release has no valid sum, so it is computed once from all
+    /// rows and stored.
     pub(crate) fn applied(&self) -> Result<Applied, StoreError> {
         let (mut applied, has_sum) = read_applied(&self.db)?;
         if !has_sum {
@@ -166,9 +167,9 @@ impl Live {
         Ok(applied)
     }
 
-    /// Writes all rows of a checkpoint of another node into this database, which is empty, and gives their sum. The
-    /// files of the checkpoint are not used as they are: an index or a filter in them could hide a row from lookups,
-    /// although the sum counts it.
+    /// Copies all rows of another node's RocksDB checkpoint into this empty database, and returns their sum. The
+    /// checkpoint's files are not reused: an index or a filter in them could hide a row from lookups although the sum
+    /// counts it.
     pub(crate) fn copy_rows(&self, checkpoint: &Path) -> Result<SetHash, StoreError> {
         let from = open_checkpoint(checkpoint)?;
         let mut sum = SetHash::default();
@@ -193,9 +194,9 @@ impl Live {
         Ok(sum)
     }
 
-    /// Writes the changes of one entry together with how far the state then is.
+    /// Writes the changes of one entry and the new [`Applied`] in one batch.
     ///
-    /// In memory until a flush: the log is synced, and replays what a crash takes from the state.
+    /// They stay in memory until a flush. The Raft log is synced, and is replayed after a crash.
     pub(crate) fn write(&self, changes: &[Change], applied: &Applied) -> Result<(), StoreError> {
         let mut batch = WriteBatch::default();
         for change in changes {
@@ -210,13 +211,13 @@ impl Live {
         self.db.write_opt(batch, &without_wal()).tried("write an entry's rows")
     }
 
-    /// Writes to tables what is in memory. Entries are applied meanwhile.
+    /// Flushes the memtables to SST files. Entries can be applied meanwhile.
     pub(crate) fn flush(&self) -> Result<(), StoreError> {
         let all = [self.cf(ROWS)?, self.cf(KEYS)?, self.cf(META)?];
         self.db.flush_cfs_opt(&all, &FlushOptions::default()).tried("flush the state")
     }
 
-    /// Merges all tables into one level.
+    /// Compacts all SST files into one level.
     pub(crate) fn compact_all(&self) -> Result<(), StoreError> {
         self.flush()?;
         for name in [ROWS, KEYS, META] {
@@ -231,7 +232,7 @@ impl Live {
         checkpoint.create_checkpoint(path).tried("write a checkpoint of the state")
     }
 
-    /// Rewrites the column of wrapped keys to its bottom level, so that removed keys leave the disk. Answers with the
+    /// Compacts the column family of wrapped keys to its bottom level, so that deleted keys leave the disk. Returns the
     /// files that it had before.
     pub(crate) fn compact_keys(&self) -> Result<Vec<PathBuf>, StoreError> {
         self.flush()?;
@@ -243,20 +244,20 @@ impl Live {
         self.db.latest_sequence_number()
     }
 
-    /// Whether a reader still sees the rows as they were before this write. Compactions keep such rows for it.
+    /// Whether a reader holds a snapshot from before write `sequence`. Compactions keep the old rows for such a reader.
     pub(crate) fn has_reader_before(&self, sequence: u64) -> Result<bool, StoreError> {
         let oldest = self.db.property_int_value("rocksdb.oldest-snapshot-sequence").tried("look for readers")?;
         // Zero stands for no reader.
         Ok(oldest.is_none_or(|oldest| (1..sequence).contains(&oldest)))
     }
 
-    /// Recomputes the digest of the state, with the entry after which it stands so.
+    /// Recomputes the state digest from all rows. Returns it with the index of the last applied entry.
     pub(crate) fn recompute_digest(&self) -> Result<(u64, StateDigest), StoreError> {
         let (applied, sum) = self.sum()?;
         Ok((applied.index(), Applied { sum, ..applied }.digest()))
     }
 
-    /// The sum of all rows, read anew, beside what the state said of itself at that moment.
+    /// The stored [`Applied`] and the recomputed sum of all rows, both from one snapshot.
     fn sum(&self) -> Result<(Applied, SetHash), StoreError> {
         let snapshot = self.db.snapshot();
         let form = snapshot.get_cf(self.cf(META)?, KEY_APPLIED).tried("read the state's meta row")?;
@@ -273,7 +274,7 @@ impl Live {
         Ok((applied, sum))
     }
 
-    /// The folder is removed when its last reader is done.
+    /// Marks the folder for removal when its last reader is done.
     pub(crate) fn mark_replaced(&self) -> PathBuf {
         self.folder.replaced.store(true, Ordering::Release);
         self.folder.path.clone()
@@ -307,7 +308,7 @@ impl Live {
     }
 }
 
-/// The state as it is now or later: take [`StateView::rows`] for rows that belong together.
+/// A handle on the live state, which keeps changing. Use [`StateView::rows`] for a consistent view.
 #[derive(Clone)]
 pub struct StateView {
     pub(crate) live: Arc<Live>,
@@ -328,7 +329,7 @@ pub struct ReadRows<'a> {
 }
 
 impl ReadRows<'_> {
-    /// Index of the entry after which the rows stood so; 0 before the first.
+    /// Index of the last entry applied to these rows; 0 before the first.
     pub fn applied_index(&self) -> Result<u64, RowError> {
         let read = || {
             let cf = self.rows.live.cf(META)?;
@@ -432,7 +433,7 @@ fn encode_applied(applied: &Applied) -> Vec<u8> {
     })
 }
 
-/// What a state says of itself, and whether its sum is in that.
+/// Decodes the [`Applied`] row, and says whether it has a valid sum.
 fn decode_applied(bytes: Option<Vec<u8>>) -> Result<(Applied, bool), StoreError> {
     let Some(bytes) = bytes else { return Ok((Applied::default(), true)) };
     let row = encoding::from_bytes::<AppliedRow>("the state's meta row", &bytes)?;
@@ -463,7 +464,7 @@ fn database_options() -> Options {
     // The column families are flushed together: no crash can leave one ahead of another.
     options.set_atomic_flush(true);
     options.set_max_open_files(512);
-    // A table goes to the disk bit by bit, so that one large sync at its end does not delay the syncs of the log.
+    // Sync SST files incrementally, so that one large fsync at the end does not delay those of the log.
     options.set_bytes_per_sync(1 << 20);
     options
 }
@@ -472,8 +473,8 @@ fn column_families() -> [(&'static str, Options); 4] {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_cache(&Cache::new_lru_cache(128 << 20));
     blocks.set_bloom_filter(10.0, false);
-    // In parts of 4 KiB. The filter of a whole table outgrows its share of the cache (2 MiB of 128) at some hundred
-    // thousand items, and is then read and checked anew for every row that is looked up.
+    // Partition indexes and filters into 4 KiB blocks. A whole file's filter outgrows its cache shard (2 MiB of 128) at
+    // a few hundred thousand items, and is then reread and checksummed for every lookup.
     blocks.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     blocks.set_partition_filters(true);
     blocks.set_pin_top_level_index_and_filter(true);
@@ -482,7 +483,7 @@ fn column_families() -> [(&'static str, Options); 4] {
     let buffered = || {
         let mut options = Options::default();
         options.set_write_buffer_size(32 << 20);
-        // With two, entries wait whenever the flush of a snapshot meets another one.
+        // With only two buffers, writes stall whenever a snapshot's flush overlaps another flush.
         options.set_max_write_buffer_number(3);
         options
     };
@@ -491,7 +492,8 @@ fn column_families() -> [(&'static str, Options); 4] {
         options.set_compression_type(DBCompressionType::Lz4);
         options.set_bottommost_compression_type(DBCompressionType::Zstd);
         options.set_block_based_table_factory(&blocks);
-        // The upper levels are rewritten often. Small tables there keep each sync and each unlink short, and the log waits for both.
+        // The upper levels are rewritten often. Small files there keep each fsync and unlink short, and the log waits
+        // for both.
         options.set_target_file_size_base(16 << 20);
         options.set_target_file_size_multiplier(2);
         // A busy state is flushed every few seconds, and every fourth flush rewrites the first level whole.
@@ -593,7 +595,7 @@ mod tests {
         let live = Live::open(dir.path()).unwrap();
         let mut applied = live.applied().unwrap();
         for index in 1..=1500_u64 {
-            // Longer from entry to entry, so that pages begin at all places of one.
+            // Vary the length, so that page boundaries fall at every position within an entry.
             let value = vec![7; usize::try_from(index).unwrap() % 500];
             let change = put(if index % 3 == 0 { KEY_TABLE.0 } else { 7 }, &index.to_be_bytes(), &value);
             applied.sum.add(change.table, &change.key, &value);

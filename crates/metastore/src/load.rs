@@ -1,7 +1,7 @@
-//! Many rows at once into the state of a node that does not run, past the log: how a bench gets ten million items in minutes.
+//! Bulk load into the state of a stopped node, bypassing the log: how a bench gets ten million items in minutes.
 //!
-//! No command of the product does this. The state gets another digest by it, so every replica of the group has to be given the
-//! same one. A load that is broken off leaves a state that is of no use.
+//! No command of the product does this. A load changes the state digest, so every replica of the group must be given
+//! the same state. An interrupted load leaves an unusable state.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use crate::{
     store_error::StoreError,
 };
 
-/// A state that takes rows.
+/// A state that is open for a bulk load.
 pub struct Load {
     view: StateView,
     applied: Applied,
@@ -24,7 +24,7 @@ impl Load {
     /// Opens the state in a node's folder of metadata.
     ///
     /// # Errors
-    /// [`StoreError`], also where the node runs.
+    /// [`StoreError`], also if the node is running.
     pub fn open(folder: &Path) -> Result<Self, StoreError> {
         let live = Live::open_for_load(&open_live_folder(&folder.join("state"))?)?;
         Ok(Self { applied: live.applied()?, view: StateView { live: live.into() } })
@@ -60,7 +60,7 @@ impl Load {
         self.view.live.write(&changes, &self.applied)
     }
 
-    /// Sorts everything into the last level, where old rows are in a state that has grown over years.
+    /// Compacts everything into the bottom level, where old rows are in a state that has grown over years.
     pub fn finish(self) -> Result<(), StoreError> {
         self.view.live.compact_all()
     }

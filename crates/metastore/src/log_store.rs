@@ -1,12 +1,12 @@
 //! The Raft log and the vote, in a RocksDB of their own.
 //!
-//! Promises that a vote, an append, a truncation and a purge are on disk before they are answered; that a purge
-//! never passes the durable snapshot; and that what is read is what was appended, without gaps. The `committed`
-//! mark alone is written without a sync of its own: it is a hint that spares replay, the next append carries it
-//! to disk, and losing it loses nothing that a majority holds.
+//! A vote, an append, a truncation and a purge are on disk before they are acknowledged; a purge never passes the
+//! durable snapshot; and reads return what was appended, without gaps. Only the `committed` mark is written without its
+//! own fsync: it is a hint that saves replay, the next append syncs it, and losing it loses nothing that a majority
+//! holds.
 //!
-//! A write-ahead log is read up to its first damage, and refused unless that is behind the last synced write
-//! ([`crate::synced`]): silently dropping votes or entries would break what this node has promised to others.
+//! RocksDB's write-ahead log is read up to its first damage, and refused unless the damage comes after the last synced
+//! write ([`crate::synced`]): silently dropping acknowledged votes or entries would break Raft's guarantees.
 
 use std::{
     fmt::Debug,
@@ -47,7 +47,7 @@ const KEY_PURGED: &[u8] = b"purged";
 const KEY_COMMITTED: &[u8] = b"committed";
 const KEY_WRITES: &[u8] = b"writes";
 
-/// Stored bytes of entries in one answer to replication; a single larger entry goes alone.
+/// Limit on the stored bytes of entries in one read for replication; a single larger entry goes alone.
 const REPLICATION_BYTES: usize = 1 << 20;
 
 /// The log of one node. Clones share it.
@@ -59,16 +59,16 @@ pub(crate) struct LogStore {
 struct Log {
     db: DB,
     guard: Arc<Guard>,
-    /// Last entry of the newest durable snapshot; none where purges are not held back (a test of the log alone).
+    /// Last entry of the newest durable snapshot; `None` if purges are not limited by it (tests of the log alone).
     durable_snapshot: Option<watch::Receiver<Option<LogId>>>,
     tail: Mutex<Tail>,
     /// Held through each synced write.
     synced: Mutex<Synced>,
-    /// What there was at the start, and was appended since.
+    /// Size of the log when it was opened, plus all bytes appended since.
     bytes: AtomicU64,
 }
 
-/// Both ends of the log, and up to where it is committed as far as this node knows.
+/// Both ends of the log, and the last entry that this node knows to be committed.
 #[derive(Clone, Copy)]
 struct Tail {
     purged: Option<LogId>,
@@ -87,7 +87,7 @@ impl LogStore {
         let db_folder = folder.join("db");
         durable::create_folder(&db_folder)?;
         let db = open_database(&db_folder)?;
-        // Opening has put all that it found into synced tables.
+        // Opening has flushed everything that it recovered to synced SST files.
         let synced = Mutex::new(Synced::begin(&db_folder, writes_in(&db)?)?);
         let tail = Mutex::new(Tail { purged: None, last: None, committed: None });
         let log = Log { db, guard, durable_snapshot, tail, synced, bytes: AtomicU64::new(0) };
@@ -100,19 +100,19 @@ impl LogStore {
         Ok(Self { log: Arc::new(log) })
     }
 
-    /// Whether no other process has the log open.
+    /// Checks that no other process has the log open.
     pub(crate) fn check_free(folder: &Path) -> Result<(), StoreError> {
         let path = folder.join("db");
         if !path.exists() {
             return Ok(());
         }
-        // It takes the lock and then refuses, before it has read or changed anything.
+        // With these options RocksDB takes the lock and then fails, before it reads or changes anything.
         let mut options = base_options();
         options.set_error_if_exists(true);
         options.create_if_missing(false);
         match DB::open_cf_with_opts(&options, &path, columns()) {
             Err(error) if error.to_string().contains("lock file") => Err(StoreError::InUse),
-            // What else is wrong with it is said when it is opened for good.
+            // Other problems are reported by the real open.
             Ok(_) | Err(_) => Ok(()),
         }
     }
@@ -129,7 +129,7 @@ impl LogStore {
         self.log.tail().purged
     }
 
-    /// The first of these entries that is committed here as another one; `applied` is committed, too.
+    /// An id in `said` that conflicts with an entry committed here, if any. `applied` also counts as committed.
     pub(crate) async fn contradicted(
         &self,
         said: Vec<LogId>,
@@ -146,7 +146,7 @@ impl LogStore {
         if let Some(other) = known.into_iter().find(|id| ![purged, committed].contains(&Some(*id))) {
             return Ok(Some(other));
         }
-        // Seldom any: a leader sends again what is committed only where it has not heard how far this node is.
+        // Usually empty: a leader resends committed entries only if it does not know this node's progress.
         let inside = rest.into_iter().filter(is_inside).collect::<Vec<_>>();
         if inside.is_empty() {
             return Ok(None);
@@ -163,13 +163,13 @@ impl LogStore {
         .await
     }
 
-    /// Bytes of entries that there were at the start, or were appended since.
+    /// Size of the log when it was opened, plus all bytes appended since.
     pub(crate) fn bytes(&self) -> u64 {
         self.log.bytes.load(Ordering::Relaxed)
     }
 
-    /// Cuts off what conflicts with a snapshot that was installed without openraft's help. Nothing from a
-    /// conflicting entry on was ever committed.
+    /// Truncates entries that conflict with a snapshot installed outside openraft. No entry from the conflict on was
+    /// ever committed.
     pub(crate) fn cut_conflict(&self, installed: LogId) -> Result<(), StoreError> {
         let there = self.log.entries(installed.index, installed.index.saturating_add(1), usize::MAX)?;
         if there.first().is_some_and(|entry| entry.log_id != installed) {
@@ -183,7 +183,7 @@ impl LogStore {
         self.log.entries(start, u64::MAX, usize::MAX)
     }
 
-    /// Lets an empty log go on from the last entry of a snapshot.
+    /// Makes an empty log continue from the last entry of a snapshot.
     pub(crate) fn begin_after(&self, last: LogId) -> Result<(), StoreError> {
         self.log.save_vote(Vote::new(last.leader_id.term, last.leader_id.node_id))?;
         self.log.purge(last)
@@ -196,7 +196,8 @@ impl LogStore {
             for entry in entries {
                 let form = encoding::to_bytes(&EntryRow::from(entry));
                 batch.put_cf(self.log.cf(LOG)?, entry.log_id.index.to_be_bytes(), form);
-                // The only voter has it. So it is applied at the start, before a snapshot is written for others.
+                // The only voter has the entry, so it is committed. The mark gets it applied at startup, before a
+                // snapshot is written for other nodes.
                 batch.put_cf(self.log.cf(META)?, KEY_COMMITTED, encoding::to_bytes(&LogIdRow::from(entry.log_id)));
             }
             Ok(())
@@ -205,10 +206,11 @@ impl LogStore {
         Ok(self.log.guard.record_vote(vote)?)
     }
 
-    /// Rewrites the log without its purged entries, and answers with the files that it had before.
+    /// Compacts the log to drop purged entries, and returns the files that it had before.
     pub(crate) fn compact(&self) -> Result<Vec<std::path::PathBuf>, StoreError> {
         let cf = self.log.cf(LOG)?;
-        // Flushed first, and all of it: the write-ahead log, which holds the entries too, goes with the memtables.
+        // Flush both column families first: only then does RocksDB delete its write-ahead log, which also holds the
+        // entries.
         self.log.db.flush_cfs_opt(&[cf, self.log.cf(META)?], &FlushOptions::default()).tried("flush the log")?;
         crate::rocks::rewrite(&self.log.db, LOG, cf)
     }
@@ -222,7 +224,7 @@ impl LogStore {
     }
 }
 
-/// All that a log of data version 1 holds.
+/// The full contents of a log of data version 1.
 pub(crate) struct WholeLog {
     pub(crate) vote: Option<Vote>,
     pub(crate) purged: Option<LogId>,
@@ -230,7 +232,7 @@ pub(crate) struct WholeLog {
 }
 
 impl WholeLog {
-    /// Reads the log of `node` as that version does, and changes nothing in it.
+    /// Reads the log of `node` with that version's recovery mode, without changing it.
     pub(crate) fn read(folder: &Path, node: NodeId) -> Result<Self, StoreError> {
         let options = database_options(DBRecoveryMode::TolerateCorruptedTailRecords);
         let db = DB::open_cf_with_opts_for_read_only(&options, folder.join("db"), columns(), false);
@@ -372,7 +374,7 @@ impl Log {
         Ok(())
     }
 
-    /// About what the entries take.
+    /// Estimated size of the entries.
     fn stored_bytes(&self) -> Result<u64, StoreError> {
         let size = |name: &str| self.db.property_int_value_cf(self.cf(LOG)?, name).tried("measure the log");
         let (tables, memory) = (size("rocksdb.estimate-live-data-size")?, size("rocksdb.cur-size-all-mem-tables")?);
@@ -404,7 +406,7 @@ impl Log {
     }
 
     /// openraft 0.9 purges as soon as it has *asked* for a snapshot to be installed. So a received snapshot is made
-    /// durable before openraft hears of it; this is where that order is enforced.
+    /// durable before openraft is told of it; this check enforces that order.
     fn check_snapshot_covers(&self, upto: LogId) -> Result<(), StoreError> {
         let Some(durable) = self.durable_snapshot.as_ref().map(|durable| *durable.borrow()) else { return Ok(()) };
         if durable >= Some(upto) {
@@ -480,12 +482,12 @@ fn open_database(path: &Path) -> Result<DB, StoreError> {
         opened => opened.tried("open the log"),
     };
     let Some(synced) = Synced::read(path)? else {
-        // Without the count, any hole may be in something that was answered.
+        // Without the count of synced writes, any hole could be in an acknowledged write.
         let options = database_options(DBRecoveryMode::TolerateCorruptedTailRecords);
         return checked(DB::open_cf_with_opts(&options, path, columns()));
     };
     let options = database_options(DBRecoveryMode::PointInTime);
-    // Only read at first: opening it to write drops for good what is behind the damage.
+    // Open read-only first: opening for writing permanently drops everything after the damage.
     let found = writes_in(&checked(DB::open_cf_with_opts_for_read_only(&options, path, columns(), false))?)?;
     if found < synced {
         return Err(StoreError::LogShort { path: path.to_owned(), found, synced });

@@ -1,9 +1,9 @@
-//! Checks messages of other members before openraft gets them.
+//! Validates messages from other members before openraft gets them.
 //!
-//! openraft believes every voter. It follows any term that a voter names, until there is none left. It takes entries
-//! that no node can apply, and then stops at every start. And if a leader has other entries than the committed ones,
-//! openraft takes them for the same. Messages that no sound voter sends are refused here. To Raft, a refused message is
-//! a lost one, and losing messages is always safe (`docs/dev/design/consensus.md`).
+//! openraft trusts every voter. It adopts any term that a voter names, until the terms run out. It accepts entries that
+//! no node can apply, and then stops at every start. And if a leader's entries differ from the committed ones, openraft
+//! treats them as the same. So messages that no correct voter would send are refused here. To Raft, a refused message
+//! is a lost one, and losing messages is always safe (`docs/dev/design/consensus.md`).
 
 use std::{
     sync::{Arc, Mutex, PoisonError},
@@ -21,21 +21,21 @@ use crate::{
     store_error::StoreError,
 };
 
-/// The most terms, as a power of two, that one message may skip at a node that has a leader. A voter that is cut off
-/// counts about one a second: this is eight years of it. To use up all terms, a voter needs 2^36 messages, and each of
-/// them waits for a disk.
+/// Log2 of the most terms that one message may skip at a node that has a leader. A partitioned voter uses about one
+/// term a second, so this allows for eight years. To exhaust the terms, a voter needs 2^36 messages, each of which
+/// waits for an fsync.
 const BITS_SKIPPED: u64 = 28;
-/// At a node without a leader, the limit doubles every so many seconds, up to a maximum. Otherwise a node that was away
-/// while the others skipped as many terms as allowed could never follow again.
+/// At a node without a leader, the limit doubles after this many seconds, up to a maximum. Otherwise a node that was
+/// offline while the others skipped as many terms as allowed could never follow again.
 const SECONDS_PER_BIT: u64 = 10;
 const BITS_SKIPPED_MAX: u64 = 48;
 
-/// When this node last had a leader, be it itself. Clones share it.
+/// When this node last had a leader, itself included. Clones share it.
 #[derive(Clone)]
 pub(crate) struct Led(Arc<Mutex<Instant>>);
 
 impl Led {
-    /// At the start, a leader has the time to make itself heard.
+    /// Counts from startup, which gives the leader time to make contact.
     pub(crate) fn since_now() -> Self {
         Self(Arc::new(Mutex::new(Instant::now())))
     }
@@ -44,7 +44,7 @@ impl Led {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
     }
 
-    /// Whether a member that is at `own` may hear of `said`.
+    /// Checks that the term of `said` is not too far ahead of `own`.
     pub(crate) fn check_term(&self, own: Vote, said: Vote) -> Result<(), BadMessage> {
         let alone = self.0.lock().unwrap_or_else(PoisonError::into_inner).elapsed();
         let (own, said) = (own.leader_id.term, said.leader_id.term);
@@ -56,71 +56,68 @@ fn terms_skipped_max(alone: Duration) -> u64 {
     1 << (BITS_SKIPPED + alone.as_secs() / SECONDS_PER_BIT).min(BITS_SKIPPED_MAX)
 }
 
-/// A node that refuses entries which a majority has does not stand for election until it has heard none of them for
-/// this many leases.
+/// A node that refuses committed entries starts no election until this many leases after the last refusal.
 const LEASES_ABSTAINED: u32 = 2;
 
 /// Why a message is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum BadMessage {
-    /// A term that no cluster comes to.
+    /// The term is implausibly far ahead.
     #[error("it speaks of term {said}, and this is term {own}")]
     Term {
-        /// The term here.
+        /// This node's term.
         own: u64,
-        /// The term that it names.
+        /// The term in the message.
         said: u64,
     },
-    /// A term from before the group began anew.
+    /// A term from before the restore.
     #[error("it belongs to the group from before the restore: run `strongroom node restore` there")]
     Former,
-    /// A leader that does not say it was elected, or a candidate that says so.
+    /// A leader whose vote is not committed, or a candidate whose vote is.
     #[error("it leads without being elected, or asks for a vote that it says to have")]
     Vote,
     /// Entries out of order, or of a later term than their leader's.
     #[error("entry {after} follows on {before}")]
     Order {
-        /// What should come first.
+        /// The preceding log id, or the leader's vote.
         before: String,
-        /// What came after it.
+        /// The log id that cannot follow it.
         after: String,
     },
     /// An entry that could never be applied.
     #[error("entry {index} cannot be applied: {why}")]
     Unreadable {
-        /// Its log index.
+        /// The entry's log index.
         index: u64,
-        /// What is wrong with it.
         why: String,
     },
-    /// Another entry in the place of a committed one.
+    /// An entry that conflicts with a committed one.
     #[error(
         "its entry {said} is not the one that is committed here: it was elected without what a majority had. Nothing is lost \
          while this node's data is kept: stop that voter and those that follow it, start this node with another voter that has \
          its entries, and let two people replace the voters that have not"
     )]
     Rewritten {
-        /// Its log index.
         index: u64,
-        /// The entry that it names.
+        /// The log id in the message.
         said: String,
     },
-    /// A snapshot that most voters have not signed.
+    /// A snapshot that a majority of voters has not signed.
     #[error(
         "its snapshot is not known to hold what the voters have: {why}. Nothing is changed here, and this node waits for a leader \
          that has a signed one: where none of them is of an older release, find out what that voter is, and have two people replace it"
     )]
     Unsigned {
-        /// What is wrong with the signatures.
+        /// Why the signatures were refused.
         why: String,
     },
-    /// A snapshot with another ledger.
+    /// A snapshot whose ledger does not extend this node's.
     #[error(
         "its snapshot, which most voters signed, does not continue the ledger of this node: {why}. Nothing is changed here. One of \
          them was put back in time: compare both with a checkpoint that was kept elsewhere before either is wiped"
     )]
     Forked {
-        /// Where they part.
+        /// How the ledgers differ.
         why: String,
     },
     /// The log could not be read, or the rows of a snapshot are not those that its manifest names.
@@ -129,10 +126,10 @@ pub enum BadMessage {
 }
 
 impl Core {
-    /// Whether Raft may hear a leader.
+    /// Validates an AppendEntries request.
     pub(crate) async fn doubt_append(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), BadMessage> {
         self.doubt_leader(&request.vote)?;
-        // Raft tells a leader of an earlier term that there is a later one; its entries may well be others than ours.
+        // Raft itself rejects a stale leader, whose entries may legitimately differ from ours.
         if request.vote < self.vote() {
             return Ok(());
         }
@@ -161,9 +158,10 @@ impl Core {
         }
     }
 
-    /// Stands for no election for a while. A leader that is not heard is missed, and each election that this node then loses
-    /// would end a leader whom the others follow. Called only where a majority has what is refused here, as the leader says:
-    /// before that, another leader may well be the way out, such as where most voters cannot read what a newer one wrote.
+    /// Suspends elections on this node for a while. A node that refuses the leader's appends times out, and each
+    /// election that it then loses would depose a leader that the others follow. Called only if the leader reports the
+    /// refused entry as committed: before that, a new leader may be the way out, for example if most voters cannot read
+    /// what a newer release wrote.
     fn abstain(&self) {
         self.led.note();
         let mut abstains_until = self.abstains_until.lock().unwrap_or_else(PoisonError::into_inner);
@@ -187,7 +185,7 @@ impl Core {
         });
     }
 
-    /// Whether the state that a snapshot's manifest names is one that most voters signed.
+    /// Checks that a majority of voters signed the state in a snapshot's manifest.
     pub(crate) fn doubt_snapshot(&self, header: &SnapshotHeaderRow, manifest: &ManifestRow) -> Result<(), BadMessage> {
         let (Some(state), Some(proof)) = (manifest.state(), &header.proof) else {
             return Err(BadMessage::Unsigned { why: "no signatures came with it".to_owned() });
@@ -196,14 +194,14 @@ impl Core {
         checked.map_err(|why| BadMessage::Unsigned { why })
     }
 
-    /// Whether the rows of a snapshot, which are those that were signed, continue what this node has.
+    /// Checks that the ledger in a snapshot's verified rows extends this node's.
     pub(crate) fn doubt_rows(&self, next: &StateView) -> Result<(), BadMessage> {
         let view = self.state.view();
         let continues = self.signing.signers.continues(&*view.rows(), self.guard.cosigned(), &*next.rows());
         continues.map_err(|why| BadMessage::Forked { why })
     }
 
-    /// Whether Raft may hear of somebody that leads.
+    /// Validates the vote of a node that claims to be the leader.
     pub(crate) fn doubt_leader(&self, vote: &Vote) -> Result<(), BadMessage> {
         if !vote.committed {
             return Err(BadMessage::Vote);
@@ -211,7 +209,7 @@ impl Core {
         self.doubt_term(*vote)
     }
 
-    /// Whether Raft may hear a candidate.
+    /// Validates a RequestVote request.
     pub(crate) fn doubt_candidate(&self, request: &VoteRequest<u64>) -> Result<(), BadMessage> {
         if request.vote.committed {
             return Err(BadMessage::Vote);
@@ -227,7 +225,7 @@ impl Core {
     }
 }
 
-/// Entries follow on the one before them without a gap, no term comes before an earlier one, and none after the leader's own.
+/// Checks that indexes have no gaps, terms never decrease, and no term is later than the leader's own.
 fn check_order(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), BadMessage> {
     let told = |id: Option<LogId>| id.map_or_else(|| "nothing".to_owned(), |id| id.to_string());
     let mut before = request.prev_log_id;

@@ -59,13 +59,13 @@ pub enum OpenError {
     /// A folder of an unknown version.
     #[error(transparent)]
     Format(#[from] FormatError),
-    /// The rollback guard forbids it.
+    /// The rollback guard refuses.
     #[error(transparent)]
     Guard(#[from] GuardError),
     /// A database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The configuration makes no sense.
+    /// The Raft configuration is invalid.
     #[error("could not use the Raft configuration: {0}")]
     Config(String),
     /// Raft did not start.
@@ -82,22 +82,22 @@ pub enum ChangeError {
         /// The leader, as far as this node knows.
         leader: Option<NodeId>,
     },
-    /// Another change is under way.
+    /// Another change is in progress.
     #[error("another change of members is under way")]
     InProgress,
     /// The cluster has members already.
     #[error("this node belongs to a cluster already")]
     AlreadyInitialized,
-    /// The change makes no sense.
+    /// The change is invalid.
     #[error("could not change the members: {0}")]
     Refused(String),
-    /// The change may or may not come about; look at the members.
+    /// The outcome is unknown; check the membership.
     #[error("the fate of the change is unknown: {0}")]
     Unknown(String),
 }
 
 impl ChangeError {
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -107,51 +107,48 @@ impl ChangeError {
     }
 }
 
-/// Why a peer's call came to nothing.
+/// Why a peer's call failed.
 #[derive(Debug, thiserror::Error)]
 pub enum HandleError {
     /// The payload does not decode.
     #[error(transparent)]
     Encoding(#[from] EncodingError),
-    /// More than a batch may hold.
+    /// The batch exceeds the limit on commands or bytes.
     #[error("a batch of {commands} commands and {bytes} bytes is too large")]
     BatchTooLarge {
-        /// How many commands.
         commands: usize,
-        /// How many bytes.
+        /// Total size of the commands.
         bytes: usize,
     },
     /// The batch holds a command that its sender may not propose, or that no node could apply.
     #[error("a command from {from} is not taken: {why}")]
     NotAdmitted {
-        /// The node that sent it.
+        /// The node that forwarded the batch.
         from: NodeId,
-        /// Why it is refused.
         why: String,
     },
-    /// A node speaks in another's name.
+    /// The vote in the message is not the caller's own.
     #[error("{from} is not {claimed}, in whose name it asks")]
     NotTheSender {
-        /// The node that called.
+        /// The caller.
         from: NodeId,
-        /// Whose vote the call carries.
+        /// The node that the vote names.
         claimed: NodeId,
     },
-    /// No sound voter says this, or whether it does is not known.
+    /// The message failed validation, or could not be validated.
     #[error("what {from} says is not heard: {doubt}")]
     Doubted {
-        /// The node that called.
+        /// The caller.
         from: NodeId,
-        /// Why it is refused.
         doubt: BadMessage,
     },
-    /// No node took the batch, or its fate is unknown.
+    /// The batch was not proposed, or its outcome is unknown.
     #[error(transparent)]
     Propose(#[from] ProposeError),
     /// No read index.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The snapshot was not taken.
+    /// The snapshot was not accepted.
     #[error(transparent)]
     Receive(#[from] ReceiveError),
     /// This node does not sign that state.
@@ -166,7 +163,7 @@ pub enum HandleError {
 }
 
 impl From<HandleError> for Status {
-    /// `NO_LEADER` with details promises the caller that nothing was proposed; a bare status promises nothing.
+    /// `NO_LEADER` with details guarantees that nothing was proposed; a bare status guarantees nothing.
     fn from(error: HandleError) -> Self {
         let message = error.to_string();
         match error {
@@ -182,7 +179,7 @@ impl From<HandleError> for Status {
             | HandleError::NotAdmitted { .. }
             | HandleError::Propose(ProposeError::TooLarge { .. }) => Self::invalid_argument(message),
             HandleError::NotTheSender { .. } | HandleError::Doubted { .. } => Self::permission_denied(message),
-            // No fault of the files, which their sender would look for.
+            // Not `DATA_LOSS`, which would make the sender check its files for damage.
             HandleError::Receive(ReceiveError::NoRoom { .. } | ReceiveError::Late(_)) => {
                 Self::resource_exhausted(message)
             }
@@ -193,28 +190,22 @@ impl From<HandleError> for Status {
     }
 }
 
-/// What this node is in the Raft group at the moment.
+/// This node's current role in the Raft group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RaftRole {
-    /// Has no vote.
     Learner,
-    /// Votes and follows.
     Follower,
-    /// Stands for election.
     Candidate,
-    /// Leads.
     Leader,
-    /// Has stopped.
     Stopped,
 }
 
-/// A look at Raft, for status pages and plans. Never for decisions that must be linearizable.
+/// Raft's metrics, for status pages and plans. Never for decisions that must be linearizable.
 #[derive(Clone, Debug)]
 pub struct MetastoreMetrics {
     /// The leader, as far as this node knows.
     pub leader: Option<NodeId>,
     pub term: u64,
-    /// What this node is.
     pub role: RaftRole,
     /// Last entry in this node's log.
     pub last_log_index: u64,
@@ -224,30 +215,30 @@ pub struct MetastoreMetrics {
     pub snapshot_index: u64,
     /// Last entry that was purged from the log.
     pub purged_index: u64,
-    /// The members; for a change under way, as they will be once it is committed.
+    /// The membership in this node's log, which may not be committed yet.
     pub members: Members,
-    /// On the leader: milliseconds since a majority last confirmed it.
+    /// On the leader: milliseconds since a quorum last acknowledged it.
     pub quorum_age_ms: Option<u64>,
     /// On the leader: last entry that each other member has.
     pub replicated: BTreeMap<NodeId, u64>,
 }
 
-/// Proof that this node holds nothing any more of what was removed up to an entry.
+/// Proof that this node's files no longer hold any row that was deleted up to an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Forgotten {
-    /// The entry.
+    /// The index of that entry.
     pub through: u64,
 }
 
-/// Why a node could not forget yet.
+/// Why a node could not yet remove deleted rows from its files.
 #[derive(Debug, thiserror::Error)]
 pub enum ForgetError {
-    /// The state, the snapshot or the purge did not get there in time.
+    /// The state, the snapshot or the purge did not reach the entry before the timeout.
     #[error("{what} did not reach entry {through} in time")]
     TooSlow {
-        /// What lags.
+        /// The step that timed out.
         what: &'static str,
-        /// The entry.
+        /// The index of the entry.
         through: u64,
     },
     /// A long read still sees the removed rows.
@@ -259,7 +250,7 @@ pub enum ForgetError {
     /// An older snapshot is still being sent to another node.
     #[error("an older snapshot is still being read")]
     SnapshotInUse,
-    /// A snapshot from the leader came in between: what is there is not what was compacted.
+    /// A snapshot from the leader replaced the state that was compacted.
     #[error("the state was replaced by a snapshot meanwhile")]
     Replaced,
     /// A database failed.
@@ -270,9 +261,9 @@ pub enum ForgetError {
     Stopped(String),
 }
 
-/// A member about which there are doubts is logged this often.
+/// A refused message is logged at most this often for each peer.
 const DOUBT_LOGGED_EVERY: Duration = Duration::from_secs(60);
-/// An old snapshot that is still on disk after this long is taken to be in use.
+/// An old snapshot or file that is still on disk after this long is assumed to be in use.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One node's replica. Cheap to clone; the last clone dropped stops it.
@@ -285,18 +276,18 @@ struct Inner {
     core: Arc<Core>,
     proposer: Proposer,
     reader: Reader,
-    /// Questions of other nodes share rounds too: each round costs a call to every voter.
+    /// Batches other nodes' read-index requests, too: each round costs a call to every voter.
     reader_for_peers: Reader,
-    /// The nodes that are sending a snapshot now. Each has a place of its own, so a slow one does not hold up others.
+    /// The nodes that are sending a snapshot now. Each may send one, so a slow sender does not block the others.
     receiving: Mutex<BTreeSet<NodeId>>,
-    /// One snapshot is put in place at a time.
+    /// Serialises the installation of snapshots.
     installing: tokio::sync::Mutex<()>,
-    /// When a doubt about each member was last logged.
+    /// When a refused message from each peer was last logged.
     doubts_logged: Mutex<BTreeMap<NodeId, Instant>>,
     runtime: tokio::runtime::Handle,
 }
 
-/// The place of a node that sends a snapshot, until that is in or has broken off.
+/// Marks a node as sending a snapshot, until the transfer completes or fails.
 struct Receiving<'a> {
     all: &'a Mutex<BTreeSet<NodeId>>,
     from: NodeId,
@@ -327,11 +318,11 @@ impl Drop for Inner {
 }
 
 impl Metastore {
-    /// Opens or creates this node's metadata and starts Raft. A new node waits to be taken in by a leader, unless
-    /// [`Metastore::initialize`] makes it the first.
+    /// Opens or creates this node's metadata and starts Raft. A new node waits for a leader to add it, unless
+    /// [`Metastore::initialize`] starts a cluster on it.
     ///
     /// # Errors
-    /// [`OpenError`]; above all, where the rollback guard finds the databases behind what this node has promised.
+    /// [`OpenError`], notably if the rollback guard finds the databases behind what this node has acknowledged.
     pub fn open(
         config: MetastoreConfig,
         applier: Arc<dyn Applier>,
@@ -413,7 +404,6 @@ impl Metastore {
         }
     }
 
-    /// This node.
     #[must_use]
     pub fn node(&self) -> NodeId {
         self.core().node
@@ -424,7 +414,7 @@ impl Metastore {
     /// Makes this node, with other empty ones, the first voters of a new cluster. Called on one of them, once.
     ///
     /// # Errors
-    /// [`ChangeError::AlreadyInitialized`] where this node has seen a cluster.
+    /// [`ChangeError::AlreadyInitialized`] if this node has already joined a cluster.
     pub async fn initialize(&self, voters: BTreeMap<NodeId, String>) -> Result<(), ChangeError> {
         let voters = voters.into_iter().map(|(node, address)| (node.0, PeerNode { address }));
         match self.core().raft.initialize(voters.collect::<BTreeMap<_, _>>()).await {
@@ -437,15 +427,15 @@ impl Metastore {
         }
     }
 
-    /// Whether this node has ever seen a cluster. Raft itself is asked: its metrics say nothing yet right after a start.
+    /// Whether this node has ever joined a cluster. Asks Raft itself, since its metrics are empty right after a start.
     ///
     /// # Errors
-    /// [`ChangeError::Unknown`] where Raft has stopped.
+    /// [`ChangeError::Unknown`] if Raft has stopped.
     pub async fn is_initialized(&self) -> Result<bool, ChangeError> {
         self.core().raft.is_initialized().await.map_err(|fatal| ChangeError::Unknown(fatal.to_string()))
     }
 
-    /// Takes a node in without a vote. It catches up by log or snapshot; a known node keeps its address.
+    /// Adds a learner, which catches up by log or snapshot. An existing member keeps its address.
     ///
     /// # Errors
     /// [`ChangeError`]; only the leader does this.
@@ -454,7 +444,7 @@ impl Metastore {
         self.change(ChangeMembers::AddNodes(BTreeMap::from([(node.0, peer)]))).await
     }
 
-    /// Gives a member its new address.
+    /// Changes a member's address.
     ///
     /// # Errors
     /// [`ChangeError`]; only the leader does this.
@@ -467,11 +457,11 @@ impl Metastore {
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(node.0, peer)]))).await
     }
 
-    /// Replaces the set of voters by members that are learners or voters now; those who lose their vote go on as
-    /// learners. Two entries, the first of which needs majorities of both sets.
+    /// Replaces the voter set with current learners or voters; outgoing voters become learners. Takes two entries
+    /// (joint consensus), the first of which needs a majority of both sets.
     ///
-    /// openraft 0.9 lets a leader without a vote go on leading. Ours must not: keys are in voters' memory alone. So
-    /// it takes no more commands and falls silent, and the voters elect one of theirs within an election timeout.
+    /// openraft 0.9 lets a leader without a vote go on leading. Ours must not, since only voters hold the keys. So it
+    /// stops taking commands and sending heartbeats, and the voters elect a new leader within an election timeout.
     ///
     /// # Errors
     /// [`ChangeError`]; only the leader does this.
@@ -505,7 +495,7 @@ impl Metastore {
             },
             RaftError::Fatal(fatal) => ChangeError::Unknown(fatal.to_string()),
         })?;
-        // Raft answers before it publishes the change. Wait for that, so that the next question already finds the new
+        // Raft replies before it publishes the change in its metrics. Wait for that, so that the next call sees the new
         // members.
         let mut metrics = self.core().raft.metrics();
         let published = metrics.wait_for(|metrics| *metrics.membership_config.log_id() >= Some(changed));
@@ -520,7 +510,7 @@ impl Metastore {
     /// Proposes a command, here or through the leader, and waits until it is applied by the node that took it.
     ///
     /// # Errors
-    /// [`ProposeError`]; after [`ProposeError::Unknown`] ask again under the same idempotency key.
+    /// [`ProposeError`]; after [`ProposeError::Unknown`], retry with the same idempotency key.
     pub async fn propose(&self, command: impl Into<Bytes>) -> Result<Committed, ProposeError> {
         let [committed] = self.propose_together([command.into()]).await?;
         Ok(committed)
@@ -529,22 +519,22 @@ impl Metastore {
     /// As [`Self::propose`], for commands that become one entry and are applied in their order.
     ///
     /// # Errors
-    /// As there, for all of them.
+    /// As for [`Self::propose`]; an error applies to all the commands.
     pub async fn propose_together<const N: usize>(&self, commands: [Bytes; N]) -> Result<[Committed; N], ProposeError> {
         self.inner.proposer.propose(commands).await
     }
 
     // --- Reading ---
 
-    /// The entry that a linearizable read which begins now must have seen.
+    /// The read index: the entry that a linearizable read starting now must see.
     ///
     /// # Errors
-    /// [`ReadError`] where no leader confirms itself in time.
+    /// [`ReadError`] if no leader confirms its quorum in time.
     pub async fn read_index(&self) -> Result<u64, ReadError> {
         self.inner.reader.read_index().await
     }
 
-    /// Waits until this node's state has seen entry `index`.
+    /// Waits until this node has applied entry `index`.
     ///
     /// # Errors
     /// [`ReadError::Behind`] if that takes longer than `within`.
@@ -558,16 +548,16 @@ impl Metastore {
         }
     }
 
-    /// The state as this node has it, which may lag. Take [`StateView::rows`] for a consistent look.
+    /// This node's local state, which may be stale. Use [`StateView::rows`] for a consistent view.
     #[must_use]
     pub fn view(&self) -> StateView {
         self.core().state.view()
     }
 
-    /// The state with everything that was acknowledged to anybody before this call.
+    /// The state, including everything that any node acknowledged before this call.
     ///
     /// # Errors
-    /// [`ReadError`] where no leader confirms itself, or this node does not catch up in time.
+    /// [`ReadError`] if no leader confirms its quorum, or this node does not catch up in time.
     pub async fn view_linearizable(&self) -> Result<StateView, ReadError> {
         let index = self.read_index().await?;
         self.wait_applied(index, self.core().propose_timeout).await?;
@@ -582,7 +572,6 @@ impl Metastore {
 
     // --- State of the replica ---
 
-    /// A look at Raft.
     #[must_use]
     pub fn metrics(&self) -> MetastoreMetrics {
         let metrics = self.core().raft.metrics();
@@ -608,7 +597,7 @@ impl Metastore {
         }
     }
 
-    /// The members as of the last applied entry: what the rules may rely on.
+    /// The membership as of the last applied entry, which the rules may rely on.
     #[must_use]
     pub fn members(&self) -> Members {
         self.core().state.members()
@@ -620,23 +609,23 @@ impl Metastore {
         self.core().state.digest()
     }
 
-    /// The digest of the state after entry `index`, if that was lately.
+    /// The digest of the state after entry `index`, if that entry is recent.
     #[must_use]
     pub fn digest_at(&self, index: u64) -> Option<StateDigest> {
         self.core().state.digest_at(index)
     }
 
-    /// Reads all rows and computes their digest anew, with the entry after which they stand so. Differs from the
-    /// digest that is kept only if the database is damaged.
+    /// Recomputes the state digest from all rows, and returns it with the last applied index. It differs from the
+    /// stored digest only if the database is damaged.
     pub async fn recompute_digest(&self) -> Result<(u64, StateDigest), StoreError> {
         let view = self.view();
         blocking(move || view.live.recompute_digest()).await
     }
 
-    /// Remembers outside the databases what is about to be cosigned. Call it before the cosignature leaves.
+    /// Records a checkpoint in the rollback guard. Call it before the cosignature is sent.
     ///
     /// # Errors
-    /// [`CosignError`]: then nothing may be signed.
+    /// After an error the checkpoint must not be cosigned.
     pub async fn record_cosigned(&self, size: u64, root: [u8; 32]) -> Result<(), CosignError> {
         let core = Arc::clone(self.core());
         let recorded =
@@ -653,18 +642,18 @@ impl Metastore {
     /// Writes a snapshot now, and has it signed.
     ///
     /// # Errors
-    /// [`ForgetError`] where none is written in time.
+    /// [`ForgetError`] if none is written and signed in time.
     pub async fn snapshot_now(&self, within: Duration) -> Result<(), ForgetError> {
         self.new_snapshot(Instant::now() + within).await.map(|_| ())
     }
 
-    /// Makes this node forget what the state no longer holds after entry `through` – wrapped keys above all: the
-    /// column of keys is compacted to its bottom level, a snapshot is written after that, older ones are deleted,
-    /// and the log is purged and compacted. It waits for readers of older rows first, and looks that the old files are gone.
-    /// Run it on each metadata replica before a disposal is certified.
+    /// Removes rows deleted up to entry `through`, above all wrapped keys, from this node's files: it compacts the
+    /// column family of keys to its bottom level, writes a snapshot, deletes older snapshots, and purges and compacts
+    /// the log. It first waits for readers of older rows, and checks that the old files are gone. Run it on each
+    /// metadata replica before a disposal is certified.
     ///
     /// # Errors
-    /// [`ForgetError`]; it may be asked again.
+    /// [`ForgetError`]; the call can be retried.
     pub async fn forget_through(&self, through: u64, within: Duration) -> Result<Forgotten, ForgetError> {
         let deadline = Instant::now() + within;
         let behind = |_| ForgetError::TooSlow { what: "the state", through };
@@ -679,9 +668,10 @@ impl Metastore {
         }
         let began = Instant::now();
         let old_keys = blocking(move || view.live.compact_keys()).await?;
-        // A large catalogue needs longer for what follows too, and starting over would only repeat this work.
+        // Extend the deadline: a large catalogue makes the next steps slow too, and a retry would only repeat this
+        // work.
         let deadline = deadline + began.elapsed() * 10;
-        // Before the snapshot is written, which links every table that is in use.
+        // Wait before writing the snapshot, which hard-links every SST file in use.
         await_removal(old_keys.into_iter().chain(self.core().state.replaced()).collect(), deadline).await?;
         let first = self.new_snapshot(deadline).await?;
         self.purge_log(through, deadline).await?;
@@ -702,23 +692,23 @@ impl Metastore {
         Ok(Forgotten { through })
     }
 
-    /// Waits for a signed snapshot that begins after this call, and gives the number from which on they do.
+    /// Waits for a signed snapshot that starts after this call. Returns the lowest number that such a snapshot has.
     async fn new_snapshot(&self, deadline: Instant) -> Result<u64, ForgetError> {
         let core = self.core();
         let snapshots = core.state.snapshots();
         let through = *self.applied_watch().borrow();
-        // Numbers are taken when a build begins: one that is under way now has a smaller one and does not count.
+        // A snapshot is numbered when its build starts, so a build in progress has a lower number and does not count.
         let first = snapshots.next_number();
         while !snapshots.signed().is_some_and(|signed| signed.was_built_here() && signed.number() >= first) {
             if Instant::now() >= deadline {
                 return Err(ForgetError::TooSlow { what: "a snapshot that most voters signed", through });
             }
-            // A build that was under way may end without a trigger of ours being heard, so it is repeated.
+            // Raft may ignore the trigger while another build is running, so repeat it.
             core.raft.trigger().snapshot().await.map_err(|fatal| ForgetError::Stopped(fatal.to_string()))?;
             let mut metrics = core.raft.data_metrics();
             metrics.borrow_and_update();
             let until = deadline.min(Instant::now() + Duration::from_millis(50));
-            // Either way it is time to look again.
+            // Check again after a change and after a timeout alike.
             let _ = timeout_at(until, metrics.changed()).await;
         }
         Ok(first)
@@ -731,8 +721,8 @@ impl Metastore {
             if Instant::now() >= deadline {
                 return Err(ForgetError::TooSlow { what: "the purge of the log", through });
             }
-            // Raft purges no further than the snapshot that it knows of, and it may learn of the new one only after we
-            // do. What it was asked before that is lost, so it is asked again.
+            // Raft purges no further than the snapshot that it knows of, and it may learn of the new one after we do.
+            // An earlier request is lost, so repeat it.
             core.raft.trigger().purge_log(through).await.map_err(|fatal| ForgetError::Stopped(fatal.to_string()))?;
             let until = deadline.min(Instant::now() + Duration::from_millis(50));
             let _ = timeout_at(until, metrics.changed()).await;
@@ -765,7 +755,7 @@ impl Metastore {
         Ok(VoteResponse { response_cbor: encoding::to_bytes(&VoteAnswerRow::from(answer)).into() })
     }
 
-    /// `SignState`: signs the state after an entry, where this node had the same.
+    /// `SignState`: signs the state after an entry, if this node had the same digest there.
     pub async fn handle_sign_state(&self, request: SignStateRequest) -> Result<SignStateResponse, HandleError> {
         let digest = StateDigest::try_from(request.digest.as_ref());
         let digest = digest.map_err(|error| EncodingError { what: "a state's digest", detail: error.to_string() })?;
@@ -774,7 +764,7 @@ impl Metastore {
         Ok(SignStateResponse { signature: signature.into() })
     }
 
-    /// `InstallSnapshot`: receives, checks, makes durable, and only then lets Raft know.
+    /// `InstallSnapshot`: receives the snapshot, checks it, makes it durable, and only then passes it to Raft.
     pub async fn handle_install_snapshot<S>(
         &self,
         from: NodeId,
@@ -797,7 +787,7 @@ impl Metastore {
         self.doubted(from, core.doubt_snapshot(&header, reception.manifest()))?;
         let reception = parts.files(reception, (core.free_bytes)()).await?;
         let _one_at_a_time = self.inner.installing.lock().await;
-        // Signed is what the manifest says of the rows. These may still be others.
+        // The signatures cover only the digest in the manifest, so check the rows against it.
         let received = blocking(move || reception.read()).await;
         let received = self.doubted(from, received.map_err(BadMessage::from))?;
         self.doubted(from, core.doubt_rows(received.rows()))?;
@@ -812,7 +802,7 @@ impl Metastore {
         answer.map(|answer| snapshot_answer(answer.vote)).map_err(|fatal| HandleError::Stopped(fatal.to_string()))
     }
 
-    /// `Propose`: takes the batch if this node leads, and never sends it on.
+    /// `Propose`: proposes the batch if this node is the leader; never forwards it.
     pub async fn handle_propose(&self, from: NodeId, request: ProposeRequest) -> Result<ProposeResponse, HandleError> {
         let commands = encoding::from_bytes::<OpaquesRow>("a batch", &request.batch_cbor)?.items;
         let bytes = commands.iter().map(|command| command.0.len()).sum::<usize>();
@@ -828,13 +818,14 @@ impl Metastore {
         Ok(ProposeResponse { outcomes_cbor, log_index: done.log_index })
     }
 
-    /// `ReadIndex`: answers if this node leads, and never asks on.
+    /// `ReadIndex`: answers if this node is the leader; never forwards the request.
     pub async fn handle_read_index(&self, _: ReadIndexRequest) -> Result<ReadIndexResponse, HandleError> {
         let log_index = self.inner.reader_for_peers.read_index().await?;
         Ok(ReadIndexResponse { log_index })
     }
 
-    /// Turns a doubt into the caller's refusal. A sender repeats itself several times a second; that is logged once a minute.
+    /// Turns a failed validation into the caller's error. Senders retry several times a second, so it is logged once a
+    /// minute for each.
     fn doubted<T>(&self, from: NodeId, looked_at: Result<T, BadMessage>) -> Result<T, HandleError> {
         let doubt = match looked_at {
             Ok(good) => return Ok(good),
@@ -854,13 +845,13 @@ impl Metastore {
     }
 }
 
-/// Raft believes what the vote in a call says about its leader or candidate: it has to be the caller.
+/// Checks that the vote in a message names the caller, since Raft trusts it to identify the leader or candidate.
 fn speaks_for_itself(from: NodeId, vote: &Vote) -> Result<(), HandleError> {
     let claimed = NodeId(vote.leader_id.node_id);
     if from == claimed { Ok(()) } else { Err(HandleError::NotTheSender { from, claimed }) }
 }
 
-/// Where things are.
+/// The paths of a node's metadata.
 pub(crate) struct Folders {
     log: PathBuf,
     state: PathBuf,
@@ -878,7 +869,7 @@ impl Folders {
         }
     }
 
-    /// Versions first, then the guard, then the databases, then the guard's verdict.
+    /// Checks the data versions, opens the guard, opens the databases, then checks them against the guard.
     pub(crate) fn open(
         &self,
         node: NodeId,
@@ -901,8 +892,8 @@ impl Folders {
     }
 }
 
-/// Lets a node stand for election once it has an entry of this term. Until then it knows only the voters of before, and could
-/// bring their group back to life.
+/// Enables elections once the log has an entry of `term` or later. Until then the node knows only the voters from
+/// before the restore, and could revive their group.
 async fn elect_from(raft: Raft, term: u64) {
     let mut metrics = raft.data_metrics();
     if metrics.wait_for(|metrics| metrics.last_log.is_some_and(|last| last.leader_id.term >= term)).await.is_ok() {
@@ -910,7 +901,8 @@ async fn elect_from(raft: Raft, term: u64) {
     }
 }
 
-/// Calls the hook when Raft ends by anything but a shutdown, and silences a leader that has lost its vote.
+/// Calls the fatal hook when Raft ends other than by shutdown, and stops the heartbeats of a leader that has lost its
+/// vote.
 async fn watch_raft(core: Arc<Core>) {
     let mut metrics = core.raft.metrics();
     let mut silent = false;

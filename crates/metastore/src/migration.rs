@@ -1,8 +1,8 @@
-//! The metadata of data version 1, and new metadata that is made of it.
+//! Reads metadata of data version 1 and builds current metadata from it.
 //!
-//! The old folder is only read, and none of its entries is applied: today's rules would decide them otherwise. The new one is a
-//! state with its snapshot and an empty log, as a loaded backup is. It stands at an entry of its own, which no old node has, so
-//! that such a node can neither follow a new one nor be elected by it.
+//! The old folder is only read, and none of its log entries is applied: the current rules would decide them
+//! differently. The new folder has a state, its snapshot and an empty log, like a loaded backup. Its last applied entry
+//! is a new one that no old node has, so an old node can neither follow a migrated node nor be elected by it.
 
 use std::{collections::BTreeMap, ops::RangeInclusive, path::Path, sync::Arc};
 
@@ -31,7 +31,7 @@ use crate::{
 /// Names the [`Changes`] that a folder was made with. Written last.
 const MARK_FILE: &str = "MIGRATED";
 
-/// The replica of a node that does not run, in data version 1.
+/// The replica of a stopped node, in data version 1.
 pub struct OldReplica {
     node: NodeId,
     state: StateView,
@@ -40,11 +40,11 @@ pub struct OldReplica {
     cosigned: Option<(u64, [u8; 32])>,
 }
 
-/// What a migration changes of the rows.
+/// The row changes of a migration.
 pub struct Changes(BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>);
 
 impl Changes {
-    /// The same for the same changes.
+    /// A hash that identifies these changes.
     #[must_use]
     pub fn name(&self) -> String {
         let changes: Vec<_> = self.0.iter().map(|((table, key), value)| (table.0, key, value)).collect();
@@ -53,10 +53,10 @@ impl Changes {
 }
 
 impl OldReplica {
-    /// Opens it for reading.
+    /// Opens the replica read-only.
     ///
     /// # Errors
-    /// [`OpenError`], also where the node runs.
+    /// [`OpenError`], also if the node is running.
     pub fn open(config: &MetastoreConfig) -> Result<Self, OpenError> {
         LogStore::check_free(&config.dir.join("raft-log"))?;
         let log = WholeLog::read(&config.dir.join("raft-log"), config.node)?;
@@ -65,32 +65,32 @@ impl OldReplica {
         Ok(Self { node: config.node, state: StateView { live: live.into() }, applied, log, cosigned })
     }
 
-    /// The last entry in its state.
+    /// The last applied entry.
     #[must_use]
     pub fn applied(&self) -> Option<LogEnd> {
         self.applied.last.map(LogEnd::of)
     }
 
-    /// The last entry of its log.
+    /// The last entry of the log.
     #[must_use]
     pub fn end(&self) -> Option<LogEnd> {
         let last = self.log.entries.last().map(|entry| entry.log_id);
         last.max(self.log.purged).max(self.applied.last).map(LogEnd::of)
     }
 
-    /// The group, as its state has it.
+    /// The membership as of the last applied entry.
     #[must_use]
     pub fn members(&self) -> Members {
         Members::from(self.applied.membership.membership())
     }
 
-    /// Size and root of the checkpoint that it cosigned last.
+    /// Size and root of the checkpoint that the node cosigned last.
     #[must_use]
     pub const fn cosigned(&self) -> Option<(u64, [u8; 32])> {
         self.cosigned
     }
 
-    /// The commands in its log at these indexes; none where some are purged, or an entry changes the members.
+    /// The commands in the log at these indexes; `None` if some are purged, or an entry changes the members.
     #[must_use]
     pub fn commands(&self, indexes: RangeInclusive<u64>) -> Option<Vec<Bytes>> {
         if self.log.purged.is_some_and(|purged| purged.index >= *indexes.start()) {
@@ -107,10 +107,7 @@ impl OldReplica {
         Some(commands)
     }
 
-    /// Tries changes out on its rows, in memory. `change` is told which node wrote the last entry.
-    ///
-    /// # Errors
-    /// Those of `change`.
+    /// Runs `change` on an in-memory overlay of the rows. `change` also gets the leader of the last applied entry.
     pub fn try_out<T, E>(&self, change: impl FnOnce(&mut dyn Rows, NodeId) -> Result<T, E>) -> Result<(T, Changes), E> {
         let rows = self.state.rows();
         let mut overlay = Overlay::new(&*rows);
@@ -118,13 +115,14 @@ impl OldReplica {
         Ok((found, Changes(overlay.into_changes())))
     }
 
-    /// Writes this state with `changes` into `folder`, as the metadata of the node that has `own`. Whatever is in the folder goes.
+    /// Writes this state with `changes` into `folder`, as the metadata of the node that `own` belongs to. The folder's
+    /// contents are deleted first.
     ///
     /// # Errors
-    /// [`OpenError`]; the folder is then of no use.
+    /// After an error the folder is unusable.
     pub fn write(&self, changes: &Changes, own: &Self, folder: &Path) -> Result<(), OpenError> {
         durable::remove_folder(folder).map_err(StoreError::from)?;
-        // The node's own guard stays as it is, so that the old folder opens until the new one has run.
+        // Use a separate guard file, so that the old folder still opens until the node has run on the new one.
         let config = MetastoreConfig::new(folder, own.node, folder.join("guard-when-migrated.cbor"));
         let (_, state, log) = Folders::new(&config).open(own.node, Arc::new(MachineApplier))?;
         let live = state.view().live;
@@ -165,7 +163,8 @@ pub fn is_old(folder: &Path) -> bool {
     durable::is_of_version_1(&folder.join("raft-log"), "raft-log")
 }
 
-/// The [name](Changes::name) of the changes that a migration made this folder with; none where it made none, or did not finish.
+/// The [name](Changes::name) of the changes that this folder was migrated with; `None` if it was not migrated, or the
+/// migration did not finish.
 pub fn mark(folder: &Path) -> Result<Option<String>, StoreError> {
     Ok(durable::read_file(&folder.join(MARK_FILE))?.map(|mark| String::from_utf8_lossy(&mark).into_owned()))
 }

@@ -1,9 +1,10 @@
 //! Raft's messages to the other members, over `MetaService`.
 //!
-//! Owns the trait [`PeerChannels`]: who connects, with which certificates, is the node's affair.
+//! The node implements [`PeerChannels`], and so decides how to connect and with which certificates.
 //!
-//! Raft waits one heartbeat for an append, and then asks again. A large one takes longer between districts, and would never arrive if
-//! it began anew each time. So it goes on by itself, and the next attempt waits for it and sends only the rest.
+//! Raft times an append out after one heartbeat, and then retries. Between districts a large append takes longer, and
+//! would never arrive if each retry started over. So it continues in the background, and the next attempt waits for it
+//! and sends only the remaining entries.
 
 use std::{error::Error, future::Future, io, sync::Arc, time::Duration};
 
@@ -32,24 +33,21 @@ use crate::{
     store_error::blocking,
 };
 
-/// A peer that no channel can be made for.
+/// A channel to a peer could not be created.
 #[derive(Debug, thiserror::Error)]
 #[error("could not make a channel to node {node} at {address}: {detail}")]
 pub struct ChannelError {
-    /// The peer.
     pub node: NodeId,
-    /// Where it should be.
     pub address: String,
-    /// Why not.
     pub detail: String,
 }
 
-/// Gives channels to other members. Implementations keep and share them, and connect lazily.
+/// Provides channels to other members. Implementations cache and share them, and connect lazily.
 pub trait PeerChannels: Send + Sync + 'static {
-    /// A channel to `node`, which proves to be that node when it connects.
+    /// A channel to `node`, which authenticates the peer as that node when it connects.
     ///
     /// # Errors
-    /// [`ChannelError`] where the address does not parse or the node is not to be spoken to.
+    /// [`ChannelError`] if the address does not parse or the node must not be contacted.
     fn channel(&self, node: NodeId, address: &str) -> Result<Channel, ChannelError>;
 }
 
@@ -63,18 +61,18 @@ pub(crate) fn client(
     Ok(MetaServiceClient::new(channel))
 }
 
-/// A transfer has this long for each step, and this much more for each mebibyte.
+/// Timeout of a whole snapshot transfer: this base, plus [`SNAPSHOT_PER_MEBIBYTE`] for each MiB.
 const SNAPSHOT_BASE: Duration = Duration::from_secs(60);
 const SNAPSHOT_PER_MEBIBYTE: Duration = Duration::from_secs(1);
-/// Messages of a snapshot that wait to be sent.
+/// Capacity of a snapshot's send queue, in messages.
 const SNAPSHOT_QUEUE: usize = 4;
-/// A snapshot that most voters have not signed yet is looked at again after this.
+/// Delay before retrying a snapshot that a majority of voters has not signed yet.
 const UNSIGNED_PAUSE: Duration = Duration::from_secs(5);
-/// An unreachable peer is tried again after this.
+/// Backoff for an unreachable peer.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// An append of more than this takes several round trips on a connection that was idle.
 const LARGE_APPEND_BYTES: usize = 32 << 10;
-/// And it has this long.
+/// Timeout of a large append.
 const LARGE_APPEND_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Makes a [`Peer`] for each member.
@@ -116,9 +114,9 @@ pub(crate) struct Peer {
     channels: Arc<dyn PeerChannels>,
     transfers: Transfers,
     led: Led,
-    /// The large append that is under way, one at most, with its last entry.
+    /// The large append in flight, at most one, with its last entry.
     large: JoinSet<(Option<LogId>, Appended)>,
-    /// The last entry of the newest large append that the peer took.
+    /// The last entry of the newest large append that the peer accepted.
     arrived: Option<LogId>,
 }
 
@@ -134,7 +132,7 @@ impl RaftNetwork<TypeConfig> for Peer {
         let left_out = self.leave_out_arrived(&mut request).await;
         let answer = self.append(&request).await?;
         if left_out > 0 && matches!(answer, AppendEntriesResponse::Conflict) {
-            // Raft would take it for the answer to what it asked, and that began at another entry.
+            // Raft would apply the conflict to its original request, which began at an earlier entry.
             self.arrived = None;
             return Err(garbled(io::Error::other("the node lacks entries that it had taken")));
         }
@@ -194,10 +192,10 @@ impl Peer {
         client(&*self.channels, self.target, &self.address)
     }
 
-    /// Takes out of a request what an earlier attempt has brought to the peer. Answers how many entries that is.
+    /// Removes the entries that an earlier attempt has delivered from a request, and returns their count.
     async fn leave_out_arrived(&mut self, request: &mut AppendEntriesRequest<TypeConfig>) -> usize {
         if !request.entries.is_empty() {
-            // Its answer is old. Raft gets the one to this request.
+            // Discard the earlier attempt's response: Raft gets the response to this request.
             self.end_of_large().await;
         }
         let Some(last) = request.entries.iter().position(|entry| Some(entry.log_id) == self.arrived) else { return 0 };
@@ -228,7 +226,7 @@ impl Peer {
         self.end_of_large().await.ok_or_else(|| unreachable(io::Error::other("this node stops")))?
     }
 
-    /// Waits for the large append that is under way. It goes on when the waiting is given up.
+    /// Waits for the large append in flight. The append continues if this wait is cancelled.
     async fn end_of_large(&mut self) -> Option<Appended> {
         let (last, answer) = self.large.join_next().await?.ok()?;
         if matches!(answer, Ok(AppendEntriesResponse::Success)) {
@@ -246,7 +244,7 @@ impl Peer {
         let mut client = self.client().map_err(|error| StreamingError::Unreachable(Unreachable::new(&error)))?;
         let (parts, mut queue) = mpsc::channel(SNAPSHOT_QUEUE);
         let stream = futures::stream::poll_fn(move |context| queue.poll_recv(context));
-        // Read and sent at once; when the call ends early, the queue closes and the reading with it.
+        // Read and send concurrently. If the call ends early, the queue closes and reading stops.
         let (read, answer) = tokio::join!(read_parts(vote, &folder, proof, parts), client.install_snapshot(stream));
         if let Err(error) = read {
             return Err(StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()));
@@ -267,8 +265,8 @@ impl Peer {
     }
 }
 
-/// A peer found bytes that do not fit the manifest. If they are ours, the live tables are damaged too, which share
-/// them: then this node stops, instead of offering the same bytes for ever.
+/// Verifies the local snapshot after a peer reported a mismatch with the manifest. If its files are damaged, so are the
+/// live SST files that they are hard links to: this node then stops instead of resending them for ever.
 async fn own_files_are_good(folder: Arc<SnapshotFolder>) -> Result<(), StreamingError<TypeConfig, Fatal<u64>>> {
     let verified = blocking(move || folder.verify()).await;
     verified.map_err(|error| StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()))
@@ -311,7 +309,7 @@ async fn read_parts(
     Ok(())
 }
 
-/// How long a snapshot may be under way, to its sender as to its receiver.
+/// The timeout of a snapshot transfer, for sender and receiver alike.
 pub(crate) fn snapshot_deadline(manifest: &ManifestRow) -> Duration {
     let mebibytes = u32::try_from(manifest.size_bytes() >> 20).unwrap_or(u32::MAX);
     SNAPSHOT_BASE.saturating_add(SNAPSHOT_PER_MEBIBYTE.saturating_mul(mebibytes))

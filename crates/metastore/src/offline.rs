@@ -1,7 +1,7 @@
-//! The metadata of a node that does not run: what it holds, and a new group that begins with it.
+//! Offline access to a stopped node's metadata: inspecting it, and starting a new Raft group from it.
 //!
-//! The state may be behind the log. Nothing of the log is applied here for good: where another replica has more, its entries may be
-//! others. What the state will be is tried out in memory.
+//! The state may be behind the log. No log entry is applied durably here, since a replica with a newer log may have
+//! different entries. The resulting state is only computed in memory.
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
@@ -23,7 +23,7 @@ use crate::{
     store_error::StoreError,
 };
 
-/// The replica of a node that does not run.
+/// The replica of a stopped node.
 pub struct Replica {
     node: NodeId,
     state: StateMachine,
@@ -31,7 +31,7 @@ pub struct Replica {
     applier: Arc<dyn Applier>,
 }
 
-/// The last entry of a log, in the order in which logs are newer than others.
+/// The last entry of a log. Ordered as Raft compares logs: by term, then by index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode)]
 pub struct LogEnd {
     #[n(0)]
@@ -46,59 +46,59 @@ impl LogEnd {
     }
 }
 
-/// How a new group begins.
+/// The parameters of a new Raft group.
 pub struct NewGroup {
-    /// Where others reach this node.
+    /// This node's peer address.
     pub address: String,
-    /// Later than every term before.
+    /// Must be later than every earlier term.
     pub term: u64,
-    /// What the log has to end with.
+    /// The entry that the log must end with.
     pub after: LogEnd,
     /// The first command.
     pub command: Bytes,
 }
 
 impl Replica {
-    /// Opens the metadata; none where the node has none.
+    /// Opens the metadata; `None` if the node has none.
     ///
     /// # Errors
-    /// [`OpenError`], also where the node runs.
+    /// [`OpenError`], also if the node is running.
     pub fn open(config: &MetastoreConfig, applier: Arc<dyn Applier>) -> Result<Option<Self>, OpenError> {
         if !is_there(&config.dir) {
             return Ok(None);
         }
-        // Before the guard, which is written when it is opened.
+        // Check before opening the guard, which writes to it.
         LogStore::check_free(&config.dir.join("raft-log"))?;
         let (_, state, log) = Folders::new(config).open(config.node, Arc::clone(&applier))?;
         Ok(Some(Self { node: config.node, state, log, applier }))
     }
 
-    /// The last entry of its log; none where it has never seen any.
+    /// The last entry of the log; `None` if the node never had one.
     #[must_use]
     pub fn end(&self) -> Option<LogEnd> {
         self.log.last().max(self.state.last_applied()).map(LogEnd::of)
     }
 
-    /// The newest term that it has voted in or heard of.
+    /// The newest term that the node has voted in or heard of.
     pub fn term(&self) -> Result<u64, StoreError> {
         Ok(self.log.vote()?.map_or(0, |vote| vote.leader_id.term))
     }
 
-    /// The last entry that is not in its log any more.
+    /// Index of the last purged entry.
     #[must_use]
     pub fn purged_index(&self) -> u64 {
         self.log.purged().map_or(0, |purged| purged.index)
     }
 
-    /// Reads all rows, and answers whether they add up to the digest that is kept of them.
+    /// Whether the digest recomputed from all rows equals the stored one.
     pub fn has_its_digest(&self) -> Result<bool, StoreError> {
         Ok(self.state.view().live.recompute_digest()? == self.state.digest())
     }
 
-    /// Looks at the rows as they will be once the whole log is applied.
+    /// Runs `look` on the rows as they will be once the whole log is applied.
     ///
     /// # Errors
-    /// [`StoreError`] where an entry cannot be read or applied.
+    /// [`StoreError`] if an entry cannot be read or applied.
     pub fn at_end<T>(&self, look: impl FnOnce(&mut dyn Rows) -> T) -> Result<T, StoreError> {
         let view = self.state.view();
         let rows = view.rows();
@@ -122,11 +122,11 @@ impl Replica {
         Ok(look(&mut overlay))
     }
 
-    /// Makes this node the only voter of a new group that goes on from the end of its log, and whose first command is given. One
-    /// write: it is done or not. Said again, it changes nothing.
+    /// Makes this node the only voter of a new group that continues its log, starting with the given command. Atomic
+    /// and idempotent.
     ///
     /// # Errors
-    /// [`StoreError::NotAtEnd`] where the log does not end as it should, or it cannot be written.
+    /// [`StoreError::NotAtEnd`] if the log does not end at `group.after`; other errors if it cannot be written.
     pub fn begin_anew(&self, group: NewGroup) -> Result<(), StoreError> {
         let end = self.end();
         if end.is_some_and(|end| end.term >= group.term) {
@@ -148,23 +148,23 @@ impl Replica {
     }
 }
 
-/// What the guard of a node knows, also when its metadata is gone.
+/// The contents of a node's rollback guard, which survive the loss of its metadata.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Guarded {
-    /// The newest term that it has heard of.
+    /// The newest term that the node has heard of.
     pub term: u64,
-    /// Size and root of the checkpoint that it cosigned last.
+    /// Size and root of the checkpoint that the node cosigned last.
     pub cosigned: Option<(u64, [u8; 32])>,
 }
 
-/// Reads the guard of a node that does not run. One that is gone or damaged knows nothing.
+/// Opens the guard of a stopped node, which rewrites one of its slots. A missing or damaged guard gives the default.
 #[must_use]
 pub fn guarded(config: &MetastoreConfig) -> Guarded {
     let guard = Guard::open(&config.guard_file, config.node, false);
     guard.map(|guard| Guarded { term: guard.term(), cosigned: guard.cosigned() }).unwrap_or_default()
 }
 
-/// Whether a node has metadata in a folder, or the rest of some.
+/// Whether a folder holds metadata, even incomplete.
 #[must_use]
 pub fn is_there(folder: &Path) -> bool {
     folder.join("raft-log/db").exists() || folder.join("state/CURRENT").exists()

@@ -1,10 +1,10 @@
-//! Proposals: many commands, few entries.
+//! Batches proposed commands into few log entries.
 //!
-//! In openraft 0.9 each entry costs an fsync of its own on every replica, so one task collects what is waiting into a
-//! batch and keeps a few batches under way. Batches that other nodes send to the leader wait in the same queue and
-//! share its entries; they are never sent on. It promises an answer to each command by its deadline, and that a command
-//! whose fate is unknown is never proposed a second time: it answers [`ProposeError::Unknown`], and the caller asks again
-//! under the same idempotency key. Only a batch that certainly reached no log is tried elsewhere.
+//! In openraft 0.9 each entry costs an fsync on every replica, so one task collects queued commands into a batch and
+//! keeps a few batches in flight. Batches that other nodes forward to the leader join the same queue and share its
+//! entries; they are never forwarded again. Each command is answered by its deadline. A command with an unknown outcome
+//! is never proposed twice: it gets [`ProposeError::Unknown`], and the caller retries with the same idempotency key.
+//! Only a batch that certainly reached no log is retried here.
 
 use std::{sync::Arc, time::Duration};
 
@@ -24,8 +24,8 @@ use crate::{
     raft::Opaque,
 };
 
-/// Batches under way to a leader elsewhere at once. The leader itself has one entry under way at a time: what comes
-/// meanwhile shares the next, and an entry costs every replica a sync, two calls and four changes of thread.
+/// Batches in flight to a remote leader. The leader itself has one entry in flight at a time, and commands that arrive
+/// meanwhile share the next: an entry costs every replica an fsync, two calls and four thread switches.
 const BATCHES_IN_FLIGHT: u32 = 2;
 
 /// A command that is committed and applied.
@@ -33,7 +33,6 @@ const BATCHES_IN_FLIGHT: u32 = 2;
 pub struct Committed {
     /// Index of its entry.
     pub log_index: u64,
-    /// What it came to.
     pub outcome: Bytes,
 }
 
@@ -43,38 +42,36 @@ pub enum ProposeError {
     /// The command is larger than an entry.
     #[message("command-too-large", bytes, max)]
     TooLarge {
-        /// Its size.
         bytes: usize,
-        /// The limit.
+        /// The limit in bytes.
         max: usize,
     },
-    /// Too many commands were waiting for too long; this one was not proposed.
+    /// The command timed out in the queue; it was not proposed.
     #[message("command-queue-full")]
     Overloaded,
-    /// No leader took the command in time; it was not proposed.
+    /// No leader accepted the command in time; it was not proposed.
     #[message("command-no-leader-timeout", milliseconds = waited.as_millis(), detail)]
     NoLeader {
-        /// How long it was tried.
         waited: Duration,
-        /// What the last attempt came to.
+        /// The error of the last attempt.
         detail: Message,
     },
-    /// The command may have been committed, or may still be. Ask again under the same idempotency key.
+    /// The command may have been committed, or may still be. Retry with the same idempotency key.
     #[message("command-outcome-unknown", detail)]
     Unknown {
-        /// Where its trace was lost.
+        /// Why the outcome is unknown.
         detail: Message,
     },
     /// This node's Raft has stopped; the command was not proposed.
     #[message("metastore-node-stopped", detail)]
     Stopped {
-        /// Why.
+        /// Why Raft stopped.
         detail: Message,
     },
 }
 
 impl ProposeError {
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -85,7 +82,7 @@ impl ProposeError {
     }
 }
 
-/// Commands that go into one entry together, and who waits for their outcomes.
+/// Commands that go into one entry together, and the channel for their outcomes.
 struct Waiting {
     commands: Vec<Opaque>,
     deadline: Instant,
@@ -93,12 +90,12 @@ struct Waiting {
     answer: oneshot::Sender<Result<Done, ProposeError>>,
 }
 
-/// Where commands come from, which decides where they may go.
+/// The source of commands, which decides whether they may be forwarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Origin {
-    /// This node: to the leader, wherever it is.
+    /// This node: forwarded to the leader if necessary.
     Own,
-    /// Another node, which took this one for the leader: into this node's log or nowhere.
+    /// A peer that took this node for the leader: never forwarded.
     Peer,
 }
 
@@ -108,14 +105,14 @@ impl Waiting {
     }
 }
 
-/// The way in for commands.
+/// The handle for proposing commands.
 pub(crate) struct Proposer {
     queue: mpsc::Sender<Waiting>,
     timeout: Duration,
 }
 
 impl Proposer {
-    /// Starts the collecting task; it ends with this handle.
+    /// Starts the batching task, which ends when this handle is dropped.
     pub(crate) fn start(core: Arc<Core>) -> Self {
         let (queue, waiting) = mpsc::channel(limits::PROPOSER_QUEUE);
         let timeout = core.propose_timeout;
@@ -136,7 +133,7 @@ impl Proposer {
         committed.try_into().map_err(lost)
     }
 
-    /// Places a batch that another node sent here; it is not sent on. Its size has been checked.
+    /// Proposes a peer's batch on this node, without forwarding it. The caller has checked its size.
     pub(crate) async fn place_here(&self, commands: Vec<Opaque>) -> Result<Done, ProposeError> {
         self.enqueue(commands, Origin::Peer).await
     }
@@ -145,7 +142,7 @@ impl Proposer {
         let deadline = Instant::now() + self.timeout;
         let (answer, outcome) = oneshot::channel();
         let waiting = Waiting { commands, deadline, origin, answer };
-        // Tried at once first: then commands enter the queue in the order in which they were first polled.
+        // Try without waiting first, so that commands enter the queue in the order in which they were first polled.
         match self.queue.try_send(waiting) {
             Ok(()) => {}
             Err(TrySendError::Closed(_)) => return Err(stopped()),
@@ -155,12 +152,12 @@ impl Proposer {
                 Err(_) => return Err(ProposeError::Overloaded),
             },
         }
-        // The collecting task answers by the deadline; if it is gone, the batch may or may not be.
+        // The batching task answers by the deadline. If it has ended, the batch may or may not have been proposed.
         outcome.await.unwrap_or_else(|_| Err(ProposeError::Unknown { detail: msg!("node-stopped-during-command") }))
     }
 }
 
-/// Takes what is waiting, as much as fits into an entry, whenever there is room for another batch.
+/// Whenever another batch may be in flight, fills one from the queue and submits it.
 async fn collect(core: Arc<Core>, mut waiting: mpsc::Receiver<Waiting>) {
     let in_flight = Arc::new(Semaphore::new(usize::try_from(BATCHES_IN_FLIGHT).expect("a few")));
     let mut held_over = None;
@@ -183,7 +180,7 @@ async fn collect(core: Arc<Core>, mut waiting: mpsc::Receiver<Waiting>) {
             batch = without_peers(batch);
         }
         let Some(earliest) = batch.iter().map(|waiting| waiting.deadline).min() else { continue };
-        // Given to Raft here and not in the spawned task, so that entries keep the order of the queue.
+        // Submit to Raft here and not in the spawned task, so that entries keep the order of the queue.
         let begun = if leads { Some(core.begin(commands_of(&batch)).await) } else { None };
         let core = Arc::clone(&core);
         tokio::spawn(async move {
@@ -193,7 +190,8 @@ async fn collect(core: Arc<Core>, mut waiting: mpsc::Receiver<Waiting>) {
     }
 }
 
-/// A batch that begins with `first`. What waited past its deadline is answered instead; what does not fit is held over.
+/// Builds a batch that begins with `first`. Commands past their deadline are refused; the first that do not fit go to
+/// `held_over`.
 fn fill(first: Waiting, waiting: &mut mpsc::Receiver<Waiting>, held_over: &mut Option<Waiting>) -> Vec<Waiting> {
     let now = Instant::now();
     let mut batch = Vec::new();
@@ -219,7 +217,7 @@ fn fill(first: Waiting, waiting: &mut mpsc::Receiver<Waiting>, held_over: &mut O
     batch
 }
 
-/// Brings a batch to its end: commands that this node's Raft did not take go to the leader, if they may.
+/// Completes a batch. If the local Raft did not accept it, this node's own commands are retried at the leader.
 async fn settle(core: &Core, mut batch: Vec<Waiting>, begun: Option<Result<Pending, AttemptError>>, deadline: Instant) {
     if let Some(begun) = begun {
         let attempt = match begun {
@@ -239,7 +237,7 @@ async fn settle(core: &Core, mut batch: Vec<Waiting>, begun: Option<Result<Pendi
     }
 }
 
-/// Gives batches of other nodes back to them: this node does not lead, and nothing of theirs was proposed.
+/// Refuses the peers' commands, since this node is not the leader and has not proposed them. Returns its own.
 fn without_peers(batch: Vec<Waiting>) -> Vec<Waiting> {
     let (peers, own) = batch.into_iter().partition(|waiting| waiting.origin == Origin::Peer);
     let detail = msg!("node-not-leader");
@@ -247,7 +245,7 @@ fn without_peers(batch: Vec<Waiting>) -> Vec<Waiting> {
     own
 }
 
-/// Finds a leader that takes the batch.
+/// Proposes the batch at the current leader, retrying until `leader_timeout` or the deadline.
 async fn place(core: &Core, commands: Vec<Opaque>, deadline: Instant) -> Result<Done, ProposeError> {
     let started = Instant::now();
     let patience = deadline.min(started + core.leader_timeout);

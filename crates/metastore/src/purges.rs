@@ -1,14 +1,13 @@
-//! Decides which entries the log keeps although a snapshot holds them. A member that was away catches up by log, which
-//! costs only what it missed. A snapshot costs the whole state, and the entries that are committed while it is sent
-//! must still be there when it has arrived. Otherwise a node that was away never catches up on a busy cluster.
+//! Log retention: decides which entries to keep although a snapshot covers them. A lagging member catches up from the
+//! log, which costs only the entries that it missed. A snapshot costs the whole state, and the entries committed during
+//! its transfer must still be in the log afterwards. Otherwise a lagging node never catches up on a busy cluster.
 //!
 //! ```text
 //!  ──────── purged ───────┬─────────────── kept ──────────────────────────────▶ last
-//!                         └ the least of: the signed snapshot · what is too old or too much · what a member needs now
+//!                         └ the least of: the signed snapshot · the age or size limit · a lagging member's position
 //! ```
 //!
-//! openraft would keep a fixed number of entries and knows nothing of snapshots under way. So it purges only on
-//! request.
+//! openraft would keep a fixed number of entries and ignore snapshots in transfer, so it purges only on request.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -21,21 +20,22 @@ use tokio::time::{Instant, timeout};
 
 use crate::{config::FreeBytes, core::Core};
 
-/// Between two looks where nothing happens.
+/// Polling interval while Raft's metrics do not change.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Age and size are known to this part of what is kept.
+/// Resolution of the age and size limits: a mark is taken at every 1/64 of either.
 const MARKS: u32 = 64;
 const MARKS_U64: u64 = 64;
-/// A member that came no nearer for this long has gone away again: it is left to what is kept for all.
+/// A member that makes no progress for this long counts as offline, and no extra entries are kept for it.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(60);
-/// What a member needs is kept up to so many times the usual size: one that is slower than the log grows never has enough.
+/// Entries for a lagging member are kept up to this multiple of the size limit. A member that is slower than the log
+/// grows would never catch up.
 const HELD_TIMES: u64 = 8;
 
-/// Snapshots that this node is sending: the last entry of each, by a number of its own. Clones share them.
+/// The snapshots that this node is sending: the last entry of each, by transfer number. Clones share them.
 #[derive(Clone, Default)]
 pub(crate) struct Transfers(Arc<Mutex<BTreeMap<u64, u64>>>);
 
-/// A snapshot under way, until it is dropped.
+/// Registers a snapshot transfer until it is dropped.
 pub(crate) struct Transfer {
     of: Transfers,
     number: u64,
@@ -44,14 +44,14 @@ pub(crate) struct Transfer {
 impl Transfers {
     pub(crate) fn begin(&self, last_index: u64) -> Transfer {
         let mut under_way = self.lock();
-        // One that is given up may end after the next one to the same member has begun.
+        // Keyed by number and not by member: a cancelled transfer may end after the next to that member has begun.
         let number = under_way.last_key_value().map_or(0, |(last, _)| last + 1);
         under_way.insert(number, last_index);
         Transfer { of: self.clone(), number }
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, u64>> {
-        // Whole after every step.
+        // The map is consistent after every step, so poisoning can be ignored.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -62,7 +62,7 @@ impl Drop for Transfer {
     }
 }
 
-/// Where the log stood at some moment.
+/// The log's last index and byte count at one moment.
 #[derive(Clone, Copy, Debug)]
 struct Mark {
     at: Instant,
@@ -70,34 +70,34 @@ struct Mark {
     bytes: u64,
 }
 
-/// What the log keeps, by age and size.
+/// The retention limits of the log, and the history needed to apply them.
 struct Kept {
     time: Duration,
     bytes_max: u64,
-    /// From the newest that is purged on, oldest first; never empty.
+    /// Oldest first, starting at the newest mark that is purged; never empty.
     marks: VecDeque<Mark>,
-    /// How far each member is, and when it last came nearer.
+    /// Each member's last replicated index, and when it last changed.
     members: BTreeMap<NodeId, (u64, Instant)>,
 }
 
-/// The log and its members now.
+/// The current state of the log and its members.
 struct Look {
     mark: Mark,
     snapshot_index: u64,
     /// Last entry that each member has.
     members: BTreeMap<NodeId, u64>,
-    /// Last entry of each snapshot under way.
+    /// Last entry of each snapshot in transfer.
     transfers: Vec<u64>,
     free_bytes: u64,
 }
 
 impl Kept {
     fn new(time: Duration, bytes_max: u64, start: Mark) -> Self {
-        // The log from before the start has no marks, so it counts as new, and with its whole size.
+        // Entries from before startup have no marks, so they count as new, with their full size.
         Self { time, bytes_max, marks: VecDeque::from([Mark { bytes: 0, ..start }]), members: BTreeMap::new() }
     }
 
-    /// Up to where the log may be purged now.
+    /// The index up to which the log may be purged now.
     fn purge_through(&mut self, look: Look) -> u64 {
         let Look { mark: now, snapshot_index, members, transfers, free_bytes } = look;
         let newest = self.marks.back().expect("never empty");
@@ -107,7 +107,7 @@ impl Kept {
         }
         let needed = transfers.into_iter().chain(self.catching_up(now.at, members)).min();
         let size = now.bytes - self.marks[0].bytes;
-        // One member that is behind is no reason for this node to run full.
+        // Do not fill this node's disk for one lagging member.
         let has_room = free_bytes >= limits::METADATA_ROOM_FOR_UPLOADS;
         let needed = needed.filter(|_| has_room && size < self.bytes_max.saturating_mul(HELD_TIMES));
 
@@ -121,7 +121,7 @@ impl Kept {
         through
     }
 
-    /// Where the members are that lately came nearer.
+    /// The replicated indexes of the members that made progress recently.
     fn catching_up(&mut self, now: Instant, members: BTreeMap<NodeId, u64>) -> Vec<u64> {
         let before = std::mem::take(&mut self.members);
         let moved_at = |node: &NodeId, has| match before.get(node) {
@@ -159,7 +159,7 @@ fn mark(core: &Core) -> Mark {
 }
 
 fn look(core: &Core, free_bytes: u64) -> Look {
-    // A copy: Raft waits for as long as its metrics are borrowed, and locks are taken below.
+    // Clone: Raft blocks while its metrics are borrowed, and the code below takes locks.
     let raft = core.raft.metrics().borrow().clone();
     let index = |id: &Option<openraft::LogId<u64>>| id.map_or(0, |id| id.index);
     Look {
@@ -177,7 +177,7 @@ mod tests {
 
     const HOUR: Duration = Duration::from_secs(3600);
 
-    /// A log of one byte an entry, with a snapshot of all of it, an hour after the last look.
+    /// A log of one byte per entry, with a snapshot of all of it.
     fn look(at: Instant, last_index: u64, members: &[(u64, u64)], transfers: &[u64]) -> Look {
         Look {
             mark: Mark { at, last_index, bytes: last_index },
@@ -237,10 +237,10 @@ mod tests {
         assert_eq!(log.purge_through(look(start, 300, &[(2, 300), (3, 10)], &[300])), 0);
         assert_eq!(log.purge_through(look(start + HOUR / 2, 1500, &[(2, 1500), (3, 10)], &[300])), 300);
         assert_eq!(log.purge_through(look(start + HOUR, 4000, &[(2, 4000), (3, 10)], &[300])), 300);
-        // It has arrived, and the rest comes by log.
+        // The snapshot has arrived, and the rest comes by log.
         assert_eq!(log.purge_through(look(start + HOUR + second, 5000, &[(2, 5000), (3, 300)], &[])), 300);
         assert_eq!(log.purge_through(look(start + HOUR + second * 2, 6000, &[(2, 6000), (3, 2500)], &[])), 2500);
-        // It went away again, or is so slow that it will never have enough.
+        // The member is offline again, or too slow ever to catch up.
         let gone = start + HOUR * 2;
         assert_eq!(log.purge_through(look(gone, 7000, &[(2, 7000), (3, 2500)], &[])), 6000);
         assert_eq!(log.purge_through(look(gone + second, 30_000, &[(2, 30_000), (3, 2600)], &[])), 7000);

@@ -1,4 +1,4 @@
-//! The types that openraft is told to work with. None of them leaves this crate.
+//! The type configuration for openraft. None of these types leaves this crate.
 //!
 //! A log entry is a [`Batch`] of opaque commands and is answered by as many opaque [`Outcomes`]. The `serde`
 //! implementations exist because openraft asks for them; what is stored and sent is in [`crate::encoding`].
@@ -67,11 +67,11 @@ impl<'de> Deserialize<'de> for Opaque {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Batch {
     pub(crate) commands: Vec<Opaque>,
-    /// Raised when the entry reaches this node's log store; never stored.
+    /// Set when the entry reaches this node's log store; never stored.
     ///
-    /// openraft answers "forward to the leader" both when it refused a batch and when it took the batch and later
-    /// cut it from the log. Only the first is certain: a cut entry may live on in another node's log and still be
-    /// committed. The mark tells the two apart.
+    /// openraft answers "forward to the leader" both when it refused a batch and when it accepted the batch and later
+    /// truncated it. Only the first outcome is certain: a truncated entry may survive in another node's log and still
+    /// be committed. The mark tells the two apart.
     #[serde(skip)]
     pub(crate) logged: LoggedMark,
 }
@@ -100,7 +100,7 @@ impl LoggedMark {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Outcomes(pub(crate) Vec<Opaque>);
 
-/// Where a member is reached.
+/// A member's address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PeerNode {
     pub(crate) address: String,

@@ -1,16 +1,16 @@
-//! Remembers what one entry has read. A command about a thousand items asks for the same profile, clock and holds for each, and
-//! every row that it changes is read once more for the digest.
+//! Caches the rows read while one entry is applied. A command on a thousand items reads the same profile, clock and
+//! holds for each, and every changed row is read again for the digest.
 
 use std::{cell::RefCell, collections::HashMap, ops::Bound};
 
 use strongroom_types::rows::{RowError, Rows, StoredRow, TableId};
 
-/// Beyond this, rows are read and not remembered.
+/// Size limit of the cache. Once it is reached, further reads are not cached.
 const BYTES_MAX: usize = 16 << 20;
-/// What a place in a map costs besides its bytes.
+/// Overhead of one map entry.
 const PLACE_BYTES: usize = 128;
 
-/// Rows that do not change while this lives. To write, put an overlay on top.
+/// A cache over rows that must not change while it lives. To write, put an overlay on top.
 pub(crate) struct ReadCache<'a> {
     base: &'a dyn Rows,
     known: RefCell<Known>,

@@ -1,7 +1,6 @@
-//! Linearizable reads by read index: ask the leader how far a read must be, then wait until this node is there.
+//! Linearizable reads by read index: get the index from the leader, then wait until this node has applied it.
 //!
-//! Everybody who asks while a round is under way shares the next one: a round that begins after a question was put
-//! answers it.
+//! Requests that arrive during a round share the next one: only a round that starts after a request may answer it.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,23 +12,22 @@ use tokio::{
 
 use crate::core::{AttemptError, Core, Leader};
 
-/// Why a read could not be ordered.
+/// Why a linearizable read failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum ReadError {
-    /// No leader could confirm that it leads.
+    /// No leader confirmed its quorum.
     #[message("read-no-leader-timeout", milliseconds = waited.as_millis(), detail)]
     NoLeader {
-        /// How long it was tried.
         waited: Duration,
-        /// What the last attempt came to.
+        /// The error of the last attempt.
         detail: Message,
     },
     /// This node did not catch up in time.
     #[message("replica-catch-up-timeout", applied, wanted)]
     Behind {
-        /// Where it stands.
+        /// The last applied index.
         applied: u64,
-        /// Where the read must be.
+        /// The index that the read needs.
         wanted: u64,
     },
     /// Too many reads are waiting.
@@ -38,13 +36,13 @@ pub enum ReadError {
     /// This node's Raft has stopped.
     #[message("metastore-node-stopped", detail)]
     Stopped {
-        /// Why.
+        /// Why Raft stopped.
         detail: Message,
     },
 }
 
 impl ReadError {
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -54,27 +52,27 @@ impl ReadError {
     }
 }
 
-/// One attempt waits this long: a question may be asked again, so a peer that hangs is not waited for.
+/// Timeout of one attempt. It is short, since the request is safe to retry and a peer may hang.
 const ATTEMPT: Duration = Duration::from_secs(2);
 
 type Question = oneshot::Sender<Result<u64, ReadError>>;
 
-/// Whom a round asks.
+/// The node that a round gets its read index from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ask {
     /// The leader, wherever it is.
     Leader,
-    /// This node, once: for the questions of others, which are never asked on.
+    /// This node, without retries: for peers' requests, which are never forwarded.
     Here,
 }
 
-/// The way in for reads.
+/// The handle for requesting a read index.
 pub(crate) struct Reader {
     queue: mpsc::Sender<Question>,
 }
 
 impl Reader {
-    /// Starts the asking task; it ends with this handle.
+    /// Starts the task that runs the rounds; it ends when this handle is dropped.
     pub(crate) fn start(core: Arc<Core>, whom: Ask) -> Self {
         let (queue, questions) = mpsc::channel(limits::PROPOSER_QUEUE);
         tokio::spawn(ask_in_rounds(core, whom, questions));

@@ -17,32 +17,31 @@ use crate::{
     store_error::StoreError,
 };
 
-/// Longest silence of the sender.
+/// Idle timeout of the stream.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 
-/// Why a snapshot was not taken.
+/// Why a snapshot was not accepted.
 #[derive(Debug, thiserror::Error)]
 pub enum ReceiveError {
-    /// The stream broke off.
+    /// The stream failed.
     #[error("the snapshot broke off: {0}")]
     BrokenOff(Status),
-    /// The sender fell silent.
+    /// The idle timeout expired.
     #[error("nothing of the snapshot came for {} seconds", SILENCE_MAX.as_secs())]
     Silent,
-    /// It takes longer than its size explains.
+    /// The transfer exceeded the timeout for its size.
     #[error("the snapshot took longer than {} seconds", .0.as_secs())]
     Late(Duration),
-    /// It would fill the file system of the metadata.
+    /// The snapshot would fill the file system of the metadata.
     #[error(
         "the snapshot needs {needed} bytes while it is taken in, and the metadata's file system has {free} free: make room there"
     )]
     NoRoom {
-        /// How much it takes, with what this node goes on writing.
+        /// Twice the snapshot's size, plus a reserve for new entries.
         needed: u64,
-        /// How much there is.
         free: u64,
     },
-    /// A message that does not belong where it came.
+    /// An unexpected or missing message.
     #[error("could not make sense of the snapshot: {0}")]
     OutOfOrder(&'static str),
     /// The header does not decode.
@@ -66,7 +65,7 @@ where
         Self { stream }
     }
 
-    /// The header: whose snapshot it is, and its sealed manifest.
+    /// Receives the header, with the sender's vote and the sealed manifest.
     pub(crate) async fn header(&mut self) -> Result<(Vote, SnapshotHeaderRow), ReceiveError> {
         match self.next().await? {
             Some(Part::HeaderCbor(form)) => {
@@ -79,9 +78,9 @@ where
         }
     }
 
-    /// All files, each complete and as the manifest says, and nothing after them.
+    /// Receives all files and checks each against the manifest. Refuses anything after them.
     pub(crate) async fn files(&mut self, reception: Reception, free: u64) -> Result<Reception, ReceiveError> {
-        // Once as it comes, once as this node writes it.
+        // The data is stored twice: as the received files, and in the database that this node builds from them.
         let size = reception.manifest().size_bytes();
         let needed = size.saturating_mul(2).saturating_add(limits::METADATA_ROOM_FOR_ENTRIES);
         if needed > free {
@@ -107,7 +106,7 @@ where
         }
     }
 
-    /// Writes one file; gives the message after its last piece.
+    /// Writes one file, and returns the message after its last piece.
     async fn file(&mut self, path: PathBuf, expected: &FileRow) -> Result<Option<Part>, ReceiveError> {
         let fail = |act, source| StoreError::from(FileError { act, path: path.clone(), source });
         let mut target = File::create_new(&path).await.map_err(|error| fail("create", error))?;

@@ -1,11 +1,11 @@
-//! What both databases have in common.
+//! RocksDB options and helpers that the log and the state share.
 
 use rocksdb::{InfoLogger, LogLevel, Options};
 
-/// Options of a database that is created where it is missing and speaks through `tracing`.
+/// Options that create a missing database and log through `tracing`.
 pub(crate) fn base_options() -> Options {
-    // RocksDB does not open a manifest whose last record has a hole, and a power cut can leave one. With no room to
-    // grow, each change writes a new manifest, which comes into force when it is synced.
+    // RocksDB does not open a manifest whose last record has a hole, and a power cut can leave one. With this size
+    // limit, each change writes a new manifest, which takes effect once it is synced.
     let mut options = Options::default()
         .get_options_from_string("max_manifest_file_size=1;max_manifest_space_amp_pct=0;manifest_preallocation_size=0")
         .expect("the RocksDB that is built in knows these options");
@@ -17,8 +17,8 @@ pub(crate) fn base_options() -> Options {
     options
 }
 
-/// Rewrites a column to its bottom level, and answers with the files that it had before. RocksDB's binding drops the errors
-/// of a compaction, so only the absence of those files shows that it worked.
+/// Compacts a column family to its bottom level, and returns the files that it had before. RocksDB's binding drops
+/// compaction errors, so only the absence of those files shows that it worked.
 pub(crate) fn rewrite(
     db: &rocksdb::DB,
     name: &str,

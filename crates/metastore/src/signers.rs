@@ -1,5 +1,5 @@
-//! Lets voters sign states with their cosigner keys, and checks such signatures. The policies name the voters: they
-//! lead from the genesis file to the present ones.
+//! Signs states with the voters' cosigner keys, and verifies such signatures. The voters are named by a chain of
+//! policies, from the genesis file to the current one.
 
 use std::sync::Arc;
 
@@ -16,10 +16,10 @@ use strongroom_types::{
 
 use crate::{StateAfter, StateSigners, catalog::VoterSecrets};
 
-/// Begins the text that a cosigner key signs here, so that the signature fits nothing else.
+/// Domain separator: begins the signed text, so that the signature is valid for nothing else.
 const DOMAIN: &str = "strongroom state v1";
 
-/// Signs and judges for one node.
+/// One node's implementation of [`StateSigners`].
 pub struct ClusterSigners {
     genesis: [u8; 32],
     /// The policy of the genesis file.
@@ -27,34 +27,34 @@ pub struct ClusterSigners {
     secrets: Option<Arc<VoterSecrets>>,
 }
 
-/// Proof that most voters signed a state, for a node that believes the voters of the genesis file.
+/// Proof that a majority of voters signed a state, for a node that trusts only the voters of the genesis file.
 #[derive(Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 struct ProofRow {
     /// Each replacement of a voter, oldest first.
     #[n(0)]
     changes: Vec<Succession>,
-    /// Signatures of the voters that these lead to.
+    /// Signatures of the voters after those changes.
     #[n(1)]
     signatures: Vec<ByteVec>,
 }
 
 impl ClusterSigners {
-    /// For a node of the cluster that begins with `genesis`; `secrets` where it holds a voter's keys.
+    /// For a node of the cluster defined by `genesis`. Pass `secrets` if the node holds a voter's keys.
     ///
     /// # Errors
-    /// [`PolicyError`] where the genesis file names no voters.
+    /// [`PolicyError`] if the policy in the genesis file is invalid.
     pub fn new(genesis: &Genesis, secrets: Option<Arc<VoterSecrets>>) -> Result<Self, PolicyError> {
         let first = Policy::parse_canonical(&genesis.create.cluster.policy)?;
         Ok(Self { genesis: genesis.digest(), first, secrets })
     }
 
-    /// What a voter signs.
+    /// The text that a voter signs.
     fn statement(&self, state: &StateAfter) -> String {
         let (cluster, digest) = (ItemDigest::new(self.genesis), ItemDigest::new(state.digest));
         format!("{DOMAIN}\ngenesis {cluster}\nentry {}\nstate {digest}\n", state.index)
     }
 
-    /// The signature of each voter of `policy` who signed; none where they are no majority.
+    /// One valid signature for each voter of `policy` who signed; `None` if they are not a majority.
     fn signed(&self, policy: &Policy, state: &StateAfter, signatures: &[ByteVec]) -> Option<Vec<ByteVec>> {
         let statement = self.statement(state);
         let by = |voter: &VerifierKey| {
@@ -83,8 +83,8 @@ impl StateSigners for ClusterSigners {
     }
 
     fn proof(&self, rows: &dyn Rows, state: &StateAfter, signatures: &[Vec<u8>]) -> Result<Option<Vec<u8>>, String> {
-        // A node that checks the proof refuses more signatures than there are voters, and a voter may have signed
-        // nonsense. So only good ones go in.
+        // Include only valid signatures: a voter may have sent a bad one, and the verifier refuses more signatures than
+        // there are voters.
         let signatures: Vec<ByteVec> = signatures.iter().cloned().map(Into::into).collect();
         let Some(signatures) = self.signed(&self.policy_now(rows)?, state, &signatures) else { return Ok(None) };
         let changes = succession::all(rows).map_err(|refusal| refusal.to_string())?;
@@ -216,7 +216,7 @@ mod tests {
             (&[1], &ledger(&[]), None, Ok(())),
             (&[1, 2], &own, None, Err("it has 2 records, and this node knows 3")),
             (&[1, 2, 4, 4], &own, None, Err("its first 3 records are others")),
-            // Its rows are behind what it has answered for.
+            // The node's rows are behind the checkpoint that it cosigned.
             (&[1, 2, 4, 4], &ledger(&[1]), cosigned, Err("its first 3 records are others")),
         ] {
             let found = signers.continues(own, cosigned, &ledger(next));

@@ -1,10 +1,12 @@
-//! A node installs a snapshot only if most voters have signed the state that it holds (`docs/dev/design/consensus.md`).
+//! A node installs a snapshot only if a majority of voters has signed its state (`docs/dev/design/consensus.md`).
 //!
 //! ```text
-//!  snapshot written ──▶ each voter: had I the same after that entry? signs ──▶ a majority: kept beside it, may be sent,
-//!                                                                             and the log may be purged up to it
+//!  snapshot written ──▶ each voter signs if its digest at that entry matches ──▶ majority: the proof is stored, the
+//!                                                                                snapshot may be sent, and the log
+//!                                                                                may be purged up to it
 //! ```
-//! They are asked when it is written, and not when it is sent: two voters of three then go on without the third.
+//! Signatures are collected when the snapshot is written, not when it is sent, so that two voters of three can then go
+//! on without the third.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,69 +29,64 @@ use crate::{
     state_machine::StateMachine,
 };
 
-/// A voter that is a little behind has this long to apply the entry that it is asked about.
+/// How long a lagging voter waits to apply the entry that it is asked to sign.
 const BEHIND_MAX: Duration = Duration::from_secs(2);
-/// One question to one voter.
+/// Timeout of one request to one voter.
 const CALL_DEADLINE: Duration = Duration::from_secs(5);
-/// Between two rounds of questions.
+/// Delay between two rounds of requests.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Where too many have forgotten it, a newer snapshot is written after this.
+/// Delay before writing a newer snapshot when this one cannot get a majority.
 const ANOTHER_AFTER: Duration = Duration::from_secs(5);
-/// Without a majority for so long, it is logged, and again as often.
+/// How often a missing majority is logged; also the limit in [`Round::is_over`].
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A state: what voters sign.
+/// The state after one log entry, as voters sign it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateAfter {
-    /// Log index of the last entry in it.
+    /// Index of the last applied entry.
     pub index: u64,
-    /// Its digest, which covers the whole id of that entry, who votes in the Raft group, and all rows.
+    /// The state digest, which covers that entry's whole log id, the Raft membership and all rows.
     pub digest: StateDigest,
 }
 
-/// Whose signatures count, and what a ledger is: what this crate does not know of the rows.
+/// The parts of snapshot signing that depend on the meaning of rows: whose signatures count, and what the ledger is.
 pub trait StateSigners: Send + Sync + 'static {
-    /// The voters whose signatures count after these rows, and how many of them are enough.
-    ///
-    /// # Errors
-    /// Why that cannot be said.
+    /// The voters whose signatures count according to these rows, and how many of them are a majority.
     fn voters(&self, rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), String>;
 
-    /// This node's signature; none where it has no key for it.
+    /// This node's signature; `None` if it has no key.
     fn sign(&self, state: &StateAfter) -> Option<Vec<u8>>;
 
-    /// Proof that most voters signed a state, for a node that was away and may not know the present voters; none if too
-    /// few did.
-    ///
-    /// # Errors
-    /// Why it cannot be made.
+    /// Builds the proof that a majority of voters signed a state, for a lagging node that may not know the current
+    /// voters; `None` if too few signed.
     fn proof(&self, rows: &dyn Rows, state: &StateAfter, signatures: &[Vec<u8>]) -> Result<Option<Vec<u8>>, String>;
 
-    /// Whether a proof shows to a node with these rows, or with none, that most voters signed a state.
+    /// Checks that a proof shows a majority's signatures on a state. `rows` are the verifying node's, and may be empty.
     fn check(&self, rows: &dyn Rows, state: &StateAfter, proof: &[u8]) -> Result<(), String>;
 
-    /// Whether the ledger in `next` continues the one in `rows`, and the checkpoint (size and root) that this node cosigned last.
+    /// Checks that the ledger in `next` extends both the one in `rows` and the checkpoint (size and root) that this
+    /// node cosigned last.
     fn continues(&self, rows: &dyn Rows, cosigned: Option<(u64, [u8; 32])>, next: &dyn Rows) -> Result<(), String>;
 }
 
 /// Why a voter does not sign.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotSigned {
-    /// It has not applied the entry yet.
+    /// The voter has not applied the entry yet.
     #[error("this node stands at entry {applied}, and is asked about {index}")]
     Behind {
-        /// Where it stands.
+        /// The last applied index.
         applied: u64,
-        /// What it is asked about.
+        /// The requested index.
         index: u64,
     },
-    /// It has forgotten how its rows stood then.
+    /// The voter no longer has the digest for that entry.
     #[error("this node does not remember how its rows stood after entry {0}")]
     Forgotten(u64),
-    /// Its rows stood otherwise.
+    /// The voter's digest for that entry is different.
     #[error("the rows of this node were others after entry {0}")]
     Others(u64),
-    /// It has no key.
+    /// The node has no voter's keys.
     #[error("this node holds no voter's keys")]
     NoKey,
 }
@@ -99,23 +96,23 @@ impl From<NotSigned> for Status {
         let message = why.to_string();
         match why {
             NotSigned::Behind { .. } => Self::unavailable(message),
-            // Asking again does not help.
+            // A retry does not help.
             NotSigned::Forgotten(_) | NotSigned::Others(_) | NotSigned::NoKey => Self::failed_precondition(message),
         }
     }
 }
 
-/// What came of asking for signatures.
+/// The result of collecting signatures.
 pub(crate) enum Collected {
     /// A majority signed: the proof.
     Proof(Vec<u8>),
-    /// Too many have forgotten that state: it takes a newer one.
+    /// This state cannot get a majority in time: a newer snapshot is needed.
     Lapsed,
     /// The node stops.
     Stopped,
 }
 
-/// Gives this node's signatures, and asks for those of others.
+/// Signs states for this node, and collects the signatures of other voters.
 pub(crate) struct Signing {
     node: NodeId,
     pub(crate) signers: Arc<dyn StateSigners>,
@@ -129,15 +126,15 @@ struct Round {
     signed: BTreeMap<NodeId, Vec<u8>>,
     /// Voters that will never sign it.
     lost: BTreeSet<NodeId>,
-    /// No majority is left that could.
+    /// Too few voters remain for a majority.
     lapsed: bool,
-    /// What the others said last.
+    /// The last error from each voter.
     said: BTreeMap<NodeId, String>,
 }
 
 impl Round {
-    /// Whether another snapshot must be written. A voter that no longer remembers this state can sign only a newer one.
-    /// It does not wait longer than [`TIMEOUT`] for a voter that is away, or that signs nonsense.
+    /// Whether a newer snapshot must be written. A voter that no longer has this state's digest can sign only a newer
+    /// one, so once there is such a voter, unreachable or faulty voters are awaited for at most [`TIMEOUT`].
     fn is_over(&self, asked_for: Duration) -> bool {
         self.lapsed || (!self.lost.is_empty() && asked_for >= TIMEOUT)
     }
@@ -148,15 +145,15 @@ impl Signing {
         Self { node, signers, channels, stop: watch::Sender::new(false) }
     }
 
-    /// Ends what [`Self::collect`] waits for.
+    /// Cancels [`Self::collect`].
     pub(crate) fn stop(&self) {
         self.stop.send_replace(true);
     }
 
-    /// This node's signature under a state that it had itself.
+    /// Signs a state if this node had the same digest at that entry.
     pub(crate) async fn sign(&self, own: &StateMachine, asked: &StateAfter) -> Result<Vec<u8>, NotSigned> {
         let mut applied = own.applied_index();
-        // Either way it is time to look.
+        // A timeout is reported below, as `Behind`.
         let _ = timeout(BEHIND_MAX, applied.wait_for(|applied| *applied >= asked.index)).await;
         let (applied, index) = (*applied.borrow(), asked.index);
         match own.digest_at(index) {
@@ -167,7 +164,7 @@ impl Signing {
         }
     }
 
-    /// Asks until a majority has signed a state of this node, or can no longer.
+    /// Requests signatures until a majority has signed this node's state, or no longer can.
     pub(crate) async fn collect(&self, own: &StateMachine, state: &StateAfter) -> Collected {
         let mut stop = self.stop.subscribe();
         tokio::select! {
@@ -203,7 +200,7 @@ impl Signing {
         }
     }
 
-    /// Asks everybody once who has not signed yet and may still.
+    /// Sends one request to each voter that has not signed yet and still could.
     async fn ask_once(
         &self,
         own: &StateMachine,

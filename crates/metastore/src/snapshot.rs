@@ -3,12 +3,12 @@
 //! ```text
 //! snapshots/s-00000007/manifest     snapshot id, last entry, membership, state digest, files with BLAKE3
 //! snapshots/s-00000007/db/*         the files of a RocksDB checkpoint, hard links to the live ones
-//! snapshots/s-00000007/signatures   shows that most voters signed its state; comes later
+//! snapshots/s-00000007/signatures   proof that a majority of voters signed its state; written later
 //! snapshots/r-00000008.tmp/…        one being written or received
 //! ```
-//! A folder appears under its final name only when all of it is synced. Two are kept: the newest, from which this node
-//! recovers, and the newest signed one, which is the only one to be sent (`signing`). An older one is removed when its
-//! last reader is done, so that a transfer under way is never cut.
+//! A folder gets its final name only when all of it is synced. Two snapshots are kept: the newest, from which this node
+//! recovers, and the newest signed one, which alone is sent (`signing`). An older one is removed when its last reader
+//! is done, so that a running transfer is never interrupted.
 
 use std::{
     collections::BTreeMap,
@@ -38,9 +38,9 @@ const MAGIC_SIGNATURES: &[u8; 8] = b"SRSIGN01";
 const MANIFEST_FILE: &str = "manifest";
 const SIGNATURES_FILE: &str = "signatures";
 const DB_FOLDER: &str = "db";
-/// The rows of a received snapshot, written anew.
+/// The database that this node builds from the rows of a received snapshot.
 const ROWS_FOLDER: &str = "rows";
-/// Most files of a snapshot that is received.
+/// Limit on the files of a received snapshot.
 const FILES_MAX: usize = 1 << 16;
 
 /// A finished snapshot on disk.
@@ -50,7 +50,7 @@ pub(crate) struct SnapshotFolder {
     number: u64,
     origin: Origin,
     manifest: ManifestRow,
-    /// That most voters signed its state, once they have.
+    /// Proof that a majority of voters signed the state, once they have.
     proof: OnceLock<Opaque>,
     obsolete: AtomicBool,
 }
@@ -77,7 +77,7 @@ impl SnapshotFolder {
         self.path.join(DB_FOLDER).join(name)
     }
 
-    /// What shows that most voters signed its state.
+    /// Proof that a majority of voters signed the state.
     pub(crate) fn proof(&self) -> Option<&Opaque> {
         self.proof.get()
     }
@@ -86,12 +86,12 @@ impl SnapshotFolder {
         self.manifest.last_log_id()
     }
 
-    /// Counts up with each snapshot that this node begins to make or receive.
+    /// A sequence number, assigned when this node starts to build or receive the snapshot.
     pub(crate) fn number(&self) -> u64 {
         self.number
     }
 
-    /// Whether this run of the node made it from its own state.
+    /// Whether this run of the node built the snapshot from its own state.
     pub(crate) fn was_built_here(&self) -> bool {
         self.origin == Origin::Built
     }
@@ -105,7 +105,7 @@ impl SnapshotFolder {
         })
     }
 
-    /// Makes a state folder from this snapshot: tables are linked, the rest copied, all synced.
+    /// Makes a state folder from this snapshot: SST files are hard-linked, the rest copied, all synced.
     pub(crate) fn unpack(&self, to: &Path) -> Result<(), StoreError> {
         durable::remove_folder(to)?;
         durable::create_folder(to)?;
@@ -120,7 +120,7 @@ impl SnapshotFolder {
         let files = self.manifest.files.iter().map(|file| self.file(&file.name));
         for file in [self.path.join(MANIFEST_FILE)].into_iter().chain(files) {
             let began = Instant::now();
-            // What fails here fails again below, and is reported then.
+            // A removal that fails here fails again below, and is reported there.
             let _ = fs::remove_file(file);
             std::thread::sleep(began.elapsed());
         }
@@ -138,7 +138,7 @@ impl Drop for SnapshotFolder {
     }
 }
 
-/// The snapshots that are kept; often one is both.
+/// The snapshots that are kept; often they are the same one.
 #[derive(Default)]
 struct Kept {
     newest: Option<Arc<SnapshotFolder>>,
@@ -146,8 +146,8 @@ struct Kept {
 }
 
 impl Kept {
-    /// Takes a snapshot in where it is the latest; whichever is kept for nothing goes with its last reader. Answers those that were
-    /// kept before.
+    /// Keeps `snapshot` if it is the newest, or the newest signed. Any that is not kept is removed with its last
+    /// reader. Returns the snapshots that were kept before.
     #[must_use = "dropping them may remove gigabytes: do it after the lock is released"]
     fn take(&mut self, snapshot: &Arc<SnapshotFolder>) -> [Option<Arc<SnapshotFolder>>; 2] {
         let before = [self.newest.clone(), self.signed.clone()];
@@ -160,7 +160,7 @@ impl Kept {
             self.signed = Some(Arc::clone(snapshot));
         }
         for each in before.iter().flatten().chain([snapshot]) {
-            // One that was replaced while it waited for its signatures may be kept after all.
+            // A snapshot that was superseded while it waited for signatures may be kept after all.
             let is_kept = [&self.newest, &self.signed].into_iter().flatten().any(|kept| Arc::ptr_eq(kept, each));
             each.obsolete.store(!is_kept, Ordering::Release);
         }
@@ -168,7 +168,7 @@ impl Kept {
     }
 }
 
-/// All snapshots of one node: those that are kept, and what is being written.
+/// All snapshots of one node, kept or being written.
 pub(crate) struct Snapshots {
     folder: PathBuf,
     next: AtomicU64,
@@ -189,7 +189,7 @@ impl Snapshots {
                     last_number = last_number.max(snapshot.number);
                     found.push(snapshot);
                 }
-                // A damaged snapshot is of no use to anybody; the state and the log are still there.
+                // A damaged snapshot is useless; the state and the log are still there.
                 Some(Err(error)) => {
                     tracing::warn!(%error, name, "a damaged snapshot is removed");
                     leftovers.push(folder.join(name));
@@ -213,12 +213,12 @@ impl Snapshots {
         self.lock().newest.clone()
     }
 
-    /// The newest that most voters signed.
+    /// The newest snapshot that a majority of voters signed.
     pub(crate) fn signed(&self) -> Option<Arc<SnapshotFolder>> {
         self.lock().signed.clone()
     }
 
-    /// Last entry that it holds; 0 without one.
+    /// Last index of the newest signed snapshot; 0 without one.
     pub(crate) fn signed_index(&self) -> u64 {
         self.signed().and_then(|signed| signed.last()).map_or(0, |last| last.index)
     }
@@ -239,12 +239,12 @@ impl Snapshots {
         self.write(live, None)
     }
 
-    /// Keeps what shows that most voters signed `snapshot`: from here on it may be sent.
+    /// Stores the proof that a majority of voters signed `snapshot`, which may be sent from then on.
     pub(crate) fn sign(&self, snapshot: &Arc<SnapshotFolder>, proof: Vec<u8>) -> Result<(), StoreError> {
         let proof = Opaque(proof.into());
         let form = encoding::seal(MAGIC_SIGNATURES, &proof);
         durable::replace_file(&snapshot.path.join(SIGNATURES_FILE), &form)?;
-        // If a proof is set already, it shows the same.
+        // A proof that is already set proves the same.
         let _ = snapshot.proof.set(proof);
         let before = self.lock().take(snapshot);
         drop(before);
@@ -258,7 +258,7 @@ impl Snapshots {
         durable::remove_folder(&draft)?;
         durable::create_folder(&draft)?;
         live.checkpoint(&db)?;
-        // Asked of the checkpoint itself: entries may have been applied to the live state meanwhile.
+        // Read from the checkpoint itself: entries may have been applied to the live state meanwhile.
         let applied = Live::applied_in_checkpoint(&db)?;
         let files = self.describe_files(&db)?;
         let mut manifest = manifest_of(&applied, number, files);
@@ -318,7 +318,7 @@ impl Snapshots {
         Ok(Reception { draft, manifest })
     }
 
-    /// Takes a received snapshot in, whose rows are as its manifest says: from here on it is durable under its own name.
+    /// Stores a received and verified snapshot durably as one of this node's own.
     pub(crate) fn adopt(&self, received: &Received, proof: Option<Opaque>) -> Result<Arc<SnapshotFolder>, StoreError> {
         let snapshot_id = received.files.manifest.snapshot_id.clone();
         self.write(&received.rows.live, Some(Came { snapshot_id, proof }))
@@ -336,8 +336,8 @@ impl Snapshots {
         snapshot.path.parent() == Some(&self.folder)
     }
 
-    /// Every file of a checkpoint with its digest. A table that the last snapshot links too is not read again:
-    /// tables never change once written.
+    /// Lists every file of a checkpoint with its digest. SST files are immutable, so one that the newest snapshot also
+    /// links is not hashed again.
     fn describe_files(&self, db: &Path) -> Result<Vec<FileRow>, StoreError> {
         let newest = self.newest();
         let known = newest.iter().flat_map(|newest| {
@@ -377,23 +377,24 @@ impl Snapshots {
     }
 }
 
-/// The files of a snapshot that is being received. They go when it is dropped: what is kept is made of its rows.
+/// The files of a snapshot that is being received. They are deleted on drop: the stored snapshot is built from their
+/// rows.
 #[derive(Debug)]
 pub(crate) struct Reception {
     draft: PathBuf,
     manifest: ManifestRow,
 }
 
-/// The rows of a received snapshot, in a database that this node wrote itself, and their digest is that of the manifest.
+/// The rows of a received snapshot, in a database that this node wrote itself. Their digest matches the manifest.
 pub(crate) struct Received {
     // Dropped in this order: closed first, then removed.
     rows: StateView,
     files: Reception,
 }
 
-/// What comes with the rows of another node.
+/// The id and proof that came with a received snapshot.
 struct Came {
-    /// Raft goes on calling it so.
+    /// Preserved, since Raft identifies the snapshot by it.
     snapshot_id: String,
     proof: Option<Opaque>,
 }
@@ -413,7 +414,7 @@ impl Reception {
         self.draft.join(DB_FOLDER).join(name)
     }
 
-    /// Reads all rows, and compares what they add up to with the manifest.
+    /// Copies all rows into a new database, and checks their digest against the manifest.
     pub(crate) fn read(self) -> Result<Received, StoreError> {
         let live = Live::open(&self.draft.join(ROWS_FOLDER))?;
         let sum = live.copy_rows(&self.draft.join(DB_FOLDER))?;
@@ -435,7 +436,7 @@ impl Drop for Reception {
     }
 }
 
-/// Compares what a file is with what it should be.
+/// Checks a file's size and digest against the expected ones.
 pub(crate) fn compare(path: &Path, expected: &FileRow, found: &FileRow) -> Result<(), StoreError> {
     let detail = if found.size_bytes != expected.size_bytes {
         format!("it has {} bytes, not {}", found.size_bytes, expected.size_bytes)
@@ -498,7 +499,7 @@ fn describe(path: &Path, name: &str) -> Result<FileRow, StoreError> {
 fn link_files(from: &Path, to: &Path, manifest: &ManifestRow) -> Result<(), FileError> {
     for file in &manifest.files {
         let (source, target) = (from.join(&file.name), to.join(&file.name));
-        // RocksDB writes tables once; what else there is it may append to, so that gets a copy.
+        // SST files are immutable. RocksDB may append to its other files, so they are copied.
         if file.name.ends_with(".sst") {
             durable::link_or_copy(&source, &target)?;
         } else {
@@ -518,7 +519,7 @@ fn is_file_name(name: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// The files went under the lock, and Raft stood still for as long as that took.
+    /// Regression: files were deleted under the lock, which stalled Raft for as long as that took.
     #[test]
     fn an_old_snapshot_is_removed_by_whoever_drops_it_and_not_while_a_new_one_is_taken_in() {
         let folder = tempfile::tempdir().unwrap();
@@ -533,7 +534,7 @@ mod tests {
         assert!(!path.exists());
     }
 
-    /// Such a snapshot stayed marked for removal, and was deleted when the node stopped.
+    /// Regression: such a snapshot stayed marked for removal, and was deleted when the node stopped.
     #[test]
     fn a_snapshot_that_is_signed_after_another_of_the_same_entry_came_is_kept() {
         let folder = tempfile::tempdir().unwrap();

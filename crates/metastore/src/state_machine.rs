@@ -1,7 +1,8 @@
-//! The replicated state: entries in, rows out, and snapshots of them.
+//! The replicated state machine: applies entries to rows, and builds and installs snapshots.
 //!
-//! Promises that an entry is applied whole or not at all (its rows, the position and the digest are one write
-//! batch), that a failed entry stops the node, and that a snapshot is durable and signed before Raft hears of it.
+//! An entry is applied atomically (its rows, the position and the digest are one write batch), and a failed entry stops
+//! the node. A snapshot is durable and signed before Raft is told of it, except at startup and shutdown, when Raft may
+//! get an unsigned one that is never sent.
 //!
 //! ```text
 //! state/CURRENT         names the live folder
@@ -38,8 +39,9 @@ use crate::{
 };
 
 const POINTER_FILE: &str = "CURRENT";
-/// The state is flushed when entries have taken this long to apply. What is not flushed is applied again after a crash, before
-/// the node answers, and an entry takes the longer the larger the state is: so neither entries nor bytes bound that time.
+/// The state is flushed after this much time spent applying entries. Unflushed entries are replayed after a crash,
+/// before the node serves. An entry takes longer as the state grows, so a limit on entries or bytes would not bound
+/// that time.
 pub(crate) const REPLAY_MAX: Duration = Duration::from_secs(2);
 
 /// The state of one node. Clones share it.
@@ -54,14 +56,14 @@ struct State {
     live: RwLock<Arc<Live>>,
     /// Folders of states that a snapshot replaced. Each stays until its last reader is done.
     replaced: Mutex<Vec<std::path::PathBuf>>,
-    /// How far the live database is. Changed only by apply and install, which openraft never runs at once.
+    /// The position of the live database. Changed only by apply and install, which openraft never runs concurrently.
     applied: Mutex<Applied>,
-    /// What applying has taken since the last flush for that reason.
+    /// Time spent applying entries since [`REPLAY_MAX`] last caused a flush.
     unflushed: Mutex<Duration>,
     recent: Mutex<RecentDigests>,
     applied_index: watch::Sender<u64>,
     snapshots: Snapshots,
-    /// Set once Raft runs. Before that, other voters do not answer.
+    /// Set once Raft runs. Before that, signatures cannot be collected.
     signing: OnceLock<Arc<Signing>>,
 }
 
@@ -89,26 +91,26 @@ impl StateMachine {
         Ok(Self { state: Arc::new(state) })
     }
 
-    /// From here on each new snapshot is signed before Raft hears of it.
+    /// From here on each new snapshot is signed before Raft is told of it.
     pub(crate) fn sign_with(&self, signing: Arc<Signing>) {
         // Called once, where the node is opened.
         let _ = self.state.signing.set(signing);
     }
 
-    /// What the rules say to a command from another node.
+    /// See [`Applier::admit`].
     pub(crate) fn admit(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
         self.state.applier.admit(from, command)
     }
 
-    /// Whether the rules can read a command at all.
+    /// See [`Applier::check_readable`].
     pub(crate) fn check_readable(&self, command: &Bytes) -> Result<(), String> {
         self.state.applier.check_readable(command)
     }
 
-    /// Brings the state up to the newest snapshot where it is behind it, and gives that snapshot's last entry.
+    /// Installs the newest snapshot if the state is behind it, and then returns that snapshot's last entry.
     ///
-    /// A power cut can leave the state behind the purged log; and a received snapshot is durable before it is
-    /// installed. openraft would never install one that is there already, so it must not find the state behind it.
+    /// A power cut can leave the state behind the purged log, and a received snapshot is durable before it is
+    /// installed. openraft never installs a snapshot that is already stored, so it must not find the state behind one.
     pub(crate) fn catch_up_with_snapshot(&self, purged: Option<LogId>) -> Result<Option<LogId>, StoreError> {
         let applied = self.last_applied();
         let text = |id: Option<LogId>| id.map_or_else(|| "nothing".to_owned(), |id| id.to_string());
@@ -228,7 +230,7 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
 }
 
 impl State {
-    /// Applies one entry: rules, then one write batch, then everybody who waits for it.
+    /// Applies one entry: runs the rules, writes one batch, then notifies waiters.
     fn apply(&self, entry: Entry) -> Result<Outcomes, StoreError> {
         let began = Instant::now();
         let view = StateView { live: self.live() };
@@ -287,14 +289,15 @@ impl State {
         *unflushed = Duration::ZERO;
         let live = self.live();
         tokio::task::spawn_blocking(move || {
-            // Nothing is lost by it: the log has the entries. A database that cannot write fails the next of them.
+            // A failed flush loses nothing, since the log has the entries. A database that cannot write fails the next
+            // entry.
             if let Err(error) = live.flush() {
                 tracing::warn!(%error, "the state was not flushed");
             }
         });
     }
 
-    /// Puts a snapshot in the place of the live database. Readers of the old one keep it until they are done.
+    /// Replaces the live database with a snapshot. Readers of the old one keep it until they are done.
     fn install(&self, snapshot: &SnapshotFolder) -> Result<(), StoreError> {
         let name = self.next_live_name()?;
         let path = self.folder.join(&name);
@@ -302,7 +305,7 @@ impl State {
         let live = Live::open(&path)?;
         let applied = live.applied()?;
         let manifest = snapshot.manifest();
-        // One of an older release has no digest that counts; its files were compared.
+        // An older release's manifest has no valid digest; its files were checked instead.
         if applied.last != manifest.last_log_id() || manifest.digest.is_some_and(|digest| *digest != applied.digest()) {
             return Err(StoreError::SnapshotState { snapshot_id: manifest.snapshot_id.clone() });
         }
@@ -319,7 +322,7 @@ impl State {
         Ok(())
     }
 
-    /// The snapshot that Raft knows of: the newest that was signed, or where there is none, one that is not sent (`network`).
+    /// The snapshot to report to Raft: the newest signed one, or else an unsigned one, which `network` does not send.
     fn to_send(&self) -> Option<Arc<SnapshotFolder>> {
         self.snapshots.signed().or_else(|| self.snapshots.newest())
     }
@@ -346,8 +349,8 @@ impl State {
     }
 }
 
-/// The folder that the pointer names; others, left over from a crash, are removed. A new state gets its pointer
-/// before its folder, so that a folder without a pointer is never taken for a new state.
+/// Returns the folder that the pointer names, and removes others left by a crash. A new state gets its pointer before
+/// its folder, so that a folder without a pointer is never taken for a new state.
 pub(crate) fn open_live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
     let pointer = folder.join(POINTER_FILE);
     let others = durable::names_in(folder)?.into_iter().filter(|name| live_number(name).is_some());

@@ -1,4 +1,4 @@
-//! What can go wrong with the databases. Any of these, met while Raft runs, stops the node.
+//! Errors of the log, the state and snapshots. Any of these that is returned to Raft stops the node.
 
 use std::path::PathBuf;
 
@@ -16,12 +16,11 @@ pub enum StoreError {
     /// RocksDB failed.
     #[error("could not {act}: {source}")]
     Database {
-        /// What was tried.
+        /// The operation that failed.
         act: &'static str,
-        /// What RocksDB said.
         source: rocksdb::Error,
     },
-    /// The state's files are not what was written.
+    /// The state's files are corrupt.
     #[error(
         "the state in {} is damaged: {source}; keep this folder elsewhere and start again without it: the state is made \
          anew from the snapshot and the log",
@@ -30,10 +29,9 @@ pub enum StoreError {
     StateDamaged {
         /// The folder of the database.
         path: PathBuf,
-        /// What RocksDB said.
         source: rocksdb::Error,
     },
-    /// The log's files are not what was written. Nothing can be made of what is left: a promise may be missing.
+    /// The log's files are corrupt. The remainder is unusable, since an acknowledged vote or entry may be missing.
     #[error(
         "the log in {} is damaged: {source}; what this node has promised is not known any more; {}",
         path.display(),
@@ -42,7 +40,6 @@ pub enum StoreError {
     LogDamaged {
         /// The folder of the database.
         path: PathBuf,
-        /// What RocksDB said.
         source: rocksdb::Error,
     },
     /// The log ends, or is damaged, before a write that was synced.
@@ -57,27 +54,26 @@ pub enum StoreError {
         path: PathBuf,
         /// Writes before the damage.
         found: u64,
-        /// Writes that were synced, at least.
+        /// Lower bound on the writes that were synced.
         synced: u64,
     },
-    /// A file failed.
+    /// A file operation failed.
     #[error(transparent)]
     File(#[from] FileError),
     /// A folder of another version.
     #[error(transparent)]
     Format(#[from] FormatError),
-    /// Stored bytes that are not what they should be.
+    /// Stored bytes do not decode.
     #[error(transparent)]
     Encoding(#[from] EncodingError),
     /// A column family is missing.
     #[error("column family {0} is missing")]
     ColumnFamily(&'static str),
-    /// The log does not hold the entries it should.
+    /// The log has a gap, or an entry under the wrong index.
     #[error("the log is damaged: after entry {expected} was expected, found {found}")]
     LogGap {
-        /// The index that should come.
+        /// The expected log index.
         expected: u64,
-        /// The index that came.
         found: u64,
     },
     /// Entries would be purged that no durable snapshot holds.
@@ -91,30 +87,26 @@ pub enum StoreError {
     /// An entry could not be applied.
     #[error("could not apply entry {index}: {source}")]
     Apply {
-        /// Its log index.
+        /// The entry's log index.
         index: u64,
-        /// What the rules' row access came to.
         source: RowError,
     },
-    /// The rules gave another number of outcomes than there were commands.
+    /// The rules returned more or fewer outcomes than there were commands.
     #[error("entry {index} has {commands} commands, but {outcomes} outcomes were given")]
     OutcomeCount {
-        /// Its log index.
+        /// The entry's log index.
         index: u64,
-        /// How many commands.
         commands: usize,
-        /// How many outcomes.
         outcomes: usize,
     },
     /// A file of a snapshot is not what its manifest says.
     #[error("snapshot file {} is corrupt: {detail}", path.display())]
     SnapshotFile {
-        /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// How the file differs.
         detail: String,
     },
-    /// The database in a snapshot is not the one that its manifest speaks of.
+    /// The database in a snapshot does not match its manifest.
     #[error("the snapshot {snapshot_id} does not hold the state that its manifest names")]
     SnapshotState { snapshot_id: String },
     /// A row in the wrong column family, where no lookup would find it.
@@ -141,38 +133,38 @@ pub enum StoreError {
     /// The log belongs to another node.
     #[error("this is the log of node n{found}, not of n{expected}")]
     OtherNode {
-        /// Whose it is.
+        /// The node that the log belongs to.
         found: u64,
         /// The node that opens it.
         expected: u64,
     },
-    /// The pointer to the live state is gone or nonsense.
+    /// The pointer to the live state is missing or invalid.
     #[error("{} does not name a state folder", path.display())]
     Pointer {
-        /// The file.
+        /// The pointer file.
         path: PathBuf,
     },
     /// Another process has the databases open.
     #[error("another process has this metadata open")]
     InUse,
-    /// A new group goes on from another end of the log than this one has.
+    /// The log does not end at the entry that a new group is to continue from.
     #[error("the log ends with entry {found}, and not with {expected}: the node has run since the plan was made")]
     NotAtEnd {
-        /// As planned.
+        /// The last index according to the plan.
         expected: u64,
-        /// The last one there.
+        /// The log's last index.
         found: u64,
     },
     #[error("a storage task died: {0}")]
     TaskDied(String),
 }
 
-/// Whether files are not what was written, rather than out of reach.
+/// Whether the error is corruption, rather than a failure to access the files.
 pub(crate) fn is_damage(error: &rocksdb::Error) -> bool {
     error.kind() == rocksdb::ErrorKind::Corruption
 }
 
-/// Says what was tried when RocksDB failed.
+/// Adds the failed operation to a RocksDB error.
 pub(crate) trait Tried<T> {
     fn tried(self, act: &'static str) -> Result<T, StoreError>;
 }
@@ -183,7 +175,7 @@ impl<T> Tried<T> for Result<T, rocksdb::Error> {
     }
 }
 
-/// Runs file and database work where it may block.
+/// Runs file and database work on a blocking thread.
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
 ) -> Result<T, StoreError> {

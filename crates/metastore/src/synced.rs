@@ -1,11 +1,11 @@
 //! How many writes the log has synced, kept beside its database.
 //!
-//! A write-ahead log cannot tell what a power cut tore from what has rotted: both are records that do not fit their
-//! checksums. So each synced write carries its number, and the number is written here once the sync has returned. A log
-//! that is good up to that write has lost only what was never answered.
+//! A write-ahead log cannot tell a torn write from corruption: both are records with bad checksums. So each synced
+//! write carries a sequence number, which is written here once the fsync has returned. A log that is intact up to that
+//! write has lost only unacknowledged data.
 //!
-//! The count is never too high. After a power cut it may be too low, by less than [`SYNC_EVERY`]: to sync it each time
-//! would double the time that an entry takes.
+//! The count is never too high. After a power cut it may be too low, by less than [`SYNC_EVERY`]: syncing it each time
+//! would double the latency of an entry.
 
 use std::{
     fs::{File, OpenOptions},
@@ -30,14 +30,14 @@ pub(crate) struct Synced {
 }
 
 impl Synced {
-    /// The count in `folder`; none where it is missing or damaged.
+    /// The count in `folder`; `None` if it is missing or damaged.
     pub(crate) fn read(folder: &Path) -> Result<Option<u64>, FileError> {
         let bytes = durable::read_file(&folder.join(FILE_NAME))?;
         let count = bytes.and_then(|bytes| encoding::unseal::<Stored>("the count of writes", MAGIC, &bytes).ok());
         Ok(count.map(|count| u64::from_be_bytes(*count)))
     }
 
-    /// Goes on from `count` writes, which are durable.
+    /// Starts counting from `count` writes, which must be durable.
     pub(crate) fn begin(folder: &Path, count: u64) -> Result<Self, FileError> {
         let path = folder.join(FILE_NAME);
         durable::replace_file(&path, &form(count))?;

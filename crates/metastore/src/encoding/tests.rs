@@ -1,5 +1,5 @@
-//! Golden bytes: what is written here is on disks and between nodes of different versions. Changing one of these
-//! lines is a new data version.
+//! Golden bytes: these encodings are on disks and are sent between nodes of different versions. Changing one needs a
+//! new data version.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Clusters on loopback: order, forwarding, reads, lost leaders, cut networks, new members.
+//! Clusters on loopback: order, forwarding, reads, lost leaders, network partitions, new members.
 
 use std::{
     collections::BTreeSet,
@@ -171,7 +171,7 @@ async fn a_leader_that_no_majority_answers_refuses_before_its_callers_give_up() 
     let old = cluster.leader().await;
     cluster.store(old).propose("put a 1").await.unwrap();
     cluster.cuts.isolate(old, &others(old));
-    // Under way when the network was cut: it may yet be committed.
+    // In flight when the network was partitioned, so it may yet be committed.
     let under_way = in_time("it is answered", cluster.store(old).propose("put a 2")).await;
     assert!(matches!(under_way, Err(ProposeError::Unknown { .. })), "{under_way:?}");
     let later = in_time("it takes nothing more", async {
@@ -251,7 +251,7 @@ async fn a_learner_catches_up_by_snapshot_and_voters_change() {
     eventually("all vote", || ALL.iter().all(|node| cluster.store(*node).members().voters == voters)).await;
     assert!(!cluster.store(N1).members().changing);
 
-    // The leader votes itself out; the others elect one of theirs, and it goes on as a learner.
+    // The leader removes its own vote. The others elect a new leader, and it becomes a learner.
     cluster.store(N1).change_voters(BTreeSet::from([N2, N3])).await.unwrap();
     eventually("one of the others leads", || {
         let leader = cluster.store(N2).metrics().leader;
@@ -318,7 +318,7 @@ async fn a_node_ahead_of_a_leader_does_not_follow_it_and_keeps_what_it_has() {
     let answer = cluster.store(leader).propose("put a 1").await.unwrap();
     in_time("it is applied", cluster.store(ahead).wait_applied(answer.log_index, DEADLINE)).await.unwrap();
 
-    // Elected by voters of which one had lost its log: others' entries in place of what was committed.
+    // A leader elected with the vote of a node that lost its log sends other entries in place of committed ones.
     let term = cluster.store(ahead).metrics().term + 1;
     let log_id = |index| LogId::new(CommittedLeaderId::new(term, elected.0), index);
     let entries = vec![Entry { log_id: log_id(answer.log_index), payload: Payload::Blank }];
@@ -351,7 +351,7 @@ async fn a_node_speaks_for_itself_alone() {
     let [victim, liar] = others(leader)[..] else { unreachable!("two others") };
     let before = cluster.store(victim).metrics();
 
-    // In a later term, a word of the leader would be followed at once.
+    // A genuine message from the leader with a later term would be accepted at once.
     let vote = Vote::new(before.term + 7, leader.0);
     let ask = VoteRequest { vote, last_log_id: None };
     let request_cbor = Bytes::from(encoding::to_bytes(&VoteAskRow::from(&ask)));
@@ -367,7 +367,7 @@ async fn a_node_speaks_for_itself_alone() {
     cluster.end().await;
 }
 
-/// One append in term 2^64 - 1, and no voter ever started again.
+/// Regression: after one append in term 2^64 - 1, no voter could start again.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_voter_stops_nobody_by_what_it_says() {
     let mut cluster = Cluster::of(3, |_| {}).await;
@@ -427,19 +427,20 @@ async fn a_voter_that_cannot_read_what_is_committed_ends_no_leader() {
     cluster.kill(older).await;
     cluster.older = Some(older);
     cluster.start(older).await.unwrap();
-    // It must not come to lead while it still has every entry.
+    // The older node must not become leader while it still has every entry.
     cluster.store(older).core().raft.runtime_config().elect(false);
     let before = cluster.store(leader).propose("put a 1").await.unwrap();
     in_time("it follows", cluster.store(older).wait_applied(before.log_index, DEADLINE)).await.unwrap();
     cluster.store(older).core().raft.runtime_config().elect(true);
 
-    // A busy machine causes an election now and then. A voter that misses its leader would stand every two seconds.
+    // A busy machine causes an occasional election. A voter that timed out on its leader would start one every two
+    // seconds.
     let terms = || [leader, older].map(|node| cluster.store(node).metrics().term);
     let (begun, mut unreadable) = (Instant::now(), None);
     let (mut quiet_terms, mut quiet_since) = (terms(), begun);
     while unreadable.is_none() || quiet_since.elapsed() < Duration::from_secs(6) {
         assert!(begun.elapsed() < 4 * DEADLINE, "elections do not end: terms {quiet_terms:?}");
-        // Commands alone: a question for a read index would be a word of the leader.
+        // Only commands: a read index would send the older node a heartbeat.
         let committed = in_time("the others go on", cluster.store(leader).propose("put new 1")).await;
         if committed.is_err() || terms() != quiet_terms {
             (quiet_terms, quiet_since) = (terms(), Instant::now());
@@ -448,7 +449,7 @@ async fn a_voter_that_cannot_read_what_is_committed_ends_no_leader() {
     }
     assert!(Some(cluster.store(older).metrics().last_log_index) < unreadable, "it took what it cannot read");
 
-    // Upgraded, it follows again.
+    // After the upgrade, the node follows again.
     cluster.kill(older).await;
     cluster.older = None;
     cluster.start(older).await.unwrap();
@@ -514,7 +515,7 @@ async fn an_entry_that_cannot_be_applied_stops_the_node_and_leaves_no_trace() {
     }
     assert!(matches!(store.propose("add").await, Err(ProposeError::Stopped { .. })));
     cluster.kill(N1).await;
-    // The entry is committed: it is met again at the start, and the node stops again.
+    // The entry is committed, so it is replayed at startup and stops the node again.
     let refused = cluster.start(N1).await.unwrap_err();
     assert!(refused.to_string().contains("told to break"), "{refused}");
     cluster.end().await;

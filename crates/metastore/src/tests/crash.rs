@@ -1,4 +1,4 @@
-//! Kills and what is found afterwards, and the rollback guard on a whole node.
+//! Crash recovery, and the rollback guard on a whole node.
 
 use std::{
     io::{BufRead, BufReader},
@@ -80,7 +80,7 @@ async fn state_behind_its_log_is_replayed_and_behind_the_purge_comes_from_the_sn
     cluster.leader().await;
     assert_eq!(all_rows(cluster.store(N1)), expected);
     cluster.agree().await;
-    // And without the snapshot it is lost: that is said, and nothing is invented.
+    // Without the snapshot the state is lost, and opening reports that.
     cluster.kill(N1).await;
     let state = cluster.folder(N1).join("state");
     let pointer = std::fs::read_to_string(state.join("CURRENT")).unwrap();
@@ -105,11 +105,11 @@ async fn a_node_put_back_in_time_does_not_open() {
     assert!(matches!(cluster.store(N1).record_cosigned(7, [7; 32]).await, Err(CosignError::Smaller { .. })));
     assert!(matches!(cluster.store(N1).record_cosigned(8, [7; 32]).await, Err(CosignError::OtherRoot { size: 8 })));
     cluster.kill(N1).await;
-    // Its own databases are fine.
+    // The node opens with its current databases.
     cluster.start(N1).await.unwrap();
     assert_eq!(cluster.store(N1).last_cosigned(), Some((8, [8; 32])));
     cluster.kill(N1).await;
-    // An old image of them is not, nor are empty ones.
+    // An old image of them is refused, and so are empty ones.
     std::fs::remove_dir_all(cluster.folder(N1)).unwrap();
     copy_folder(&old_image, &cluster.folder(N1));
     let refused = cluster.start(N1).await.unwrap_err();
@@ -118,7 +118,7 @@ async fn a_node_put_back_in_time_does_not_open() {
     std::fs::remove_dir_all(cluster.folder(N1)).unwrap();
     let refused = cluster.start(N1).await.unwrap_err();
     assert!(matches!(refused, OpenError::Guard(GuardError::RollbackSuspected { .. })), "{refused}");
-    // Nor databases without their guard.
+    // So are databases without their guard.
     std::fs::remove_dir_all(cluster.folder(N1)).unwrap();
     copy_folder(&old_image, &cluster.folder(N1));
     std::fs::remove_file(cluster.guard(N1)).unwrap();
@@ -173,7 +173,7 @@ async fn a_damaged_log_is_refused_and_a_torn_end_is_not() {
 async fn a_damaged_state_says_what_to_do_and_is_made_anew_without_its_folder() {
     let mut cluster = Cluster::of(1, |_| {}).await;
     propose_numbered(&cluster, 0..20).await;
-    // After a restart, replayed entries are in tables and no longer in the write-ahead log.
+    // After a restart, replayed entries are in SST files and no longer in the write-ahead log.
     cluster.kill(N1).await;
     cluster.start(N1).await.unwrap();
     cluster.leader().await;
@@ -200,7 +200,7 @@ async fn a_damaged_state_says_what_to_do_and_is_made_anew_without_its_folder() {
     cluster.end().await;
 }
 
-/// Leaves every table of a database without its bytes or without itself, or its manifest with other bytes.
+/// Zeroes or deletes every SST file of a database, or inverts the bytes of its manifest.
 fn damage(live: &Path, how: &str) {
     let files = std::fs::read_dir(live).unwrap().map(|entry| entry.unwrap().path()).collect::<Vec<_>>();
     let named = |path: &Path, text: &str| path.file_name().unwrap().to_string_lossy().contains(text);
@@ -227,7 +227,7 @@ async fn a_snapshot_that_came_just_before_a_crash_is_installed_at_the_next_start
     cluster.kill(N2).await;
     propose_numbered(&cluster, 0..10).await;
     cluster.store(N1).snapshot_now(DEADLINE).await.unwrap();
-    // As if it had been received whole, and nothing more.
+    // Simulate a snapshot that was fully received but not installed.
     copy_folder(&cluster.folder(N1).join("snapshots"), &cluster.folder(N2).join("snapshots"));
     cluster.start(N2).await.unwrap();
     assert_eq!(row(cluster.store(N2), "k9").as_deref(), Some("9"), "before a word from the leader");
@@ -280,7 +280,8 @@ async fn forgetting_goes_on_however_often_it_is_asked_for() {
     for round in 0..40 {
         let removed = cluster.store(N1).propose(format!("delkey k{round}")).await.unwrap();
         for node in [N1, N2, N3] {
-            // Raft may be asked to purge before it knows of the snapshot: that must not make it wait for the next one.
+            // Raft may be asked to purge before it knows of the snapshot; the purge must not wait for the next
+            // snapshot.
             let forgotten = cluster.store(node).forget_through(removed.log_index, DEADLINE).await.unwrap();
             assert_eq!(forgotten.through, removed.log_index, "{node}, round {round}");
         }
@@ -308,7 +309,7 @@ impl PeerChannels for Alone {
     }
 }
 
-/// The child of the next test: proposes until it is killed, and says what was acknowledged.
+/// The child process of the next test: proposes until it is killed, and prints each acknowledged count.
 #[test]
 fn child_that_proposes_until_it_is_killed() {
     let Ok(folder) = std::env::var(CHILD) else { return };
@@ -317,7 +318,7 @@ fn child_that_proposes_until_it_is_killed() {
         let folder = Path::new(&folder);
         let config = config(&folder.join("meta"), N1, &folder.join("guard"));
         let store = Metastore::open(config, Arc::new(Ledger), Arc::new(Signers(N1)), Arc::new(Alone)).await.unwrap();
-        // At the second start it belongs to a cluster already.
+        // Fails at later starts, when the node is already initialised.
         let _ = store.initialize([(N1, "nowhere".to_owned())].into()).await;
         loop {
             let answer = store.propose("add").await.unwrap();

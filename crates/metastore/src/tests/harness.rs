@@ -32,12 +32,12 @@ use crate::{
 };
 
 pub(super) const DEADLINE: Duration = Duration::from_secs(30);
-/// An append with a command that begins so is on its way for three heartbeats, and lost if its sender gives it up before.
+/// An append with a command that has this prefix takes three heartbeats, and is lost if the sender cancels it first.
 pub(super) const SLOW: &str = "put slow ";
 pub(super) const ROWS: TableId = TableId(1);
 pub(super) const MEMBERS: TableId = TableId(2);
 
-/// Rules for tests: `put K V`, `del K`, `key K V` answer what was there before; `add` counts; `break` fails.
+/// Rules for tests: `put K V`, `del K` and `key K V` return the previous value; `add` counts; `break` fails.
 pub(super) struct Ledger;
 
 impl Applier for Ledger {
@@ -103,7 +103,7 @@ pub(super) fn number(bytes: &[u8]) -> u64 {
     String::from_utf8_lossy(bytes).parse().unwrap()
 }
 
-/// Signers for tests: a signature is what its node says of a state, and voters are those whom the rows name.
+/// Signers for tests: a signature is plain text naming the node and the state, and the voters come from the rows.
 pub(super) struct Signers(pub(super) NodeId);
 
 impl Signers {
@@ -119,7 +119,7 @@ impl Signers {
         format!("{node} {} {:?};", state.index, state.digest).into_bytes()
     }
 
-    /// Those of `nodes` who signed.
+    /// How many of `nodes` signed.
     fn signed(nodes: &[NodeId], state: &StateAfter, proof: &[u8]) -> usize {
         let has_signed = |node: &&NodeId| {
             let signature = Self::signature(**node, state);
@@ -145,7 +145,7 @@ impl StateSigners for Signers {
         Ok((Self::signed(&voters, state, &proof) > voters.len() / 2).then_some(proof))
     }
 
-    /// A node without rows believes any of the first nodes.
+    /// A node without rows trusts any of nodes 1 to 3.
     fn check(&self, rows: &dyn Rows, state: &StateAfter, proof: &[u8]) -> Result<(), String> {
         let voters = Self::voters_in(rows);
         let signed = if voters.is_empty() { [1, 2, 3].map(NodeId).to_vec() } else { voters.clone() };
@@ -159,7 +159,7 @@ impl StateSigners for Signers {
     }
 }
 
-/// Pairs of nodes that cannot speak with each other.
+/// Network partitions: pairs of nodes that cannot reach each other.
 #[derive(Clone, Default)]
 pub(super) struct Cuts(Arc<Mutex<BTreeSet<(NodeId, NodeId)>>>);
 
@@ -310,7 +310,7 @@ pub(super) struct Node {
 }
 
 impl Node {
-    /// Ends it like a killed process: no shutdown, no flush; all its tasks are dropped where they stand.
+    /// Stops the node like a killed process: no shutdown, no flush, and all its tasks are dropped.
     pub(super) async fn kill(self) {
         let Self { store, runtime, .. } = self;
         tokio::task::spawn_blocking(move || {
@@ -326,7 +326,7 @@ impl Node {
 pub(super) struct Cluster {
     pub(super) cuts: Cuts,
     pub(super) nodes: BTreeMap<NodeId, Node>,
-    /// Starts with the rules of an older release.
+    /// The node that starts with the rules of an older release.
     pub(super) older: Option<NodeId>,
     addresses: BTreeMap<NodeId, SocketAddr>,
     dir: TempDir,

@@ -1,4 +1,4 @@
-//! Snapshots between nodes: only what most voters signed is sent, taken, or lets the log go.
+//! Snapshots between nodes: a snapshot is sent, is accepted or allows a purge only if a majority of voters signed it.
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
@@ -43,7 +43,7 @@ async fn a_snapshot_that_most_voters_did_not_sign_changes_nobodys_rows() {
     cluster.store(leader).propose("put first 1").await.unwrap();
     let (last, digest) = cluster.agree().await;
     let term = cluster.store(victim).metrics().term;
-    // What the others have signed meanwhile is of use to the liar, too.
+    // The liar can also reuse signatures that the others make meanwhile.
     cluster.cuts.isolate(victim, &[leader, liar]);
     cluster.store(leader).propose("put later 1").await.unwrap();
     in_time("two of three sign", cluster.store(leader).snapshot_now(DEADLINE)).await.unwrap();
@@ -151,7 +151,8 @@ async fn a_snapshot_without_its_majority_keeps_the_log_and_the_one_before() {
     assert_eq!(snapshots(&cluster).0, signed, "nobody is there to sign it");
     assert!(cluster.store(leader).metrics().purged_index <= signed);
 
-    // It ends before any voter signs. After the restart no voter remembers that state, and a newer one is signed.
+    // The leader stops before a majority signs. After the restart no voter has that state's digest, so a newer snapshot
+    // is signed.
     cluster.kill(leader).await;
     for node in ALL {
         cluster.start(node).await.unwrap();
@@ -172,7 +173,7 @@ async fn a_node_whose_snapshot_nobody_ever_signed_soon_has_one_for_others() {
     cluster.store(N1).snapshot_now(DEADLINE).await.unwrap();
     eventually("its log is purged", || cluster.store(N1).metrics().purged_index >= answer.log_index).await;
     let signed = cluster.store(N1).core().state.snapshots().signed().unwrap();
-    // As an older release left it.
+    // Rewrite the snapshot as an older release would have left it.
     let folder = signed.file("").parent().unwrap().to_owned();
     let older = ManifestRow { digest: None, ..signed.manifest().clone() };
     drop(signed);

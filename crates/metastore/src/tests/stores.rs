@@ -161,7 +161,7 @@ async fn snapshot_of_some_rows(dir: &Path) -> (StateMachine, Arc<SnapshotFolder>
         state.apply([entry(index, &[&format!("put k{index} {index}"), "key k wrapped"])]).await.unwrap();
     }
     let built = state.get_snapshot_builder().await.build_snapshot().await.unwrap();
-    // What comes after the snapshot is not in it.
+    // This entry comes after the snapshot, and must not be in it.
     state.apply([entry(6, &["put late 1"])]).await.unwrap();
     (state, built.snapshot.folder.unwrap())
 }
@@ -229,7 +229,7 @@ async fn a_snapshot_travels_file_by_file_and_replaces_the_state() {
     assert_eq!(target.digest_at(1), None, "digests of before the snapshot are forgotten");
     let (index, digest) = target.view().live.recompute_digest().unwrap();
     assert_eq!((index, digest), target.digest());
-    // Applied further, closed and opened, it is still the same, and no leftovers remain.
+    // After another entry and a reopen, the state still matches and no leftovers remain.
     target.apply([entry(6, &["put late 1"])]).await.unwrap();
     assert_eq!(target.digest(), source.digest());
     drop(before);
@@ -240,7 +240,7 @@ async fn a_snapshot_travels_file_by_file_and_replaces_the_state() {
     assert_eq!(names, ["CURRENT", "live-00000002"]);
 }
 
-/// A node that came back with little room filled its disk, ended, and got the same snapshot again.
+/// Regression: a node that returned with little space filled its disk, stopped, and was sent the same snapshot again.
 #[tokio::test]
 async fn a_snapshot_that_would_fill_the_disk_is_refused_before_it_comes() {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -325,7 +325,7 @@ async fn a_snapshot_that_rots_on_disk_is_found_out() {
     let mut bytes = std::fs::read(&path).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
-    // Not over the hard link, which the live database shares.
+    // Unlink first: the live database shares the file through a hard link.
     std::fs::remove_file(&path).unwrap();
     std::fs::write(&path, bytes).unwrap();
     assert!(matches!(folder.verify(), Err(StoreError::SnapshotFile { .. })));

@@ -23,7 +23,7 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for Builder {
         let folder = |name| dir.path().join(name);
         crate::durable::create_folder(&folder("state")).unwrap();
         let state = StateMachine::open(&folder("state"), &folder("snapshots"), Arc::new(Ledger)).unwrap();
-        // The suite purges without snapshots, so nothing holds it back here.
+        // The suite purges without snapshots, so no durable snapshot limits the purge here.
         let log = LogStore::open(&folder("log"), NodeId(0), guard, None).unwrap();
         Ok((dir, log, state))
     }

@@ -1,4 +1,4 @@
-//! What a power cut tears is dropped, and what rots is refused.
+//! A torn write after a power cut is dropped; corruption of synced data is refused.
 
 use std::{
     fs,
