@@ -1,4 +1,4 @@
-//! One disk: formatting, opening, and the asynchronous face of its writer thread and its reads.
+//! One disk: formatting, opening, and the async interface to its writer thread and its reads.
 
 use std::{
     fs::TryLockError,
@@ -36,7 +36,7 @@ use crate::{
 
 /// Bytes of queue that one permit of its semaphore stands for.
 const ROOM_UNIT: usize = 4096;
-/// Between two looks whether a disk that is released is still read.
+/// How often releasing a disk polls for remaining readers.
 const RELEASE_LOOK: Duration = Duration::from_millis(50);
 /// How long a disk that is dropped waits for its writer.
 const DROP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -44,24 +44,25 @@ const DROP_TIMEOUT: Duration = Duration::from_secs(5);
 /// A disk of this node, as it is configured.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskConfig {
-    /// Its folder, with the marker.
+    /// The disk's folder, which holds the marker.
     pub path: PathBuf,
-    /// Bytes of it that may be used; none: all of it.
+    /// Limit on the bytes used; `None` allows the whole disk.
     pub capacity_bytes: Option<u64>,
 }
 
-/// Sizes that hold for each disk of a node.
+/// Limits that apply to each disk of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreSettings {
-    /// Size at which a segment is left for a new one.
+    /// Size at which the writer starts a new segment.
     pub segment_bytes: u64,
-    /// Payload bytes that may wait for the writer of one disk; then puts wait outside. At least one shard's.
+    /// Payload bytes that may be queued for one disk's writer; further puts wait. Raised to the largest shard size if
+    /// smaller.
     pub queue_bytes: usize,
-    /// Payload bytes after which a group is written without taking more.
+    /// Payload bytes at which a group commit takes no more puts.
     pub group_bytes: usize,
     /// Segment descriptors kept open for reading.
     pub open_segments: usize,
-    /// Reads of one disk at once.
+    /// Concurrent reads of one disk.
     pub reads: usize,
 }
 
@@ -77,13 +78,13 @@ impl Default for StoreSettings {
     }
 }
 
-/// Why a disk does not say whom it believes.
+/// Why a disk's trust could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadTrustError {
-    /// It is no disk.
+    /// The folder has no valid marker.
     #[error(transparent)]
     Marker(#[from] MarkerError),
-    /// What it says is damaged.
+    /// The trust file is damaged or unreadable.
     #[error(transparent)]
     Trust(#[from] TrustError),
 }
@@ -91,23 +92,21 @@ pub enum ReadTrustError {
 /// Why a disk was not opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// It is not the disk that it should be.
+    /// The marker is missing, invalid or locked, or belongs to another node or cluster.
     #[error(transparent)]
     Marker(#[from] MarkerError),
-    /// Two folders say that they are the same disk.
+    /// Two folders have markers with the same disk id.
     #[error("disk {disk} is configured twice")]
     Twice {
-        /// Which one.
+        /// The duplicated id.
         disk: DiskId,
     },
-    /// Its files could not be used.
+    /// The disk's files could not be used.
     #[error("could not open disk {disk} at {}: {why}", path.display())]
     Unusable {
-        /// Which one.
         disk: DiskId,
-        /// Its folder.
+        /// The disk's folder.
         path: PathBuf,
-        /// What happened.
         why: String,
     },
 }
@@ -115,9 +114,9 @@ pub enum OpenError {
 /// A disk that has begun to open.
 pub(crate) struct Opening {
     pub(crate) disk: Disk,
-    /// Its index is built from all of its segments, which may take hours. Otherwise it serves in seconds.
+    /// The index is being rebuilt from all segments, which may take hours. Otherwise the disk serves in seconds.
     pub(crate) builds_index: bool,
-    /// Says once that it serves, or why it does not.
+    /// Receives one message: that the disk serves, or why it does not.
     pub(crate) outcome: mpsc::Receiver<Result<(), String>>,
 }
 
@@ -130,72 +129,62 @@ pub struct Disk {
     reads: Arc<Semaphore>,
     writer: Mutex<Option<JoinHandle<()>>>,
     cluster: ClusterId,
-    /// The voters that it believes, from its trust file; or why it has none.
+    /// The contents of the trust file, or why there are none.
     trust: Mutex<Result<DiskTrust, TrustError>>,
     /// Held while the trust file is written. `trust` is not, so that it can be read while the disk hangs.
     trust_turn: Mutex<()>,
 }
 
 impl Disk {
-    /// Makes an empty folder a disk. The folder is created if there is none; a `lost+found` in it does not count.
+    /// Formats an empty folder as a disk, creating the folder if needed. A `lost+found` in it is ignored.
     ///
     /// # Errors
-    /// [`MarkerError`] where the folder holds anything, a marker above all.
+    /// [`MarkerError`] if the folder is not empty, in particular if it has a marker.
     pub fn format(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError> {
         marker::format(path, marker)
     }
 
-    /// Marks a closed disk as another node's. Its shards stay.
+    /// Reassigns a closed disk to another node. Its shards stay.
     ///
     /// # Errors
-    /// [`MarkerError`] where it is not the expected disk, or is in use.
+    /// [`MarkerError`] if it is not the expected disk, or is in use.
     pub fn reassign(path: &Path, expected: &ExpectedMarker, to: strongroom_types::NodeId) -> Result<(), MarkerError> {
         marker::reassign(path, expected, to)
     }
 
-    /// Whether [`Self::format`] would take the folder; it may be absent. Changes nothing.
-    ///
-    /// # Errors
-    /// As [`Self::format`].
+    /// Checks that [`Self::format`] would accept the folder, which need not exist. Changes nothing.
     pub fn check_free(path: &Path) -> Result<(), MarkerError> {
         if path.exists() { marker::refuse_a_folder_in_use(path) } else { Ok(()) }
     }
 
-    /// Whom the disk in a folder believes, and what it has verified; none before anything was pinned. The disk need not be open.
-    ///
-    /// # Errors
-    /// Where it is no disk, or what it says is damaged.
+    /// Reads the trusted voters and newest verified checkpoint of the disk in `folder`; `None` before any voters are
+    /// pinned. The disk need not be open.
     pub fn read_trust(folder: &Path) -> Result<Option<DiskTrust>, ReadTrustError> {
         let marker = Self::read_marker(folder)?;
         Ok(trust::read(folder, marker.disk, marker.cluster)?)
     }
 
     /// Reads a disk's marker, whichever cluster and node the disk belongs to.
-    ///
-    /// # Errors
-    /// [`MarkerError`] where there is none or it is damaged.
     pub fn read_marker(path: &Path) -> Result<DiskMarker, MarkerError> {
         marker::read(path).map(|(marker, _)| marker)
     }
 
-    /// Whether a process has the disk in this folder open. One whose marker cannot be read does not tell.
+    /// Whether a process has the disk in this folder open. False if the marker cannot be read.
     #[must_use]
     pub fn is_in_use(path: &Path) -> bool {
         marker::read(path).is_ok_and(|(_, file)| matches!(file.try_lock(), Err(TryLockError::WouldBlock)))
     }
 
-    /// Opens a disk and brings its index up to its segments. Blocks; seconds to minutes if the index is lost.
+    /// Opens a disk and brings its index up to date with its segments. Blocks; a lost index is rebuilt first, which is
+    /// slow.
     ///
     /// # Errors
-    /// [`OpenError`] where the marker is another's, another process has the disk, or its files fail.
+    /// [`OpenError`] if the marker belongs to another node or cluster, another process has the disk, or its files fail.
     pub fn open(config: &DiskConfig, expected: &ExpectedMarker, settings: &StoreSettings) -> Result<Self, OpenError> {
         Self::open_on(config, expected, settings, Arc::new(RealFiles), None)
     }
 
-    /// As [`Self::open`], with an index built anew whether or not there is a good one.
-    ///
-    /// # Errors
-    /// As [`Self::open`].
+    /// Like [`Self::open`], but rebuilds the index even if it is intact.
     pub fn open_and_rebuild_index(
         config: &DiskConfig,
         expected: &ExpectedMarker,
@@ -219,8 +208,8 @@ impl Disk {
         }
     }
 
-    /// Does what takes moments: the disk is claimed, and its trust is read. Its own thread then brings the index up to
-    /// the segments. Until that is done, the disk answers no requests.
+    /// The fast part of opening: locks the disk and reads its trust. The disk's own thread then recovers the index, and
+    /// until that is done the disk serves no requests.
     pub(crate) fn begin(
         config: &DiskConfig,
         expected: &ExpectedMarker,
@@ -232,7 +221,7 @@ impl Disk {
         let (DiskMarker { disk, cluster, .. }, lock) = marker::open(&path, expected)?;
         let trust = trust::read(&path, disk, cluster).and_then(|pinned| pinned.ok_or(TrustError::NotPinned { disk }));
         if let Err(error @ (TrustError::Damaged { .. } | TrustError::Io { .. })) = &trust {
-            // It is read and written as before; it only erases nothing until somebody has looked at it.
+            // Reads and writes still work, but the disk erases nothing until an operator has dealt with the file.
             tracing::error!(%disk, %error, "disk believes nobody and erases nothing");
         }
         let unusable = |why: String| OpenError::Unusable { disk, path: config.path.clone(), why };
@@ -279,14 +268,13 @@ impl Disk {
         Ok(Opening { disk, builds_index, outcome })
     }
 
-    /// What opening it found; nothing while its index is being built.
+    /// The report of recovery; empty while the index is being rebuilt.
     #[must_use]
     pub fn recovery(&self) -> &RecoveryReport {
         static NOTHING_YET: RecoveryReport = RecoveryReport::nothing();
         self.shared.recovered.get().unwrap_or(&NOTHING_YET)
     }
 
-    /// Which one it is.
     #[must_use]
     pub fn id(&self) -> DiskId {
         self.shared.disk
@@ -296,7 +284,6 @@ impl Disk {
         &self.shared.path
     }
 
-    /// How it is.
     #[must_use]
     pub fn stat(&self) -> DiskStat {
         self.shared.stat()
@@ -366,11 +353,11 @@ impl Disk {
             .unwrap_or_else(|why| Err(EraseError::Unavailable { why }))
     }
 
-    /// Pins the voters of the cluster, from the genesis file whose digest the marker holds; durable when it returns.
-    /// Voters that are pinned already stay.
+    /// Pins the cluster's voters, from the genesis file whose digest the marker holds; durable when it returns. Voters
+    /// that are already pinned stay.
     ///
     /// # Errors
-    /// [`TrustError`] where the file is damaged or cannot be written, or other voters are pinned.
+    /// [`TrustError`] if the trust file is damaged or cannot be written, or other voters are pinned.
     pub fn pin(&self, policy: &Policy) -> Result<(), TrustError> {
         let disk = self.shared.disk;
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
@@ -382,38 +369,38 @@ impl Disk {
         }
     }
 
-    /// The newest checkpoint that it has verified: a permit must prove that its own continues it.
+    /// The newest checkpoint that the disk has verified. A permit must prove that its checkpoint extends this one.
     ///
     /// # Errors
-    /// [`TrustError`] if it has no valid trust.
+    /// [`TrustError`] if the disk has no valid trust file.
     pub fn trusted(&self) -> Result<TreeHead, TrustError> {
         let trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
         trust.as_ref().map(|trust| trust.newest).map_err(Clone::clone)
     }
 
-    /// The policy that it believes now.
+    /// The fingerprint of the policy that the disk trusts now.
     ///
     /// # Errors
-    /// [`TrustError`] if it has no valid trust.
+    /// [`TrustError`] if the disk has no valid trust file.
     pub fn policy(&self) -> Result<PolicyFingerprint, TrustError> {
         let trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
         trust.as_ref().map(|trust| trust.policy.fingerprint()).map_err(Clone::clone)
     }
 
-    /// Shows it that a voter was replaced, which it verifies under the voters before and remembers; durable when it
-    /// returns. Blocks for a sync.
+    /// Verifies a change of voters against the previous voters, and stores the new policy; durable when it returns.
+    /// Blocks for an fsync.
     ///
     /// # Errors
-    /// [`PermitError`]; then it believes whom it did before.
+    /// After an error the disk's trust is unchanged.
     pub fn succeed(&self, change: &VoterChangeProof) -> Result<(), PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(self.keep_trust(self.trust()?.succeeded(change)?)?)
     }
 
-    /// Verifies a permit and remembers its checkpoint; durable when it returns. Blocks for a sync.
+    /// Verifies a permit and stores its checkpoint; durable when it returns. Blocks for an fsync.
     ///
     /// # Errors
-    /// [`PermitError`]; then nothing may be erased.
+    /// After an error nothing may be erased.
     pub fn admit(&self, proof: &PermitProof) -> Result<ErasePermit, PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
         let pinned = self.trust()?;
@@ -424,10 +411,10 @@ impl Disk {
         Ok(permit)
     }
 
-    /// Shows it a newer checkpoint, which it verifies and remembers; durable when it returns. Blocks for a sync.
+    /// Verifies and stores a newer checkpoint; durable when it returns. Blocks for an fsync.
     ///
     /// # Errors
-    /// [`PermitError`]; then it remembers what it did before.
+    /// After an error the disk's trust is unchanged.
     pub fn follow(&self, proof: &CheckpointProof) -> Result<(), PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(self.keep_trust(self.trust()?.followed(proof)?)?)
@@ -446,7 +433,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Takes no more puts, writes those that wait, and closes the index cleanly.
+    /// Refuses new puts, writes the queued ones, and closes the index cleanly.
     pub async fn shutdown(&self) {
         self.close();
         let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -464,8 +451,8 @@ impl Disk {
         }
     }
 
-    /// Shuts it down, and waits until the last read has ended and its files are closed: only then can another disk be opened in its
-    /// folder. That is never where a read hangs for good.
+    /// Shuts the disk down, and waits until the last read has ended and its files are closed. Only then can another
+    /// disk be opened in its folder. Never returns if a read hangs for ever.
     pub async fn release(self: Arc<Self>) {
         self.shutdown().await;
         let mut shared = Arc::clone(&self.shared);
@@ -482,7 +469,7 @@ impl Disk {
         }
     }
 
-    /// Takes no more puts. What waits in the queue is still written.
+    /// Refuses new puts. Queued puts are still written.
     pub(crate) fn close(&self) {
         self.shared.segments.stop_scans();
         self.room.close();
@@ -513,14 +500,14 @@ impl Disk {
     async fn blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, String> {
         let turn = Arc::clone(&self.reads).acquire_owned().await.map_err(|error| error.to_string())?;
         let worked = task::spawn_blocking(move || {
-            // Held here and not outside: work goes on when its caller goes away.
+            // Hold the permit inside the task, which keeps running if the caller is cancelled.
             let _turn = turn;
             work()
         });
         worked.await.map_err(|error| error.to_string())
     }
 
-    /// Why nothing can be asked of its index, where that is so: it would not know of shards that are there.
+    /// Why the index cannot be used yet, if so. Before recovery ends it would miss shards that are on the disk.
     fn why_not_yet(&self) -> Option<String> {
         let is_recovered = self.shared.recovered.get().is_some();
         let why = || self.shared.failed.get().cloned().unwrap_or_else(|| "its index is being built".to_owned());
@@ -534,7 +521,7 @@ impl Disk {
 
 impl Drop for Disk {
     /// Waits for a writer that [`Disk::shutdown`] has not ended. That thread would otherwise close the index while the
-    /// process exits, and RocksDB aborts when it finds its globals destroyed. A disk that hangs is left behind.
+    /// process exits, and RocksDB aborts when it finds its globals destroyed. A writer that hangs is abandoned.
     fn drop(&mut self) {
         self.close();
         let Some(writer) = self.writer.get_mut().unwrap_or_else(PoisonError::into_inner).take() else { return };
@@ -548,7 +535,7 @@ impl Drop for Disk {
     }
 }
 
-/// What a disk's own thread needs: it brings the index up to the segments, and then it writes.
+/// The state of a disk's own thread, which recovers the index and then runs the writer.
 struct Life {
     shared: Arc<Shared>,
     queue: Arc<Queue>,
@@ -588,8 +575,8 @@ fn recover(shared: &Shared, mut report: RecoveryReport) -> Result<(RecoveryRepor
         index.complete(disk).map_err(|error| error.to_string())?;
     }
     tell(disk, &shared.path, &report);
-    // What an interrupted erase left: its tombstone is synced, its bytes may still be there. If they cannot be
-    // punched out the disk has failed by now, which keeps it from writes and not from being read.
+    // Finish interrupted erases: their tombstones are synced, but their payloads may remain. If hole punching fails,
+    // the disk is marked as failed, which stops writes but not reads.
     let pending = index.pending_erasures().map_err(|error| error.to_string())?;
     if let Err(error) = shared.finish_erasure(&pending) {
         tracing::error!(%disk, %error, "erase that was interrupted is not complete");
@@ -597,7 +584,7 @@ fn recover(shared: &Shared, mut report: RecoveryReport) -> Result<(RecoveryRepor
     Ok((report, resume))
 }
 
-/// The header that a put asks for, with a checksum that fits the bytes in hand.
+/// Validates a put's payload size and checksum, and builds its header.
 fn checked(shard: PutShard) -> Result<(ShardHeader, bytes::Bytes), PutError> {
     let PutShard { disk: _, address, chunk, tag, sealed_bytes, payload, payload_crc32c } = shard;
     let found = payload.len();
@@ -616,7 +603,7 @@ fn checked(shard: PutShard) -> Result<(ShardHeader, bytes::Bytes), PutError> {
     Ok((header, payload))
 }
 
-/// The index, or an empty one and the reason for it in the report.
+/// Opens the index, or creates an empty one. The report gets the reason if a rebuild is needed.
 fn open_index(path: &Path, disk: DiskId, report: &mut RecoveryReport) -> Result<Index, String> {
     let folder = path.join(marker::INDEX_FOLDER);
     if report.rebuilt.is_none() {

@@ -1,18 +1,18 @@
 //! The index of a disk: which shard is where, which scopes were erased, and how far each segment is indexed.
 //!
-//! Everything here is derived from the segments, so nothing is synced on the path of a put, and there is no write-ahead
-//! log: RocksDB skips a zeroed piece of its own without a word, so that a power cut could leave an index with rows
-//! missing in its middle. A crash leaves the index at its last flush, and since a batch holds both rows and the watermark of
-//! their segment, what is missing is exactly what lies past the watermark. It is flushed whenever a segment is left, so
-//! that there is little to scan. An index that cannot be read is thrown away and built anew; one that was being built is
-//! built further.
+//! Everything here is derived from the segments, so a put does not sync it, and there is no write-ahead log: RocksDB
+//! silently skips a zeroed part of its own, so a power cut could leave an index with rows missing in the middle. A
+//! crash leaves the index at its last flush. Each batch holds both rows and the watermark of their segment, so exactly
+//! the records past the watermark are missing. The index is flushed whenever a segment is closed, so that there is
+//! little to scan. An unreadable index is discarded and rebuilt; an interrupted rebuild is resumed.
 //!
 //! ```text
 //! key (big-endian)                                                        value
 //! m                                                                       CBOR IndexMeta
 //! t                                                                       shards u64 ‖ payload bytes u64
 //! g  segment u64                                                          CBOR SegmentRow
-//! s  item ‖ chunk index ‖ upload epoch ‖ volume ‖ placement epoch ‖ slot  segment u64 ‖ offset u64 ‖ length u32 ‖ crc32c u32
+//! s  item ‖ chunk index ‖ upload epoch ‖ volume ‖ placement epoch ‖ slot  segment u64 ‖ offset u64 ‖ length u32 ‖
+//!                                                                         crc32c u32
 //! v  volume ‖ slot ‖ placement epoch ‖ item ‖ chunk index ‖ upload epoch  (empty)
 //! o  as in s ‖ segment u64 ‖ offset u64                                   length u32 ‖ crc32c u32
 //! e  1 ‖ item                                                             phase u8
@@ -21,8 +21,8 @@
 //! e  4 ‖ as in s                                                          phase u8
 //! ```
 //!
-//! After a flush that found no space RocksDB takes no writes, and looks every few seconds whether there is space again.
-//! Meanwhile it is read.
+//! After a flush fails for lack of space, RocksDB refuses writes and checks every few seconds whether there is space
+//! again. Reads go on meanwhile.
 //!
 //! `o` rows are copies that no read uses: a torn record, or a bad one that a repair replaced. Erase punches them too.
 
@@ -54,25 +54,24 @@ const ERASED: u8 = b'e';
 const PENDING: u8 = 0;
 const DONE: u8 = 1;
 const FORMAT_VERSION: u32 = 1;
-/// How RocksDB says it: its interface hands out the text and no number.
+/// RocksDB's text for `ENOSPC`: its interface gives no error number.
 const NO_SPACE: &str = "No space left on device";
 
 /// Key and value as RocksDB gives them.
 pub(crate) type Row = (Box<[u8]>, Box<[u8]>);
 
-/// What the index could not do.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum IndexError {
     #[error("could not {what} the index: {why}")]
     Store { what: &'static str, why: String },
-    /// Nothing was written. It may be tried again when there is space.
+    /// Nothing was written. The write can be retried when there is space.
     #[error("could not write the index for want of space: {why}")]
     NoSpace { why: String },
     #[error("an index row of kind {kind:?} does not decode")]
     Row { kind: char },
 }
 
-/// Where a record is and what its payload is.
+/// A record's position, with its payload's length and checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Location {
     pub(crate) segment: u64,
@@ -120,9 +119,9 @@ pub(crate) struct Change {
     pub(crate) shards: Vec<(ShardAddress, Location)>,
     /// Records that no read uses.
     pub(crate) copies: Vec<(ShardAddress, Location)>,
-    /// Rows to drop: their bytes are gone.
+    /// Shard rows to delete, since their payloads are erased.
     pub(crate) dropped_shards: Vec<ShardAddress>,
-    /// Copies to drop: their bytes are gone.
+    /// Copy rows to delete, since their payloads are erased.
     pub(crate) dropped_copies: Vec<(ShardAddress, Location)>,
     /// Scopes whose tombstone is synced.
     pub(crate) erased: Vec<EraseScope>,
@@ -132,12 +131,12 @@ pub(crate) struct Change {
     pub(crate) segments: Vec<(u64, SegmentRow)>,
 }
 
-/// What opening came to.
+/// The result of opening an index.
 pub(crate) enum Opened {
     Ready(Index),
-    /// It was being built when its process ended: what it has is right, and the segments that it lacks are not closed in it.
+    /// A rebuild was interrupted. The rows are valid, and the segments still to scan are not marked closed.
     Unfinished(Index),
-    /// Missing, damaged or of another disk: to be built anew.
+    /// Missing, damaged or from another disk: it must be rebuilt.
     Unusable(String),
 }
 
@@ -172,7 +171,7 @@ impl Index {
         Ok(if meta.complete { Opened::Ready(index) } else { Opened::Unfinished(index) })
     }
 
-    /// An empty index in place of whatever is there, to be filled and then declared [`Self::complete`].
+    /// Replaces any existing index with an empty one, to be filled and then declared [`Self::complete`].
     pub(crate) fn create(path: &Path, disk: DiskId) -> Result<Self, IndexError> {
         let failed = |error: io::Error| IndexError::Store { what: "clear away", why: error.to_string() };
         match fs::remove_dir_all(path) {
@@ -198,12 +197,12 @@ impl Index {
         self.db.put_opt([META], encode(meta), &without_wal()).map_err(store("write"))
     }
 
-    /// Everything to the medium, so that the next open has nothing to scan.
+    /// Flushes the index to disk, so that the next open has nothing to scan.
     pub(crate) fn flush(&self) -> Result<(), IndexError> {
         self.db.flush().map_err(store("flush"))
     }
 
-    /// Starts to write everything so far to the medium, without waiting for it. If that fails, the next writes say so.
+    /// Starts a flush without waiting for it. If it fails, later writes report that.
     pub(crate) fn flush_soon(&self) {
         let mut options = FlushOptions::default();
         options.set_wait(false);
@@ -316,7 +315,7 @@ impl Index {
         scope: &EraseScope,
         limit: usize,
     ) -> Result<Vec<(ShardAddress, Location)>, IndexError> {
-        // Copies are few: only a slot's need a walk through all of them.
+        // Copies are few, so a slot scope can scan all of them; other scopes use a prefix.
         let mut prefix = vec![COPY];
         match scope {
             EraseScope::Item(item) | EraseScope::Upload { item, .. } => prefix.extend_from_slice(item.as_bytes()),
@@ -334,7 +333,7 @@ impl Index {
         })
     }
 
-    /// Writes rows that belong together as one; on an error, none of them.
+    /// Writes a change atomically.
     pub(crate) fn commit(&self, change: &Change) -> Result<(), IndexError> {
         let mut totals = self.totals.lock().unwrap_or_else(PoisonError::into_inner);
         let mut batch = WriteBatch::default();
@@ -394,7 +393,7 @@ impl Index {
         Ok(())
     }
 
-    /// A scope that is wider than the row it shares replaces it; a narrower one changes nothing.
+    /// A scope that is wider than the row under the same key replaces it; a narrower one changes nothing.
     fn merge_erased(&self, change: &Change, batch: &mut WriteBatch) -> Result<(), IndexError> {
         let mut rows: BTreeMap<Vec<u8>, (EraseScope, u8)> = BTreeMap::new();
         let read = |rows: &BTreeMap<Vec<u8>, (EraseScope, u8)>, key: &Vec<u8>| match rows.get(key) {
@@ -411,7 +410,7 @@ impl Index {
         }
         for scope in &change.erasures_done {
             let key = erased_key(scope);
-            // A wider scope that came meanwhile has still to be done.
+            // If a wider scope replaced the row meanwhile, it stays pending.
             if let Some((row, _)) = read(&rows, &key)?
                 && row == *scope
             {
@@ -436,7 +435,7 @@ impl Index {
         self.db.get_pinned(key).map_err(store("read"))?.map(|bytes| decode(&bytes)).transpose()
     }
 
-    /// Gives the rows from a key on, as far as they have the prefix.
+    /// Passes `take` the rows that have `prefix`, starting at `from`.
     fn scan<T>(
         &self,
         from: Vec<u8>,

@@ -1,4 +1,5 @@
-//! The bytes of a segment: a block that names it, then records, each a header and a payload that ends its last block.
+//! The byte layout of a segment: a name block, then records. Each record is a header and a payload that ends at a block
+//! boundary.
 //!
 //! All numbers are big-endian. A block has 4096 bytes.
 //!
@@ -32,12 +33,12 @@
 //!           56  chunk digest           32
 //! ```
 //!
-//! In a tombstone what names a shard is zero, and the payload is a list of scopes: a kind byte, then 1 item ·
-//! 2 item, upload epoch, first chunk · 3 volume, slot, placement epoch · 4 item, chunk index, upload epoch, volume,
-//! placement epoch, slot.
+//! In a tombstone the shard's fields are zero, and the payload is a list of scopes: a kind byte, then 1 item · 2 item,
+//! upload epoch, first chunk · 3 volume, slot, placement epoch · 4 item, chunk index, upload epoch, volume, placement
+//! epoch, slot.
 //!
-//! A header names its own disk, segment and offset, so that a block that was written or copied to a wrong place is
-//! not taken for a record there. *Synced to* is what makes recovery exact; `recovery.rs` tells how.
+//! A header names its own disk, segment and offset, so that a block that was written or copied to the wrong place is
+//! not taken for a record there. *Synced to* makes recovery exact; `recovery.rs` explains how.
 
 use strongroom_types::{
     ChunkDigest, ChunkIndex, DiskId, ItemId, PlacementEpoch, ShardIndex, UploadEpoch, VolumeId,
@@ -72,7 +73,7 @@ pub(crate) struct Place {
     pub(crate) offset: u64,
 }
 
-/// What a record holds.
+/// The contents of a record, as its header describes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Body {
     Shard(ShardHeader),
@@ -147,7 +148,7 @@ impl Record {
         bytes
     }
 
-    /// The header at `place`, if it is one that was written there.
+    /// Decodes a header, and checks that it was written for `place`.
     pub(crate) fn decode(bytes: &[u8; HEADER_BYTES], place: Place) -> Result<Self, Corruption> {
         if array::<8>(bytes, 0) != RECORD_MAGIC {
             return Err(Corruption::NoHeader);
@@ -192,14 +193,15 @@ impl Record {
     }
 }
 
-/// What a segment says of the last one before it that holds records: the only thing that outlives a lost index.
+/// A name block's summary of the last earlier segment with records. Unlike the index's watermark, it survives the loss
+/// of the index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Previous {
-    /// Its number; 0 if there is none.
+    /// The segment's number; 0 if there is none.
     pub(crate) segment: u64,
-    /// Records that end here or before were synced: a bad one is corruption.
+    /// Records that end here or before were synced, so a bad record among them is corruption.
     pub(crate) proven_to: u64,
-    /// End of its last good record; what follows is debris of a crash.
+    /// End of the last good record; anything after it is left over from a crash.
     pub(crate) end: u64,
 }
 
@@ -229,7 +231,7 @@ impl SegmentName {
         bytes
     }
 
-    /// The name of `segment` on `disk`, if these bytes are it.
+    /// Decodes a name block; `None` unless it is intact and names `segment` on `disk`.
     pub(crate) fn decode(bytes: &[u8; Self::BYTES], disk: DiskId, segment: u64) -> Option<Self> {
         let name = Self {
             disk,
@@ -240,7 +242,7 @@ impl SegmentName {
     }
 }
 
-/// Appends the fixed form of an address, whose byte order is the address's order.
+/// Appends the fixed-width encoding of an address, which sorts in the same order as addresses.
 pub(crate) fn write_address(address: &ShardAddress, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(address.item.as_bytes());
     bytes.extend_from_slice(&address.index.0.to_be_bytes());
@@ -250,7 +252,7 @@ pub(crate) fn write_address(address: &ShardAddress, bytes: &mut Vec<u8>) {
     bytes.push(address.slot.0);
 }
 
-/// Reads the fixed form of an address.
+/// Reads the fixed-width encoding of an address.
 pub(crate) fn read_address(bytes: &mut &[u8]) -> Option<ShardAddress> {
     Some(ShardAddress {
         item: ItemId::new(take(bytes)?),
@@ -292,7 +294,7 @@ pub(crate) fn encode_scopes(scopes: &[EraseScope]) -> Vec<u8> {
     bytes
 }
 
-/// The scopes of a tombstone's payload; none if it is not one.
+/// The scopes in a tombstone's payload; `None` if it does not decode.
 pub(crate) fn decode_scopes(mut bytes: &[u8]) -> Option<Vec<EraseScope>> {
     let mut scopes = Vec::new();
     while let Some((kind, rest)) = bytes.split_first() {

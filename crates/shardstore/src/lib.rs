@@ -1,17 +1,19 @@
 //! Shards on local disks: durable put, verified read, scrub, permit-checked erase.
 //!
-//! What it promises:
+//! Guarantees:
 //!
-//! - **Nothing is acknowledged before it is durable.** `put` answers `Ok` after an fdatasync that covers the record
-//!   (and an fsync of the folder when the segment is new). A failed write or sync stops the disk for writes.
-//! - **Nothing acknowledged is altered.** Segments are append-only; an address is written once; other content under
-//!   the same address is a conflict. After a restart a store appends to a new segment, never to an old tail.
-//! - **No unverified byte comes out.** Reads return a [`VerifiedShard`]: checksums of header and payload fit and the
-//!   header names the shard that was asked for.
-//! - **Nothing is erased without an [`ErasePermit`]**, and what was erased stays refused, also after a restart and
-//!   after the index was rebuilt.
-//! - **When in doubt, keep.** Recovery discards only what no synced group covers; a bad record before that is
-//!   reported, stepped over and left where it is.
+//! - **Nothing is acknowledged before it is durable.** `put` returns `Ok` after an fdatasync that covers the record
+//!   (and an fsync of the folder when the segment is new). A failed sync, or a write that fails for any reason but
+//!   lack of space, stops the disk for writes.
+//! - **Nothing acknowledged is altered.** Segments are append-only. A put of other content to a stored address is a
+//!   conflict; only repair ([`DiskKeeper::mend`]) may supersede it. After a restart a store appends to a new segment,
+//!   never to an old tail.
+//! - **No unverified byte comes out.** Reads return a [`VerifiedShard`]: the checksums of header and payload match
+//!   and the header names the shard that was asked for.
+//! - **Nothing is erased without an [`ErasePermit`]**, and puts of an erased shard stay refused, also after a restart
+//!   and after the index was rebuilt.
+//! - **When in doubt, keep.** Recovery discards only bad records past the offset known to be synced; a bad record
+//!   before that is reported, skipped and left in place.
 //!
 //! ```text
 //!  put ─ crc ─ queue (bounded in bytes) ─ writer thread ─ segment: header + payload, … ─ fdatasync ─ index ─ Ok
@@ -19,9 +21,9 @@
 //!  erase ─ writer thread: tombstone ─ fdatasync ─ punch holes ─ fdatasync ─ drop index rows ─ Erasure
 //! ```
 //!
-//! The index (RocksDB) is derived: it is not synced on the path and can always be rebuilt from the segments.
-//! `layout.rs` draws the bytes; `docs/formats/shardstore.md` is the same for people without the source.
-//! It knows nothing of keys, manifests, placement or networks.
+//! The index (RocksDB) is derived data: a put does not sync it, and it can always be rebuilt from the segments.
+//! `layout.rs` shows the byte layout, as does `docs/formats/shardstore.md` for readers without the source. The crate
+//! knows nothing of keys, manifests, placement or networks.
 
 #![deny(unsafe_code)]
 

@@ -19,17 +19,17 @@ use crate::{
     disk::Opening, segment::RealFiles,
 };
 
-/// The disks of a node by id. One that does not open, or whose index is still being built, keeps neither the node nor its
-/// other disks from serving; a wrong disk does.
+/// The disks of a node by id. A disk that fails to open, or is rebuilding its index, does not keep the node or its
+/// other disks from serving. A disk with the wrong marker does.
 pub struct LocalShards {
-    /// Never held while a disk is asked: one that hangs must not hold up the others.
+    /// Never held during a call to a disk, so that a hanging disk does not block the others.
     disks: RwLock<BTreeMap<DiskId, Slot>>,
 }
 
 #[derive(Clone)]
 enum Slot {
     Open(Arc<Disk>),
-    /// It could not be opened, or was closed.
+    /// The disk could not be opened, or was closed.
     Unusable {
         path: PathBuf,
         why: String,
@@ -46,13 +46,13 @@ impl Slot {
 }
 
 impl LocalShards {
-    /// Opens all disks at once. Blocks until each of them serves, failed, or turned out to need its index built from
-    /// its segments: it joins the others when that is done. A folder whose marker cannot be read does not say which
-    /// disk it was. It counts as one of the disks that the node is `registered` with and that are nowhere else.
+    /// Opens all disks in parallel. Blocks until each serves, has failed, or has started to rebuild its index; such a
+    /// disk serves once the rebuild is done. A folder with an unreadable marker cannot be identified, so it is counted
+    /// as one of the `registered` disks that were not found elsewhere.
     ///
     /// # Errors
-    /// [`OpenError`] where a marker is not what it must be, two folders are the same disk, or a folder is no disk and
-    /// none is missing.
+    /// [`OpenError`] if a marker is wrong, two folders are the same disk, or a folder has no readable marker and no
+    /// registered disk is missing.
     pub fn open(
         configs: &[DiskConfig],
         registered: &[DiskId],
@@ -90,11 +90,11 @@ impl LocalShards {
         Ok(Self { disks: RwLock::new(disks) })
     }
 
-    /// Opens one more disk while the others serve, or one that was closed. Blocks as [`Self::open`] does. The voters of
-    /// `first` are pinned before anything is asked of it.
+    /// Opens a new or closed disk while the others serve. Blocks as [`Self::open`] does. The voters of `first` are
+    /// pinned before the disk takes requests.
     ///
     /// # Errors
-    /// [`OpenError`] where the folder is no disk of this node, or a copy of one that is open.
+    /// [`OpenError`] if the folder is not a disk of this node, or has the id of a disk that is open.
     pub fn add(
         &self,
         config: &DiskConfig,
@@ -116,8 +116,8 @@ impl LocalShards {
         Ok(disk)
     }
 
-    /// Lets go of a disk, which counts as failed from then on, for this reason. Gives the disk if it was open: the caller shuts it
-    /// down, and its files are closed when the last read of it has ended.
+    /// Takes a disk out of service; it then counts as failed for reason `why`. Returns the disk if it was open: the
+    /// caller shuts it down, and its files are closed when the last read has ended.
     pub fn take_out(&self, disk: DiskId, why: &str) -> Option<Arc<Disk>> {
         let mut disks = self.disks.write().unwrap_or_else(PoisonError::into_inner);
         let path = disks.get(&disk).map(|slot| slot.path().to_owned()).unwrap_or_default();
@@ -127,13 +127,13 @@ impl LocalShards {
         }
     }
 
-    /// No longer names a disk that is not open.
+    /// Removes a disk from the list, unless it is open.
     pub fn forget(&self, disk: DiskId) {
         let mut disks = self.disks.write().unwrap_or_else(PoisonError::into_inner);
         disks.retain(|id, slot| *id != disk || matches!(slot, Slot::Open(_)));
     }
 
-    /// The folder of each disk, without asking any of them.
+    /// The folder of each disk, without accessing any of them.
     #[must_use]
     pub fn folders(&self) -> BTreeMap<DiskId, PathBuf> {
         self.slots().into_iter().map(|(disk, slot)| (disk, slot.path().to_owned())).collect()
@@ -142,7 +142,7 @@ impl LocalShards {
     /// Pins the voters of the cluster on every disk that is open; see [`Disk::pin`].
     ///
     /// # Errors
-    /// The first [`TrustError`]; the others are pinned all the same.
+    /// The first [`TrustError`]; the other disks are still pinned.
     pub fn pin(&self, policy: &Policy) -> Result<(), TrustError> {
         let pinned: Vec<_> = self.open_disks().map(|disk| disk.pin(policy)).collect();
         pinned.into_iter().collect()
@@ -151,7 +151,7 @@ impl LocalShards {
     /// See [`Disk::trusted`].
     ///
     /// # Errors
-    /// As there; [`PermitError`] where the disk is not here or could not be opened.
+    /// Also if the disk is not on this node or is not open.
     pub fn trusted(&self, disk: DiskId) -> Result<TreeHead, PermitError> {
         Ok(self.open_disk(disk)?.trusted()?)
     }
@@ -159,7 +159,7 @@ impl LocalShards {
     /// See [`Disk::policy`].
     ///
     /// # Errors
-    /// As there; [`PermitError`] where the disk is not here or could not be opened.
+    /// Also if the disk is not on this node or is not open.
     pub fn policy(&self, disk: DiskId) -> Result<PolicyFingerprint, PermitError> {
         Ok(self.open_disk(disk)?.policy()?)
     }
@@ -167,7 +167,7 @@ impl LocalShards {
     /// See [`Disk::succeed`].
     ///
     /// # Errors
-    /// As there; [`PermitError`] where the disk is not here or could not be opened.
+    /// Also if the disk is not on this node or is not open.
     pub fn succeed(&self, disk: DiskId, change: &VoterChangeProof) -> Result<(), PermitError> {
         self.open_disk(disk)?.succeed(change)
     }
@@ -175,7 +175,7 @@ impl LocalShards {
     /// See [`Disk::admit`].
     ///
     /// # Errors
-    /// As there; [`PermitError`] where the disk is not here or could not be opened.
+    /// Also if the disk is not on this node or is not open.
     pub fn admit(&self, disk: DiskId, proof: &PermitProof) -> Result<ErasePermit, PermitError> {
         self.open_disk(disk)?.admit(proof)
     }
@@ -183,7 +183,7 @@ impl LocalShards {
     /// See [`Disk::follow`].
     ///
     /// # Errors
-    /// As there; [`PermitError`] where the disk is not here or could not be opened.
+    /// Also if the disk is not on this node or is not open.
     pub fn follow(&self, disk: DiskId, proof: &CheckpointProof) -> Result<(), PermitError> {
         self.open_disk(disk)?.follow(proof)
     }
@@ -211,7 +211,7 @@ impl LocalShards {
         }
     }
 
-    /// Takes no more puts, writes those that wait, and closes all disks.
+    /// Refuses new puts, writes the queued ones, and closes all disks.
     pub async fn shutdown(&self) {
         self.open_disks().for_each(|disk| disk.close());
         for disk in self.open_disks() {
@@ -232,7 +232,7 @@ fn open_one(
             return Ok((id, Slot::Open(Arc::new(disk))));
         }
         Ok(Opening { disk, builds_index: false, outcome }) => {
-            // How it ended is in the disk's state, and was logged there.
+            // A failure is already logged and kept in the disk's state.
             let _ = outcome.recv();
             return Ok((id, Slot::Open(Arc::new(disk))));
         }

@@ -2,8 +2,8 @@
 //! the disk is touched.
 //!
 //! `strongroom-disk.cbor` is a CBOR sequence of two items: the marker as an array, and the crc32c of the bytes of the
-//! first item. It is written once, by [`write()`] (temporary file, fsync, rename, fsync of the folder), and locked for as long
-//! as a process has the disk open.
+//! first item. It is written only when the disk is formatted or reassigned, by [`write()`] (temporary file, fsync,
+//! rename, fsync of the folder), and locked for as long as a process has the disk open.
 
 use std::{
     fmt,
@@ -21,12 +21,12 @@ pub(crate) const FILE_NAME: &str = "strongroom-disk.cbor";
 const TEMPORARY_NAME: &str = "strongroom-disk.cbor.tmp";
 pub(crate) const SEGMENTS_FOLDER: &str = "segments";
 pub(crate) const INDEX_FOLDER: &str = "index";
-/// More than any marker has.
+/// Read limit, larger than any marker.
 const MARKER_BYTES_MAX: u64 = 4096;
-/// What a new file system holds of itself.
+/// The folder that a new file system already contains.
 const LOST_AND_FOUND: &str = "lost+found";
 
-/// Whose a disk is and what its files look like.
+/// A disk's identity, owner and format version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct DiskMarker {
     /// Version of everything else on the disk.
@@ -36,7 +36,6 @@ pub struct DiskMarker {
     pub cluster: ClusterId,
     #[n(2)]
     pub node: NodeId,
-    /// The disk itself.
     #[n(3)]
     pub disk: DiskId,
     /// Digest of the cluster's genesis.
@@ -52,7 +51,7 @@ impl DiskMarker {
     pub const FORMAT_VERSION: u32 = 1;
 }
 
-/// What a marker must say.
+/// The cluster and node that a marker must name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExpectedMarker {
     pub cluster: ClusterId,
@@ -64,74 +63,66 @@ pub struct ExpectedMarker {
 /// Why a disk was not formatted or not accepted.
 #[derive(Debug, thiserror::Error)]
 pub enum MarkerError {
-    /// There is no marker: not a disk of ours, or not mounted.
+    /// There is no marker: the folder is not a Strongroom disk, or is not mounted.
     #[error("{} is not a formatted disk: it has no {FILE_NAME}", path.display())]
     Missing {
-        /// The folder.
+        /// The disk's folder.
         path: PathBuf,
     },
-    /// A marker that cannot be read as one.
+    /// The marker does not decode, or fails its checksum.
     #[error("the marker of {} is damaged: {why}", path.display())]
     Damaged {
-        /// The folder.
+        /// The disk's folder.
         path: PathBuf,
-        /// What does not fit.
         why: String,
     },
-    /// A disk of another program version.
+    /// The disk has an unknown format version.
     #[error("{} has format version {found}, this program knows version {}", path.display(), DiskMarker::FORMAT_VERSION)]
     UnknownVersion {
-        /// The folder.
+        /// The disk's folder.
         path: PathBuf,
-        /// Its version.
         found: u32,
     },
-    /// A disk of somebody else.
+    /// The disk belongs to another cluster or node.
     #[error("{} belongs elsewhere: its {field} is {found}, expected {expected}", path.display())]
     Mismatch {
-        /// The folder.
         path: PathBuf,
         /// Which field differs.
         field: &'static str,
-        /// What the marker says.
         found: String,
-        /// What it must say.
         expected: String,
     },
-    /// To be formatted, but it is a disk already.
+    /// The folder to format is already a disk.
     #[error("{} is a formatted disk already", path.display())]
     AlreadyFormatted {
-        /// The folder.
+        /// The disk's folder.
         path: PathBuf,
     },
-    /// To be formatted, but it holds files.
+    /// The folder to format holds files.
     #[error("{} is not empty: it holds {entry:?}", path.display())]
     NotEmpty {
-        /// The folder.
         path: PathBuf,
-        /// One of them.
+        /// The name of one of the files.
         entry: String,
     },
-    /// Another process has it open.
+    /// Another process has the disk open.
     #[error("{} is in use by another process", path.display())]
     InUse {
-        /// The folder.
+        /// The disk's folder.
         path: PathBuf,
     },
     /// The file system failed.
     #[error("could not {what} in {}", path.display())]
     Io {
-        /// The folder.
         path: PathBuf,
-        /// What was tried.
+        /// The operation that failed.
         what: &'static str,
-        /// What it said.
         source: io::Error,
     },
 }
 
 impl MarkerError {
-    /// Whether this is how a disk looks that died or was not mounted. Otherwise somebody made a mistake.
+    /// Whether a dead or unmounted disk could cause this error. The others are an operator's mistake.
     pub(crate) const fn may_be_a_dead_disk(&self) -> bool {
         match self {
             Self::Missing { .. } | Self::Damaged { .. } | Self::Io { .. } => true,
@@ -144,7 +135,7 @@ impl MarkerError {
     }
 }
 
-/// Makes an empty folder a disk. The folder is created if there is none.
+/// Formats an empty folder as a disk, creating the folder if needed.
 pub(crate) fn format(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError> {
     let failed = |what| move |source| MarkerError::Io { path: path.to_owned(), what, source };
     if marker.format_version != DiskMarker::FORMAT_VERSION {
@@ -174,7 +165,8 @@ pub(crate) fn reassign(path: &Path, expected: &ExpectedMarker, node: NodeId) -> 
     write(path, &DiskMarker { node, ..marker }).map_err(failed)
 }
 
-/// What an interrupted format leaves does not count: without a marker nothing was ever stored.
+/// Checks that a folder is empty. Leftovers of an interrupted format are ignored: without a marker nothing was ever
+/// stored.
 pub(crate) fn refuse_a_folder_in_use(path: &Path) -> Result<(), MarkerError> {
     let failed = |source| MarkerError::Io { path: path.to_owned(), what: "list the folder", source };
     for entry in fs::read_dir(path).map_err(failed)? {
@@ -199,12 +191,12 @@ fn write(path: &Path, marker: &DiskMarker) -> io::Result<()> {
     sync_folder(path)
 }
 
-/// Returns when the names in a folder are on the medium.
+/// Fsyncs a folder, so that the names in it are durable.
 pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-/// Reads a marker, locks it and compares it. The lock lasts as long as the file.
+/// Reads a marker, compares it with `expected` and locks it. The lock is held until the file is closed.
 pub(crate) fn open(path: &Path, expected: &ExpectedMarker) -> Result<(DiskMarker, File), MarkerError> {
     let (marker, file) = read(path)?;
     compare(path, "cluster", &marker.cluster, &expected.cluster)?;

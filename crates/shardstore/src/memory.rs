@@ -1,4 +1,4 @@
-//! Shards in memory, for tests of the crates above: the same answers, and faults on demand.
+//! An in-memory shard store for tests of higher crates: it behaves like real disks, with injectable faults.
 
 use std::{
     collections::BTreeMap,
@@ -22,26 +22,25 @@ use crate::{
 /// How a disk misbehaves.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MemoryFault {
-    /// It does not.
     #[default]
     None,
-    /// It takes no shard for want of space.
+    /// Puts fail for lack of space.
     Full,
-    /// It takes no shard and no erase; it is read.
+    /// Puts and erases fail; reads work.
     Failed,
-    /// It has failed, and gives no shard either; its node answers.
+    /// Puts, erases and reads fail, but the disk's node is reachable.
     Unreadable,
-    /// It cannot read the shards of chunks with this index, as if one file were unreadable; all else works.
+    /// Reads of chunks with this index fail, as if one file were unreadable; all else works.
     UnreadableAt(ChunkIndex),
-    /// Nothing can be asked of it.
+    /// Every request fails, as if the disk's node were unreachable.
     Unreachable,
-    /// Calls are answered this much later.
+    /// Calls are delayed by this long.
     Slow(Duration),
-    /// Calls are not answered until the fault is lifted.
+    /// Calls block until the fault is lifted.
     Stalled,
 }
 
-/// Disks in memory. Clones of nothing: share it in an `Arc`.
+/// Disks in memory. Not `Clone`: share it in an `Arc`.
 pub struct MemoryShards {
     disks: BTreeMap<DiskId, MemoryDisk>,
 }
@@ -67,7 +66,7 @@ impl MemoryShards {
         Self { disks: disks.into_iter().map(|id| (id, empty())).collect() }
     }
 
-    /// Lets a disk misbehave, or behave again.
+    /// Injects a fault, or lifts it with [`MemoryFault::None`].
     pub fn set_fault(&self, disk: DiskId, fault: MemoryFault) {
         self.disk(disk).fault.send_replace(fault);
     }
@@ -95,12 +94,12 @@ impl MemoryShards {
         self.disk(disk).lock().shards.remove(address).is_some()
     }
 
-    /// Loses all shards of a disk and all memory of erased ones: another disk in its place.
+    /// Drops all shards and tombstones of a disk, as if it had been replaced.
     pub fn wipe(&self, disk: DiskId) {
         *self.disk(disk).lock() = MemoryState::default();
     }
 
-    /// What a disk holds, in order.
+    /// The addresses of a disk's shards, in order.
     #[must_use]
     pub fn addresses(&self, disk: DiskId) -> Vec<ShardAddress> {
         self.disk(disk).lock().shards.keys().copied().collect()
@@ -143,7 +142,7 @@ impl MemoryDisk {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits as the fault asks, and says which fault is left to be answered.
+    /// Applies any stall or delay, and returns the current fault.
     async fn pass(&self) -> MemoryFault {
         let mut faults = self.fault.subscribe();
         let fault = match faults.wait_for(|fault| *fault != MemoryFault::Stalled).await {
@@ -180,7 +179,7 @@ impl MemoryDisk {
             Some((stored, _)) if *stored != header && other_content == OtherContent::Stays => {
                 Err(PutError::Conflict { address })
             }
-            // Written anew if it was corrupt, as a disk does.
+            // Overwrite, which repairs a corrupt copy as a real disk does.
             Some(_) | None => {
                 state.shards.insert(address, (header, payload));
                 Ok(())

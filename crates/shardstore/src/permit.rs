@@ -2,8 +2,8 @@
 //! cosignatures are checked.
 //!
 //! ```text
-//!  list ─ root, count ─▶ record ─ salt ─▶ leaf ─ inclusion ─▶ checkpoint ─ cosignatures ─▶ the voters that the disk pinned
-//!                                                                └─ consistency ─▶ the newest checkpoint that it verified
+//!  list ─ root, count ─▶ record ─ salt ─▶ leaf ─ inclusion ─▶ checkpoint ─ cosignatures ─▶ the disk's pinned voters
+//!                                                                └─ consistency ─▶ the disk's newest checkpoint
 //! ```
 
 use strongroom_custody::{
@@ -18,17 +18,17 @@ use strongroom_types::{
 
 use crate::{DiskTrust, ShardAddress, TrustError};
 
-/// Which shards of a disk are to go, and stay gone: later puts of anything that a scope covers are refused.
+/// A set of shards to erase from a disk for good: later puts of any shard in the scope are refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum EraseScope {
     /// Every shard of an item: a disposal, or an upload that expired before its seal.
     Item(ItemId),
-    /// What one upload stream left of an item, from a chunk on: progress that was never committed.
+    /// The uncommitted shards that one upload stream left of an item, from a chunk on.
     Upload {
         item: ItemId,
         /// The stream.
         upload_epoch: UploadEpoch,
-        /// The first chunk that goes; those before it are referenced.
+        /// The first chunk to erase; earlier ones are still referenced.
         chunks_from: ChunkIndex,
     },
     /// A slot that moved away, as it was written up to a placement epoch (inclusive).
@@ -44,7 +44,7 @@ pub enum EraseScope {
 }
 
 impl EraseScope {
-    /// Whether a shard is among those that go.
+    /// Whether a shard is in this scope.
     #[must_use]
     pub fn covers(&self, address: &ShardAddress) -> bool {
         match self {
@@ -61,7 +61,7 @@ impl EraseScope {
 }
 
 impl EraseScope {
-    /// What a target means for a disk; nothing where it is about another one.
+    /// The scope of a target on `disk`; `None` if the target is a slot on another disk.
     fn on(disk: DiskId, target: EraseTarget) -> Option<Self> {
         match target {
             EraseTarget::Item(item) => Some(Self::Item(item)),
@@ -75,12 +75,12 @@ impl EraseScope {
     }
 }
 
-/// A committed decision to erase, with everything by which a disk checks it. Nothing in it is believed.
+/// A committed decision to erase, with everything that a disk needs to verify it. Untrusted input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PermitProof {
     /// The kind of the order. The permit's record must be of the same kind.
     pub kind: PermitKind,
-    /// What goes.
+    /// The targets to erase.
     pub list: EraseList,
     /// The exact bytes of the record that commits to the list.
     pub record: Vec<u8>,
@@ -89,12 +89,11 @@ pub struct PermitProof {
     pub leaf: Leaf,
     /// From the leaf to a signed checkpoint.
     pub proof: TlogProof,
-    /// From the newest checkpoint that the disk has verified to that one.
+    /// From the newest checkpoint that the disk has verified to the checkpoint in `proof`.
     pub consistency: ConsistencyProof,
 }
 
-/// A checkpoint of the ledger with what proves that it continues the newest one that a disk has verified. Nothing in it
-/// is believed.
+/// A ledger checkpoint, with proof that it extends the newest one that a disk has verified. Untrusted input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckpointProof {
     /// The exact bytes of the checkpoint, with its cosignatures.
@@ -103,7 +102,7 @@ pub struct CheckpointProof {
     pub consistency: ConsistencyProof,
 }
 
-/// Proof that a voter was replaced, for a disk that believes the voters before. The disk checks everything in it.
+/// Proof that a voter was replaced, for a disk that trusts the previous voters. The disk checks everything in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoterChangeProof {
     /// The exact bytes of the record, which names the next policy by its fingerprint.
@@ -111,24 +110,24 @@ pub struct VoterChangeProof {
     /// The salt of its commitment.
     pub salt: Salt,
     pub leaf: Leaf,
-    /// From the leaf to a checkpoint that the voters before cosigned.
+    /// From the leaf to a checkpoint that the previous voters cosigned; after a restore, the new voters.
     pub proof: TlogProof,
     /// Text of the next policy.
     pub next: String,
-    /// From the newest checkpoint that the disk has verified to that one.
+    /// From the newest checkpoint that the disk has verified to the checkpoint in `proof`.
     pub consistency: ConsistencyProof,
 }
 
-/// Why a permit is none. Nothing was erased.
+/// Why a permit, a checkpoint or a change of voters was refused. Nothing was erased.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PermitError {
     /// No such disk here.
     #[error("disk {disk} is not on this node")]
     UnknownDisk {
-        /// As asked.
+        /// The requested disk.
         disk: DiskId,
     },
-    /// The disk does not know whom to believe.
+    /// The disk's trust could not be read or written.
     #[error(transparent)]
     Trust(#[from] TrustError),
     /// The record permits nothing.
@@ -137,17 +136,16 @@ pub enum PermitError {
     /// The record is of another cluster.
     #[error("the permit is of cluster {found}, the disk is of {expected}")]
     OtherCluster {
-        /// The disk's.
+        /// The disk's cluster.
         expected: ClusterId,
-        /// The record's.
+        /// The record's cluster.
         found: ClusterId,
     },
-    /// The record is of another kind than the order: a disposal is none by a removal's record, nor the other way round.
+    /// The record's kind differs from the order's: a removal's record permits no disposal, and vice versa.
     #[error("the order is of a {ordered}, the record permits a {found}", ordered = ordered.name(), found = found.name())]
     OtherKind {
-        /// The order's.
+        /// The kind in the order.
         ordered: PermitKind,
-        /// The record's.
         found: PermitKind,
     },
     /// The list is not the one that was decided.
@@ -156,34 +154,33 @@ pub enum PermitError {
     /// Record and salt do not open the leaf.
     #[error("the record is not the one that leaf {seq} commits to")]
     OtherRecord {
-        /// The leaf.
+        /// The leaf's position in the ledger.
         seq: RecordSeq,
     },
-    /// It is not of a ledger that a majority of the pinned voters cosigned.
+    /// The proof does not lead to a checkpoint that a majority of the pinned voters cosigned.
     #[error("it is not proved under the voters that the disk has pinned")]
     NotProved(#[source] ProofError),
-    /// The checkpoint is not a continuation of what the disk has verified: older, or of a fork.
+    /// The checkpoint does not extend the one that the disk has verified: it is older, or from a fork.
     #[error("the checkpoint of {found} records does not continue the one of {newest} that the disk has verified")]
     NotContinued {
-        /// Size of the newest checkpoint that it verified.
+        /// Size of the newest checkpoint that the disk has verified.
         newest: u64,
-        /// Size of the permit's.
+        /// Size of the refused checkpoint.
         found: u64,
-        /// What does not fit.
         #[source]
         source: ProofError,
     },
-    /// The record does not lead from the pinned voters to the ones that are told.
+    /// The record does not lead from the pinned voters to the claimed new ones.
     #[error("record {seq} does not lead to these voters: {why}")]
     NoVoterChange {
         seq: RecordSeq,
-        /// What does not fit.
+        /// The check that failed.
         why: String,
     },
-    /// The store is shutting down.
+    /// The disk could not be opened, or was closed.
     #[error("could not reach the shard store: {why}")]
     Unavailable {
-        /// What happened.
+        /// The cause.
         why: String,
     },
 }
@@ -207,7 +204,7 @@ impl PermitError {
         }
     }
 
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()
@@ -223,10 +220,10 @@ pub struct ErasePermit {
 }
 
 impl ErasePermit {
-    /// Checks a permit for the disk whose trust this is. Answers also the checkpoint that was verified, which the disk
-    /// has to remember, durably, before it erases.
+    /// Verifies a permit against a disk's trust. Also returns the verified checkpoint, which the disk must store
+    /// durably before it erases.
     ///
-    /// A permit that was used before verifies again: what it names is gone, and erasing it again does nothing.
+    /// A permit that was used before verifies again: its shards are gone, and erasing them again does nothing.
     pub fn verify(trust: &DiskTrust, proof: &PermitProof) -> Result<(Self, TreeHead), PermitError> {
         let seq = proof.leaf.seq;
         let Permitted { cluster, root, count, kind } = permitted(&proof.record)?;
@@ -236,7 +233,7 @@ impl ErasePermit {
         if kind != proof.kind {
             return Err(PermitError::OtherKind { ordered: proof.kind, found: kind });
         }
-        // A place that was left is released by a record of its own kind, and nothing else is.
+        // A release record may list only slots that moved away, and no other kind of record may list any.
         let is_release = |target: &EraseTarget| target.is_left_place() == (kind == PermitKind::Release);
         if (proof.list.root(), proof.list.count()) != (root, count) || !proof.list.targets().iter().all(is_release) {
             return Err(PermitError::OtherList { seq });
@@ -251,13 +248,12 @@ impl ErasePermit {
         Ok((Self { disk: Some(trust.disk), scopes }, head))
     }
 
-    /// The one disk that it is good for; none: every disk.
+    /// The only disk that the permit is valid for; `None` (in tests) means every disk.
     #[must_use]
     pub const fn disk(&self) -> Option<DiskId> {
         self.disk
     }
 
-    /// What goes.
     #[must_use]
     pub fn scopes(&self) -> &[EraseScope] {
         &self.scopes
@@ -269,10 +265,10 @@ impl ErasePermit {
     }
 }
 
-/// What an erase did on one disk. It is durable when it is answered.
+/// The result of an erase on one disk, which is durable when this is returned.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Erasure {
-    /// Shards that went with this call; none where it had been done before.
+    /// Shards erased by this call; 0 if they had been erased before.
     pub shards: u64,
     /// Bytes of payload that were punched out.
     pub payload_bytes: u64,

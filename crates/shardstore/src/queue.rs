@@ -1,4 +1,4 @@
-//! What waits for the writer thread: in order, bounded in bytes, taken in groups.
+//! The writer thread's job queue: FIFO, bounded in bytes, taken in groups.
 
 use std::{
     collections::VecDeque,
@@ -9,7 +9,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use crate::{EraseError, EraseScope, PutError, ShardHeader};
 
-/// A shard on its way to the disk. Its room in the queue is given back when it is answered.
+/// A queued put. Its room in the queue is released when it is answered.
 pub(crate) struct PutJob {
     pub(crate) header: ShardHeader,
     pub(crate) payload: bytes::Bytes,
@@ -18,12 +18,12 @@ pub(crate) struct PutJob {
     pub(crate) room: OwnedSemaphorePermit,
 }
 
-/// What becomes of other content that is stored under the address of a shard.
+/// How a put treats different content that is already stored at its address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OtherContent {
-    /// It stays, and the shard is refused.
+    /// The stored content stays, and the put is refused.
     Stays,
-    /// The shard takes its place.
+    /// The new shard replaces the stored content.
     GivesWay,
 }
 
@@ -38,7 +38,7 @@ pub(crate) enum Job {
     Erase(EraseJob),
 }
 
-/// What the writer does next.
+/// The writer's next unit of work.
 pub(crate) enum Work {
     Puts(Vec<PutJob>),
     Erase(EraseJob),
@@ -48,7 +48,7 @@ pub(crate) enum Work {
 #[derive(Debug)]
 pub(crate) struct Closed;
 
-/// The queue. Its callers bound it: a put enters only with room of the disk's semaphore.
+/// Callers bound the queue: a put enters only with a permit from the disk's semaphore.
 #[derive(Default)]
 pub(crate) struct Queue {
     state: Mutex<State>,
@@ -62,7 +62,7 @@ struct State {
 }
 
 impl Queue {
-    /// Takes a job unless it is closed.
+    /// Adds a job, unless the queue is closed.
     pub(crate) fn push(&self, job: Job) -> Result<(), Closed> {
         let mut state = self.lock();
         if state.closed {
@@ -74,13 +74,13 @@ impl Queue {
         Ok(())
     }
 
-    /// No more jobs; what waits is still done.
+    /// Refuses new jobs; queued jobs are still done.
     pub(crate) fn close(&self) {
         self.lock().closed = true;
         self.wake.notify_all();
     }
 
-    /// Takes no more jobs and drops those that wait. Their callers notice by the dropped answer.
+    /// Refuses new jobs and drops the queued ones. Their callers see a closed answer channel.
     pub(crate) fn abandon(&self) {
         let mut state = self.lock();
         state.closed = true;

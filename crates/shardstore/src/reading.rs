@@ -12,12 +12,12 @@ use crate::{
     segment::Segments,
 };
 
-/// Where a read may take its bytes from.
+/// Whether a read may use the page cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
-    /// The page cache, if the file system cannot do without and it has them.
+    /// Allows the page cache, which is used only on file systems without `O_DIRECT`.
     Any,
-    /// The medium, always.
+    /// Always reads from the device.
     Medium,
 }
 
@@ -26,11 +26,11 @@ pub(crate) enum Source {
 pub(crate) enum ReadFault {
     /// This record cannot be used; others may.
     Corrupt(Corruption),
-    /// The disk could not be asked.
+    /// An I/O error that is not specific to this record.
     Io(io::Error),
 }
 
-/// The record at `location`: a good header in its own place, and a payload that is **not** yet compared with it.
+/// Reads the record at `location` and verifies its header. The payload's checksum is **not** checked yet.
 pub(crate) fn record(
     segments: &Segments,
     disk: DiskId,
@@ -55,14 +55,14 @@ pub(crate) fn record(
     Ok((record, bytes.slice(payload..)))
 }
 
-/// The header at a place, if there is a good one.
+/// Reads and verifies the header at `place`.
 pub(crate) fn header(segments: &Segments, place: Place) -> Result<Record, ReadFault> {
     let block = usize::try_from(DISK_BLOCK_BYTES).expect("a small constant");
     let bytes = segments.read(place.segment, place.offset, block).map_err(|error| fault(error, place.segment))?;
     Record::decode(bytes.first_chunk().expect("a block is longer than a header"), place).map_err(ReadFault::Corrupt)
 }
 
-/// Errors about single places of the medium are corruption. Others are about the whole disk or the process.
+/// Errors that affect only part of the medium count as corruption. The others concern the whole disk or the process.
 fn fault(error: io::Error, segment: u64) -> ReadFault {
     match error.raw_os_error() {
         Some(libc::ENOENT) => ReadFault::Corrupt(Corruption::SegmentMissing { segment }),

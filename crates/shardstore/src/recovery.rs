@@ -1,15 +1,16 @@
-//! Bringing the index up to the segments: after a crash for what lies past the watermark, or from nothing.
+//! Recovery: brings the index up to date with the segments, from the watermark after a crash or from scratch in a
+//! rebuild.
 //!
 //! **Which records are known to be synced.** A group of records is acknowledged after its fdatasync, and the next group
 //! is written only after that. So three things, none of which costs a sync of its own, prove that a segment was on the
 //! medium up to some offset:
 //!
 //! - the header of any record of a later group: its `synced_to` is where the group before it ended;
-//! - the name block of the next segment: it says up to where the last one was proven when it was left;
+//! - the name block of the next segment: it says how far the previous segment was proven when it was closed;
 //! - the watermark in the index: it is written after the sync, in one batch with the rows. The index itself is not
 //!   synced, so after a crash the watermark may be older than the truth, and never newer.
 //!
-//! The greatest of these is *proven to*. It is a lower bound: at most the last group that was acknowledged lies past it.
+//! The greatest of these is *proven to*. It is a lower bound: at most the last acknowledged group lies past it.
 //!
 //! **How a record is treated.**
 //!
@@ -19,11 +20,11 @@
 //!  past it     indexed                     discarded: a copy row       discarded: debris, stepped over by blocks
 //! ```
 //!
-//! Past the proven offset, payloads are read from the medium and not from the page cache, after an fdatasync: a
-//! record that only memory holds is not one. An acknowledged record past it was synced whole, so it is good unless
-//! the medium lost it. Nothing is ever truncated or written over: the segment is closed where its last good record
-//! ends, and the next put creates a new segment, whose name block says so for good. Bytes of the old tail are thus
-//! never used again, and no mistake made here could make an acknowledged record vanish.
+//! Past the proven offset, payloads are read from the medium and not from the page cache, after an fdatasync: a record
+//! that is only in memory does not count. An acknowledged record there was synced whole, so it is good unless the
+//! medium lost it. Recovery never truncates or overwrites: the segment is closed where its last good record ends, and
+//! the next put creates a new segment, whose name block records that end permanently. Bytes of the old tail are thus
+//! never reused, and no mistake made here could make an acknowledged record vanish.
 //!
 //! A tombstone found past the watermark makes its scopes pending: the holes are punched (again) before the disk opens.
 
@@ -43,20 +44,18 @@ use crate::{
     segment::Segments,
 };
 
-/// A range that held acknowledged records and does not any more.
+/// A byte range of a segment whose acknowledged records are damaged or lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DamagedRange {
     pub segment: u64,
-    /// Where it begins.
     pub offset: u64,
-    /// How long it is.
     pub length: u64,
 }
 
-/// What opening a disk found.
+/// The findings of recovery when a disk was opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecoveryReport {
-    /// Why the index was built anew, if it was.
+    /// Why the index was rebuilt, if it was.
     pub rebuilt: Option<String>,
     /// Segments that were scanned past their watermark.
     pub segments_scanned: u64,
@@ -97,7 +96,7 @@ pub(crate) enum RecoveryError {
     Stopped,
 }
 
-/// Where writing goes on.
+/// The point at which the writer resumes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Resume {
     pub(crate) next_segment: u64,
@@ -105,7 +104,7 @@ pub(crate) struct Resume {
     pub(crate) used_bytes: u64,
 }
 
-/// Indexes whatever the segments hold and the index does not know.
+/// Indexes all records that are in the segments but not yet in the index.
 pub(crate) fn recover(
     disk: DiskId,
     segments: &Segments,
@@ -122,7 +121,7 @@ pub(crate) fn recover(
     let to_scan: Vec<u64> = numbers.iter().copied().filter(open).collect();
     let claims = match to_scan.first() {
         Some(first) => {
-            // A killed process may have left a segment whose name only memory holds.
+            // A killed process may have left a segment whose directory entry is not synced yet.
             marker::sync_folder(segments.folder()).map_err(io_error("sync the segments folder"))?;
             claims_on(disk, segments, numbers.iter().copied().filter(|number| number > first))?
         }
@@ -140,8 +139,8 @@ pub(crate) fn recover(
         scan.tell(number, report);
     }
     if has_news {
-        // Write the index to the medium. It then knows the records that were whole at this scan, even if the medium
-        // loses them later.
+        // Flush the index, so that it remembers the records that were intact at this scan even if the medium loses them
+        // later.
         index.flush_soon();
     }
     for (number, row) in rows.iter().filter(|(number, _)| present.contains(number)) {
@@ -159,7 +158,7 @@ pub(crate) fn recover(
     })
 }
 
-/// What segments say of those before them.
+/// Reads each segment's name block for its summary of the previous segment.
 fn claims_on(
     disk: DiskId,
     segments: &Segments,
@@ -173,7 +172,7 @@ fn claims_on(
                     claims.insert(name.previous.segment, name.previous);
                 }
             }
-            // A segment that was created and never written, or a bad block: it says nothing.
+            // A segment that was created but never written, or a bad block, proves nothing.
             Err(error) if matches!(error.kind(), io::ErrorKind::UnexpectedEof) || is_medium_error(&error) => {}
             Err(source) => return Err(RecoveryError::Io { what: "read the name of a segment", source }),
         }
@@ -202,12 +201,12 @@ struct Scan<'a> {
     disk: DiskId,
     segments: &'a Segments,
     number: u64,
-    /// As far as is known before its headers are read.
+    /// The offset known to be synced before the segment's headers are read.
     proven_to: u64,
     end: u64,
 }
 
-/// What a segment holds from some offset on.
+/// The result of scanning a segment from some offset on.
 #[derive(Debug, Default)]
 struct Scanned {
     shards: Vec<(ShardAddress, Location)>,
@@ -222,8 +221,8 @@ struct Scanned {
 
 impl Scan<'_> {
     fn run(mut self, indexed_to: u64) -> Result<Scanned, RecoveryError> {
-        // Bytes may be in memory and not on the medium. After this sync they are on the medium, or the walk below does
-        // not see them.
+        // Bytes may be only in the page cache. After this sync they are on the medium, or the walk below does not see
+        // them.
         self.segments
             .open_to_punch(self.number)
             .and_then(|file| file.sync_data())
@@ -247,7 +246,7 @@ impl Scan<'_> {
         Ok(scanned)
     }
 
-    /// Good headers, and the blocks between records where there is none (as offset and length).
+    /// Returns the valid headers, and the gaps without any (as offset and length).
     fn walk(&self, from: u64) -> Result<(Vec<Record>, Vec<Span>), RecoveryError> {
         let length = self.segments.length(self.number).map_err(io_error("measure a segment"))?;
         let (mut records, mut gaps) = (Vec::new(), Vec::<Span>::new());

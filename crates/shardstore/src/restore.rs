@@ -1,5 +1,5 @@
-//! How whoever believes the voters of before comes to believe those of a cluster that began anew. No majority of the voters of
-//! before is left to sign for it, so two people do, whom these voters knew: their registrations are proved under the policy of before.
+//! Transfers trust from a cluster's previous voters to its voters after a restore. No majority of the previous voters
+//! is left to sign the change, so two people sign it, whose registrations are proved under the previous policy.
 
 use strongroom_custody::{
     Record,
@@ -8,21 +8,21 @@ use strongroom_custody::{
 use strongroom_ledger::{Leaf, Policy, Salt, TlogProof, commitment};
 use strongroom_types::{Message, msg};
 
-/// The plan by which a cluster began anew, from the record of that; none where the record is of something else. Whoever believes
-/// `before` may believe the policy that the plan names.
+/// Verifies a restore record and returns its plan; `None` for any other record. A verifier that trusts `before` may
+/// then trust the policy that the plan names.
 ///
 /// # Errors
-/// What is not proved.
+/// A message that names the failed check.
 pub fn restored(record: &[u8], before: &Policy) -> Result<Option<RestorePlan>, Message> {
     let Some(order) = order_of(record)? else { return Ok(None) };
     check_order(&order, before)?;
     Ok(Some(order.plan))
 }
 
-/// Whether two people signed an order who may, as far as the voters of `before` know.
+/// Checks that two people signed the order, and that records proved under `before` authorise them.
 ///
 /// # Errors
-/// What is not proved.
+/// A message that names the failed check.
 pub fn check_order(order: &RestoreOrder, before: &Policy) -> Result<(), Message> {
     if order.plan.before != *before.fingerprint().as_bytes() {
         return Err(msg!("restore-order-policy-mismatch"));

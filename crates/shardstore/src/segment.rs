@@ -1,16 +1,15 @@
 //! Segment files: one writer that appends whole blocks, many readers with a bounded set of descriptors.
 //!
-//! Writing goes past the page cache (`O_DIRECT`): payloads of whole blocks that lie at a block boundary of memory from where
-//! they are, everything else from one aligned buffer. Measured on two cores and a virtual disk
-//! while it was busy, 1 MiB payloads, a sync per 1 / 4 / 8 / 24 records: 272 / 557 / 1088 / 759 MiB/s for 0.2 to
-//! 0.5 CPU-s per GiB, the copy included; buffered writes gave 112 / 204 / 487 / 496 MiB/s for 0.8 to 3.3. Allocating
-//! segments ahead (`fallocate`) made no difference beyond the noise, so it is not done: a file's length is then the
-//! truth about how far writing came.
+//! Writes bypass the page cache (`O_DIRECT`). A payload of whole blocks that is block-aligned in memory is written
+//! without a copy; everything else goes through one aligned buffer. Measured on two cores and a busy virtual disk, 1
+//! MiB payloads, a sync per 1 / 4 / 8 / 24 records: 272 / 557 / 1088 / 759 MiB/s for 0.2 to 0.5 CPU-s per GiB, the copy
+//! included; buffered writes gave 112 / 204 / 487 / 496 MiB/s for 0.8 to 3.3. Preallocating segments (`fallocate`) made
+//! no difference beyond the noise, so it is not done, and a file's length shows how far it was written.
 //!
-//! Reading goes past the page cache too: footage is read rarely and then once, and a cold read cost 0.3 to 0.5 CPU-s
-//! per GiB this way and 0.6 to 1.8 through the cache. So what is read is always what the medium holds: after a
-//! failed sync no clean page in memory can pretend that the bytes are there. Where a file system knows no `O_DIRECT`,
-//! ordinary reads and writes are made instead, and the cache is dropped where it matters.
+//! Reads bypass the page cache too: footage is read rarely and then once, and a cold read cost 0.3 to 0.5 CPU-s per GiB
+//! this way and 0.6 to 1.8 through the cache. So a read always returns what the medium holds: after a failed sync, no
+//! clean page in memory can hide the loss. On a file system without `O_DIRECT`, buffered I/O is used instead, and
+//! cached pages are dropped before a read that must see the medium.
 
 use std::{
     collections::HashMap,
@@ -29,13 +28,13 @@ use strongroom_types::{buffer, limits::DISK_BLOCK_BYTES};
 
 use crate::sys;
 
-/// The writing side of a segment. A seam of this crate only: tests put failing files behind it.
+/// The writing side of a segment. A trait, so that this crate's tests can inject failures.
 pub(crate) trait SegmentFile: Send {
-    /// Writes whole blocks at a block boundary: `first`, and `second` behind it.
+    /// Writes whole blocks at a block boundary: `first`, then `second`.
     fn write_at(&self, first: &[u8], second: &[u8], offset: u64) -> io::Result<()>;
     /// Returns when everything written is on the medium.
     fn sync(&self) -> io::Result<()>;
-    /// Cuts off what a failed write left.
+    /// Removes the remains of a failed write.
     fn truncate(&self, length: u64) -> io::Result<()>;
 }
 
@@ -43,7 +42,7 @@ pub(crate) trait SegmentFile: Send {
 pub(crate) trait SegmentFiles: Send + Sync {
     /// Creates a file that must not be there yet.
     fn create(&self, path: &Path) -> io::Result<Box<dyn SegmentFile>>;
-    /// Gives a range of a file back to the file system; it reads as zeros from then on.
+    /// Deallocates a range of a file; it reads as zeros from then on.
     fn punch_hole(&self, file: &File, offset: u64, length: u64) -> io::Result<()>;
 }
 
@@ -52,7 +51,7 @@ pub(crate) struct RealFiles;
 
 impl SegmentFiles for RealFiles {
     fn create(&self, path: &Path) -> io::Result<Box<dyn SegmentFile>> {
-        // Created first and reopened then: a file system without O_DIRECT may refuse after having created.
+        // Create first, then reopen: a file system without O_DIRECT may fail the open after it has created the file.
         OpenOptions::new().write(true).create_new(true).open(path)?;
         Ok(Box::new(open_past_cache(OpenOptions::new().write(true), path)?.0))
     }
@@ -81,7 +80,7 @@ impl SegmentFile for File {
     }
 }
 
-/// Opens with `O_DIRECT` where the file system knows it; says whether it does.
+/// Opens with `O_DIRECT` if the file system supports it, and returns whether it does.
 fn open_past_cache(options: &OpenOptions, path: &Path) -> io::Result<(File, bool)> {
     match options.clone().custom_flags(libc::O_DIRECT).open(path) {
         Ok(file) => Ok((file, true)),
@@ -112,7 +111,7 @@ impl Staging {
         Self { buffer, filled: 0, offset: 0 }
     }
 
-    /// Starts anew at a block boundary of a file.
+    /// Resets the buffer to write at `offset`, a block boundary of the file.
     pub(crate) fn start(&mut self, offset: u64) {
         self.filled = 0;
         self.offset = offset;
@@ -129,7 +128,7 @@ impl Staging {
         Ok(())
     }
 
-    /// Appends a payload that ends a record. It is not copied where it lies as direct output wants it.
+    /// Appends a payload that ends a record, without a copy if it is aligned for direct I/O.
     pub(crate) fn push_payload(&mut self, file: &dyn SegmentFile, payload: &[u8]) -> io::Result<()> {
         let block = block_bytes();
         let is_ready = |length: usize| length > 0 && length.is_multiple_of(block);
@@ -165,7 +164,7 @@ impl Staging {
         if self.filled == self.buffer.len() { self.write(file, &[]) } else { Ok(()) }
     }
 
-    /// Writes what was collected, and whole blocks behind it.
+    /// Writes the buffered bytes, followed by the whole blocks in `behind`.
     fn write(&mut self, file: &dyn SegmentFile, behind: &[u8]) -> io::Result<()> {
         file.write_at(&self.buffer[..self.filled], behind, self.offset)?;
         self.offset += u64::try_from(self.filled + behind.len()).expect("a buffer's length fits");
@@ -180,7 +179,7 @@ pub(crate) struct Segments {
     folder: PathBuf,
     open_max: usize,
     open: Mutex<OpenFiles>,
-    /// The disk is closed: who walks through segments goes no further.
+    /// Set when the disk is closed, to stop running scans.
     stopped: AtomicBool,
 }
 
@@ -222,7 +221,7 @@ impl Segments {
         self.folder.join(format!("{segment:08}.seg"))
     }
 
-    /// Numbers of the segments that are there, in order. What has no segment's name is left alone.
+    /// Numbers of the existing segments, in order. Files with other names are left alone.
     pub(crate) fn numbers(&self) -> io::Result<Vec<u64>> {
         let mut numbers = Vec::new();
         for entry in fs::read_dir(&self.folder)? {
@@ -249,7 +248,7 @@ impl Segments {
     /// Reads exactly these whole blocks.
     pub(crate) fn read(&self, segment: u64, offset: u64, length: usize) -> io::Result<Bytes> {
         let open = self.file(segment)?;
-        // Direct reads that end inside a block fail in a way of their own; a short file is only short.
+        // A direct read that ends inside a block fails with a different error, so detect a short file here.
         let end = offset + u64::try_from(length).expect("a record's length fits");
         if open.file.metadata()?.len() < end {
             return Err(io::ErrorKind::UnexpectedEof.into());

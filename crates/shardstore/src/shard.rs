@@ -1,4 +1,4 @@
-//! A shard: where it belongs, what its header says of it, and the proof that its bytes are what they should be.
+//! A shard: its address, its header, and the verification of its payload.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ use strongroom_types::{
 /// Largest payload of a shard in bytes.
 pub const PAYLOAD_BYTES_MAX: usize = limits::SHARD_BYTES_MAX;
 
-/// Where a shard belongs. An address is written once; its order is the order of the index.
+/// The address of a shard. An address is written once, and addresses sort in the order of the index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ShardAddress {
     pub item: ItemId,
@@ -36,7 +36,6 @@ impl fmt::Display for ShardAddress {
 /// The facts that are stored with a shard's payload and checked against it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShardHeader {
-    /// Where it belongs.
     pub address: ShardAddress,
     /// Name of the sealed chunk.
     pub chunk: ChunkDigest,
@@ -53,9 +52,8 @@ pub struct ShardHeader {
 /// A shard to be stored.
 #[derive(Clone, Debug)]
 pub struct PutShard {
-    /// The disk that is to hold it.
+    /// The target disk.
     pub disk: DiskId,
-    /// Where it belongs.
     pub address: ShardAddress,
     /// Name of the sealed chunk.
     pub chunk: ChunkDigest,
@@ -63,7 +61,7 @@ pub struct PutShard {
     pub tag: [u8; 16],
     /// Length of the whole sealed chunk, without the padding of its last data shard.
     pub sealed_bytes: u64,
-    /// The bytes: 1 to 4 MiB and 64 KiB.
+    /// From 1 byte to [`PAYLOAD_BYTES_MAX`] (4 MiB + 64 KiB).
     pub payload: Bytes,
     /// crc32c as the sender computed it. It is compared with the bytes here, once, and then stored.
     pub payload_crc32c: Option<u32>,
@@ -75,13 +73,13 @@ pub enum Corruption {
     /// A whole segment is gone.
     #[error("segment {segment} is missing")]
     SegmentMissing {
-        /// Its number.
+        /// The segment's number.
         segment: u64,
     },
-    /// The medium did not give the bytes.
+    /// The medium returned a read error.
     #[error("the medium could not be read: {why}")]
     Unreadable {
-        /// What the system said.
+        /// The operating system's error.
         why: String,
     },
     /// The segment ends inside the record.
@@ -90,7 +88,7 @@ pub enum Corruption {
     /// No header begins where one should.
     #[error("there is no record header")]
     NoHeader,
-    /// The header's own checksum does not fit.
+    /// The header's own checksum does not match.
     #[error("its header has checksum {found:08x} instead of {expected:08x}")]
     HeaderChecksum {
         /// As stored.
@@ -101,27 +99,27 @@ pub enum Corruption {
     /// A header of a later format.
     #[error("its record version {found} is unknown")]
     UnknownVersion {
-        /// The version.
+        /// The version in the header.
         found: u16,
     },
-    /// A good header in a place that is not its own.
+    /// A valid header that was written for another location.
     #[error("its header was written for another place: segment {segment} offset {offset}")]
     Misplaced {
-        /// The segment that it names.
+        /// The segment that the header names.
         segment: u64,
-        /// The offset that it names.
+        /// The offset that the header names.
         offset: u64,
     },
-    /// A header with values that none can have.
+    /// A header field has an impossible value.
     #[error("its header has an impossible {field}")]
     BadField {
-        /// Which value.
+        /// The field's name.
         field: &'static str,
     },
-    /// A good header of another shard.
+    /// A valid header of another shard.
     #[error("its header is that of {found}")]
     OtherAddress {
-        /// The shard that it is.
+        /// The address in the header.
         found: Box<ShardAddress>,
     },
     /// The payload has another length than its header says.
@@ -129,10 +127,10 @@ pub enum Corruption {
     PayloadLength {
         /// As the header says.
         expected: u32,
-        /// As it came.
+        /// The actual length.
         found: usize,
     },
-    /// The payload's checksum does not fit.
+    /// The payload's checksum does not match.
     #[error("its payload has checksum {found:08x} instead of {expected:08x}")]
     PayloadChecksum {
         /// As the header says.
@@ -142,9 +140,9 @@ pub enum Corruption {
     },
 }
 
-/// A shard whose payload fits its header and whose header names the shard that was asked for.
+/// A shard whose payload matches its header, and whose header names the shard that was asked for.
 ///
-/// That is no proof against a lying node: only decoding against the chunk's name is.
+/// This is no proof against a malicious node: only decoding the chunk and checking its name is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedShard {
     header: ShardHeader,
@@ -152,10 +150,7 @@ pub struct VerifiedShard {
 }
 
 impl VerifiedShard {
-    /// Checks what came from a disk or over the network for the shard `asked` for.
-    ///
-    /// # Errors
-    /// What does not fit.
+    /// Verifies a header and payload, from a disk or the network, against the address `asked` for.
     pub fn verify(asked: &ShardAddress, header: ShardHeader, payload: Bytes) -> Result<Self, Corruption> {
         if header.address != *asked {
             return Err(Corruption::OtherAddress { found: Box::new(header.address) });
@@ -186,7 +181,7 @@ impl VerifiedShard {
     }
 }
 
-/// The checksum of records and of shards on their way: CRC-32C (Castagnoli).
+/// The checksum of records and of shards in transit: CRC-32C (Castagnoli).
 #[must_use]
 pub fn crc32c(bytes: &[u8]) -> u32 {
     crc_fast::crc32_iscsi(bytes)

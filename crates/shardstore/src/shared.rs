@@ -1,4 +1,4 @@
-//! What the writer thread and the readers of one disk share: index, segments, space, and whether it failed.
+//! State shared by the writer thread and the readers of one disk: index, segments, space, and whether the disk failed.
 
 use std::{
     collections::BTreeMap,
@@ -39,24 +39,24 @@ pub(crate) struct Shared {
     pub(crate) index: Index,
     pub(crate) segments: Segments,
     pub(crate) files: Arc<dyn SegmentFiles>,
-    /// The file system takes no holes: what is erased is overwritten, and its space stays taken.
+    /// Set if the file system cannot punch holes: erased payloads are then overwritten, and their space is not freed.
     pub(crate) overwrites: AtomicBool,
     pub(crate) capacity_bytes: Option<u64>,
-    /// What bringing the index up to the segments found; until then nothing can be asked of the index.
+    /// The report of recovery. The index must not be queried before it is set.
     pub(crate) recovered: OnceLock<RecoveryReport>,
-    /// What happened first; set once and for good.
+    /// The first failure; set once and never cleared.
     pub(crate) failed: OnceLock<String>,
     /// Bytes that segments take on the medium.
     pub(crate) used_bytes: AtomicU64,
-    /// Size of the last record that was refused for want of space; 0: none was, or there was space since.
+    /// Size of the last record refused for lack of space; 0 if none was, or a put has succeeded since.
     pub(crate) refused_bytes: AtomicU64,
-    /// One erase punches at a time.
+    /// Serialises the hole punching of erases.
     pub(crate) erasing: Mutex<()>,
     /// The marker, whose lock keeps other processes away. While it is open, no other file gets its inode.
     pub(crate) marker: File,
 }
 
-/// What may be put, and what there is.
+/// The space left for puts, and the disk's usable size.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Room {
     pub(crate) free_bytes: u64,
@@ -64,14 +64,15 @@ pub(crate) struct Room {
 }
 
 impl Shared {
-    /// Stops the disk for writes. Only the first reason is kept; it is what is answered.
+    /// Stops the disk for writes. Only the first reason is kept and returned.
     pub(crate) fn fail(&self, why: String) -> String {
         tracing::error!(disk = %self.disk, path = %self.path.display(), error = why, "disk stopped for writes");
         self.failed.get_or_init(|| why).clone()
     }
 
-    /// Stops the disk unless its folder still holds the marker that was opened. Open files go on taking writes and syncs
-    /// when their folder is deleted or unmounted, so no other call would fail. The kernel answers this from memory.
+    /// Stops the disk unless its folder still holds the marker that was opened. Open files go on taking writes and
+    /// syncs when their folder is deleted or unmounted, so no other call would fail. The kernel answers this from its
+    /// cache.
     pub(crate) fn check_present(&self) -> Result<(), String> {
         let identity = |file: fs::Metadata| (file.dev(), file.ino());
         let there = fs::metadata(self.path.join(marker::FILE_NAME)).map(identity);
@@ -83,7 +84,7 @@ impl Shared {
         Err(self.fail_once(why))
     }
 
-    /// As [`Self::fail`], for what every further call meets again.
+    /// Like [`Self::fail`], but logs only the first failure: for errors that every later call hits again.
     fn fail_once(&self, why: String) -> String {
         self.failed.get().cloned().unwrap_or_else(|| self.fail(why))
     }
@@ -130,9 +131,9 @@ impl Shared {
                     return Err(GetError::DiskUnavailable { disk, why: error.to_string() });
                 }
             };
-            // Shards of a disk that is away are not damaged.
+            // If the disk is no longer mounted, report that and not a corrupt shard.
             self.check_present().map_err(|why| GetError::DiskUnavailable { disk, why })?;
-            // An erase or a repair may have come between the index and the segment.
+            // An erase or a repair may have run between the index lookup and the read.
             let again = self.find(&address)?;
             if again == location {
                 tracing::warn!(%disk, shard = %address, error = %what, "shard is corrupt");
@@ -148,7 +149,7 @@ impl Shared {
             .map_err(|error| ListError::DiskUnavailable { disk: self.disk, why: self.fail_once(error.to_string()) })
     }
 
-    /// The record at a location, as the shard that it must be.
+    /// Reads the record at `location` and verifies that it is the shard at `address`.
     pub(crate) fn read_at(
         &self,
         address: &ShardAddress,
@@ -157,7 +158,8 @@ impl Shared {
     ) -> Result<VerifiedShard, ReadFault> {
         let (record, payload) = reading::record(&self.segments, self.disk, location, source)?;
         match record.body {
-            // Whoever alters the bytes can make the checksums beside them fit, and the index remembers what was put.
+            // An attacker who alters the payload can fix the checksums beside it, but the index keeps the checksum of
+            // the put.
             Body::Shard(header) if header.payload_crc32c != location.payload_crc32c => {
                 let (expected, found) = (location.payload_crc32c, header.payload_crc32c);
                 Err(ReadFault::Corrupt(Corruption::PayloadChecksum { expected, found }))
@@ -169,9 +171,9 @@ impl Shared {
 
     fn find(&self, address: &ShardAddress) -> Result<Location, GetError> {
         let (disk, address) = (self.disk, *address);
-        // Nobody else would notice: readers go around the disk, and its scrub stands still at this place.
+        // Fail the disk on an index error, or it goes unnoticed: readers use other disks, and the scrub stalls here.
         let broken = |error: IndexError| GetError::DiskUnavailable { disk, why: self.fail_once(error.to_string()) };
-        // The row first: an erase writes its scope before it drops rows.
+        // Read the shard's row before the erased scopes: an erase writes its scope before it drops rows.
         let location = self.index.location(&address).map_err(broken)?;
         if self.index.is_erased(&address).map_err(broken)? {
             return Err(GetError::Erased { disk, address });
@@ -179,7 +181,7 @@ impl Shared {
         location.ok_or(GetError::NotFound { disk, address })
     }
 
-    /// Punches out whatever scopes cover, syncs, and drops the rows. Their tombstones are synced before this is called.
+    /// Punches out the payloads in `scopes`, syncs, and drops their rows. The tombstones must already be synced.
     pub(crate) fn finish_erasure(&self, scopes: &[EraseScope]) -> Result<Erasure, EraseError> {
         let _one_at_a_time = self.erasing.lock().unwrap_or_else(PoisonError::into_inner);
         self.erase_rows(scopes).map_err(|error| match error {
@@ -220,7 +222,7 @@ impl Shared {
         Ok(erasure)
     }
 
-    /// Gives the payloads back to the file system and waits until that is on the medium.
+    /// Punches holes over the payloads, and syncs each segment.
     fn punch(&self, shards: &[(ShardAddress, Location)]) -> Result<(), PunchError> {
         let mut by_segment: BTreeMap<u64, Vec<&(ShardAddress, Location)>> = BTreeMap::new();
         for shard in shards {
@@ -247,16 +249,16 @@ impl Shared {
         Ok(())
     }
 
-    /// The header stays: a scan then knows what the hole is and steps over it.
+    /// Punches out one payload. The header stays, so that a scan can identify the hole and skip it.
     fn punch_one(&self, file: &File, address: &ShardAddress, location: &Location) -> io::Result<()> {
         let Location { segment, offset, payload_bytes, .. } = *location;
         match reading::header(&self.segments, Place { disk: self.disk, segment, offset }) {
             Ok(record) if !is_shard_at(&record.body, address, payload_bytes) => {
-                // The index is wrong about this place, and what is there is somebody else's.
+                // The index is wrong about this location, which holds another record.
                 tracing::error!(disk = %self.disk, segment, offset, shard = %address, "erased shard is not where the index says");
                 return Ok(());
             }
-            // A damaged header does not keep its payload alive: the index has checksums of its own.
+            // Punch even if the header is damaged: the index has checksums of its own.
             Ok(_) | Err(ReadFault::Corrupt(_)) => {}
             Err(ReadFault::Io(error)) => return Err(error),
         }
@@ -278,7 +280,7 @@ impl Shared {
     }
 }
 
-/// Zeros in place of an erased payload.
+/// Overwrites an erased payload with zeros.
 fn overwrite(file: &File, start: u64, end: u64) -> io::Result<()> {
     let zeros = [0; 64 << 10];
     let mut offset = start;

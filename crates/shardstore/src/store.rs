@@ -1,4 +1,4 @@
-//! The seam: what the rest of the system asks of shards, wherever they are.
+//! The interface through which the rest of the system stores and reads shards, local or remote.
 
 use std::path::PathBuf;
 
@@ -11,7 +11,7 @@ use crate::{Corruption, ErasePermit, Erasure, PutShard, ShardAddress, ShardHeade
 /// ([`crate::MemoryShards`]).
 #[async_trait]
 pub trait ShardStore: Send + Sync {
-    /// Stores a shard; durable when `Ok`. The same shard again is `Ok` again.
+    /// Stores a shard; durable when `Ok`. Repeating the same put succeeds.
     ///
     /// A put whose future is dropped may still be stored.
     ///
@@ -29,14 +29,11 @@ pub trait ShardStore: Send + Sync {
 /// Operations that only the node with the disk may ask for.
 #[async_trait]
 pub trait DiskKeeper: ShardStore {
-    /// Reads a shard from the medium, whatever memory remembers of it, verifies it and leaves it where it is.
+    /// Verifies a shard on the medium, bypassing any cache, and returns its header. Changes nothing.
     async fn scrub(&self, disk: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError>;
 
-    /// Stores a shard that was made anew out of the others. Other content under its address, which a put leaves alone, gives
-    /// way: it is no longer read, and stays on the medium until the shard is erased.
-    ///
-    /// # Errors
-    /// As [`ShardStore::put`].
+    /// Stores a shard that repair rebuilt from the others. Unlike a put, it supersedes different content at its
+    /// address: that content is no longer read, and stays on the medium until the shard is erased.
     async fn mend(&self, shard: PutShard) -> Result<(), PutError>;
 
     /// Up to `limit` shards of a disk in the order of their addresses, from `after` (exclusive) on.
@@ -47,14 +44,15 @@ pub trait DiskKeeper: ShardStore {
         limit: usize,
     ) -> Result<Vec<ListedShard>, ListError>;
 
-    /// The disks and how they are.
+    /// The state and usage of each disk.
     fn stat(&self) -> Vec<DiskStat>;
 
-    /// Erases what the permit names from one disk and remembers it, so that it can never be put again. Durable when
-    /// `Ok`; may be repeated.
+    /// Erases the permit's scopes from one disk and writes tombstones, so that they can never be put again. Durable
+    /// when `Ok`; idempotent.
     ///
     /// # Errors
-    /// [`EraseError`]; it may then be half done and is to be repeated. A restart completes what had begun.
+    /// [`EraseError`]; the erase may then be partly done, and must be retried. A restart completes an erase that had
+    /// begun.
     async fn erase(&self, disk: DiskId, permit: &ErasePermit) -> Result<Erasure, EraseError>;
 }
 
@@ -64,52 +62,51 @@ pub enum PutError {
     /// No such disk here.
     #[error("disk {disk} is not on this node")]
     UnknownDisk {
-        /// As asked.
+        /// The requested disk.
         disk: DiskId,
     },
     /// Empty or larger than any shard.
     #[error("a shard has 1 to {max} bytes, this one has {found}")]
     PayloadSize {
-        /// As it came.
+        /// The payload's size in bytes.
         found: usize,
-        /// The most.
         max: usize,
     },
-    /// The bytes changed on their way.
+    /// The payload was corrupted in transit.
     #[error("payload of {address} came with checksum {found:08x} instead of {announced:08x}")]
     ChecksumMismatch {
         address: ShardAddress,
-        /// The sender's.
+        /// The sender's checksum.
         announced: u32,
-        /// That of what came.
+        /// The checksum of the received bytes.
         found: u32,
     },
     /// The address holds other content; it stays.
     #[error("{address} is stored with other content")]
     Conflict { address: ShardAddress },
-    /// It was erased for good.
+    /// The address was erased for good.
     #[error("{address} was erased and cannot be stored again")]
     Erased { address: ShardAddress },
-    /// No space above the reserve. Reads go on, and puts again when there is space.
+    /// No space above the reserve. Reads go on, and puts resume when there is space.
     #[error("disk {disk} is full: {needed_bytes} bytes needed, {free_bytes} free above the reserve")]
     DiskFull {
         disk: DiskId,
-        /// What the record takes.
+        /// The size of the record.
         needed_bytes: u64,
-        /// What there is.
+        /// The free space above the reserve.
         free_bytes: u64,
     },
-    /// The disk takes no writes: until a human has looked at it, or until its index is built.
+    /// The disk takes no writes: it has failed and needs an operator, or is rebuilding its index.
     #[error("disk {disk} takes no writes: {why}")]
     DiskFailed {
         disk: DiskId,
-        /// What happened first.
+        /// The first failure, or the rebuild.
         why: String,
     },
     /// The store cannot be reached or is shutting down.
     #[error("could not reach the shard store: {why}")]
     Unavailable {
-        /// What happened.
+        /// The cause.
         why: String,
     },
 }
@@ -129,7 +126,7 @@ impl PutError {
         }
     }
 
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()
@@ -142,43 +139,42 @@ pub enum GetError {
     /// No such disk here.
     #[error("disk {disk} is not on this node")]
     UnknownDisk {
-        /// As asked.
+        /// The requested disk.
         disk: DiskId,
     },
-    /// The disk does not hold it.
+    /// The disk does not hold the shard.
     #[error("{address} is not on disk {disk}")]
     NotFound {
         disk: DiskId,
-        /// As asked.
+        /// The requested address.
         address: ShardAddress,
     },
-    /// It was erased for good: neither missing nor corrupt, and not to be repaired.
+    /// The shard was erased for good: neither missing nor corrupt, and not to be repaired.
     #[error("{address} was erased from disk {disk}")]
     Erased {
         disk: DiskId,
-        /// As asked.
+        /// The requested address.
         address: ShardAddress,
     },
-    /// The disk held it and what is there now is not it. To be repaired from the other shards.
+    /// The stored shard is damaged, and must be repaired from the other shards.
     #[error("{address} on disk {disk} is corrupt: {what}")]
     Corrupt {
         disk: DiskId,
-        /// As asked.
+        /// The requested address.
         address: ShardAddress,
-        /// What does not fit.
         what: Corruption,
     },
-    /// The disk does not answer.
+    /// The disk cannot be read now.
     #[error("disk {disk} could not be read: {why}")]
     DiskUnavailable {
         disk: DiskId,
-        /// What happened.
+        /// The cause.
         why: String,
     },
     /// The store cannot be reached or is shutting down.
     #[error("could not reach the shard store: {why}")]
     Unavailable {
-        /// What happened.
+        /// The cause.
         why: String,
     },
 }
@@ -196,7 +192,7 @@ impl GetError {
         }
     }
 
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()
@@ -209,20 +205,20 @@ pub enum ListError {
     /// No such disk here.
     #[error("disk {disk} is not on this node")]
     UnknownDisk {
-        /// As asked.
+        /// The requested disk.
         disk: DiskId,
     },
-    /// The disk does not answer.
+    /// The disk cannot be read now.
     #[error("disk {disk} could not be listed: {why}")]
     DiskUnavailable {
         disk: DiskId,
-        /// What happened.
+        /// The cause.
         why: String,
     },
     /// The store cannot be reached or is shutting down.
     #[error("could not reach the shard store: {why}")]
     Unavailable {
-        /// What happened.
+        /// The cause.
         why: String,
     },
 }
@@ -238,43 +234,43 @@ impl ListError {
         }
     }
 
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()
     }
 }
 
-/// Why an erase did not come to its end.
+/// Why an erase did not complete.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EraseError {
     /// No such disk here.
     #[error("disk {disk} is not on this node")]
     UnknownDisk {
-        /// As asked.
+        /// The requested disk.
         disk: DiskId,
     },
     /// The permit is for another disk.
     #[error("the permit is for disk {permitted}, not for {disk}")]
     OtherDisk {
-        /// As asked.
+        /// The requested disk.
         disk: DiskId,
         permitted: DiskId,
     },
     /// Not even the reserve has room for the tombstone.
     #[error("disk {disk} has no room for a tombstone")]
     DiskFull { disk: DiskId },
-    /// The disk takes no writes: until a human has looked at it, or until its index is built.
+    /// The disk takes no writes: it has failed and needs an operator, or is rebuilding its index.
     #[error("disk {disk} takes no writes: {why}")]
     DiskFailed {
         disk: DiskId,
-        /// What happened first.
+        /// The first failure, or the rebuild.
         why: String,
     },
     /// The store cannot be reached or is shutting down.
     #[error("could not reach the shard store: {why}")]
     Unavailable {
-        /// What happened.
+        /// The cause.
         why: String,
     },
 }
@@ -291,21 +287,18 @@ impl EraseError {
         }
     }
 
-    /// What the caller should do.
+    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()
     }
 }
 
-/// A shard as the index knows it, unread.
+/// A shard's index entry; the shard itself was not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ListedShard {
-    /// Where it belongs.
     pub address: ShardAddress,
-    /// Length of its payload.
     pub payload_bytes: u32,
-    /// crc32c of its payload.
     pub payload_crc32c: u32,
 }
 
@@ -318,30 +311,27 @@ pub struct ListedShard {
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskState {
-    /// It does.
+    /// The disk takes shards.
     InService,
-    /// It does not, for want of space; it is read and erased from.
+    /// Puts are refused for lack of space; reads and erases work.
     Full,
-    /// It does not yet, and is not read either: its index is being built from its segments.
+    /// The index is being rebuilt from the segments; puts and reads are refused until then.
     Rebuilding,
-    /// It does not: it did not open, or a write or sync failed. What can be read is read.
+    /// The disk did not open, or a write or sync failed. Puts are refused; reads are served where possible.
     Failed {
-        /// What happened first.
+        /// The first failure.
         why: String,
     },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskStat {
-    /// Which one.
     pub disk: DiskId,
-    /// Its folder.
     pub path: PathBuf,
-    /// Whether it takes shards.
     pub state: DiskState,
     /// Bytes in segments; holes are not counted.
     pub used_bytes: u64,
-    /// Bytes that can still be put: what is kept back is already taken off.
+    /// Bytes that can still be put, not counting the reserve.
     pub free_bytes: u64,
     /// Size of the disk, or of the share of it that the configuration allows.
     pub total_bytes: u64,

@@ -13,19 +13,14 @@ use std::{
 
 use bytes::BytesMut;
 
-/// A file system's size and what of it an ordinary user may still take.
+/// A file system's size, and the space available to an unprivileged user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Space {
-    /// All of it.
     pub total_bytes: u64,
-    /// Free bytes.
     pub available_bytes: u64,
 }
 
-/// Asks the file system that `path` is on.
-///
-/// # Errors
-/// What the file system says.
+/// The space of the file system that holds `path`.
 pub fn space(path: &Path) -> io::Result<Space> {
     let path = CString::new(path.as_os_str().as_bytes())?;
     let mut answer = MaybeUninit::<libc::statvfs>::zeroed();
@@ -41,10 +36,10 @@ pub fn space(path: &Path) -> io::Result<Space> {
     })
 }
 
-/// Takes space for a new file of `length` bytes; they read as zeros.
+/// Allocates space for a new file of `length` bytes; they read as zeros.
 ///
 /// # Errors
-/// What the file system says, such as that there is no room.
+/// The file system's error, such as `ENOSPC`.
 pub fn allocate(file: &File, length: u64) -> io::Result<()> {
     let length = file_offset(length)?;
     // SAFETY: the descriptor is open for as long as `file` is borrowed; no memory is passed.
@@ -54,7 +49,7 @@ pub fn allocate(file: &File, length: u64) -> io::Result<()> {
     }
 }
 
-/// Gives a range back to the file system; it reads as zeros from then on. The file keeps its length.
+/// Deallocates a range; it reads as zeros from then on. The file keeps its length.
 pub(crate) fn punch_hole(file: &File, offset: u64, length: u64) -> io::Result<()> {
     let mode = libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE;
     let (offset, length) = (file_offset(offset)?, file_offset(length)?);
@@ -70,7 +65,7 @@ pub(crate) fn punch_hole(file: &File, offset: u64, length: u64) -> io::Result<()
     }
 }
 
-/// Writes both at `offset`, one behind the other, in one call; says how many bytes that took.
+/// Writes `first` and then `second` at `offset` in one call, and returns the number of bytes written.
 pub(crate) fn write_both_at(file: &File, first: &[u8], second: &[u8], offset: u64) -> io::Result<usize> {
     let pieces = [IoSlice::new(first), IoSlice::new(second)];
     let offset = file_offset(offset)?;
@@ -78,8 +73,8 @@ pub(crate) fn write_both_at(file: &File, first: &[u8], second: &[u8], offset: u6
     bytes_moved(|| unsafe { libc::pwritev(file.as_raw_fd(), pieces.as_ptr().cast(), 2, offset) })
 }
 
-/// Reads on at `offset` behind what `bytes` holds, until it holds `length`, for which it has room. Says how many bytes
-/// came; none at the file's end.
+/// Reads once at `offset` and appends to `bytes`, up to a total of `length`, for which it must have capacity. Returns
+/// the number of bytes read; 0 at the end of the file.
 pub(crate) fn read_at(file: &File, bytes: &mut BytesMut, length: usize, offset: u64) -> io::Result<usize> {
     let (offset, missing) = (file_offset(offset)?, length - bytes.len());
     let room = &mut bytes.spare_capacity_mut()[..missing];
@@ -90,7 +85,7 @@ pub(crate) fn read_at(file: &File, bytes: &mut BytesMut, length: usize, offset: 
     Ok(count)
 }
 
-/// What a call that moves bytes answers; made again where a signal ended it.
+/// Runs a read or write call and returns its byte count, retrying on `EINTR`.
 fn bytes_moved(mut call: impl FnMut() -> libc::ssize_t) -> io::Result<usize> {
     loop {
         if let Ok(count) = usize::try_from(call()) {
@@ -103,7 +98,7 @@ fn bytes_moved(mut call: impl FnMut() -> libc::ssize_t) -> io::Result<usize> {
     }
 }
 
-/// Asks the kernel to forget its clean pages of the file.
+/// Asks the kernel to drop the file's clean pages from the page cache.
 pub(crate) fn forget_cached(file: &File) -> io::Result<()> {
     // SAFETY: the descriptor is open for as long as `file` is borrowed; no memory is passed.
     match unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) } {

@@ -1,10 +1,11 @@
 //! The trust of a disk: the voters of its cluster, and the newest checkpoint that it has verified.
 //!
-//! `strongroom-trust.cbor` lies beside the marker and is a CBOR sequence of two items, like it: the trust as an array, and
-//! the crc32c of the first item's bytes. The policy is pinned once, from the genesis file whose digest the marker
-//! holds, and moves on only by records of replaced voters that a majority of the voters before cosigned; the checkpoint
-//! only moves to a newer one that was proved to continue it, and has moved, durably, before anything is erased under it.
-//! So a disk that was shown the ledger once cannot be shown a shorter or another one.
+//! `strongroom-trust.cbor` lies beside the marker and, like it, is a CBOR sequence of two items: the trust as an array,
+//! and the crc32c of the first item's bytes. The policy is pinned once, from the genesis file whose digest the marker
+//! holds. It changes only by a record of a replaced voter that a majority of the previous voters cosigned. The
+//! checkpoint advances only to a newer one that is proved to extend it, and is durable before anything is erased under
+//! it. So a disk that has seen the ledger refuses a shorter or forked one. A restore that two people signed is the
+//! exception to both rules ([`restore`]).
 
 use std::{
     fs::{self, File},
@@ -26,34 +27,33 @@ use crate::{
 /// Name of the file in a disk's folder.
 pub(crate) const FILE_NAME: &str = "strongroom-trust.cbor";
 const TEMPORARY_NAME: &str = "strongroom-trust.cbor.tmp";
-/// More than any trust has.
+/// Read limit, larger than any trust file.
 const TRUST_BYTES_MAX: u64 = 128 << 10;
 
-/// Whom one disk believes.
+/// The voters and the checkpoint that one disk trusts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskTrust {
     pub disk: DiskId,
     pub cluster: ClusterId,
     /// The voters of whom a majority must have cosigned.
     pub policy: Policy,
-    /// The newest checkpoint that it has verified; before the first, the empty tree.
+    /// The newest checkpoint that the disk has verified; before the first, the empty tree.
     pub newest: TreeHead,
     /// The policy that was pinned first.
     pub pinned: PolicyFingerprint,
 }
 
-/// Why a disk's trust could not be read or kept. Nothing is erased then.
+/// Why a disk's trust could not be read or written. Nothing is erased then.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TrustError {
     /// The disk has no voters pinned yet.
     #[error("disk {disk} has no voters pinned")]
     NotPinned { disk: DiskId },
-    /// The file holds no trust, or that of another disk.
+    /// The trust file is invalid, or belongs to another disk.
     #[error("{} is damaged: {why}", path.display())]
     Damaged {
-        /// The file.
+        /// The trust file.
         path: PathBuf,
-        /// What does not fit.
         why: String,
     },
     /// Another set of voters is pinned.
@@ -62,11 +62,10 @@ pub enum TrustError {
     /// The file system failed.
     #[error("could not {what} {}: {why}", path.display())]
     Io {
-        /// The file.
         path: PathBuf,
-        /// What was tried.
+        /// The operation that failed.
         what: &'static str,
-        /// What it said.
+        /// The operating system's error.
         why: String,
     },
 }
@@ -89,7 +88,7 @@ struct Stored {
 }
 
 impl DiskTrust {
-    /// The file that holds it, on the disk in `folder`.
+    /// The path of the trust file of the disk in `folder`.
     #[must_use]
     pub fn file(folder: &Path) -> PathBuf {
         folder.join(FILE_NAME)
@@ -102,7 +101,7 @@ impl DiskTrust {
         Self { disk, cluster, policy, newest: TreeHead::EMPTY, pinned }
     }
 
-    /// The trust once the disk has been shown a checkpoint, where a majority of its voters cosigned it and it continues the
+    /// The trust after a new checkpoint, which a majority of the voters must have cosigned and which must extend the
     /// newest one.
     pub(crate) fn followed(&self, proof: &CheckpointProof) -> Result<Self, PermitError> {
         let verified = self.policy.verify(&proof.note).map_err(ProofError::Policy).map_err(PermitError::NotProved)?;
@@ -110,7 +109,8 @@ impl DiskTrust {
         Ok(Self { newest: verified.head(), ..self.clone() })
     }
 
-    /// The trust once a voter was replaced, where a majority of the voters before cosigned the record of it.
+    /// The trust after a voter was replaced. A majority of the previous voters must have cosigned the record, unless it
+    /// is a restore.
     pub(crate) fn succeeded(&self, change: &VoterChangeProof) -> Result<Self, PermitError> {
         let seq = change.leaf.seq;
         let wrong = |why: String| PermitError::NoVoterChange { seq, why };
@@ -122,13 +122,14 @@ impl DiskTrust {
         if *next.fingerprint().as_bytes() != says || next.origin() != self.policy.origin() {
             return Err(wrong("it names another policy".to_owned()));
         }
-        // After a restore it is the voters to come who cosigned the record: those before are gone.
+        // After a restore the new voters cosign the record, since the previous ones are gone.
         let restored = restore::restored(&change.record, &self.policy).map_err(|why| wrong(why.english()))?;
         let by = if restored.is_some() { &next } else { &self.policy };
         let verified = change.proof.verify(&change.leaf, by).map_err(PermitError::NotProved)?;
         match restored {
             Some(plan) if self.newest.size > plan.size => {
-                // What this disk has verified is not all in the ledger any more. Two people knew how much that is, or they did not.
+                // The restore dropped records that this disk has verified. Accept that only if the two signers knew of
+                // at least as many.
                 if self.newest.size > plan.known {
                     let (newest, known) = (self.newest.size, plan.known);
                     return Err(wrong(format!(
@@ -141,7 +142,7 @@ impl DiskTrust {
         Ok(Self { policy: next, newest: verified.head(), ..self.clone() })
     }
 
-    /// Refuses a tree that does not continue the newest one: an older one, or one of a fork.
+    /// Refuses a tree that does not extend the newest verified one: an older tree, or a fork.
     pub(crate) fn check_continued(&self, head: TreeHead, consistency: &ConsistencyProof) -> Result<(), PermitError> {
         let (newest, found) = (self.newest.size, head.size);
         let continued = consistency.verify(self.newest, head);
@@ -176,7 +177,7 @@ impl DiskTrust {
     }
 }
 
-/// Reads a disk's trust; none where nothing was pinned.
+/// Reads a disk's trust; `None` if nothing was pinned.
 pub(crate) fn read(folder: &Path, disk: DiskId, cluster: ClusterId) -> Result<Option<DiskTrust>, TrustError> {
     let path = folder.join(FILE_NAME);
     let failed = |error: io::Error| TrustError::Io { path: path.clone(), what: "read", why: error.to_string() };
@@ -196,7 +197,7 @@ pub(crate) fn read(folder: &Path, disk: DiskId, cluster: ClusterId) -> Result<Op
     }
 }
 
-/// Keeps a disk's trust; durable when it returns.
+/// Writes a disk's trust; durable when it returns.
 pub(crate) fn write(folder: &Path, trust: &DiskTrust) -> Result<(), TrustError> {
     let path = folder.join(FILE_NAME);
     let replace = || -> io::Result<()> {

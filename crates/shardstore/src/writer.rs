@@ -1,13 +1,13 @@
-//! Group commit: one thread per disk writes everything that waits, syncs once, indexes, and answers.
+//! Group commit: one thread per disk writes all queued puts, syncs once, indexes them, and answers.
 //!
 //! ```text
 //!  take the queue ─ decide each ─ write records ─ fdatasync ─ (new segment: fsync the folder) ─ index rows ─ answer
 //! ```
 //!
 //! A group lies in one segment, and the next group is not written before this one is synced. So a record that is found
-//! on the disk proves that all groups before its own were synced; its header says up to where. A write that finds no
-//! space, in the segment or in the index, is cut off again and refused. Any other failure stops the disk, because after
-//! a failed sync it is unknown what is on the medium. The segment that a run appends to was created by that run.
+//! on the disk proves that all earlier groups were synced; its header says up to which offset. A write that runs out of
+//! space, in the segment or in the index, is truncated and refused. Any other failure stops the disk, because after a
+//! failed sync the contents of the medium are unknown. A process appends only to segments that it created.
 
 use std::{
     collections::HashMap,
@@ -50,12 +50,12 @@ pub(crate) struct Writer {
 struct Active {
     number: u64,
     file: Box<dyn SegmentFile>,
-    /// End of what is synced and indexed; 0: not even its name is written.
+    /// End of the synced and indexed data; 0 before the name block is written.
     end: u64,
     folder_synced: bool,
 }
 
-/// Where recovery left off and how large things may get.
+/// The position after recovery, and the size limits.
 pub(crate) struct Start {
     pub(crate) next_segment: u64,
     pub(crate) previous: Previous,
@@ -69,7 +69,7 @@ struct Outgoing {
     payload: Bytes,
 }
 
-/// A shard that will be written, and everyone who waits for it.
+/// A shard that will be written, and the callers waiting for it.
 struct Pending {
     header: ShardHeader,
     payload: Bytes,
@@ -78,18 +78,18 @@ struct Pending {
 
 struct Waiting {
     answer: oneshot::Sender<Result<(), PutError>>,
-    /// Room in the queue, given back with the answer.
+    /// Room in the queue, released with the answer.
     _room: OwnedSemaphorePermit,
 }
 
 impl Waiting {
     fn answer(self, result: Result<(), PutError>) {
-        // A caller that went away does not want to know.
+        // The caller may have stopped waiting.
         let _ = self.answer.send(result);
     }
 }
 
-/// What becomes of a put.
+/// How the writer handles a put.
 enum Decision {
     Write,
     /// The same shard is in this group already, at this position.
@@ -99,13 +99,13 @@ enum Decision {
 
 /// Why nothing was appended.
 enum AppendError {
-    /// There was no space. The written part is cut off again, and the disk goes on.
+    /// There was no space. The partial write is truncated, and the disk stays in service.
     NoSpace,
     /// The disk stopped, and why.
     Failed(String),
 }
 
-/// Tells those who wait when the thread ends, however it ends.
+/// Fails the queued jobs when the thread ends, however it ends.
 struct EndOfService(Arc<Queue>);
 
 impl Drop for EndOfService {
@@ -133,7 +133,7 @@ impl Writer {
     pub(crate) fn run(mut self) {
         let _end = EndOfService(Arc::clone(&self.queue));
         while let Some(work) = self.queue.take(self.group_bytes) {
-            // A disk that is gone has failed by this, and each job is answered so.
+            // This marks a missing disk as failed, and each job below then reports that.
             let _ = self.shared.check_present();
             match work {
                 Work::Puts(jobs) => self.put_group(jobs),
@@ -189,7 +189,7 @@ impl Writer {
         }
     }
 
-    /// The answer, if what is stored already decides it.
+    /// The result of a put if the stored data already decides it; `None` if the shard must be written.
     fn compare_with_stored(&self, header: &ShardHeader) -> Result<Option<Result<(), PutError>>, IndexError> {
         let address = header.address;
         if self.shared.index.is_erased(&address)? {
@@ -199,8 +199,8 @@ impl Writer {
         if (location.payload_bytes, location.payload_crc32c) != (header.payload_bytes, header.payload_crc32c) {
             return Ok(Some(Err(PutError::Conflict { address })));
         }
-        // "Stored already" is only said of what the medium still holds; a bad copy is written anew, which is how
-        // repair mends a shard in place.
+        // Report "already stored" only after reading the shard from the medium. A bad copy is written again, which is
+        // how repair fixes a shard on the same disk.
         Ok(match self.shared.read_at(&address, &location, Source::Medium) {
             Ok(stored) if stored.header() == header => Some(Ok(())),
             Ok(_) => Some(Err(PutError::Conflict { address })),
@@ -215,7 +215,7 @@ impl Writer {
         })
     }
 
-    /// Keeps what fits above the reserve.
+    /// Refuses the puts that do not fit above the reserve, and returns the rest.
     fn refuse_without_room(&self, group: Vec<Pending>) -> Vec<Pending> {
         if group.is_empty() {
             return group;
@@ -292,8 +292,8 @@ impl Writer {
         }
     }
 
-    /// Writes the tombstones of what is not remembered yet. The bytes go later, outside this thread: from here on no
-    /// put of what the scopes cover is taken.
+    /// Writes tombstones for the scopes that have none yet; from then on puts in those scopes are refused. The payloads
+    /// are erased later, outside this thread.
     fn erase(&mut self, job: EraseJob) {
         let result = self.write_tombstones(&job.scopes);
         let _ = job.answer.send(result);
@@ -352,7 +352,7 @@ impl Writer {
                 .map_err(|error| failed(&self.shared, "sync the segments folder", &error))?;
             active.folder_synced = true;
         }
-        // A file that has lost its name is synced without an error, and is gone when it is closed.
+        // An unlinked file syncs without an error and is lost when it is closed, so check that it still exists.
         self.shared.check_present().map_err(AppendError::Failed)?;
         fs::metadata(self.shared.segments.path(number))
             .map_err(|error| failed(&self.shared, "find the segment that was written", &error))?;
@@ -374,7 +374,7 @@ impl Writer {
         match self.shared.index.commit(change) {
             Ok(()) => {}
             // Another program filled the file system, the reserve included. The group is durable, but it is not in the
-            // index and was not acknowledged. So it is cut off again, and the disk goes on when there is space.
+            // index and was not acknowledged. So it is truncated, and the disk resumes when there is space.
             Err(IndexError::NoSpace { .. }) => return Err(self.cut_off(active)),
             Err(error) => return Err(AppendError::Failed(self.shared.fail(error.to_string()))),
         }
@@ -383,7 +383,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Takes back what was appended to the active segment and is not counted yet, for want of space.
+    /// Truncates the active segment to its last indexed group, after a write ran out of space.
     fn cut_off(&self, active: &Active) -> AppendError {
         match active.file.truncate(active.end) {
             Ok(()) => AppendError::NoSpace,
@@ -391,7 +391,7 @@ impl Writer {
         }
     }
 
-    /// Writes records at the end of the active segment, its name first if it is new. Answers the new end.
+    /// Writes records at the end of the active segment, after the name block if it is new. Returns the new end.
     fn write(&mut self, active: &Active, records: &[Outgoing]) -> io::Result<u64> {
         let (disk, segment, file) = (self.shared.disk, active.number, &*active.file);
         self.staging.start(active.end);
@@ -460,7 +460,7 @@ fn failed(shared: &Shared, what: &str, error: &io::Error) -> AppendError {
     AppendError::Failed(shared.fail(format!("could not {what}: {error}")))
 }
 
-/// Whether a write found no space. Not for syncs: after a failed sync it is unknown what is on the medium.
+/// Whether a write ran out of space. Not for syncs: after a failed sync the contents of the medium are unknown.
 fn is_no_space(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(libc::ENOSPC | libc::EDQUOT))
 }

@@ -17,7 +17,7 @@ async fn a_failed_sync_stops_the_disk_for_writes_and_reads_go_on() {
         assert!(poll_once(put).is_pending());
     }
     files.wait_for_held_sync();
-    // Even a disk that is full must be taken for failed once it says so in a sync.
+    // `ENOSPC` from a sync must fail the disk, not just mark it as full.
     files.set(|plan| {
         plan.fail_sync = Some(libc::ENOSPC);
         plan.hold_syncs = false;
@@ -27,7 +27,7 @@ async fn a_failed_sync_stops_the_disk_for_writes_and_reads_go_on() {
         assert!(matches!(error, PutError::DiskFailed { disk: DISK, .. }), "{error}");
     }
     assert!(is_failed(&disk));
-    // It stays failed although syncs would succeed again, because it is unknown what was lost.
+    // The disk stays failed although syncs would succeed again, because the lost data is unknown.
     files.set(|plan| plan.fail_sync = None);
     assert!(matches!(disk.put(shard(5, 8000)).await, Err(PutError::DiskFailed { .. })));
     assert!(matches!(
@@ -103,7 +103,7 @@ async fn a_failed_write_stops_the_disk() {
     for (create, write, truncate) in [
         (Some(libc::EIO), None, None),
         (None, Some(libc::EIO), None),
-        // No space, and what was written cannot be cut off again.
+        // No space, and the partial write cannot be truncated.
         (None, Some(libc::ENOSPC), Some(libc::EIO)),
     ] {
         let lab = Lab::new();
@@ -177,10 +177,10 @@ async fn a_full_disk_refuses_puts_keeps_its_reserve_and_recovers() {
     drop(disk);
 
     let disk = lab.open();
-    // Now the file system is asked, which may count a block of its own for a file that lies in many pieces.
+    // After a reopen the usage comes from the file system, which may add a block of its own for a fragmented file.
     assert!([4096, 8192].contains(&(disk.stat().used_bytes - stat.used_bytes)), "{:?}", disk.stat());
     assert!(matches!(disk.put(shard(9, 44_000)).await, Err(PutError::DiskFull { .. })));
-    // The reserve is there for this.
+    // The reserve leaves room for the tombstone.
     disk.erase(&permit(&[EraseScope::Item(shards[0].address.item)])).await.expect("erases");
     disk.put(shard(9, 44_000)).await.expect("stored");
     assert_eq!(disk.stat().state, DiskState::InService);

@@ -94,7 +94,7 @@ impl Lab {
 
     /// The disk as it would be found had the process been killed now, in a folder of its own.
     ///
-    /// RocksDB tidies up behind its back: a copy during which files came or went is no picture of one moment.
+    /// RocksDB changes files in the background, so copy again until no file changed its name or length meanwhile.
     fn copy(&self) -> Self {
         let with_length = |path: PathBuf| (fs::metadata(&path).map(|file| file.len()).ok(), path);
         let look = || names(&self.path()).into_iter().map(with_length).collect::<Vec<_>>();
@@ -113,7 +113,8 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
-        // A dropped disk closes its index on its own thread. Files that it makes meanwhile would keep the folder from going.
+        // A dropped disk closes its index on its own thread. Files that it creates meanwhile would make the folder's
+        // removal fail.
         let _ = fs::rename(self.path(), self.folder.path().join("ended"));
     }
 }
@@ -152,7 +153,7 @@ fn patch(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
     fs::write(path, bytes).expect("writes");
 }
 
-/// The shard of item `n`, with `size` bytes that are all its own.
+/// The shard of item `n`, with `size` bytes that depend on `n`.
 fn shard(n: u8, size: usize) -> PutShard {
     let bytes: Vec<u8> =
         (0..size).map(|i| u8::try_from((i * 7 + i / 251 + usize::from(n) * 13) % 256).expect("small")).collect();
@@ -228,7 +229,7 @@ struct Plan {
 #[derive(Default)]
 struct PlanState {
     fail_create: Option<i32>,
-    /// The next write stores the first half of its bytes and then fails.
+    /// Each write stores about half of its bytes and then fails with this error number.
     fail_write: Option<i32>,
     fail_sync: Option<i32>,
     fail_truncate: Option<i32>,

@@ -1,4 +1,4 @@
-//! Random histories against a map: what a store answers, a map with a list of erased scopes answers too.
+//! Model test: random histories must get the same answers from a disk as from a map with a list of erased scopes.
 
 use std::collections::HashMap;
 

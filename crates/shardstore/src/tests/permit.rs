@@ -1,4 +1,4 @@
-//! Permits: what a disk erases against, and everything that it refuses.
+//! Permits: the proofs that let a disk erase, and everything that it refuses.
 
 use strongroom_custody::{Fact, disposal::erasure::NoPermit, item::tombstone::PermitKind};
 use strongroom_ledger::{ConsistencyProof, TreeHead, VerifyError};
@@ -11,7 +11,7 @@ fn list(items: &[u8]) -> EraseList {
     EraseList::new(items.iter().map(|n| EraseTarget::Item(address(*n, 0).item))).expect("a list")
 }
 
-/// A disk that believes the ledger's voters and holds shards of items 1 to 3.
+/// A disk that trusts the ledger's voters and holds shards of items 1 to 3.
 async fn pinned(lab: &Lab) -> Disk {
     let disk = lab.open();
     disk.pin(&voters::policy()).expect("pins");
@@ -54,7 +54,7 @@ async fn a_committed_disposal_is_erased_and_nothing_else() {
     assert_holds(&disk, &[shard(2, 8000)]).await;
 }
 
-/// Asks with a proof that somebody spoilt, and sees the disk as it was.
+/// Submits a tampered proof, and checks that the disk refuses it and is unchanged.
 async fn refused(why: &str, spoil: impl FnOnce(&mut Ledger, PermitProof) -> PermitProof) -> PermitError {
     let lab = Lab::new();
     let disk = pinned(&lab).await;
@@ -98,7 +98,8 @@ async fn a_record_that_permits_nothing_is_refused() {
     assert!(matches!(error, PermitError::Record(NoPermit::OtherAct("disposal.approve"))), "{error:?}");
 }
 
-/// A disk takes a permit only for what it was ordered as, and a removal's only with what its receiver signed.
+/// A disk accepts a permit only for the kind that was ordered, and a removal's permit only with its receiver's
+/// signature.
 #[tokio::test]
 async fn b10_a_permit_of_another_kind_than_the_order_is_refused() {
     for ordered in [PermitKind::Removal, PermitKind::Debris] {
@@ -157,7 +158,7 @@ async fn b10_a_removal_is_erased_only_for_exactly_what_its_receiver_signed() {
         assert!(matches!(error, PermitError::Record(NoPermit::NotSigned)), "{why}: {error:?}");
     }
 
-    // The good one erases what it names, and shown again it does nothing.
+    // The valid permit erases its items, and does nothing when it is used again.
     let lab = Lab::new();
     let disk = pinned(&lab).await;
     let mut ledger = Ledger::new();
@@ -171,7 +172,7 @@ async fn b10_a_removal_is_erased_only_for_exactly_what_its_receiver_signed() {
     assert_holds(&disk, &[shard(3, 8000)]).await;
 }
 
-/// A record that releases places which slots left.
+/// A record that releases the old places of moved slots.
 fn released(ledger: &Ledger, list: &EraseList) -> strongroom_custody::Record {
     strongroom_custody::Record { act: strongroom_profile::act::Act::SlotRelease, ..ledger.executed(list) }
 }
@@ -188,7 +189,7 @@ async fn a_place_that_a_slot_left_is_erased_on_its_disk_alone_and_by_no_other_pe
         let seq = ledger.append(released(ledger, &list).to_bytes());
         ledger.permit(seq, &list, TreeHead::EMPTY)
     };
-    // The same slot on another disk is where it lives now.
+    // A release of the same slot on another disk erases nothing here.
     let elsewhere = disk.admit(&order(&mut ledger, place(DiskId::new([0x77; 16])))).expect("verifies");
     assert_eq!((elsewhere.scopes(), disk.erase(&elsewhere).await.expect("nothing to do").shards), (&[][..], 0));
     assert_holds(&disk, &[shard(1, 8000), shard(2, 8000), shard(3, 8000)]).await;
@@ -200,7 +201,7 @@ async fn a_place_that_a_slot_left_is_erased_on_its_disk_alone_and_by_no_other_pe
     assert!(disk.erase(&here).await.expect("erases").shards > 0);
     assert!(matches!(disk.put(shard(1, 8000)).await, Err(PutError::Erased { .. })));
 
-    // A disposal names no place, and a release no item.
+    // A disposal cannot name a slot, and a release cannot name an item.
     let error = refused("an item as a release", |ledger, _| order(ledger, EraseTarget::Item(address(1, 0).item))).await;
     assert!(matches!(error, PermitError::OtherList { .. }), "{error:?}");
     let error = refused("a place as a disposal", |ledger, _| {
@@ -214,7 +215,7 @@ async fn a_place_that_a_slot_left_is_erased_on_its_disk_alone_and_by_no_other_pe
 
 #[tokio::test]
 async fn a_record_that_is_not_the_committed_one_is_refused() {
-    // A node's root user writes the record that it wishes for and has a real proof of another.
+    // A node's root user forges a record and pairs it with the real proof of another.
     let error = refused("a record of one's own", |ledger, good| {
         let wished = list(&[1, 2, 3]);
         PermitProof { record: ledger.executed(&wished).to_bytes(), list: wished, ..good }
@@ -240,7 +241,7 @@ async fn a_checkpoint_without_a_majority_of_the_pinned_voters_is_refused() {
         };
         assert_eq!((found, needed), (count, 2));
     }
-    // A forger who makes up voters makes up a ledger, too.
+    // A forged ledger, cosigned by forged voters.
     let error = refused("voters of one's own", |ledger, good| {
         let mut forged = Ledger::with_seeds(ledger.cluster, 100);
         let seq = forged.append(good.record);
@@ -318,7 +319,7 @@ async fn a_checkpoint_that_does_not_continue_what_the_disk_verified_is_refused()
     // An older checkpoint, as a restored directory would show it.
     let error = disk.admit(&old).expect_err("is older");
     assert!(matches!(error, PermitError::NotContinued { newest, found, .. } if newest == found + 1), "{error:?}");
-    // A fork that a majority of liars cosigned: longer, and of another past.
+    // A longer fork with a different history, cosigned by a malicious majority.
     let mut fork = Ledger::new();
     for _ in 0..5 {
         fork.append(b"another past".to_vec());
@@ -383,7 +384,7 @@ async fn a_disk_without_pinned_voters_erases_nothing_and_keeps_those_that_it_has
     disk.shutdown().await;
     drop(disk);
 
-    // A damaged trust is believed no more, and not replaced by a new one either.
+    // A damaged trust file is neither trusted nor replaced.
     patch(&lab.path().join("strongroom-trust.cbor"), |bytes| bytes[40] ^= 1);
     let disk = lab.open();
     assert!(matches!(disk.pin(&ledger.policy()), Err(TrustError::Damaged { .. })));

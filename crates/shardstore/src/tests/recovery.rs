@@ -8,7 +8,7 @@ use crate::{
     segment::Segments,
 };
 
-/// What an index holds, read while no disk is open.
+/// The rows of the index, read while the disk is closed.
 fn rows(lab: &Lab) -> Vec<Row> {
     match Index::open(&lab.path().join("index"), DISK).expect("opens") {
         Opened::Ready(index) => index.rows(),
@@ -84,7 +84,7 @@ async fn an_index_that_cannot_be_read_or_is_of_another_disk_is_rebuilt() {
     assert_holds(&disk, &[shard(1, 100), shard(2, 100)]).await;
     close(disk).await;
 
-    // Half built: the marker is written last.
+    // Half built: the index is marked complete last.
     lab.lose_index();
     drop(Index::create(&lab.path().join("index"), DISK).expect("creates"));
     let disk = lab.open();
@@ -102,7 +102,7 @@ async fn what_a_killed_process_had_acknowledged_is_there() {
     let found = killed.open();
     assert_eq!(found.recovery().rebuilt, None);
     assert_holds(&found, &shards).await;
-    // It goes on in a segment of its own and never in an old tail.
+    // New puts go to a new segment, never to an old tail.
     let segments = fs::read_dir(killed.path().join("segments")).expect("lists").count();
     let tail = fs::read(killed.segment(segments.try_into().expect("few"))).expect("reads");
     put_all(&found, &[shard(10, 9000)]).await;
@@ -118,7 +118,7 @@ async fn an_index_that_is_behind_the_segments_catches_up() {
     close(disk).await;
     let disk = lab.open();
     put_all(&disk, &[shard(3, 20_000)]).await;
-    // As RocksDB comes back when the machine went down with its last writes unsynced.
+    // The index as RocksDB recovers it after a power cut, without its last writes.
     let behind = lab.copy();
     put_all(&disk, &(4..=12).map(|n| shard(n, 20_000)).collect::<Vec<_>>()).await;
     disk.erase(&permit(&[EraseScope::Item(address(2, 0).item)])).await.expect("erases");
@@ -135,7 +135,8 @@ async fn an_index_that_is_behind_the_segments_catches_up() {
     assert_eq!(rows(&lab), whole);
 }
 
-/// Where the records of a write-ahead log of RocksDB begin: checksum, length and kind, in blocks of 32 KiB.
+/// The offsets of the records in a RocksDB write-ahead log. Each begins with checksum, length and kind, in blocks of 32
+/// KiB.
 fn records_of_log(log: &[u8]) -> Vec<usize> {
     let (mut found, mut at) = (Vec::new(), 0);
     while let Some([_, _, _, _, low, high, kind]) = log.get(at..at + 7) {
@@ -156,7 +157,7 @@ fn a_power_cut_leaves_no_hole_in_the_index_whatever_pages_got_to_the_disk() {
     let lab = Lab::new();
     let index = Index::create(&lab.path().join("index"), DISK).expect("creates");
     index.complete(DISK).expect("writes");
-    // So many groups that some end where a block of a log does.
+    // Enough groups that some end exactly at a block boundary of a write-ahead log.
     for n in 0..8000 {
         let (offset, payload_bytes, payload_crc32c) = (n * 4096, 1, 1);
         let shards = vec![(address(1, n), Location { segment: 1, offset, payload_bytes, payload_crc32c })];
@@ -171,7 +172,7 @@ fn a_power_cut_leaves_no_hole_in_the_index_whatever_pages_got_to_the_disk() {
         let path = entry.expect("lists").path();
         if path.extension().is_some_and(|end| end == "log") {
             patch(&path, |bytes| {
-                // The end of a block, from a record on, where the next block begins with a whole one.
+                // Zero the last records of a block whose next block begins with a new record.
                 let records = records_of_log(bytes);
                 let next = (2..records.len())
                     .find(|n| records[*n].is_multiple_of(32_768) && matches!(bytes[records[*n] + 6], 1 | 2));
@@ -196,7 +197,7 @@ async fn an_index_that_was_being_built_is_built_further() {
     close(disk).await;
     let whole = rows(&lab);
 
-    // A process that had only come to the end of the second segment.
+    // Simulate a rebuild that was interrupted after the second segment.
     lab.lose_index();
     let later: Vec<_> = (3..).map(|number| lab.segment(number)).take_while(|path| path.exists()).collect();
     let aside = |path: &Path| lab.folder.path().join(path.file_name().expect("a name"));
@@ -241,11 +242,11 @@ async fn a_torn_last_record_is_discarded_and_earlier_ones_survive() {
             assert!(report.torn_bytes <= whole && (whole == 0 || report.torn_bytes > 0), "cut at {cut}: {report:?}");
             assert_holds(&disk, &shards[..2]).await;
             assert!(matches!(disk.get(&shards[2].address).await, Err(GetError::NotFound { .. })), "cut at {cut}");
-            // The sender, which had no answer, comes again.
+            // The sender got no answer, and retries.
             disk.put(shards[2].clone()).await.expect("stored");
             assert_holds(&disk, &shards).await;
             close(disk).await;
-            // And once its segment was left, the debris is no damage whatever happens to the index.
+            // Once the segment is closed, the torn record does not count as damage, even if the index is lost.
             torn.lose_index();
             let disk = torn.open();
             assert_eq!(disk.recovery().damaged, [], "cut at {cut}");
@@ -318,7 +319,7 @@ async fn a_flipped_byte_is_found_by_every_read_and_neighbours_are_not_affected()
         assert_holds(&disk, &[shards[0].clone(), shards[2].clone()]).await;
         let error = disk.get(&shards[1].address).await.expect_err("never wrong bytes");
         if at >= payload_at {
-            // Its header is good, so it is known to be there and to be bad.
+            // The header is intact, so the shard is indexed and reads as corrupt.
             assert!(matches!(corruption(error), Corruption::PayloadChecksum { .. }), "at {at}");
             assert_eq!(disk.recovery().damaged, []);
         } else {
@@ -430,7 +431,7 @@ async fn a_segment_that_was_cut_off_or_lost_is_reported_and_the_rest_is_read() {
     let what = corruption(disk.get(&shards[4].address).await.expect_err("lost"));
     assert_eq!(what, Corruption::SegmentMissing { segment: 2 });
     assert_holds(&disk, &shards[..3]).await;
-    // What repair brings goes to a new segment: a number is never used twice.
+    // The repaired shard goes to a new segment: a segment number is never reused.
     disk.put(shards[4].clone()).await.expect("stored");
     assert_holds(&disk, &shards[4..5]).await;
     assert!(!lost.segment(2).exists());
@@ -462,14 +463,14 @@ async fn an_empty_segment_of_a_crash_is_left_alone() {
     let disk = lab.open();
     put_all(&disk, &[shard(1, 100), shard(2, 100)]).await;
     close(disk).await;
-    // Created, and the machine went down before its first group was written.
+    // A segment that was created just before a crash, and never written.
     fs::write(lab.segment(2), "").expect("writes");
     let disk = lab.open();
     put_all(&disk, &[shard(3, 100)]).await;
     close(disk).await;
     assert_eq!(fs::metadata(lab.segment(2)).expect("is there").len(), 0);
     assert!(lab.segment(3).exists());
-    // The third names the first, so damage there is known as such without the index.
+    // The third segment's name block covers the first, so damage there is detected without the index.
     lab.lose_index();
     patch(&lab.segment(1), |bytes| bytes[offset_of(1, 100) + 20] ^= 1);
     let disk = lab.open();

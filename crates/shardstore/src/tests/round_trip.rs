@@ -74,7 +74,7 @@ async fn bytes_that_were_altered_with_their_checksums_are_corrupt_and_written_an
     let disk = lab.open();
     let (right, forged) = (shard(1, 5000), PutShard { address: address(1, 0), ..shard(2, 5000) });
     disk.put(right.clone()).await.expect("stored");
-    // Another disk's record of the same place, down to the last checksum.
+    // The record at the same location of a twin disk, so that all its checksums are valid.
     let other = Lab::new();
     let twin = other.open();
     twin.put(forged).await.expect("stored");
@@ -146,8 +146,8 @@ async fn puts_wait_outside_when_the_queue_is_full() {
     let mut first = Box::pin(disk.put(shard(1, PAYLOAD_BYTES_MAX)));
     assert!(poll_once(&mut first).is_pending());
     files.wait_for_held_sync();
-    // The first fills the least queue that there is. What waits outside and is given up was never taken; had it been
-    // in the queue, it would be written all the same.
+    // The first put fills the smallest possible queue. The second is cancelled while it waits for room, so it is never
+    // written; had it been queued, it would have been.
     let mut outside = Box::pin(disk.put(shard(2, 100)));
     assert!(poll_once(&mut outside).is_pending());
     drop(outside);

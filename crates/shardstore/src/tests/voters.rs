@@ -1,4 +1,4 @@
-//! A ledger with its voters, so that permits can be made well and badly.
+//! A test ledger with its voters, for making valid and invalid permits.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ pub(crate) fn policy() -> Policy {
 }
 
 impl Ledger {
-    /// That of the cluster that the disks of these tests are of.
+    /// The ledger of the cluster that the test disks belong to.
     pub(crate) fn new() -> Self {
         Self::with_seeds(MARKER.cluster, 1)
     }
@@ -137,7 +137,7 @@ impl Ledger {
         CheckpointProof { note: self.checkpoint(count).to_bytes(), consistency }
     }
 
-    /// What proves record `seq` under the newest checkpoint to a disk that has verified `newest`.
+    /// The permit for record `seq` under the newest checkpoint, for a disk that has verified `newest`.
     pub(crate) fn permit(&self, seq: RecordSeq, list: &EraseList, newest: TreeHead) -> PermitProof {
         self.permit_of(seq, list, newest, 2)
     }
