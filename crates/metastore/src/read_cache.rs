@@ -13,11 +13,11 @@ const PLACE_BYTES: usize = 128;
 /// A cache over rows that must not change while it lives. To write, put an overlay on top.
 pub(crate) struct ReadCache<'a> {
     base: &'a dyn Rows,
-    known: RefCell<Known>,
+    known: RefCell<CachedReads>,
 }
 
 #[derive(Default)]
-struct Known {
+struct CachedReads {
     rows: HashMap<(u8, Vec<u8>), Option<Vec<u8>>>,
     scans: HashMap<Scan, Vec<StoredRow>>,
     bytes: usize,
@@ -31,7 +31,7 @@ impl<'a> ReadCache<'a> {
     }
 }
 
-impl Known {
+impl CachedReads {
     fn has_room_for(&mut self, bytes: usize) -> bool {
         self.bytes = self.bytes.saturating_add(PLACE_BYTES + bytes);
         self.bytes <= BYTES_MAX
