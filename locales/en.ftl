@@ -3335,3 +3335,5 @@ hint-install-tracker = have the package python3-opencv installed on the console'
 doctor-decoders-confined = ffmpeg runs with no files and no port but its own
 doctor-decoders-can-connect = this kernel cannot limit the ports of ffmpeg while it converts for a viewer; Linux 6.7 can. Let a firewall limit where this machine connects
 doctor-decoders-can-read = this kernel has no Landlock, so ffmpeg can read and write this user's files. Use Linux 5.13 or later, with landlock among its security modules
+derivation-was-withdrawn = the very same file was withdrawn by record { $record }
+hint-change-derived-item = correct what was wrong with it, and make it again

@@ -3311,3 +3311,5 @@ hint-install-tracker = 请系统管理员在控制台所在的机器上安装 `p
 doctor-decoders-confined = `ffmpeg` 受限运行，只能使用它自己的文件和端口
 doctor-decoders-can-connect = 本机内核无法限制 `ffmpeg` 在转换播放时连接的端口（Linux 6.7 起支持）。请用防火墙限制本机的对外连接
 doctor-decoders-can-read = 本机内核没有 Landlock，`ffmpeg` 可以读写本用户的文件。请使用 Linux 5.13 或更高版本，并启用 `landlock` 安全模块
+derivation-was-withdrawn = 完全相同的文件已经作废（存证条目 { $record }）
+hint-change-derived-item = 请改正其中的问题后重新制作

@@ -25,7 +25,7 @@ use crate::{
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
     field::station::{STATIONS, StationRow},
-    item::{ITEMS, bytes, tombstone},
+    item::{ITEMS, tombstone},
     keeping::{
         standing::{self, Limit, Standing},
         withdrawal,
@@ -206,7 +206,7 @@ fn put(
         };
         let mut due = due(holder, copy, standing);
         if holder.is_console && due.is_none() {
-            due = withdrawn_since(rows, blake3, copy.seq)?.map(Order::Discard);
+            due = withdrawal::of_bytes(rows, blake3)?.filter(|record| *record >= copy.seq).map(Order::Discard);
         }
         if let Some(Order::Erase(order)) = due
             && !copy.executions.contains(&order)
@@ -259,15 +259,6 @@ fn due(holder: &HolderRow, copy: &CopyRow, standing: Option<(Standing, ItemId)>)
         Standing::Stored(Limit::Secret(_)) => Some(Order::Withhold),
         Standing::Stored(Limit::None | Limit::Restricted) => unsent,
     })
-}
-
-/// The record that has withdrawn an item with these bytes, if it is no older than `since`.
-fn withdrawn_since(rows: &dyn Rows, blake3: ItemDigest, since: RecordSeq) -> Result<Option<RecordSeq>, RowError> {
-    let mut latest = None;
-    for item in bytes::items_with(rows, blake3)? {
-        latest = latest.max(withdrawal::record_of(rows, item)?);
-    }
-    Ok(latest.filter(|record| *record >= since))
 }
 
 const fn prevailing(given: Option<Order>, due: Option<Order>) -> Option<Order> {

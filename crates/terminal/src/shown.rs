@@ -143,6 +143,8 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
     });
     let recovered =
         (item.recovered_record_seq > 0).then(|| msg!("item-was-recovered", record = item.recovered_record_seq));
+    let withdrawn = (item.withdrawn_record_seq > 0)
+        .then(|| msg!("item-withdrawn", item = hex::encode(&item.item_id), record = item.withdrawn_record_seq));
     let length_ms = Some(item.recorded_end_unix_ms.saturating_sub(item.recorded_start_unix_ms)).filter(|ms| *ms > 0);
     let is_unknown = length_ms.is_none() && ["video", "audio"].contains(&item.media_type.as_str());
     let clock =
@@ -165,7 +167,7 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
         item["recorded_end"].take();
     }
     globals.output().show(&json, |page| {
-        loss.or(recovered).into_iter().for_each(|note| page.tell(note));
+        loss.or(recovered).into_iter().chain(withdrawn).for_each(|note| page.tell(note));
         page.thing(&item, &facts);
         prompts(page, &item);
     })

@@ -227,6 +227,11 @@ impl Grant {
         let done = Box::pin(client.ingest_file(&file, &about, &options, &verify, progress)).await;
         bar.finish_and_clear();
         let done = done?;
+        // The same work gives the same bytes, and those are the same item.
+        if let record @ 1.. = item(client, done.item.into()).await?.withdrawn_record_seq {
+            let message = msg!("derivation-was-withdrawn", record);
+            return Err(Failure::failed(message).hint(msg!("hint-change-derived-item")));
+        }
         (json["item"], json["size_bytes"]) = (done.item.to_string().into(), done.size_bytes.into());
         Ok(json)
     }

@@ -11,7 +11,7 @@ use crate::{
         derived::{self, DERIVED_ITEMS},
         sealed,
     },
-    keeping::paper,
+    keeping::{paper, withdrawal},
     registers::access::PrincipalRow,
     request,
 };
@@ -68,6 +68,10 @@ pub(super) fn note_seal(rows: &mut dyn Rows, maker: &PrincipalRow, id: ItemId, i
     if sealed(&*rows, from)?.original == item.original {
         let message = msg!("derivation-same-as-original", original = from);
         return Err(Refusal::new(Reason::InvalidArgument, "G1", message, msg!("hint-name-derived-file")).into());
+    }
+    if let Some(record) = withdrawal::of_bytes(&*rows, item.original.blake3)? {
+        let (message, remedy) = (msg!("derivation-was-withdrawn", record), msg!("hint-change-derived-item"));
+        return Err(Refusal::new(Reason::Restricted, "G8", message, remedy).into());
     }
     DERIVED_ITEMS.write(rows, &(from, id), &id);
     paper::about_items(rows, id, &[from]);

@@ -6,12 +6,13 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, msg,
+    ItemDigest, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, msg,
     rows::{RowError, Rows},
 };
 
 use crate::{
     base::{check::check_given, record::Fact, step::Stop},
+    item::{ITEMS, bytes},
     keeping::{self, KEEPING},
     registers::{access, decision::Decision},
 };
@@ -55,13 +56,23 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawItem) -> R
     Ok(seq)
 }
 
-/// The record that has withdrawn an item.
-pub(crate) fn record_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
-    Ok(keeping::read(rows, item)?.withdrawal.map(|withdrawal| withdrawal.seq))
+/// The record that has withdrawn a derived item, or another with the same bytes. No withdrawal reaches an original.
+pub fn record_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
+    let derived = ITEMS.read(rows, &item)?.filter(|row| row.description.derived.is_some());
+    derived.map_or(Ok(None), |row| Ok(of_bytes(rows, row.original.blake3)?.or(own(rows, item)?)))
+}
+
+/// The latest record that has withdrawn an item with these bytes.
+pub(crate) fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Option<RecordSeq>, RowError> {
+    bytes::items_with(rows, blake3)?.into_iter().try_fold(None, |latest, item| Ok(own(rows, item)?.max(latest)))
 }
 
 pub(crate) fn refuse(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
     let Some(record) = record_of(rows, item)? else { return Ok(()) };
     let (message, remedy) = (msg!("item-withdrawn", item, record), msg!("hint-request-without-withdrawn"));
-    Err(Refusal::new(Reason::Restricted, "G1", message, remedy).into())
+    Err(Refusal::new(Reason::Restricted, "G8", message, remedy).into())
+}
+
+fn own(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
+    Ok(keeping::read(rows, item)?.withdrawal.map(|withdrawal| withdrawal.seq))
 }

@@ -112,6 +112,12 @@ fn g1_what_its_maker_withdraws_is_kept_and_no_request_hands_it_out() {
     let row = request::read(&cluster.rows, running).expect("reads");
     reading::check(&cluster.rows, Way::Grant(&row), item(8)).expect("it is read");
 
+    let twin = |number, name: &str| {
+        let mut seal = SealOriginal { end: small(8, "U2").end, ..made(number, Method::Masked) };
+        seal.open.description.labels.insert("party".to_owned(), name.to_owned());
+        Command::from(seal)
+    };
+    cluster.done("recorder", twin(9, "甲"));
     cluster.refused("legal", withdraw(3), Reason::InvalidArgument);
     cluster.refused("custodian", withdraw(8), Reason::RoleNotAllowed);
     cluster.done("archivist", withdraw(8));
@@ -122,8 +128,11 @@ fn g1_what_its_maker_withdraws_is_kept_and_no_request_hands_it_out() {
     reading::check(&cluster.rows, Way::Standing, item(8)).expect("the office can still see what went wrong");
     cluster.refused("archivist", hand_out(3, granted), Reason::Restricted);
     cluster.refused("legal", request::ApproveRequest { request: pending }.into(), Reason::Restricted);
-    cluster.refused("legal", submit(RequestAct::Publish, &[8], &FORM[..1]).into(), Reason::Restricted);
-    assert_eq!(derived::made_of(&cluster.rows, item(3)).expect("reads"), [7, 8].map(item));
+    for same_bytes in [8, 9] {
+        cluster.refused("legal", submit(RequestAct::Publish, &[same_bytes], &FORM[..1]).into(), Reason::Restricted);
+    }
+    cluster.refused("recorder", twin(10, "乙"), Reason::Restricted);
+    assert_eq!(derived::made_of(&cluster.rows, item(3)).expect("reads"), [7, 8, 9].map(item));
 }
 
 #[test]

@@ -23,7 +23,7 @@ use strongroom_custody::{
         retention::{self, KeepReason, Keeper, Keepers},
         shared::{self, ACTIVITY_ITEMS},
         transfer::{reaches_item, within_item},
-        withdrawal::WithdrawItem,
+        withdrawal::{self, WithdrawItem},
     },
     registers::equipment::DEVICES,
 };
@@ -453,7 +453,7 @@ pub(super) fn item_message(
         derivation_method: text(about.derived.as_ref().map(|derived| derived.method.name())),
         derivation_tool: text(about.derived.as_ref().filter(|_| !hides).map(|derived| &derived.tool)),
         derived_item_ids: Vec::new(),
-        withdrawn_record_seq: said.withdrawal.map_or(0, |withdrawal| withdrawal.seq.0),
+        withdrawn_record_seq: withdrawal::record_of(look.rows, id)?.map_or(0, |seq| seq.0),
         media_type: text(about.media_type.map(MediaType::name)),
         device_scheme: text(about.device_proof.as_ref().map(|proof| &proof.scheme)),
         device_proof: about.device_proof.as_ref().map_or_else(Bytes::new, |proof| Bytes::copy_from_slice(&proof.value)),

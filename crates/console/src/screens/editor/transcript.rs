@@ -24,6 +24,7 @@ pub(super) async fn write(v: &Visit) -> Answer {
     let (mut lines, mut is_by_machine) = (v.get("lines").to_owned(), v.has("machine"));
     let mut drafts = v.items(&item.derived_item_ids).await;
     drafts.retain(|one| one.derivation_method == Method::Transcript.name() && one.derivation_tool != BY_PERSON);
+    drafts.retain(|one| one.withdrawn_record_seq == 0);
     let probed = probed(v, &copy).await?;
     let work = async || {
         if let Some(draft) = drafts.iter().find(|one| hex::encode(&one.item_id) == v.get("load")) {
