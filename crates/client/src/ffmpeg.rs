@@ -83,7 +83,6 @@ struct Plan<'a> {
     /// The tracks that go into it.
     pictures: Vec<&'a Track>,
     sounds: Vec<(&'a Track, &'a Heard)>,
-    fills_pauses: bool,
     /// What it leaves out or changes.
     notes: Vec<Message>,
 }
@@ -99,6 +98,14 @@ impl<'a> Film<'a> {
             return Err(Failure::failed(message).hint(msg!("hint-import-derived-file")));
         }
         Ok(Self { path, item, streams, heard: OnceCell::new(), version })
+    }
+
+    /// The second at which its last picture or sound begins, whatever its header says.
+    pub async fn last_second(&self) -> Result<f64, Failure> {
+        let plan = self.plan(Method::Masked).await?;
+        let pictures = plan.pictures.iter().map(|track| self.streams.positions_of(track));
+        let all = pictures.chain(plan.sounds.iter().map(|(_, heard)| heard.positions.as_slice()));
+        Ok(all.filter_map(|positions| positions.last().copied()).max().unwrap_or_default().seconds())
     }
 
     /// Refuses a position that is ambiguous or after the end: ffmpeg would give other pictures than the item is said to show.
@@ -223,7 +230,6 @@ impl<'a> Film<'a> {
             end: None,
             pictures: tracks.pictures.iter().filter(|track| track.is_playable).collect(),
             sounds: sounds().zip(heard).collect(),
-            fills_pauses: true,
             notes: tracks.unplayable().into_iter().chain(others).collect(),
         })
     }
@@ -266,13 +272,13 @@ impl<'a> Film<'a> {
         // Without `make_zero`, the pictures from the key frame to the start would be in the file and hidden.
         let copy = format!("-c copy{decoded} -map_chapters -1 -avoid_negative_ts make_zero{no_timecode}{times}");
         let output = format!("{skip}-to {to} {} {copy}", plan.maps());
-        Ok(Plan { ending, output, first, end: Some(end.micros()), fills_pauses: false, ..plan })
+        Ok(Plan { ending, output, first, end: Some(end.micros()), ..plan })
     }
 
     /// Pictures keep their times, and pauses in the sound become silence.
     async fn playable(&self) -> Result<Plan<'_>, Failure> {
         let plan = self.plan(Method::Transcode).await?;
-        Ok(Plan { output: self.encoding(&plan, "", ""), ..plan })
+        Ok(Plan { output: self.encoding(&plan, "", |heard| heard.in_step("")), ..plan })
     }
 
     /// The chosen picture and the chosen sound, encoded anew from what is left, with no other data of the original.
@@ -282,13 +288,13 @@ impl<'a> Film<'a> {
         plan.sounds.retain(|(track, _)| Some(*track) == tracks.sound());
         plan.notes.extend(tracks.not_chosen());
         let (pictures, script) = mask.picture_filters(&self.streams);
-        let output = format!("{} -map_metadata -1", self.encoding(&plan, &pictures, &mask.sound_filters()));
+        let output = format!("{} -map_metadata -1", self.encoding(&plan, &pictures, |heard| mask.sound_filters(heard)));
         let first = self.timestamp(mask.start.unwrap_or_default());
         Ok(Plan { output, script, first, end: mask.end.map(Offset::micros), ..plan })
     }
 
-    /// Further filters, each after a comma, see the positions that a player shows.
-    fn encoding(&self, plan: &Plan<'_>, of_pictures: &str, of_sound: &str) -> String {
+    /// The filters see the positions that a player shows. Those of pictures each begin with a comma.
+    fn encoding(&self, plan: &Plan<'_>, of_pictures: &str, of_sound: impl Fn(&Heard) -> String) -> String {
         let (zero, is_timed, mut options) = (self.streams.tracks.zero, self.streams.has_timeline, plan.maps());
         // Of two pictures with one time, the second would be dropped.
         let timed = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({zero})/TB){of_pictures},");
@@ -297,7 +303,7 @@ impl<'a> Film<'a> {
                 &format!(" -filter:v:{at} {}{}{EVEN_SIDES}", track.colours(), if is_timed { &timed } else { "" });
         }
         for (at, (_, heard)) in plan.sounds.iter().enumerate().filter(|_| is_timed) {
-            options += &format!(" -filter:a:{at} asetpts=PTS-({zero})/TB,{}{of_sound}", heard.in_step());
+            options += &format!(" -filter:a:{at} asetpts=PTS-({zero})/TB,{}", of_sound(heard));
             if heard.changes_format() {
                 options += &format!(" -ar:a:{at} 48000");
             }

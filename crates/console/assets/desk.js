@@ -9,6 +9,7 @@ import { Box, Span, clamp, fitted } from "./mask.js";
  * @property {Span | null} chosen
  * @property {() => void} commit
  * @property {() => void} change
+ * @property {(box: Box) => void} moved
  */
 
 /** A shorter drag is a click, in pixels. */
@@ -71,13 +72,24 @@ export class Stage {
     film.video.addEventListener("resize", () => {
       if (film.video.videoWidth) stage.style.setProperty("--shape", `${film.video.videoWidth / film.video.videoHeight}`);
     });
+    // A conversion begins anew at each position, and the last picture stays until then.
+    const last = /** @type {HTMLCanvasElement} */ (document.getElementById("last"));
+    const keep = () => this.isLoading() || last.getContext("2d")?.drawImage(film.video, 0, 0, last.width, last.height);
+    for (const event of ["loadeddata", "pause", "seeked"]) film.video.addEventListener(event, keep);
     drags(desk, stage, ([x, y], target) => {
       film.video.pause();
+      // The picture that is there belongs to another position.
+      if (this.isLoading()) return () => {};
       const now = film.time, on = /** @type {HTMLElement | null} */ (target.closest("[data-box]"));
       let box = on ? mask.boxes[Number(on.dataset.box)] : null;
       desk.chosen = box;
       const [left, top, width, height] = box?.sidesAt(now) ?? [x, y, 0, 0], { grip = "" } = target.dataset;
-      if (box && !grip) return ([toX, toY]) => box?.put(now, [left + toX - x, top + toY - y, width, height]);
+      /** @param {Box} box @param {number[]} sides */
+      const put = (box, sides) => {
+        box.put(now, sides);
+        desk.moved(box);
+      };
+      if (box && !grip) return ([toX, toY]) => box && put(box, [left + toX - x, top + toY - y, width, height]);
       // The opposite corner stays.
       const [stayX, stayY] = [grip.includes("w") ? left + width : left, grip.includes("n") ? top + height : top];
       return ([toX, toY]) => {
@@ -87,13 +99,19 @@ export class Stage {
           desk.chosen = box = new Box([{ at: now, sides }], mask.length);
           mask.boxes.push(box);
         }
-        box.put(now, sides);
+        put(box, sides);
       };
     });
   }
 
+  isLoading() {
+    const { wanted, video } = this.desk.film;
+    return wanted !== null || video.seeking || video.readyState < video.HAVE_CURRENT_DATA;
+  }
+
   show() {
     const { mask, film, chosen } = this.desk;
+    byId("loading").hidden = !this.isLoading();
     byId("stage").classList.toggle("paused", film.video.paused);
     byId("drawn").replaceChildren(...mask.boxes.flatMap((box, index) => {
       if (!box.holds(film.time)) return [];

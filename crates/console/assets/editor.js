@@ -19,12 +19,22 @@ const choice = () => ["picture", "sound"].map((name) => field(name)?.value ? `&$
 /** @param {string} what @param {string} query */
 const address = (what, query = "") => `${video.dataset.address}/${what}?${query}${choice()}`;
 
+// The page's entry in the history holds the work, so that Back and Reload lose nothing. What a browser restores by itself would
+// come after this script has read the fields.
+const KEPT = ["boxes", "muted", "start", "end", "method", "picture", "sound"].map(field).filter(Boolean).concat(byId("position"));
+for (const kept of [...KEPT, place]) kept.autocomplete = "off";
+for (const kept of KEPT) kept.value = history.state?.[kept.name] ?? kept.value;
+const remember = () => {
+  byId("position").value = film.time.toFixed(3);
+  history.replaceState(Object.fromEntries(KEPT.map(({ name, value }) => [name, value])), "");
+};
+
 video.dataset.choice = choice();
-const film = new Film(video, 0, () => tell(said.unplayable));
+const film = new Film(video, Number(byId("position").value) || 0, () => tell(said.unplayable));
 const mask = new Mask({ boxes: field("boxes"), muted: field("muted"), start: field("start"), end: field("end") }, Number(place.max));
-let shown = "", changes = 0, isSent = false;
+let shown = "", changes = 0;
 /** @type {import("./desk.js").Desk} */
-const desk = { mask, film, chosen: null, change: () => { changes++; }, commit: () => { mask.commit(); changes++; } };
+const desk = { mask, film, chosen: null, change: () => { changes++; }, commit, moved };
 const stage = new Stage(desk), timeline = new Timeline(desk);
 /** @type {{ around: number, times: number[] } | null} */
 let frames = null;
@@ -32,14 +42,29 @@ let frames = null;
 let following = null;
 let stepping = Promise.resolve();
 
-/** @param {string} [words] */
-function tell(words = "") {
-  byId("told").textContent = words;
+/** @type {WeakSet<Box>} Their margin is added once. */
+const followed = new WeakSet();
+
+/** @param {string} [words] @param {Box} [box] */
+function tell(words = "", box) {
+  const name = box ? `${byId("moving").dataset.words} ${mask.boxes.indexOf(box) + 1}: ` : "";
+  byId("told").textContent = name + words.replace("{}", written(box?.to ?? 0));
+}
+
+function commit() {
+  mask.commit();
+  remember();
+  changes++;
+}
+
+/** @param {Box} box */
+function moved(box) {
+  if (!following && box.keys.some(({ at }) => at > film.time + 0.01)) tell(said.moved, box);
 }
 
 function show() {
   requestAnimationFrame(show);
-  const now = `${film.time} ${changes} ${video.paused} ${innerWidth}`, { chosen } = desk;
+  const now = `${film.time} ${stage.isLoading()} ${changes} ${video.paused} ${innerWidth}`, { chosen } = desk;
   if (now === shown) return;
   shown = now;
   stage.show();
@@ -48,7 +73,7 @@ function show() {
   [place.value, byId("at").value] = [`${film.time}`, `${written(film.time)} / ${written(mask.length)}`];
   byId("sight").textContent = `${written(timeline.sight.from)} – ${written(timeline.sight.to)}`;
   byId("follow").disabled = !(chosen instanceof Box);
-  [byId("follow").hidden, byId("halt").hidden] = [Boolean(following), !following];
+  [byId("follow").hidden, byId("halt").hidden] = [Boolean(following || byId("stage").hidden), !following];
   byId("remove").disabled = !chosen || chosen === mask.part;
   [byId("undo").disabled, byId("redo").disabled] = [!mask.past.length, !mask.future.length];
   for (const line of spoken()) line.checked = Boolean(mutedFor(line));
@@ -73,8 +98,10 @@ async function follow(box) {
   video.pause();
   const from = film.time, sides = box.sidesAt(from), before = box.keys.filter(({ at }) => at < from - 0.01);
   let count = 0, rest = "", outcome = said.lost;
+  const margin = followed.has(box) ? 0 : FOLLOW_MARGIN;
   following = new AbortController();
-  tell(said.following);
+  desk.change();
+  tell(said.following, box);
   try {
     const answer = await fetch(address("follow", `at=${from.toFixed(3)}&box=${sides.map((side) => side.toFixed(2))}`), { signal: following.signal });
     const reader = answer.ok ? answer.body?.pipeThrough(new TextDecoderStream()).getReader() : null;
@@ -84,12 +111,14 @@ async function follow(box) {
       const lines = (rest + piece.value).split("\n");
       rest = lines.pop() ?? "";
       for (const [left, top, width, height] of lines.map((line) => line.split(",").map(Number))) {
-        const at = from + count++ / Number(said.boxesPerSecond), [x, y] = [width * FOLLOW_MARGIN, height * FOLLOW_MARGIN];
+        const at = from + count++ / Number(said.boxesPerSecond), [x, y] = [width * margin, height * margin];
         box.put(at, [left - x, top - y, width + 2 * x, height + 2 * y]);
         box.end(at);
       }
       // A conversion begins anew at each position, which would take the tracker's processor.
       if (!film.isConverted && !video.seeking) film.seek(box.to);
+      followed.add(box);
+      tell(`${said.following} {}`, box);
       desk.change();
       if (box.to >= mask.part.to) break;
     }
@@ -100,11 +129,11 @@ async function follow(box) {
     following = null;
     desk.change();
   }
-  // A stated length may be a little more than the pictures last.
-  if (count && outcome === said.lost && box.to > mask.part.to - 1.5) [outcome, box.to] = [said.followed, Math.max(box.to, mask.part.to)];
+  // The sound may last a little longer than the pictures.
+  if (count && outcome === said.lost && box.to > mask.part.to - 0.3) [outcome, box.to] = [said.followed, Math.max(box.to, mask.part.to)];
   box.thin(from);
   film.seek(outcome === said.followed ? from : box.to);
-  tell(outcome?.replace("{}", written(box.to)));
+  tell(outcome, box);
   desk.commit();
 }
 
@@ -133,6 +162,7 @@ const travel = (from, to) => () => {
   if (following) return following.abort();
   mask.travel(mask[from], mask[to]);
   desk.chosen = null;
+  remember();
   desk.change();
 };
 /** @param {number} by */
@@ -184,6 +214,7 @@ for (const typed of Object.values(mask.fields)) {
   typed.addEventListener("change", () => {
     mask.read();
     mask.note();
+    remember();
     desk.chosen = null;
     desk.change();
   });
@@ -191,6 +222,9 @@ for (const typed of Object.values(mask.fields)) {
 for (const name of ["picture", "sound"]) {
   field(name)?.addEventListener("change", () => {
     [video.dataset.choice, frames] = [choice(), null];
+    following?.abort();
+    tell(name === "picture" && mask.boxes.length ? said.otherCamera : "");
+    remember();
     film.load(film.time);
     listen();
   });
@@ -207,11 +241,8 @@ form.addEventListener("submit", (event) => {
     event.preventDefault();
     return tell(said.stillFollowing);
   }
-  isSent = true;
+  remember();
   if (byId("words").value) return;
-  const method = field("method").value;
-  if (method === "still") field("start").value = film.time.toFixed(3);
-  if (method === "clip") [field("start").value, field("end").value] = [mask.part.from, mask.part.to].map((at) => `${Math.floor(at * 1000) / 1000}`);
   byId("working").hidden = false;
   byId("working").scrollIntoView({ block: "nearest" });
   setInterval(async () => {
@@ -220,6 +251,6 @@ form.addEventListener("submit", (event) => {
   }, 1000);
 });
 addEventListener("pageshow", (event) => { if (event.persisted) location.reload(); });
-addEventListener("beforeunload", (event) => { if (!isSent && mask.past.length) event.preventDefault(); });
+document.getElementById("spoken")?.scrollIntoView({ block: "nearest" });
 listen();
 show();

@@ -4,6 +4,7 @@
 use std::ops::Range;
 use std::path::Path;
 
+use strongroom_profile::derived::Method;
 use strongroom_types::{Message, msg};
 
 use super::run::{Job, Micros};
@@ -15,8 +16,9 @@ use crate::Failure;
 
 /// Encoders add and drop a frame at the ends.
 const TOLERANCE: Micros = Micros(300_000);
-/// A clip ends with whole packets, and pictures that are stored out of order.
+/// A clip ends with whole packets, and with so many pictures that are stored before its end and shown after it.
 const CLIP_TOLERANCE: Micros = Micros(2_000_000);
+const REORDERED_MAX: usize = 16;
 
 /// What was measured of a result.
 #[derive(Default)]
@@ -64,6 +66,9 @@ impl Film<'_> {
             // Sound may begin before the first picture.
             let zero = made.tracks.zero;
             start = made.keys_up_to(zero).first().map_or(start, |key| start - (key.shown - zero));
+        } else {
+            // Without sound, it begins with its first picture.
+            start = start + made.tracks.zero;
         }
         let length = made.tracks.length.filter(|_| self.streams.has_timeline);
         let mut checked =
@@ -114,14 +119,15 @@ impl Film<'_> {
             if positions.is_empty() && !self.streams.has_timeline {
                 return Some(span.clone());
             }
-            count(positions).map(|count| positions[count - 1]..positions[count - 1])
+            let over = if plan.method == Method::Clip { REORDERED_MAX } else { 0 };
+            count(positions).map(|count| positions[count - 1]..positions[(count + over).min(positions.len()) - 1])
         };
         let of_sound = |(_, heard): &(&Track, &Heard)| {
             // Silence fills a pause in which the span ends, or lies.
             let goes_on = heard.positions.last().is_some_and(|last| *last >= span.end);
             match count(&heard.positions) {
                 Some(count) => Some(heard.positions[count - 1]..if goes_on { span.end } else { heard.end_of(count) }),
-                None => (goes_on && plan.fills_pauses).then_some(span.start..span.end),
+                None => (goes_on && plan.method != Method::Clip).then_some(span.start..span.end),
             }
         };
         [plan.pictures.iter().filter_map(of_picture).collect(), plan.sounds.iter().filter_map(of_sound).collect()]

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use strongroom_types::message::MessageError;
 use strongroom_types::msg;
 
-use super::{Offset, Tracks, run::Micros, streams::Streams};
+use super::{Offset, Tracks, run::Micros, sound::Heard, streams::Streams};
 use crate::Failure;
 
 /// The file that moves the boxes, in the folder where ffmpeg runs.
@@ -76,7 +76,7 @@ impl Mask {
             let (from, to) = (one.span().0.micros(), one.span().1.micros());
             // In a slow film, the picture on the screen has begun long before.
             let from = streams.on_screen(from).unwrap_or(from) - MARGIN;
-            let to = streams.tracks.length.map_or(to, |length| to.min(length)) + MARGIN;
+            let to = to + MARGIN;
             // Until it is told its place, it covers the whole picture.
             filters += &format!(",drawbox@b{number}=0:0:iw:ih:black:fill:enable=between(t\\,{from}\\,{to})");
             one.write_steps(&format!("drawbox@b{number}"), (from, to), streams, &mut script);
@@ -84,13 +84,12 @@ impl Mask {
         (filters + &format!(",setpts={}", self.shift()), script)
     }
 
-    pub(super) fn sound_filters(&self) -> String {
+    pub(super) fn sound_filters(&self, heard: &Heard) -> String {
         let mute = |one: &Stretch| {
-            format!(",volume=0:enable=between(t\\,{}\\,{})", one.0.micros() - MARGIN, one.1.micros() + MARGIN)
+            format!("volume=0:enable=between(t\\,{}\\,{}),", one.0.micros() - MARGIN, one.1.micros() + MARGIN)
         };
-        let muted: String = self.muted.iter().map(mute).collect();
-        // A filter is switched on for whole frames of sound, which can be longer than the margin.
-        format!(",asetnsamples=256:0{muted},a{},asetpts={}", self.trim(), self.shift())
+        let mutes: String = self.muted.iter().map(mute).collect();
+        format!("{},a{},asetpts={}", heard.in_step(&mutes), self.trim(), self.shift())
     }
 
     /// Forms read these words.

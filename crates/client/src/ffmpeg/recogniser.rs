@@ -33,7 +33,7 @@ impl Film<'_> {
         let plan = self.plan(Method::Transcript).await?;
         let chosen = plan.sounds.iter().find(|(track, _)| Some(*track) == self.streams.tracks.sound());
         let (track, heard) = chosen.ok_or_else(|| Failure::failed(msg!("derive-no-sound")))?;
-        let timed = format!("asetpts=PTS-({})/TB,{}", self.streams.tracks.zero, heard.in_step());
+        let timed = format!("asetpts=PTS-({})/TB,{}", self.streams.tracks.zero, heard.in_step(""));
         let (input, output) =
             (format!("-y {}", plan.input), format!("-map 0:{} -af {timed} -ac 1 -ar 16000 -f wav", track.index));
         Job { to: Some(sound.path()), ..self.job(&input, &output) }.run(|_| {}).await?;

@@ -50,15 +50,16 @@ impl Heard {
         last.last().map_or(Micros(0), |at| *at + step)
     }
 
-    /// The filters, for timestamps that count from position 0.
-    pub(super) fn in_step(&self) -> String {
+    /// The filters, for timestamps that count from position 0. `mutes` are filters too, each before a comma.
+    pub(super) fn in_step(&self, mutes: &str) -> String {
         if !self.changes_format() {
-            return in_step(None);
+            // A filter is switched on for whole frames, and those of AVI and WAV can be longer than a mask's margin.
+            return format!("{},asetnsamples=256:0,{mutes}anull", in_step(None));
         }
         let gaps = [0].iter().chain(&self.changes).map(|frame| (self.positions[*frame], self.end_of(*frame)));
         let gaps = gaps.filter(|(at, before)| *at - *before > GAP_MIN).take(GAPS_MAX);
         let gaps: String = gaps.map(|(at, before)| format!("-lt(abs(T-{at}),0.01)*{}", at - before)).collect();
-        in_step(Some(&format!("T{gaps}")))
+        format!("{mutes}{}", in_step(Some(&format!("T{gaps}"))))
     }
 }
 
@@ -66,8 +67,7 @@ impl Heard {
 pub(super) fn in_step(begins: Option<&str>) -> String {
     let fill = "aresample=async=1:min_hard_comp=0.03";
     let Some(begins) = begins else { return format!("atrim=start=0,{fill}:first_pts=0") };
-    // The first few samples go there as silence, and the resampler fills what lies between. A filter with two inputs would
-    // lose what it holds at the change.
-    let first = format!("asetnsamples=64:0,volume=0:enable='eq(n,0)',asetpts='if(N,PTS,min(PTS,({begins})/TB))'");
-    format!("{first},{fill},atrim=start=0")
+    // The first frame moves there, and the resampler fills what lies between. A filter that cuts or joins frames would lose
+    // those that it holds at the change.
+    format!("asetpts='if(N,PTS,min(PTS,({begins})/TB))',{fill},atrim=start=0")
 }

@@ -15,6 +15,8 @@ pub(super) const PACKETS: &str = "-of csv=p=0 -show_entries packet=stream_index,
 const STEP_BACK_MAX: Micros = Micros(500_000);
 /// Key frames closer than this are not all noted, which bounds the list where every picture is one.
 const KEY_STEP_MIN: Micros = Micros(10_000);
+/// How long the last packet is taken to last, where the header does not say.
+const LAST_PICTURE: Micros = Micros(40_000);
 /// A picture that stays for longer is a pause.
 const PICTURE_MAX: Micros = Micros(10_000_000);
 
@@ -76,6 +78,10 @@ impl Streams {
             streams.keys.clear();
         }
         streams.positions.values_mut().for_each(|positions| positions.sort_unstable());
+        // A header can state less than the file holds, or nothing.
+        let last = streams.positions.values().filter_map(|positions| positions.last().copied()).max();
+        let is_longer = |last: &Micros| streams.has_timeline && Some(*last) >= streams.tracks.length;
+        streams.tracks.length = last.filter(is_longer).map(|last| last + LAST_PICTURE).or(streams.tracks.length);
         Ok(streams)
     }
 

@@ -374,7 +374,9 @@ async fn red_stays_red_in_a_still_and_a_conversion_of_hlg_and_of_pq() {
         let path = folder.path().join(format!("{transfer}.mkv"));
         let wide =
             format!("zscale=tin=bt709:pin=bt709:min=bt470bg:t={transfer}:p=bt2020:m=2020_ncl:npl=203,format=yuv420p10");
-        let tags = format!("-color_trc {transfer} -color_primaries bt2020 -colorspace bt2020nc");
+        // A phone states all three, and another program may lose two of them.
+        let rest = if transfer == "smpte2084" { "-color_primaries bt2020 -colorspace bt2020nc" } else { "" };
+        let tags = format!("-color_trc {transfer} {rest}");
         ffmpeg(&format!("-f lavfi -i color=red:s=96x64:d=1 -vf {wide} {tags} -c:v ffv1 {}", path.display()));
         let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
         let converted = folder.path().join("converted.mp4");
@@ -389,4 +391,40 @@ async fn red_stays_red_in_a_still_and_a_conversion_of_hlg_and_of_pq() {
             assert!(pixel[0] > 180 && pixel[1] < 35 && pixel[2] < 35, "{}: {pixel:?}", file.display());
         }
     }
+}
+
+#[tokio::test]
+async fn a_box_covers_what_the_header_leaves_out_and_a_frame_that_asks_to_be_turned() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let path = folder.path().join("stale.mkv");
+    let top = "color=black:s=96x64:r=10:d=6,drawbox=0:0:iw:ih/4:white:fill";
+    let turned = "-bsf:v h264_metadata=display_orientation=insert:rotate=180";
+    ffmpeg(&format!("-f lavfi -i {top} {H264} {turned} {}", path.display()));
+    let mut bytes = std::fs::read(&path).expect("reads");
+    let duration = bytes.windows(3).position(|id| id == b"\x44\x89\x88").expect("a duration") + 3;
+    bytes[duration..][..8].copy_from_slice(&2000_f64.to_be_bytes());
+    std::fs::write(&path, bytes).expect("writes");
+
+    let (film, mut probed) = (Film::open(&path, &item, Choice::default()).await.expect("opens"), probe(&path));
+    let last_s = film.last_second().await.expect("is measured");
+    assert!(probed.lengthen(last_s) && !probed.lengthen(last_s) && probed.length_s > Some(5.9));
+    film.check(Work::Still(Offset(5000))).expect("it is there");
+    let mask = Mask { boxes: vec!["0@0,0,100,30 60@0,0,100,30".parse().expect("a box")], ..Mask::default() };
+    let copy = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy").file;
+    let greys = ffmpeg(&format!("-i {} -fps_mode passthrough -pix_fmt gray -f rawvideo -", copy.display()));
+    assert!(greys.len() == 60 * 96 * 64 && greys.iter().all(|grey| *grey < 40));
+}
+
+#[tokio::test]
+async fn a_slow_silent_film_with_reordered_pictures_is_clipped_and_masked() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let path = folder.path().join("slow.mp4");
+    ffmpeg(&format!("-f lavfi -i color=s=96x64:r=1:d=12 {H264} -x264-params bframes=3:b-adapt=0 {}", path.display()));
+    assert!(!probe(&path).keeps_positions(), "the desk does not leave it to the browser");
+    let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
+    film.make(&Quiet, Work::Clip(Offset(1000), Offset(4000)), folder.path()).await.expect("a clip");
+    let boxes = vec!["0@0,0,50,50 12@0,0,50,50".parse().expect("a box")];
+    let mask = Mask { boxes, start: Some(Offset(2500)), ..Mask::default() };
+    let made = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy");
+    assert_eq!(made.part.expect("a part").0, Offset(3000));
 }

@@ -15,7 +15,7 @@ SIDE_MAX = 8192
 # The tracker needs something to hold on to.
 SIDE_MIN = 8
 # A best match that is weaker than this is the background. With OpenCV's own value, the box stays there.
-MATCH_MIN = 0.06
+MATCH_MIN = 0.09
 
 
 def pictures() -> Iterator[Any]:

@@ -6,13 +6,14 @@
 use serde_json::Value;
 use strongroom_types::{MediaType, Message, msg};
 
-use super::run::Micros;
+use super::{EVEN_SIDES, run::Micros};
 use crate::Failure;
 
 /// What ffprobe is asked.
-pub(super) const ENTRIES: &str = "-of json -show_entries format=format_name,start_time,duration:stream_side_data=rotation:\
-    stream=index,id,codec_type,codec_name,codec_tag_string,start_time,width,height,sample_aspect_ratio,pix_fmt,color_primaries,\
-    color_transfer,avg_frame_rate,sample_fmt,channels:stream_disposition=attached_pic";
+pub(super) const ENTRIES: &str = "-of json -read_intervals %+#8 -show_entries format=format_name,start_time,duration:\
+    stream=index,id,codec_type,codec_name,codec_tag_string,start_time,width,height,sample_aspect_ratio,pix_fmt,color_space,\
+    color_primaries,color_transfer,avg_frame_rate,has_b_frames,sample_fmt,channels:stream_disposition=attached_pic:\
+    stream_side_data=rotation:frame=stream_index:frame_side_data=rotation";
 /// The beginning of a file, in which our parser looks for tracks.
 pub(super) const HEAD_BYTES: u64 = 2 << 20;
 /// What ffmpeg decodes once it is told.
@@ -30,6 +31,8 @@ pub struct Tracks {
     pub(super) zero: Micros,
     /// None where the file does not say.
     pub(super) length: Option<Micros>,
+    /// Whether single frames ask to be turned. ffmpeg would turn only those, out of their boxes.
+    turns_frames: bool,
     choice: Choice,
 }
 
@@ -82,6 +85,8 @@ impl Tracks {
         for own in ours {
             tracks.add(Some(own.media_type), Track { codec: own.codec, ..Track::default() });
         }
+        tracks.turns_frames = json["frames"].as_array().into_iter().flatten().any(|frame| rotation(frame) != 0)
+            && tracks.pictures.iter().all(|track| rotation(&track.said) == 0);
         // ffmpeg can be told only one codec, for all sound.
         let told = tracks.sounds.iter().filter(|sound| sound.is_playable).min_by_key(|sound| sound.is_misread);
         let told = told.filter(|sound| sound.is_misread).map(|sound| sound.codec.clone());
@@ -150,8 +155,9 @@ impl Tracks {
     /// leaves out: it would go by the first rate.
     pub(super) fn input(&self, may_change: bool) -> String {
         let timing = if may_change && self.format == "mpegts" { "-fflags +nofillin" } else { self.timing() };
+        let timing = format!("{timing}{}", if self.turns_frames { " -noautorotate" } else { "" });
         let told: Vec<_> = self.sounds.iter().filter(|sound| sound.is_playable && sound.is_misread).collect();
-        let Some(Track { codec, .. }) = told.first() else { return timing.to_owned() };
+        let Some(Track { codec, .. }) = told.first() else { return timing };
         let each: String = told.iter().map(|sound| format!(" -c:{} {codec}", sound.index)).collect();
         // With `a` before them, these reach the decoder, and not the demuxer, which would refuse them.
         format!("{timing} -recast_media -c:a {codec}{each} -aar 8000 -ach_layout mono")
@@ -223,21 +229,30 @@ impl Track {
 
     /// What a clip must keep of a picture.
     pub(super) fn shape(&self) -> String {
-        let rotation = self.said["side_data_list"].as_array().into_iter().flatten();
-        let rotation = rotation.filter_map(|data| data["rotation"].as_i64()).next().unwrap_or(0).rem_euclid(360);
+        let rotation = rotation(&self.said);
         format!("{} {}x{} {} {rotation}°", self.codec, self.said["width"], self.said["height"], self.pixel_shape())
     }
 
     /// Filters that give a picture of wide gamut the colours of an ordinary screen, each before a comma.
-    pub(super) fn colours(&self) -> &'static str {
+    pub(super) fn colours(&self) -> String {
+        const TONES: &str = "zscale=t=linear:npl=203,format=gbrpf32le,zscale=p=bt709,tonemap=mobius:desat=0,\
+            zscale=t=bt709:m=bt709:r=tv,format=yuv420p";
+        let or = |entry, usual| Some(self.says(entry)).filter(|said| said.starts_with("bt")).unwrap_or(usual);
+        let (matrix, primaries) = (or("color_space", "bt2020nc"), or("color_primaries", "bt2020"));
         match (self.says("color_transfer"), self.says("color_primaries")) {
-            ("smpte2084" | "arib-std-b67", _) => {
-                "zscale=t=linear:npl=203,format=gbrpf32le,zscale=p=bt709,tonemap=mobius:desat=0,\
-                 zscale=t=bt709:m=bt709:r=tv,format=yuv420p,"
+            (curve @ ("smpte2084" | "arib-std-b67"), _) => {
+                format!(
+                    "{EVEN_SIDES},setparams=colorspace={matrix}:color_primaries={primaries}:color_trc={curve},{TONES},"
+                )
             }
-            (_, "bt2020") => "colorspace=all=bt709:iall=bt2020:format=yuv420p,",
-            _ => "",
+            (_, "bt2020") => format!("{EVEN_SIDES},colorspace=all=bt709:iall=bt2020:format=yuv420p,"),
+            _ => String::new(),
         }
+    }
+
+    /// Whether its pictures are stored in another order than they are shown.
+    pub(super) fn is_reordered(&self) -> bool {
+        self.said["has_b_frames"] != 0
     }
 
     fn pixel_shape(&self) -> &str {
@@ -256,6 +271,12 @@ fn parsed(head: &[u8]) -> Vec<strongroom_media::Track> {
         Ok(())
     };
     strongroom_media::probe_ends(head.len() as u64, &mut read_at).tracks
+}
+
+/// Of a stream or a frame, in degrees.
+fn rotation(said: &Value) -> i64 {
+    let data = said["side_data_list"].as_array().into_iter().flatten();
+    data.filter_map(|data| data["rotation"].as_i64()).next().unwrap_or(0).rem_euclid(360)
 }
 
 fn text(value: &Value) -> &str {

@@ -256,10 +256,23 @@ impl Probed {
         probed.tracks.choose(choice).map(|()| probed)
     }
 
-    /// Whether a browser that plays it as it is counts positions as clips and masks do.
+    /// Whether a browser that plays it as it is counts positions as clips and masks do. Among reordered pictures, Chromium
+    /// can show a later key frame than the one that is on the screen.
     #[must_use]
     pub fn keeps_positions(&self) -> bool {
-        self.playable_as == Some("video/mp4") && self.tracks.zero == Micros(0)
+        self.playable_as == Some("video/mp4")
+            && self.tracks.zero == Micros(0)
+            && !self.tracks.pictures.iter().any(tracks::Track::is_reordered)
+    }
+
+    /// Takes a length that was measured, if its header states less or none, and answers whether it did.
+    pub fn lengthen(&mut self, last_s: f64) -> bool {
+        let is_longer = self.length_s.is_none_or(|length_s| last_s > length_s + 0.1);
+        if is_longer {
+            // A browser would go by the header.
+            (self.length_s, self.playable_as) = (Some(last_s + 0.04), None);
+        }
+        is_longer
     }
 
     /// `ffmpeg` runs that program on the file.
@@ -293,7 +306,7 @@ impl Probed {
 
     /// Options for pictures of a size. They begin with the one that is on the screen by then, and hold one through a pause.
     pub(super) fn pictures_from(&self, from: Micros, per_second: u32, size: &str) -> String {
-        let (index, colours) = self.tracks.picture().map_or((0, ""), |track| (track.index, track.colours()));
+        let (index, colours) = self.tracks.picture().map(|track| (track.index, track.colours())).unwrap_or_default();
         let timed = format!("settb=AVTB,{},fps={per_second}:start_time=0:round=up", timed_from(from));
         format!("-map 0:{index} -vf {timed},{size},{colours}null")
     }

@@ -7,7 +7,7 @@ mod transcript;
 use maud::html;
 use strongroom_client::Failure;
 use strongroom_client::ffmpeg::viewing::{Probed, Source};
-use strongroom_client::ffmpeg::{Made, Mask, Work};
+use strongroom_client::ffmpeg::{Film, Made, Mask, Work};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::message::MessageError;
@@ -43,7 +43,7 @@ async fn edit(v: &Visit) -> Answer {
     let copy = streaming::viewing(v, Purpose::Copy)?;
     let source = source(v, &copy)?;
     let item = v.ask(ShowItemRequest { item_id: source.granted.item_id.clone() }).await?.item.unwrap_or_default();
-    let (probed, title) = (probed(v, &copy).await?, v.t("剪辑与遮挡", "Cut and mask"));
+    let (mut probed, title) = (probed(v, &copy).await?, v.t("剪辑与遮挡", "Cut and mask"));
     let upload = parts::link(
         v,
         &super::copy::upload_address(&copy, &item.item_id),
@@ -56,27 +56,29 @@ async fn edit(v: &Visit) -> Answer {
         );
         return Page::new(title).show(html! { .box { p { (words) } (upload) } });
     }
+    if probed.length_s.is_none() {
+        let (_turn, folder) = bench(v)?;
+        Box::pin(fetch(v, &copy, (&item, &mut probed), &folder)).await?;
+    }
     let mut transcripts = v.items(&item.derived_item_ids).await;
     transcripts.retain(|one| one.derivation_method == Method::Transcript.name() && one.withdrawn_record_seq == 0);
-    let spoken = match transcripts.iter().find(|one| hex::encode(&one.item_id) == v.get("words")) {
+    let opened = match transcripts.iter().find(|one| hex::encode(&one.item_id) == v.get("words")) {
         Some(one) if v.is_sent() => Box::pin(transcript::load(v, &copy, one)).await.map(Some),
         Some(_) | None => Ok(None),
     };
+    let spoken = opened.as_ref().ok().cloned().flatten();
     let before =
         copy.desk().draft.as_ref().filter(|draft| draft.id == v.get("draft")).map(|draft| draft.fields.clone());
-    let laid = desk::Laid {
-        probed: &probed,
-        before: before.as_deref().unwrap_or_default(),
-        transcripts: &transcripts,
-        spoken: spoken.as_ref().ok().and_then(Option::as_ref),
+    let form = |probed: &Probed| {
+        let (before, spoken) = (before.as_deref().unwrap_or_default(), spoken.as_ref());
+        let desk = desk::show(v, &desk::Laid { item: &item, probed, before, transcripts: &transcripts, spoken });
+        Form::new(title, format!("/copying/{}", copy.session)).about(desk).about(&upload).button(v.t("制作", "Make it"))
     };
-    let form = Form::new(title, format!("/copying/{}", copy.session)).about(desk::show(v, &laid)).about(upload);
-    let form = form.button(v.t("制作", "Make it"));
-    if laid.spoken.is_some() {
-        return Ok(form.reply(v));
+    if spoken.is_some() {
+        return Ok(form(&probed).reply(v));
     }
-    form.filled(v)?;
-    spoken?;
+    form(&probed).filled(v)?;
+    opened?;
 
     let mask = Mask {
         boxes: lines(v, "boxes")?,
@@ -92,13 +94,23 @@ async fn edit(v: &Visit) -> Answer {
                 "A clip or a still hides nothing: choose a masked copy, or delete the boxes and stretches",
             )));
         }
-        "clip" => Work::Clip(v.parse("start")?, v.parse("end")?),
-        _ => Work::Still(v.parse("start")?),
+        "clip" => {
+            let whole = format!("{:.3}", probed.length_s.unwrap_or_default() - 0.001).parse().unwrap_or_default();
+            Work::Clip(mask.start.unwrap_or_default(), mask.end.unwrap_or(whole))
+        }
+        _ => Work::Still(v.parse(if v.has("position") { "position" } else { "start" })?),
     };
-    let ((_turn, folder), job) = (bench(v)?, Job::new(v.lang));
-    copy.desk().job = Some(job.clone());
+    let (_turn, folder) = bench(v)?;
+    let (film, is_longer) = Box::pin(fetch(v, &copy, (&item, &mut probed), &folder)).await?;
+    if is_longer && matches!(work, Work::Masked(_)) {
+        form(&probed).filled(v)?;
+        return Err(v.mistake(v.t(
+            "这件资料比文件头所记的更长，时间轴现已显示全长。请检查后面的部分，加长遮挡框和消音时段，再重新制作",
+            "It lasts longer than its header says, and the timeline now shows all of it. Look at the rest, lengthen the boxes and stretches, and make it again",
+        )));
+    }
+    let job = copy.desk().job.clone().unwrap_or_else(|| Job::new(v.lang));
     let made = Box::pin(async {
-        let film = source.fetch(&job, (&item, probed.tracks.chosen()), folder.path()).await?;
         film.check(work)?;
         film.make(&job, work, folder.path()).await
     });
@@ -115,6 +127,21 @@ async fn edit(v: &Visit) -> Answer {
         @for note in &notes { (parts::note(parts::Tone::Amber, v.say(note))) }
         .buttons { a.btn.go href=(sealed) { (v.t("打开派生资料", "Open the new item")) } }
     } })
+}
+
+/// Fetches the original and measures it. Answers too whether it lasts longer than the desk has shown.
+async fn fetch<'a>(
+    v: &Visit,
+    copy: &Viewing,
+    (item, probed): (&'a Item, &mut Probed),
+    folder: &Scratch,
+) -> Result<(Film<'a>, bool), Stop> {
+    let (job, failed) = (Job::new(v.lang), |failure| v.failed(&failure));
+    copy.desk().job = Some(job.clone());
+    let film = source(v, copy)?.fetch(&job, (item, probed.tracks.chosen()), folder.path()).await.map_err(failed)?;
+    let (last_s, index) = (film.last_second().await.map_err(failed)?, v.parse("index")?);
+    copy.desk().probed.entry(index).and_modify(|known| _ = known.lengthen(last_s));
+    Ok((film, probed.lengthen(last_s)))
 }
 
 /// The item that the path names, with the tracks that are asked for.

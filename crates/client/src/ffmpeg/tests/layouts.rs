@@ -76,7 +76,8 @@ async fn try_layout(layout: &Value, folder: &Path) -> Result<Vec<String>, Failur
     let end = seconds.min(5);
     let (start, until) = (Offset(1000), Offset(1000 * u32::from(end)));
     let mask = Mask { boxes, muted: vec!["2.3-2.7".parse().expect("a stretch")], start: Some(start), end: Some(until) };
-    for (work, shown) in [(Work::Clip(start, until), 1..end), (Work::Masked(&mask), 1..end), (Work::Playable, 0..last)]
+    for (work, shown) in
+        [(Work::Clip(Offset(1100), until), 1..end), (Work::Masked(&mask), 1..end), (Work::Playable, 0..last)]
     {
         film.check(work)?;
         let Made { file, notes, method, .. } = film.make(&Quiet, work, made.path()).await?;

@@ -20,6 +20,7 @@ use crate::{assets, streaming};
 
 /// What the desk is about.
 pub(super) struct Laid<'a> {
+    pub(super) item: &'a Item,
     pub(super) probed: &'a Probed,
     /// The fields of a draft that is taken up again.
     pub(super) before: &'a [(String, String)],
@@ -43,17 +44,20 @@ pub(super) fn show(v: &Visit, laid: &Laid<'_>) -> Markup {
         ("clip", v.t("片段（不遮挡）", "Clip, not masked")),
         ("still", v.t("当前画面的截图（不遮挡）", "Still of this frame, not masked")),
     ];
-    let methods = methods.map(|(code, words)| (code.to_owned(), words.to_owned())).into();
     let has_picture = tracks.picture().is_some();
+    let methods = methods.into_iter().filter(|(code, _)| has_picture || *code != "still");
+    let methods = methods.map(|(code, words)| (code.to_owned(), words.to_owned())).collect();
     html! {
         link rel="stylesheet" href=(assets::address("media.css"));
         script type="module" src=(assets::address("editor.js")) {}
         #desk .stack data-boxes-per-second=(BOXES_PER_SECOND) data-loudness-per-second=(LOUDNESS_PER_SECOND)
             data-unplayable=(v.t("无法播放这件资料。", "This item cannot be played."))
             data-no-wave=(v.t("声音的波形未能读完。", "The waveform could not be read to its end."))
+            data-moved=(v.t("只改了这一处，此后仍沿原来的路线。要从这里重新跟踪，请按“跟踪目标”。", "It is moved here, and then goes back to its path. Let it follow again from here."))
+            data-other-camera=(v.t("遮挡框是在另一路画面上画的，请逐个检查。", "The boxes were drawn on another picture, so check each."))
             data-following=(v.t("正在跟踪……", "It is following…"))
             data-still-following=(v.t("还在跟踪：请等它结束，或按“停止跟踪”。", "It is still following: wait for it, or stop it."))
-            data-followed=(v.t("已跟踪到结尾。请播放一遍，看框是否始终盖住目标。", "It has followed to the end. Play it, and see that the box stays on the target."))
+            data-followed=(v.t("已跟踪到结尾，遮挡框止于 {}。请播放一遍，看框是否始终盖住目标。", "It has followed to the end of what is kept, at {}. Play it, and see that the box stays on the target."))
             data-halted=(v.t("已停止跟踪，遮挡框止于 {}。", "It was stopped, and the box ends at {}."))
             data-broken-off=(v.t("跟踪中断，遮挡框止于 {}。请再按“跟踪目标”。", "It broke off, and the box ends at {}. Let it follow again."))
             data-lost=(v.t("目标在 {} 处跟丢，此后没有遮挡。如目标仍在画面中或再次出现，请在那里再画一个框。", "The target was lost at {}, and nothing hides it from there. Where it is still in the picture, or comes back, draw another box."))
@@ -62,9 +66,11 @@ pub(super) fn show(v: &Visit, laid: &Laid<'_>) -> Markup {
             .bench {
                 .stack {
                     #stage hidden[!has_picture] {
+                        canvas #last width="960" height="540" {}
                         video #film data-address=(v.path()) data-converted[!laid.probed.keeps_positions()] data-picture[has_picture]
                             data-length=[length_s] playsinline disablepictureinpicture {}
                         #drawn {}
+                        span #loading { (v.t("正在定位……", "Seeking…")) }
                     }
                     .buttons {
                         (button("toggle", v.t("播放／暂停", "Play or pause")))
@@ -75,6 +81,7 @@ pub(super) fn show(v: &Visit, laid: &Laid<'_>) -> Markup {
                     }
                 }
                 .stack {
+                    b { (parts::item(v, laid.item)) }
                     (Field::choice("method", v.t("制作", "Make"), methods).preset("masked").show(v))
                     @for (name, choice, chosen) in player::track_fields(v, tracks) { (field(choice, name).preset(chosen).show(v)) }
                     p.small.dim { (v.t(
@@ -82,10 +89,10 @@ pub(super) fn show(v: &Visit, laid: &Laid<'_>) -> Markup {
                         "Drag a box on the picture, and let it follow. Or move it at another position, and it glides between the two. Drag on the waveform to mute.",
                     )) }
                     .choices {
-                        button.btn.go #follow type="button" { (v.t("跟踪目标", "Follow the target")) }
+                        button.btn.go #follow type="button" hidden[!has_picture] { (v.t("跟踪目标", "Follow the target")) }
                         button.btn #halt type="button" hidden { (v.t("停止跟踪", "Stop following")) }
                         (button("remove", v.t("删除所选", "Delete it")))
-                        (button("another", v.t("添加遮挡框", "Add a box")))
+                        button.btn #another type="button" hidden[!has_picture] { (v.t("添加遮挡框", "Add a box")) }
                         (button("mute", v.t("从这里消音", "Mute from here")))
                         (button("from", v.t("从这里开始", "Begin it here")))
                         (button("to", v.t("到这里结束", "End it here")))
@@ -130,6 +137,7 @@ pub(super) fn show(v: &Visit, laid: &Laid<'_>) -> Markup {
 /// Each line of a transcript has a tick that mutes it.
 fn words(v: &Visit, laid: &Laid<'_>) -> Markup {
     html! {
+        input #position type="hidden" name="position" value=(v.get("position"));
         input #words type="hidden" name="words" value="";
         .buttons { @for one in laid.transcripts {
             button.btn type="button" data-words=(hex::encode(&one.item_id)) {

@@ -40,7 +40,7 @@ impl Desk {
         chromium.open(&world.origins[0], &format!("/copy/{request}"));
         chromium.follow(crate::console::stories::GO);
         chromium.follow("a[href$='/edit/0']");
-        chromium.until("film.readyState > 1");
+        chromium.until("film.readyState > 1 && loading.hidden");
         Self { world, chromium, archivist, item, actions: Cell::new(0) }
     }
 
@@ -66,7 +66,8 @@ impl Desk {
 
     fn seek(&self, second: u32) {
         self.chromium.value(&format!("(place.value = {second}, place.oninput())"));
-        self.chromium.until(&format!("film.currentSrc.includes('at={second}.') && film.readyState > 1"));
+        self.chromium
+            .until(&format!("film.currentSrc.includes('at={second}.') && film.readyState > 1 && loading.hidden"));
     }
 
     fn derived(&self) -> Vec<serde_json::Value> {
@@ -170,6 +171,12 @@ fn boxes_stretches_and_the_kept_part_are_dragged_undone_and_taken_up_again() {
     archivist.submit(&words, "/transcript/", &[("lines", "1-1.5 甲：你好\n8-9 乙：我叫张三")]).ok();
     chromium.follow(MAKE);
     chromium.until("result.duration > 9.8 && result.duration < 10.2");
+    // The browser's Back loses nothing, and neither does the page's.
+    chromium.value("history.back()");
+    chromium
+        .until("window.moving?.children.length === 1 && silent.children.length === 1 && at.value.startsWith('0:04')");
+    assert!(typed("boxes") == drawn && typed("end") != "");
+    chromium.follow(MAKE);
     chromium.follow("form > .buttons a");
     assert_eq!(typed("boxes"), drawn);
     chromium.follow("button[data-words]");
@@ -197,5 +204,20 @@ fn boxes_stretches_and_the_kept_part_are_dragged_undone_and_taken_up_again() {
     archivist.submit(&editor, "/edit/", &[("method", "still"), ("start", "1")]).ok();
     archivist.submit(&editor, "/edit/", &[("method", "clip"), ("start", "1"), ("end", "3")]).ok();
     assert_eq!(desk.derived().len(), 4);
+    desk.chromium.close();
+}
+
+#[test]
+fn sound_that_lasts_longer_than_its_header_says_goes_back_to_the_desk() {
+    // Without a table of contents, the length is guessed from the loud beginning.
+    let sound = "-f lavfi -i anoisesrc=d=3,apad=whole_dur=20 -q:a 2 -write_xing 0";
+    let desk = Desk::open("询问.mp3", &sound.split(' ').collect::<Vec<_>>());
+    desk.chromium.until("place.max < 15");
+    desk.drag("#sound", [0.5, 0.5], [1.0, 0.5]);
+    desk.chromium.follow("#make");
+    desk.chromium.says("比文件头所记的更长");
+    desk.chromium.until("place.max > 19.9 && silent.children.length === 1");
+    desk.chromium.follow("#make");
+    desk.chromium.until("result.duration > 19.9");
     desk.chromium.close();
 }
