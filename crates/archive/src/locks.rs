@@ -1,6 +1,7 @@
 //! Cycles through the packs: extends their locks as retention requires, and deletes the packs that no item needs.
 //!
 //! A pack stays locked while any of its items is in the catalogue, because only a disposal ends the duty to keep it.
+//! A bucket with a fixed retention is the exception: its locks are never extended.
 
 use std::{sync::Arc, time::Duration};
 

@@ -1,6 +1,6 @@
 //! The cluster's rules version. All replicas must compute the same rows, so a change of the rules takes effect at one
 //! log entry: the tick at which every node that is not removed has reported support for it. Until then a newer release
-//! decides as the older ones do, and any node can be downgraded.
+//! decides as the older ones do, and any node can be downgraded. `RaiseRules` does not wait for lost nodes.
 //!
 //! A new cluster starts on the version in its genesis file. `docs/dev/releases.md` says how to change the rules.
 

@@ -26,11 +26,11 @@ pub(crate) struct Turns(Mutex<State>);
 struct State {
     /// The channel that asks each upload's active stream to leave.
     open: HashMap<ItemId, watch::Sender<bool>>,
-    rests: HashMap<ItemId, Backoff>,
+    rests: HashMap<ItemId, PartialChunk>,
 }
 
 /// A partial chunk, with the boot time at which its stream left it.
-struct Backoff {
+struct PartialChunk {
     begun: PlainChunk,
     at_ms: i64,
 }
@@ -78,7 +78,7 @@ impl Turn {
             let oldest = state.rests.iter().min_by_key(|(_, rest)| rest.at_ms).map(|(item, _)| *item);
             oldest.and_then(|item| state.rests.remove(&item));
         }
-        state.rests.insert(self.item, Backoff { begun, at_ms: now_ms });
+        state.rests.insert(self.item, PartialChunk { begun, at_ms: now_ms });
     }
 
     /// Takes the partial chunk that the previous stream left on this node, if any.
