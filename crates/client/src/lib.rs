@@ -21,12 +21,8 @@ mod gateways;
 mod login;
 
 pub mod card;
-pub mod ffmpeg;
 pub mod file_name;
-pub mod media;
-pub mod player;
 pub mod reading;
-pub mod transcript;
 
 pub mod backup;
 pub mod copy_out;

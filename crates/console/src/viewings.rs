@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use strongroom_client::Client;
-use strongroom_client::ffmpeg::{Made, viewing::Probed};
-use strongroom_client::transcript::Transcript;
+use strongroom_film::ffmpeg::{Made, viewing::Probed};
+use strongroom_film::transcript::Transcript;
 use strongroom_proto::access::{EndSessionRequest, GrantedItem};
 use strongroom_proto::catalog::Item;
 use strongroom_types::{ErrorKind, ItemId, SessionId, UnixMillis};

@@ -3,7 +3,8 @@
 
 use std::path::Path;
 
-use strongroom_client::{Failure, ffmpeg};
+use strongroom_client::Failure;
+use strongroom_film::ffmpeg;
 use strongroom_package::bag::{self, ContentsItem};
 use strongroom_types::{Message, UnixMillis};
 

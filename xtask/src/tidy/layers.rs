@@ -35,16 +35,17 @@ const LAYERS: &[(&str, Layer)] = &[
     ("strongroom-metastore", Layer::At(6)),
     ("strongroom-client", Layer::At(6)),
     ("strongroom-archive", Layer::At(7)),
-    ("strongroom-forms", Layer::At(7)),
+    ("strongroom-film", Layer::At(7)),
     ("strongroom-import", Layer::At(7)),
     ("strongroom-station", Layer::At(7)),
     ("strongroom-verify", Layer::At(7)),
+    ("strongroom-forms", Layer::At(8)),
     ("strongroom-node", Layer::At(8)),
-    ("strongroom-export", Layer::At(8)),
+    ("strongroom-export", Layer::At(9)),
     ("strongroom-terminal", Layer::At(8)),
-    ("strongroom-console", Layer::At(9)),
+    ("strongroom-console", Layer::At(10)),
     ("strongroom-bootstrap", Layer::At(9)),
-    ("strongroom-cli", Layer::At(9)),
+    ("strongroom-cli", Layer::At(10)),
     ("strongroom-devcluster", Layer::At(10)),
     ("strongroom-admin", Layer::At(11)),
     ("strongroom", Layer::At(12)),
@@ -54,7 +55,8 @@ const LAYERS: &[(&str, Layer)] = &[
 ];
 
 /// Crates for the side of clients: they build without the rules and without a database.
-const CLIENT_SIDE: [&str; 9] = [
+const CLIENT_SIDE: [&str; 10] = [
+    "strongroom-film",
     "strongroom-import",
     "strongroom-station",
     "strongroom-i18n",

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use clap::Args;
 use serde_json::json;
 use strongroom_client::Failure;
-use strongroom_client::player::Server;
+use strongroom_film::player::Server;
 use strongroom_proto::access::BeginViewRequest;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::or_empty;

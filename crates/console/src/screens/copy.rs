@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use maud::html;
-use strongroom_client::{copy_out::name, media};
+use strongroom_client::copy_out::name;
+use strongroom_film::media;
 use strongroom_profile::words::Of;
 use strongroom_proto::access::{BeginCopyOutRequest, EndSessionRequest, GrantedItem};
 use strongroom_proto::convert;

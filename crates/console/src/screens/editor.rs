@@ -6,8 +6,8 @@ mod transcript;
 
 use maud::html;
 use strongroom_client::Failure;
-use strongroom_client::ffmpeg::viewing::{Probed, Source};
-use strongroom_client::ffmpeg::{Film, Made, Mask, Work};
+use strongroom_film::ffmpeg::viewing::{Probed, Source};
+use strongroom_film::ffmpeg::{Film, Made, Mask, Work};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::message::MessageError;

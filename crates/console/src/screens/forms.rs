@@ -1,7 +1,7 @@
 //! 文书: the forms of a matter, as PDF.
 
 use maud::{Markup, html};
-use strongroom_client::transcript::Transcript;
+use strongroom_film::transcript::Transcript;
 use strongroom_forms::{About, FormError, Kind, Printer, Source, Values};
 use strongroom_types::{ItemId, TypedTime};
 use tokio::sync::Semaphore;

@@ -15,7 +15,7 @@ use std::time::Duration;
 use axum::body::Body;
 use http::StatusCode;
 use maud::{Markup, html};
-use strongroom_client::ffmpeg::viewing::Probed;
+use strongroom_film::ffmpeg::viewing::Probed;
 use strongroom_profile::act::Act;
 use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
 use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};

@@ -2,7 +2,7 @@
 
 use sha2::{Digest as _, Sha256};
 use strongroom_client::Client;
-use strongroom_client::transcript::{BY_PERSON, Transcript};
+use strongroom_film::transcript::{BY_PERSON, Transcript};
 use strongroom_i18n::text_file;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::{ItemId, Refusal, msg};

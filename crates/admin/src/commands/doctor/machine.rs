@@ -6,8 +6,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use strongroom_bootstrap::clock;
-use strongroom_client::ffmpeg::{Confinement, confinement};
 use strongroom_client::{Context, Failure};
+use strongroom_film::ffmpeg::{Confinement, confinement};
 use strongroom_forms::Printer;
 use strongroom_net::tls::CertificateFiles;
 use strongroom_types::{Joint, msg, with_causes};

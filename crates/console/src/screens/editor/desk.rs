@@ -4,9 +4,9 @@ use axum::body::Body;
 use http::{StatusCode, header};
 use maud::{Markup, html};
 use strongroom_client::Failure;
-use strongroom_client::ffmpeg::desk::{BOXES_PER_SECOND, LOUDNESS_PER_SECOND};
-use strongroom_client::ffmpeg::viewing::Probed;
-use strongroom_client::transcript::Transcript;
+use strongroom_film::ffmpeg::desk::{BOXES_PER_SECOND, LOUDNESS_PER_SECOND};
+use strongroom_film::ffmpeg::viewing::Probed;
+use strongroom_film::transcript::Transcript;
 use strongroom_proto::catalog::Item;
 
 use super::{WORKS, probed, source};

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use http::{StatusCode, header};
 use maud::html;
 use strongroom_client::Failure;
-use strongroom_client::ffmpeg::Made;
+use strongroom_film::ffmpeg::Made;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert;
 use strongroom_types::{ItemId, limits};

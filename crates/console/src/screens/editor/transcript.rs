@@ -1,8 +1,8 @@
 //! 文字记录: what is said is written down beside the player, and kept as a derived item.
 
 use maud::html;
-use strongroom_client::ffmpeg::{recogniser, viewing::Source};
-use strongroom_client::transcript::{BY_PERSON, Transcript};
+use strongroom_film::ffmpeg::{recogniser, viewing::Source};
+use strongroom_film::transcript::{BY_PERSON, Transcript};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::Refusal;

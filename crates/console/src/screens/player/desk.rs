@@ -1,7 +1,7 @@
 //! What stands around the player: thumbnails, the visit's recordings on one timeline, a second camera, and the labels to fill in.
 
 use maud::{Markup, html};
-use strongroom_client::ffmpeg::viewing::Probed;
+use strongroom_film::ffmpeg::viewing::Probed;
 use strongroom_profile::act::Act;
 use strongroom_profile::words::Of;
 use strongroom_proto::activity::{ActivityItem, ActivityReport, ShowActivityRequest};

@@ -1,8 +1,8 @@
 //! A file can hold several cameras and microphones, and a player shows one of each. So every page with a player names them all.
 
 use maud::{Markup, html};
-use strongroom_client::ffmpeg::viewing::Probed;
-use strongroom_client::ffmpeg::{Choice, Track, Tracks};
+use strongroom_film::ffmpeg::viewing::Probed;
+use strongroom_film::ffmpeg::{Choice, Track, Tracks};
 
 use crate::form::Field;
 use crate::parts::{self, Tone};

@@ -1,8 +1,8 @@
 //! Transcripts, shown and searched. They are footage: no index has their words, and a search is a recorded view of each.
 
 use maud::{Markup, html};
-use strongroom_client::ffmpeg::viewing::Source;
-use strongroom_client::transcript::Transcript;
+use strongroom_film::ffmpeg::viewing::Source;
+use strongroom_film::transcript::Transcript;
 use strongroom_profile::derived::Method;
 use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
 use strongroom_proto::catalog::Item;

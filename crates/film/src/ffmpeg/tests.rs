@@ -4,10 +4,10 @@ mod layouts;
 
 use std::process::Command;
 
+use strongroom_client::report::Progress;
 use strongroom_i18n::Lang;
 
 use super::*;
-use crate::report::Progress;
 
 const FRAME_MS: u32 = 100;
 const H264: &str = "-c:v libx264 -preset ultrafast -qp 10 -pix_fmt yuv420p -g 20";

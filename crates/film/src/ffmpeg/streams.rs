@@ -5,9 +5,10 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
+use strongroom_client::Failure;
+
 use super::run::{Job, Micros};
 use super::tracks::{self, Choice, Track, Tracks};
-use crate::Failure;
 
 /// What ffprobe is asked for [`Packet::parse`].
 pub(super) const PACKETS: &str = "-of csv=p=0 -show_entries packet=stream_index,pts_time,dts_time,flags";

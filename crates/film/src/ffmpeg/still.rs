@@ -1,10 +1,10 @@
 //! One picture of a film, with a strip that says its time and its original.
 
+use strongroom_client::Failure;
 use strongroom_profile::derived::Method;
 use strongroom_types::{UnixMillis, msg};
 
 use super::{Film, HALF_A_MILLISECOND, Offset, Plan, run::Micros};
-use crate::Failure;
 
 impl Film<'_> {
     /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.

@@ -21,13 +21,13 @@ pub mod viewing;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use strongroom_client::Failure;
+use strongroom_client::report::Reporter;
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
 use strongroom_types::{Joint, Message, msg};
 use tokio::sync::OnceCell;
 
-use crate::Failure;
-use crate::report::Reporter;
 pub use confine::{Confinement, confinement};
 pub use mask::{Mask, MovingBox, Stretch};
 pub use offset::Offset;
@@ -172,7 +172,7 @@ impl<'a> Film<'a> {
         let file = folder.join(self.name(work, &plan, part));
         // One that is there may be of a run whose upload broke off.
         if !file.exists() || digest_of(reporter, &file)? != digest_of(reporter, draft.path())? {
-            crate::file::put_new(draft, &file).map_err(Failure::file("write", &file))?;
+            strongroom_client::file::put_new(draft, &file).map_err(Failure::file("write", &file))?;
         }
         let (original, remark) = (hex::encode(&self.item.item_id), if had_errors { " (with errors)" } else { "" });
         // Filters can be longer than a record may be.

@@ -6,6 +6,7 @@ use std::process::Stdio;
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
+use strongroom_client::Failure;
 use strongroom_types::msg;
 use tokio::process::Command;
 
@@ -13,7 +14,6 @@ use super::confine;
 use super::run::Micros;
 use super::streams::{PACKETS, Packet};
 use super::viewing::{Options, Probed, Running, Source};
-use crate::Failure;
 
 /// Values of [`Source::loudness`].
 pub const LOUDNESS_PER_SECOND: u32 = 50;

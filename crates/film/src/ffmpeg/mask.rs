@@ -4,11 +4,11 @@
 use std::fmt::Write as _;
 use std::str::FromStr;
 
+use strongroom_client::Failure;
 use strongroom_types::message::MessageError;
 use strongroom_types::msg;
 
 use super::{Offset, Tracks, run::Micros, sound::Heard, streams::Streams};
-use crate::Failure;
 
 /// The file that moves the boxes, in the folder where ffmpeg runs.
 pub(super) const SCRIPT: &str = "boxes";

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures::{Stream, stream};
+use strongroom_client::report::{Progress, Reporter};
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::Lang;
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::convert::fixed;
@@ -22,8 +24,6 @@ use super::run::{FORMATS, Micros, not_run};
 use super::tracks::{self, Choice, Tracks};
 use super::{HALF_A_MILLISECOND, sound};
 use crate::player::Server;
-use crate::report::{Progress, Reporter};
-use crate::{Client, Failure};
 
 const PICTURES: &str = "jpeg_pipe,png_pipe,bmp_pipe,tiff_pipe,webp_pipe,gif";
 /// Fragments of half a second, encoded for speed.

@@ -4,6 +4,7 @@
 use std::ops::Range;
 use std::path::Path;
 
+use strongroom_client::Failure;
 use strongroom_profile::derived::Method;
 use strongroom_types::{Message, msg};
 
@@ -12,7 +13,6 @@ use super::sound::Heard;
 use super::streams::Streams;
 use super::tracks::{Choice, Track};
 use super::{Film, Offset, Plan, Work};
-use crate::Failure;
 
 /// Encoders add and drop a frame at the ends.
 const TOLERANCE: Micros = Micros(300_000);

@@ -5,13 +5,13 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use strongroom_client::Failure;
 use strongroom_profile::derived::Method;
 use strongroom_types::{Message, msg};
 use tokio::io::AsyncReadExt as _;
 use tokio::process::Command;
 
 use super::{Film, run::Job};
-use crate::Failure;
 use crate::transcript::{BYTES_MAX, Transcript};
 
 const TIMEOUT: Duration = Duration::from_secs(4 * 3600);

@@ -6,11 +6,11 @@ use std::fmt::{self, Write as _};
 use std::path::Path;
 use std::str::FromStr;
 
+use strongroom_client::Failure;
 use strongroom_profile::derived::Method;
 use strongroom_types::message::MessageError;
 use strongroom_types::msg;
 
-use crate::Failure;
 use crate::ffmpeg::{Made, Offset};
 
 pub const BYTES_MAX: u64 = 1 << 20;

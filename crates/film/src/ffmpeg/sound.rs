@@ -3,9 +3,10 @@
 //! Pauses become silence, because players go by samples. Where the format of the sound changes, ffmpeg sets its filters up
 //! anew, and one that fills up from position 0 would do that once more.
 
+use strongroom_client::Failure;
+
 use super::run::{Job, Micros};
 use super::tracks::{Track, Tracks};
-use crate::Failure;
 
 /// A shorter gap is jitter.
 const GAP_MIN: Micros = Micros(30_000);

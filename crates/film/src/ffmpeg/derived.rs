@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use strongroom_client::report::Reporter;
+use strongroom_client::{
+    Client, ClientError, Failure, IngestOptions, Original, Station, VerifyReceipt, card, file_name,
+};
 use strongroom_media::Typed;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert;
@@ -13,9 +17,7 @@ use strongroom_types::{DeviceId, ItemId, RequestId, UnixMillis};
 use tokio::io::AsyncWriteExt as _;
 
 use super::{Choice, Film, Made, viewing};
-use crate::report::Reporter;
 use crate::transcript::{self, Transcript};
-use crate::{Client, ClientError, Failure, IngestOptions, Original, Station, VerifyReceipt, card, file_name};
 
 impl Made {
     /// Seals it, from a folder that the caller deletes.
@@ -100,7 +102,7 @@ impl viewing::Source<'_> {
         folder: &Path,
     ) -> Result<Film<'a>, Failure> {
         let bar = reporter.bytes("", self.granted.size_bytes);
-        let path = folder.join(&crate::copy_out::name::plan(std::slice::from_ref(self.granted))[0]);
+        let path = folder.join(&strongroom_client::copy_out::name::plan(std::slice::from_ref(self.granted))[0]);
         let item = convert::fixed("item_id", &self.granted.item_id)?;
         let mut reading = self.client.read(self.session, item, 0..self.granted.size_bytes);
         let mut file = tokio::fs::File::create_new(&path).await.map_err(Failure::file("create", &path))?;

@@ -4,10 +4,10 @@
 //! and ffmpeg has only guessed, the map counts.
 
 use serde_json::Value;
+use strongroom_client::Failure;
 use strongroom_types::{MediaType, Message, msg};
 
 use super::{EVEN_SIDES, run::Micros};
-use crate::Failure;
 
 /// What ffprobe is asked.
 pub(super) const ENTRIES: &str = "-of json -read_intervals %+#8 -show_entries format=format_name,start_time,duration:\

@@ -7,12 +7,12 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use strongroom_client::Failure;
 use strongroom_types::{msg, with_causes};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
 use super::confine::{self, MEMORY_GIB_MAX, Reach};
-use crate::Failure;
 
 /// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.
 pub(super) const FORMATS: &str = "mov,avi,matroska,mpegts,mpeg,asf,flv,dhav,h264,hevc,wav,mp3,aac,amr,ogg,flac";

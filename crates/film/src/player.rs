@@ -13,12 +13,13 @@ use axum::response::IntoResponse as _;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use strongroom_client::report::Reporter;
+use strongroom_client::{Client, ClientError, Failure};
 use strongroom_proto::access::GrantedItem;
 use strongroom_types::{ItemId, SessionId, argument, msg, with_causes};
 use tokio::net::TcpListener;
 
-use crate::report::Reporter;
-use crate::{Client, ClientError, Failure, media};
+use crate::media;
 
 /// The server for one item of a session.
 pub struct Server {
