@@ -418,7 +418,6 @@ def withdraw_the_transcript(life, film):
     if life.do("legal", f"item withdraw {film.transcript} --reason r"):
         rule = "what is withdrawn is handed out no more"
         require(not life.do("archivist", f"copy-out {name} --to {folder}") and not life.ask("legal", line), rule, name)
-        time.sleep(RECHECK_SECONDS * bool(links))
         require(all(words not in browser.get(link) for link in links), rule, links)
     life.do("legal", f"request revoke {name} --reason r") or life.do("legal", f"request withdraw {name} --reason r")
 

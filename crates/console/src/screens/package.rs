@@ -171,6 +171,11 @@ async fn download(v: &Visit) -> Answer {
     let files = if let Stage::Ready(files) = v.console.workshop.stage(&folder) { files } else { Vec::new() };
     let found = files.into_iter().find(|(name, _)| name == v.get("name"));
     let (name, size_bytes) = found.ok_or_else(|| Refusal::not_found(msg!("the-package", package = v.get("name"))))?;
+    // The cluster's order to erase it takes a few seconds.
+    if let Some(item) = v.entries(&request.item_ids).await?.iter().find(|item| item.withdrawn_record_seq > 0) {
+        let message = msg!("item-withdrawn", item = hex::encode(&item.item_id), record = item.withdrawn_record_seq);
+        return Err(Refusal::new(Reason::Restricted, "G8", message, msg!("hint-request-without-withdrawn")).into());
+    }
     let begun = std::fs::read_to_string(folder.join(LIMITS_FILE)).unwrap_or_default();
     if limits(v, &request).await?.iter().any(|limit| !begun.lines().any(|line| line == limit)) {
         return Err(v.mistake(v.t(
