@@ -56,7 +56,7 @@ impl Film<'_> {
         if !plan.pictures.is_empty() && !made.has_pictures() {
             return Err(Failure::failed(msg!("derive-no-picture")));
         }
-        let is_clip = matches!(work, Work::Clip(..));
+        let (is_clip, mut length) = (matches!(work, Work::Clip(..)), made.tracks.length);
         if is_clip {
             let shapes = made.tracks.pictures.iter().map(Track::shape);
             if !shapes.eq(plan.pictures.iter().map(|track| track.shape())) {
@@ -67,10 +67,12 @@ impl Film<'_> {
             let zero = made.tracks.zero;
             start = made.keys_up_to(zero).first().map_or(start, |key| start - (key.shown - zero));
         } else {
-            // Without sound, it begins with its first picture.
+            // Without sound, it begins with its first picture, and its header counts the wait for that too.
             start = start + made.tracks.zero;
+            let last = made.on_screen(Micros(i64::MAX)).unwrap_or_default();
+            length = length.map(|length| last.max(length - made.tracks.zero));
         }
-        let length = made.tracks.length.filter(|_| self.streams.has_timeline);
+        let length = length.filter(|_| self.streams.has_timeline);
         let mut checked =
             Checked { part: length.map(|length| (Offset::of(start), Offset::of(start + length))), notes: Vec::new() };
 

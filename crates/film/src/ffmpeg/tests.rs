@@ -426,5 +426,5 @@ async fn a_slow_silent_film_with_reordered_pictures_is_clipped_and_masked() {
     let boxes = vec!["0@0,0,50,50 12@0,0,50,50".parse().expect("a box")];
     let mask = Mask { boxes, start: Some(Offset(2500)), ..Mask::default() };
     let made = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy");
-    assert_eq!(made.part.expect("a part").0, Offset(3000));
+    assert_eq!(made.part, Some((Offset(3000), Offset(12_000))));
 }
