@@ -45,7 +45,7 @@ pub(crate) struct Viewing {
     pub(crate) desk: Mutex<Desk>,
 }
 
-/// What is made of originals under a copy.
+/// The masking desk's state in one copy session.
 #[derive(Default)]
 pub(crate) struct Desk {
     /// By the item's index.
@@ -69,7 +69,7 @@ pub(crate) struct Draft {
     pub(crate) size_bytes: u64,
 }
 
-/// What a viewed item is, by its content.
+/// The kind of a viewed item, by its content.
 pub(crate) enum Shown {
     Media(Probed),
     /// A PDF with so many pages.

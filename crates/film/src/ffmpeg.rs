@@ -83,7 +83,7 @@ struct Plan<'a> {
     /// The tracks that go into it.
     pictures: Vec<&'a Track>,
     sounds: Vec<(&'a Track, &'a Heard)>,
-    /// What it leaves out or changes.
+    /// The tracks that the result leaves out or changes.
     notes: Vec<Message>,
 }
 
@@ -367,7 +367,7 @@ pub struct Made {
     pub tool: String,
     /// Which part of the recording it shows; none for all of it.
     pub part: Option<(Offset, Offset)>,
-    /// What its maker should know.
+    /// Warnings for its maker.
     pub notes: Vec<Message>,
 }
 

@@ -1,4 +1,4 @@
-//! What a player is told of a file, and which bytes it asks for.
+//! Content types and byte ranges of HTTP, for players.
 
 use std::ops::Range;
 
@@ -16,7 +16,7 @@ pub fn range(asked: Option<&str>, size_bytes: u64) -> Option<Range<u64>> {
     (range.start < range.end).then_some(range)
 }
 
-/// What a player is told that a file is. It is never a type that a browser would run.
+/// The content type for a player. It is never a type that a browser would run.
 #[must_use]
 pub fn content_type(file_name: &str) -> &'static str {
     let extension = file_name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase());

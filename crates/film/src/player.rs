@@ -84,7 +84,7 @@ impl Server {
     }
 }
 
-/// What the one address shows.
+/// The item that the server serves.
 struct Shown {
     client: Client,
     session: SessionId,

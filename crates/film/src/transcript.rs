@@ -35,7 +35,7 @@ pub struct Line {
     pub words: String,
 }
 
-/// What lines of WebVTT belong to.
+/// The kind of block that a line of WebVTT is in.
 #[derive(Clone, Copy)]
 enum Block {
     Cue,

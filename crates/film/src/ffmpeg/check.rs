@@ -1,4 +1,4 @@
-//! What a result is held against before it is sealed: it decodes to its end, it has the tracks that were meant and no others, and
+//! Checks a result before it is sealed: it decodes to its end, it has the tracks that were meant and no others, and
 //! each of them ends where it does in the original.
 
 use std::ops::Range;
@@ -20,7 +20,7 @@ const TOLERANCE: Micros = Micros(300_000);
 const CLIP_TOLERANCE: Micros = Micros(2_000_000);
 const REORDERED_MAX: usize = 16;
 
-/// What was measured of a result.
+/// The outcome of the check.
 #[derive(Default)]
 pub(super) struct Checked {
     /// The part of the original that it shows; none for all of it.

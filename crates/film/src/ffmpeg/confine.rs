@@ -35,7 +35,7 @@ const SYSTEM: [&str; 9] = [
 const FONTS_AT_HOME: [&str; 2] = [".fonts", ".local/share/fonts"];
 /// The rest of the environment may hold secrets.
 const VARIABLES: [&str; 3] = ["PATH", "HOME", "LD_LIBRARY_PATH"];
-/// What no decoder needs, and Landlock does not cover in every kernel.
+/// System calls that no decoder needs, and that Landlock does not cover in every kernel.
 const REFUSED_CALLS: &[i64] = &[
     libc::SYS_bind,
     libc::SYS_listen,
@@ -55,7 +55,7 @@ const REFUSED_CALLS: &[i64] = &[
     libc::SYS_chmod,
 ];
 
-/// What a program may use beside the system's programs, libraries and fonts.
+/// The files and the port that a program may use beside the system's programs, libraries and fonts.
 #[derive(Default)]
 pub(super) struct Reach<'a> {
     pub(super) reads: Vec<&'a Path>,
@@ -65,7 +65,7 @@ pub(super) struct Reach<'a> {
     pub(super) port: Option<u16>,
 }
 
-/// What this machine's kernel keeps ffmpeg from.
+/// The resources that this machine's kernel can deny ffmpeg.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Confinement {
     /// Other files, and other ports than that of its stream.
@@ -201,7 +201,7 @@ mod tests {
         for script in [&connect("udp", stream), "chmod 666 other", "kill -0 $PPID", "test -n \"$CARGO\""] {
             assert!(!succeeds(script, Some(stream)).await, "{script}");
         }
-        // What the doctor says of this kernel is true.
+        // The doctor's verdict on this kernel is true.
         for script in ["cat other", "echo >own", "echo >new", "ls .", "cat /proc/$PPID/cmdline"] {
             assert_eq!(succeeds(script, None).await, confinement() == Confinement::Sockets, "{script}");
         }

@@ -34,7 +34,7 @@ impl Made {
             .item)
     }
 
-    /// What is sealed about it. The original was handed out under `request`.
+    /// The description that is sealed with it. The original was handed out under `request`.
     pub fn about(&self, original: &Item, request: RequestId) -> Result<Original, Failure> {
         let Self { file, method, tool, part, .. } = self;
         let (start, end) = (UnixMillis(original.recorded_start_unix_ms), UnixMillis(original.recorded_end_unix_ms));

@@ -1,4 +1,4 @@
-//! What the masking desk asks of an original beside its film: the times of its frames, the loudness of its sound, and where a
+//! Reads an original for the masking desk: the times of its frames, the loudness of its sound, and where a
 //! target goes. All of it is read under the session, and nothing reaches a disk.
 
 use std::io;

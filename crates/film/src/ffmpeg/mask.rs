@@ -1,4 +1,4 @@
-//! What a masked copy hides: black boxes that move between key frames, and stretches of silence. No blur is offered, since a blur
+//! A mask: black boxes that move between key frames, and stretches of silence. No blur is offered, since a blur
 //! can be undone in part.
 
 use std::fmt::Write as _;

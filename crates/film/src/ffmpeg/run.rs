@@ -23,7 +23,7 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
 const ERROR_BYTES_MAX: usize = 1024;
 /// After these ffmpeg can exit with 0, though its file is not whole.
 const WRITE_ERRORS: [&str; 2] = ["Error writing trailer", "Error closing file"];
-/// What ffmpeg says while it looks at sound that it misreads. It has decoded nothing by then.
+/// Errors that ffmpeg logs while it probes sound that it misreads. It has decoded nothing by then.
 const MISREADINGS: [&str; 2] = ["[mp2 @", "Decoder requires channel count"];
 
 /// A timestamp or a length, in microseconds.

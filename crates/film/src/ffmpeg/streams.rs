@@ -10,7 +10,7 @@ use strongroom_client::Failure;
 use super::run::{Job, Micros};
 use super::tracks::{self, Choice, Track, Tracks};
 
-/// What ffprobe is asked for [`Packet::parse`].
+/// ffprobe's options for [`Packet::parse`].
 pub(super) const PACKETS: &str = "-of csv=p=0 -show_entries packet=stream_index,pts_time,dts_time,flags";
 /// A step back of less than this is jitter.
 const STEP_BACK_MAX: Micros = Micros(500_000);

@@ -9,14 +9,14 @@ use strongroom_types::{MediaType, Message, msg};
 
 use super::{EVEN_SIDES, run::Micros};
 
-/// What ffprobe is asked.
+/// ffprobe's options for [`Tracks::of`].
 pub(super) const ENTRIES: &str = "-of json -read_intervals %+#8 -show_entries format=format_name,start_time,duration:\
     stream=index,id,codec_type,codec_name,codec_tag_string,start_time,width,height,sample_aspect_ratio,pix_fmt,color_space,\
     color_primaries,color_transfer,avg_frame_rate,has_b_frames,sample_fmt,channels:stream_disposition=attached_pic:\
     stream_side_data=rotation:frame=stream_index:frame_side_data=rotation";
 /// The beginning of a file, in which our parser looks for tracks.
 pub(super) const HEAD_BYTES: u64 = 2 << 20;
-/// What ffmpeg decodes once it is told.
+/// Codecs that ffmpeg decodes once an option names them.
 const G711: [&str; 2] = ["pcm_alaw", "pcm_mulaw"];
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -44,7 +44,7 @@ pub struct Track {
     pub(super) index: u64,
     /// Whether ffmpeg takes it for something else.
     pub(super) is_misread: bool,
-    /// What ffprobe says of it.
+    /// ffprobe's entry for the stream.
     said: Value,
 }
 
@@ -227,7 +227,7 @@ impl Track {
         self.pixel_shape() == "1:1"
     }
 
-    /// What a clip must keep of a picture.
+    /// Codec, size, pixel shape and rotation, which a clip must keep.
     pub(super) fn shape(&self) -> String {
         let rotation = rotation(&self.said);
         format!("{} {}x{} {} {rotation}°", self.codec, self.said["width"], self.said["height"], self.pixel_shape())

@@ -46,7 +46,7 @@ pub struct Source<'a> {
     pub granted: &'a GrantedItem,
 }
 
-/// What a file holds, by its content.
+/// A file's kind, length and tracks, by its content.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Probed {
     /// Its type, where every browser shows all of it as it is.
@@ -190,7 +190,7 @@ impl Running {
             if output.read_buf(&mut piece).await? > 0 {
                 return Ok(Some((piece.freeze(), (output, running))));
             }
-            // What was cut short must not look as if it had ended.
+            // Output that was cut short must not look as if it had ended.
             if running.has_succeeded().await? { Ok(None) } else { Err(io::Error::other("the program has failed")) }
         })
     }

@@ -18,7 +18,7 @@ use crate::viewings::Purpose;
 use crate::visit::Visit;
 use crate::{assets, streaming};
 
-/// What the desk is about.
+/// The original on the desk, and the work done on it so far.
 pub(super) struct Laid<'a> {
     pub(super) item: &'a Item,
     pub(super) probed: &'a Probed,

@@ -18,7 +18,7 @@ const HARDEST: [&str; 10] = [
     ".MTS",
 ];
 
-/// What a result shows at its left and at its right, and the second that is heard, around each half second.
+/// The greys at a result's left and right, in the middle of each second.
 fn seen(file: &Path, track: usize) -> Vec<[u8; 2]> {
     let filters = "scale=8:2:flags=area,format=yuv420p,fps=2:start_time=0:round=up";
     let greys = ffmpeg(&format!("-reinit_filter 0 -i {} -map 0:v:{track} -vf {filters} -f rawvideo -", file.display()));
@@ -34,7 +34,7 @@ fn heard(file: &Path) -> Vec<Option<usize>> {
     seconds.map(|second| (2 * crossings(second)).checked_sub(350).map(|hertz| hertz / 100)).collect()
 }
 
-/// What is wrong with a result that should show these seconds.
+/// The faults of a result that should show these seconds.
 fn faults(layout: &Value, what: &str, file: &Path, seconds: std::ops::Range<u8>, is_masked: bool) -> Vec<String> {
     let mut faults = Vec::new();
     if layout["pictures"] != 0 {
