@@ -12,7 +12,7 @@ use crate::authorisation::calls::{Call, described, table};
 use crate::authorisation::world::{Record, World};
 
 /// Calls of the client port times roles, written out so that a change of either is seen.
-const CELLS: usize = 272 * 14;
+const CELLS: usize = 273 * 14;
 
 #[expect(clippy::print_stdout, reason = "how much was tried is what a reader of the log asks first")]
 pub(crate) async fn every_role_may_what_the_table_says_and_nothing_else(world: &World) {
