@@ -13,7 +13,7 @@ use crate::{
 
 /// No row is removed. Empty items have none.
 const ITEMS_BY_BYTES: Table<(ItemDigest, ItemId), ItemId> = Table::new(195, "items_by_bytes");
-/// How far [`crate::catch_up`] is with what was stored before rules version 5. Absent: at its beginning.
+/// How far `catch_up` is with what was stored before rules version 5. Absent: at its beginning.
 pub const CAUGHT_UP: Table<(), CaughtUp> = Table::new(196, "caught_up");
 
 /// Bytes that a station has withheld as a suspected state secret: true until the secrecy office releases them. They stay
