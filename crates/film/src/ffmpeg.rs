@@ -74,8 +74,8 @@ struct Plan<'a> {
     ending: &'static str,
     input: String,
     output: String,
-    /// The text of the file [`mask::SCRIPT`].
-    script: String,
+    /// The texts of the files that the filters name.
+    scripts: Vec<String>,
     /// The original's timestamp at which the result begins. In a clip it is that of the first picture, or else of the first sound.
     first: Micros,
     /// The position at which it ends, unless it goes to the end.
@@ -139,9 +139,10 @@ impl<'a> Film<'a> {
         };
         let draft = tempfile::Builder::new().suffix(&format!(".{}", plan.ending)).tempfile_in(folder);
         let draft = draft.map_err(Failure::file("write", folder))?;
-        let scripts = tempfile::tempdir_in(folder)
-            .and_then(|scripts| std::fs::write(scripts.path().join(mask::SCRIPT), &plan.script).map(|()| scripts))
-            .map_err(Failure::file("write", folder))?;
+        let scripts = tempfile::tempdir_in(folder).map_err(Failure::file("write", folder))?;
+        for (index, script) in plan.scripts.iter().enumerate() {
+            std::fs::write(scripts.path().join(index.to_string()), script).map_err(Failure::file("write", folder))?;
+        }
 
         let Tracks { zero, length, .. } = self.streams.tracks;
         let total = plan.end.or(length).map_or(0, |end| u64::from(Offset::of(end - (plan.first - zero)).0 / 1000));
@@ -194,8 +195,9 @@ impl<'a> Film<'a> {
             },
             // A party's name may stand in the original's.
             (Work::Masked(_), _) => {
-                let mask =
-                    blake3::hash(&[&self.item.item_id[..], plan.output.as_bytes(), plan.script.as_bytes()].concat());
+                let mask = blake3::hash(
+                    &[&self.item.item_id[..], plan.output.as_bytes(), plan.scripts.concat().as_bytes()].concat(),
+                );
                 return format!("遮挡件-{}.{}", &mask.to_hex()[..8], plan.ending);
             }
             (Work::Playable, _) => "h264".to_owned(),
@@ -225,7 +227,7 @@ impl<'a> Film<'a> {
             ending: "mp4",
             input: tracks.input(heard.iter().any(Heard::changes_format)) + timestamps,
             output: String::new(),
-            script: String::new(),
+            scripts: Vec::new(),
             first: tracks.zero,
             end: None,
             pictures: tracks.pictures.iter().filter(|track| track.is_playable).collect(),
@@ -287,10 +289,10 @@ impl<'a> Film<'a> {
         plan.pictures = tracks.picture().into_iter().collect();
         plan.sounds.retain(|(track, _)| Some(*track) == tracks.sound());
         plan.notes.extend(tracks.not_chosen());
-        let (pictures, script) = mask.picture_filters(&self.streams);
+        let (pictures, scripts) = mask.picture_filters(&self.streams);
         let output = format!("{} -map_metadata -1", self.encoding(&plan, &pictures, |heard| mask.sound_filters(heard)));
         let first = self.timestamp(mask.start.unwrap_or_default());
-        Ok(Plan { output, script, first, end: mask.end.map(Offset::micros), ..plan })
+        Ok(Plan { output, scripts, first, end: mask.end.map(Offset::micros), ..plan })
     }
 
     /// The filters see the positions that a player shows. Those of pictures each begin with a comma.

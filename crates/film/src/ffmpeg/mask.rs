@@ -10,8 +10,8 @@ use strongroom_types::msg;
 
 use super::{Offset, Tracks, run::Micros, sound::Heard, streams::Streams};
 
-/// The file that moves the boxes, in the folder where ffmpeg runs.
-pub(super) const SCRIPT: &str = "boxes";
+/// ffmpeg allocates the rest of a script anew for each of its words, so a long one would pass the memory limit.
+const SCRIPT_LINES: usize = 50;
 /// Boxes and stretches in all. Their filters must fit one argument of a program.
 const PARTS_MAX: usize = 500;
 const KEYS_MAX: usize = 20_000;
@@ -65,13 +65,9 @@ impl Mask {
         spans.find(is_outside).map_or(Ok(()), |(from, to)| Err(Failure::usage(msg!("mask-outside-part", from, to))))
     }
 
-    /// The filters, and the text of [`SCRIPT`].
-    pub(super) fn picture_filters(&self, streams: &Streams) -> (String, String) {
-        // Side data holds captions. With colour in every pixel, none is shared across the edge of a box.
-        let (mut filters, mut script) = (format!(",{},sidedata=delete,format=yuv444p", self.trim()), String::new());
-        if !self.boxes.is_empty() {
-            filters += &format!(",sendcmd=f={SCRIPT}");
-        }
+    /// The filters, and the texts of the scripts that move the boxes. Each script is a file that is named by its index.
+    pub(super) fn picture_filters(&self, streams: &Streams) -> (String, Vec<String>) {
+        let (mut filters, mut script) = (String::new(), String::new());
         for (number, one) in self.boxes.iter().enumerate() {
             let (from, to) = (one.span().0.micros(), one.span().1.micros());
             // In a slow film, the picture on the screen has begun long before.
@@ -81,7 +77,11 @@ impl Mask {
             filters += &format!(",drawbox@b{number}=0:0:iw:ih:black:fill:enable=between(t\\,{from}\\,{to})");
             one.write_steps(&format!("drawbox@b{number}"), (from, to), streams, &mut script);
         }
-        (filters + &format!(",setpts={}", self.shift()), script)
+        let lines: Vec<_> = script.split_inclusive('\n').collect();
+        let scripts: Vec<_> = lines.chunks(SCRIPT_LINES).map(<[&str]>::concat).collect();
+        let senders: String = (0..scripts.len()).map(|index| format!(",sendcmd=f={index}")).collect();
+        // Side data holds captions. With colour in every pixel, none is shared across the edge of a box.
+        (format!(",{},sidedata=delete,format=yuv444p{senders}{filters},setpts={}", self.trim(), self.shift()), scripts)
     }
 
     pub(super) fn sound_filters(&self, heard: &Heard) -> String {

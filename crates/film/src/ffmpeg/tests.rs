@@ -428,3 +428,15 @@ async fn a_slow_silent_film_with_reordered_pictures_is_clipped_and_masked() {
     let made = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy");
     assert_eq!(made.part, Some((Offset(3000), Offset(12_000))));
 }
+
+#[tokio::test]
+async fn a_box_may_move_for_half_an_hour() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let path = folder.path().join("long.mp4");
+    ffmpeg(&format!("-f lavfi -i color=white:s=32x16:r=5:d=1800 {H264} {}", path.display()));
+    let mask = Mask { boxes: vec!["0@0,0,20,100 1800@80,0,20,100".parse().expect("a box")], ..Mask::default() };
+    let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
+    let copy = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy").file;
+    let last = ffmpeg(&format!("-ss 1799 -i {} -frames 1 -pix_fmt gray -f rawvideo -", copy.display()));
+    assert!(last[2] > 200 && last[29] < 40, "{:?}", &last[..32]);
+}
