@@ -20,7 +20,7 @@ pub const LIST: &str = "docs/requirements.txt";
 /// The page that is made.
 pub const PAGE: &str = "docs/reference/rules.md";
 
-const ENGLISH: &str = include_str!("../../locales/en.ftl");
+const ENGLISH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../locales/en.ftl");
 const REASONS: &str = "crates/types/src/reason.rs";
 
 const HEAD: &str = "\
@@ -63,7 +63,7 @@ pub(crate) struct Test<'a> {
 pub fn page(files: &[SourceFile]) -> String {
     let text_of = |path: &str| files.iter().find(|file| file.path == path).map_or("", |file| file.text.as_str());
     let mut page = HEAD.to_owned();
-    for (id, words) in general_rules() {
+    for (id, words) in general_rules(&std::fs::read_to_string(ENGLISH).expect("the checkout has its catalogue")) {
         let _ = writeln!(page, "- **{id}**: {words}");
     }
     page.push_str("\n## Refusal reasons\n\n");
@@ -88,8 +88,8 @@ pub fn page(files: &[SourceFile]) -> String {
 }
 
 /// Id and English words of each general rule.
-fn general_rules() -> impl Iterator<Item = (String, &'static str)> {
-    let entries = ENGLISH.lines().filter_map(|line| line.strip_prefix("general-rule-")?.split_once(" = "));
+fn general_rules(english: &str) -> impl Iterator<Item = (String, &str)> {
+    let entries = english.lines().filter_map(|line| line.strip_prefix("general-rule-")?.split_once(" = "));
     entries.map(|(id, words)| (id.to_uppercase(), words))
 }
 

@@ -8,15 +8,14 @@ use std::sync::LazyLock;
 use strongroom_profile::words::is_code;
 use strongroom_types::{
     Joint, Message, UnixMillis,
-    message::{Catalogue, Language},
+    message::{Catalogue, Language, source},
 };
 
 use super::words::{Section, WORDS};
 use super::{agency, version_1};
 
 /// `locales/zh.ftl`.
-pub static CHINESE: LazyLock<Catalogue> =
-    LazyLock::new(|| Catalogue::new("zh", &[include_str!("../../../locales/zh.ftl")]));
+pub static CHINESE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new("zh", &[&source("zh.ftl")]));
 
 /// Heads of ends: at midnight a day ends, and none begins.
 const ENDS: [&str; 9] = [

@@ -15,3 +15,10 @@ use strongroom_i18n::chinese;
 pub(crate) use help::in_chinese;
 pub(crate) use typed::in_codes;
 pub(crate) use usage::told as usage_told;
+
+macro_rules! embedded {
+    ($($name:literal),*) => { &[$(($name, include_str!(concat!("../../../locales/", $name)))),*] };
+}
+
+/// The files of `locales/`, by name.
+pub(crate) const CATALOGUES: &[(&str, &str)] = embedded!["en.ftl", "zh.ftl"];

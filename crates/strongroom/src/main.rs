@@ -16,6 +16,7 @@ use std::io::Write as _;
 use arguments::Arguments;
 
 fn main() {
+    strongroom_types::message::embed(lang::CATALOGUES);
     memory::use_small_pages();
     memory::copy_fast();
     memory::keep_freed();

@@ -12,7 +12,7 @@ pub mod version_1;
 
 use std::{borrow::Cow, error::Error, fmt};
 
-pub use catalogue::{Catalogue, ENGLISH, Language, english_renderings};
+pub use catalogue::{Catalogue, ENGLISH, Language, embed, english_renderings, source};
 pub use convert::{MessageError, ToMessage, specialise};
 pub use stored::{DEPTH_MAX, REPEATS_MAX};
 

@@ -1,6 +1,10 @@
 //! Turns messages into sentences with a Fluent catalogue. English is here, because logs and errors need it everywhere.
 
-use std::{cell::Cell, sync::LazyLock};
+use std::{
+    borrow::Cow,
+    cell::Cell,
+    sync::{LazyLock, OnceLock},
+};
 
 use fluent_bundle::{FluentArgs, FluentResource, FluentValue, concurrent::FluentBundle};
 
@@ -8,8 +12,25 @@ use super::{Joint, Message, Phrase, version_1};
 use crate::{Role, UnixMillis};
 
 /// `locales/en.ftl`.
-pub static ENGLISH: LazyLock<Catalogue> =
-    LazyLock::new(|| Catalogue::new("en", &[include_str!("../../../../locales/en.ftl")]));
+pub static ENGLISH: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new("en", &[&source("en.ftl")]));
+
+static EMBEDDED: OnceLock<&[(&str, &str)]> = OnceLock::new();
+
+/// Hands over the files of `locales/` by name, before the first message is rendered. Only the binary embeds them, so
+/// an edited sentence rebuilds no library.
+pub fn embed(files: &'static [(&str, &str)]) {
+    EMBEDDED.get_or_init(|| files);
+}
+
+/// A file of `locales/`. Tests and tools embed none, and read it from the checkout.
+pub fn source(name: &str) -> Cow<'static, str> {
+    match EMBEDDED.get() {
+        Some(files) => files.iter().find(|(known, _)| *known == name).expect("every catalogue is embedded").1.into(),
+        None => std::fs::read_to_string(format!("{}/../../locales/{name}", env!("CARGO_MANIFEST_DIR")))
+            .expect("the checkout has the catalogue")
+            .into(),
+    }
+}
 
 /// Fluent holds numbers as `f64`, which is exact up to this.
 const EXACT_MAX: u64 = 1 << 53;
@@ -36,12 +57,18 @@ impl Catalogue {
 
     /// The text of an entry without arguments, or of one of its attributes.
     #[must_use]
-    pub fn word(&self, id: &str, attribute: Option<&str>) -> Option<&str> {
+    pub fn text(&self, id: &str, attribute: Option<&str>) -> Option<Cow<'_, str>> {
         let entry = self.0.get_message(id)?;
         let pattern = attribute.map_or_else(|| entry.value(), |name| Some(entry.get_attribute(name)?.value()))?;
-        match self.0.format_pattern(pattern, None, &mut Vec::new()) {
-            std::borrow::Cow::Borrowed(text) => Some(text),
-            std::borrow::Cow::Owned(_) => None,
+        Some(self.0.format_pattern(pattern, None, &mut Vec::new()))
+    }
+
+    /// Like [`Self::text`], of a text on one line.
+    #[must_use]
+    pub fn word(&self, id: &str, attribute: Option<&str>) -> Option<&str> {
+        match self.text(id, attribute)? {
+            Cow::Borrowed(text) => Some(text),
+            Cow::Owned(_) => None,
         }
     }
 
