@@ -13,7 +13,9 @@ use std::{
 };
 
 use prost_build::{Config, Method, Service, ServiceGenerator};
-use prost_types::{DescriptorProto, field_descriptor_proto::Label};
+use prost_types::{
+    DescriptorProto, EnumDescriptorProto, EnumValueDescriptorProto, FileDescriptorProto, field_descriptor_proto::Label,
+};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let root = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("../../proto");
@@ -42,6 +44,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         file.message_type.iter().filter_map(row)
     });
     let paged = paged.collect();
+    fs::write(out.join("words.rs"), descriptors.file.iter().map(words_of).collect::<String>())?;
     Config::new()
         .bytes(["."])
         .btree_map(["."])
@@ -50,6 +53,21 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .service_generator(Box::new(Services { keyed, paged }))
         .compile_fds(descriptors)?;
     Ok(())
+}
+
+/// Implements `Worded` for the enumerations of a file.
+fn words_of(file: &FileDescriptorProto) -> String {
+    let one = |all: &EnumDescriptorProto| {
+        let shared = all.value[0].name().trim_end_matches("UNSPECIFIED");
+        let arm = |value: &EnumValueDescriptorProto| {
+            let word = value.name().trim_start_matches(shared).to_lowercase().replace('_', "-");
+            format!("{} => {word:?},", value.number())
+        };
+        let (module, arms) = (file.package().replace('.', "::"), all.value[1..].iter().map(arm).collect::<String>());
+        let word = format!("fn word(self) -> &'static str {{ match self as i32 {{ {arms} _ => \"\" }} }}");
+        format!("impl crate::Worded for {module}::{} {{ {word} }}\n", all.name())
+    };
+    file.enum_type.iter().map(one).collect()
 }
 
 /// The field that holds the rows, and their type, of an answer that is one page of a list.

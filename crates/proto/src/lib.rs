@@ -6,6 +6,7 @@ pub mod convert;
 pub mod growth;
 pub mod media_facts;
 pub mod rpc;
+pub mod sent;
 pub mod status;
 pub mod typed;
 
@@ -13,6 +14,7 @@ pub mod typed;
 #[allow(missing_docs, clippy::all, clippy::pedantic, unreachable_pub)] // generated from commented `.proto` files
 mod generated {
     include!(concat!(env!("OUT_DIR"), "/packages.rs"));
+    include!(concat!(env!("OUT_DIR"), "/words.rs"));
 }
 
 use generated::strongroom;
@@ -69,6 +71,12 @@ pub use strongroom::search::v1 as search;
 pub use strongroom::secret::v1 as secret;
 /// Ingest stations.
 pub use strongroom::station::v1 as station;
+
+/// An enumeration on the wire.
+pub trait Worded: Copy {
+    /// The value as JSON and the catalogues name it: `HOLD_STATE_STANDING` is `standing`. Empty if it is unspecified.
+    fn word(self) -> &'static str;
+}
 
 /// Header of every answer of a trial cluster. It tells clients that the cluster keeps no evidence.
 pub const TRIAL_HEADER: &str = "strongroom-trial";
