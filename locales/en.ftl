@@ -3337,3 +3337,37 @@ doctor-decoders-can-connect = this kernel cannot limit the ports of ffmpeg while
 doctor-decoders-can-read = this kernel has no Landlock, so ffmpeg can read and write this user's files. Use Linux 5.13 or later, with landlock among its security modules
 derivation-was-withdrawn = the very same file was withdrawn by record { $record }
 hint-change-derived-item = correct what was wrong with it, and make it again
+
+## Heads of columns and facts. A head that is not here is shown as its name, with spaces.
+
+head-activity_document = document
+head-archives_with_keys_at_least_until = archives with keys (at least until)
+head-away_state = state
+head-backups_with_keys_at_least_until = backups with keys (at least until)
+head-bay_state = state
+head-copy_order = order
+head-copy_standing = standing
+head-delay_by = by
+head-delay_state = state
+head-details_from = from
+head-details_to = to
+head-draw_missing = missing
+head-fields_to = to
+head-holder_name = name
+head-holders_pending_last_report = holders pending (last report)
+head-late_state = state
+head-left_to_re_encode = left to re-encode
+head-long_term_keeping = long-term keeping
+head-loss_state = state
+head-mandate_document = document
+head-mandate_holder = holder
+head-move_cause = cause
+head-move_moved = moved
+head-move_state = state
+head-off_site_archive = off-site archive
+head-off_site_copies = off-site copies
+head-receivers_key = receiver's key
+head-receivers_signature = receiver's signature
+head-removal_may_go = may go
+label-flag-set = yes
+label-bytes = { $bytes } B

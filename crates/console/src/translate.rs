@@ -67,7 +67,7 @@ impl Visit {
         })
     }
 
-    /// A code under its head in `zh-words.ftl`: `value("state", "pending")`, `value("act", "item.seal")`.
+    /// A code under its head in `zh.ftl`: `value("state", "pending")`, `value("act", "item.seal")`.
     pub(crate) fn value(&self, head: &str, code: &str) -> String {
         match self.lang {
             Lang::En if code.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') => {

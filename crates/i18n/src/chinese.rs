@@ -1,5 +1,4 @@
-//! Chinese: messages by `locales/zh.ftl`, and the words that stand under a head of a table by `locales/zh-words.ftl`.
-//! Names, numbers and what people typed are shown as they are.
+//! Chinese: messages and codes by `locales/zh.ftl`. Names, numbers and typed text are shown as they are.
 
 mod stored;
 
@@ -11,7 +10,7 @@ use strongroom_types::{
     message::{Catalogue, Language, source},
 };
 
-use super::words::{Section, WORDS};
+use super::words::{self, CodeSet, reason};
 use super::{agency, version_1};
 
 /// `locales/zh.ftl`.
@@ -133,7 +132,7 @@ impl Language for Chinese {
 
 /// The word for a code: the agency's for a role, the glossary's, or the agency's for a code of its own.
 pub(crate) fn term(code: &str) -> Option<&str> {
-    let word = || WORDS.of(code).next();
+    let word = || words::of(code).next();
     let ours = agency::role(code).or_else(word).or_else(|| reason(code));
     ours.or_else(|| agency::named(code)).or_else(|| choice(code))
 }
@@ -148,34 +147,30 @@ pub fn value(head: &str, text: &str) -> String {
     if name == "rejection" {
         return text.replacen(": ", "：", 1);
     }
-    let sections_of =
-        |name: &str| WORDS.sections.iter().filter(|section| section.heads.contains(&name)).collect::<Vec<_>>();
     let plain = if ENDS.contains(&name) { end(text) } else { cell(text) };
-    let is_word = plain == text || text == YES;
     // What stands under a head of its own table comes before what stands under every head of that name.
-    let sections = Some(sections_of(head)).filter(|found| !found.is_empty()).unwrap_or_else(|| sections_of(name));
-    if sections.is_empty() || !is_word {
-        return plain;
-    }
-    let has_offices = sections.iter().any(|section| section.heads.contains(&"role"));
-    let office = |text: &str| has_offices.then(|| agency::role(text))?.map(str::to_owned);
-    let own = |text: &str| {
-        let of = |section: &&Section| {
-            section.words.get(text).map(|word| (*word).to_owned()).or_else(|| stored::say(section.heads[0], text))
-        };
-        sections.iter().find_map(of)
+    let set = if CodeSet::named(head).is_empty() { name } else { head };
+    if plain == text || text == YES { code_of(set, text).unwrap_or(plain) } else { plain }
+}
+
+/// The word for a code of the set `set`, or for several in a row. A word of another set does not count: a person may be
+/// called `legal`.
+pub(crate) fn code_of(set: &str, code: &str) -> Option<String> {
+    let sets = Some(CodeSet::named(set)).filter(|sets| !sets.is_empty())?;
+    let has_offices = sets.iter().any(|set| set.has_name("role"));
+    let office = |code: &str| has_offices.then(|| agency::role(code))?.map(str::to_owned);
+    let own = |code: &str| {
+        sets.iter().find_map(|set| set.word(code).map(str::to_owned).or_else(|| stored::say(&set.names[0], code)))
     };
-    let word = |text: &str| own(text).or_else(|| reason(text).map(str::to_owned));
-    let one = |text: &str| office(text).or_else(|| word(text));
-    let rest =
-        || if sections.iter().any(|section| section.has_messages()) { render(&Message::prose(text)) } else { plain };
-    list(text, one).or_else(|| one(text)).unwrap_or_else(rest)
+    let one = |code: &str| office(code).or_else(|| own(code)).or_else(|| reason(code).map(str::to_owned));
+    let sentence = || sets.iter().any(|set| set.has_sentences()).then(|| render(&Message::prose(code)));
+    list(code, one).or_else(|| one(code)).or_else(sentence)
 }
 
 /// The code among `known` that is shown by this word, or by words of which it is a part that no other's have.
 pub fn code(known: &[String], said: &str) -> Option<String> {
     let named = |fits: &dyn Fn(&str) -> bool| {
-        let shown = |code: &str| WORDS.of(code).any(fits);
+        let shown = |code: &str| words::of(code).any(fits);
         let mut named = known.iter().filter(|code| shown(code));
         named.next().filter(|_| named.next().is_none()).cloned()
     };
@@ -185,11 +180,7 @@ pub fn code(known: &[String], said: &str) -> Option<String> {
 
 /// A value of the command line by the word that may be typed for it.
 pub fn word_for(code: &str) -> &str {
-    WORDS.of(code).next().unwrap_or(code)
-}
-
-fn reason(text: &str) -> Option<&'static str> {
-    WORDS.reasons.get(text).copied()
+    words::of(code).next().unwrap_or(code)
 }
 
 /// The words of a choice that is told as its code and its words: either may be typed.
@@ -209,12 +200,19 @@ fn list(text: &str, one: impl Fn(&str) -> Option<String>) -> Option<String> {
         .find_map(|(english, chinese)| Some(text.split(english).map(&one).collect::<Option<Vec<_>>>()?.join(chinese)))
 }
 
-/// An end in a table: midnight is the end of the day before.
 fn end(text: &str) -> String {
-    match instant(text).filter(|time| parts(*time).1 == "00:00:00") {
-        Some(time) => format!("{} 24时", parts(time.plus_ms(-1)).0),
-        None => cell(text),
-    }
+    instant(text).map_or_else(|| cell(text), end_date)
+}
+
+/// An end in a table: midnight is the end of the day before.
+pub(crate) fn end_date(time: UnixMillis) -> String {
+    if parts(time).1 == "00:00:00" { format!("{} 24时", parts(time.plus_ms(-1)).0) } else { date(time) }
+}
+
+/// A time in a table, in a form that options take too.
+pub(crate) fn date(time: UnixMillis) -> String {
+    let (date, clock) = parts(time);
+    format!("{date} {}", clock.strip_suffix(":00").unwrap_or(&clock))
 }
 
 /// The value for something that is so, without details.
@@ -222,10 +220,6 @@ const YES: &str = "yes";
 
 /// A value in a table: dates of one width, in a form that options take too.
 fn cell(text: &str) -> String {
-    let date = |time: UnixMillis| {
-        let (date, clock) = parts(time);
-        format!("{date} {}", clock.strip_suffix(":00").unwrap_or(&clock))
-    };
     if [YES, "true"].contains(&text) {
         return "是".to_owned();
     }
@@ -255,7 +249,7 @@ fn parts(time: UnixMillis) -> (String, String) {
 }
 
 /// A length of time such as `3d4h`.
-fn span(text: &str) -> String {
+pub(crate) fn span(text: &str) -> String {
     const UNITS: [char; 4] = ['d', 'h', 'm', 's'];
     if let Some(ms) = text.strip_suffix(" ms") {
         return format!("{ms} 毫秒");

@@ -3,8 +3,10 @@
 //! records stay as they are, and so do names, numbers and what people typed. The command line and the console share it.
 
 pub mod agency;
+pub mod cell;
 pub mod chinese;
 pub mod csv;
+pub mod facts;
 pub mod json;
 pub mod offices;
 pub mod signing;
@@ -19,8 +21,6 @@ use std::fmt::Display;
 
 use strongroom_types::Message;
 use strongroom_types::text;
-
-use words::WORDS;
 
 /// A language.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,21 +96,24 @@ impl Lang {
 
     /// The name of a field of the part `of` as people read it: the word of the glossary, where it has one.
     pub fn name(self, of: &str, field: &str) -> String {
-        let english = field.replace('_', " ");
-        let word = |name: &str| WORDS.heads.get(name).filter(|_| self == Self::Zh);
-        let known = word(&format!("{of}.{english}")).or_else(|| word(&english));
-        let known = known.or_else(|| WORDS.pairs.get(field).filter(|_| self == Self::Zh));
-        known.map_or(english, |zh| (*zh).to_owned())
+        let head = |name: &str| words::head(self, name);
+        let known = || head(&format!("{of}_{field}")).or_else(|| head(field)).or_else(|| words::detail(field));
+        (self == Self::Zh).then(known).flatten().map_or_else(|| field.replace('_', " "), str::to_owned)
+    }
+
+    /// The head of a column or a fact: the entry `head-NAME` of the catalogue, or the name with spaces.
+    pub fn head(self, name: &str) -> String {
+        let known = words::head(self, name).or_else(|| words::head(Self::En, name));
+        known.map_or_else(|| name.replace('_', " "), str::to_owned)
     }
 
     /// A word of the glossary, as tables and lists head it. A word that is not in the table is shown as it is. A head
     /// may name its table, as `volume.state` does: the values under it are then words of their own.
     pub fn word(self, head: &'static str) -> &'static str {
         let english = head.rsplit_once('.').map_or(head, |(_, name)| name);
-        let word = |name: &str| WORDS.heads.get(name).copied();
         match self {
             Self::En => english,
-            Self::Zh => word(head).or_else(|| word(english)).unwrap_or(english),
+            Self::Zh => words::head(self, head).or_else(|| words::head(self, english)).unwrap_or(english),
         }
     }
 }

@@ -3,6 +3,7 @@
 use serde_json::Value;
 use strongroom_types::{Message, UnixMillis, msg};
 
+use crate::cell::{Columns, Fields};
 use crate::{Lang, json, visible, visible_line};
 
 /// Text for people, in the making.
@@ -56,27 +57,61 @@ impl Page {
         let shown: Vec<_> = facts
             .iter()
             .filter(|(_, value)| !value.is_empty())
-            .map(|(name, value)| (self.lang.word(name), self.lang.value(name, value)))
+            .map(|(name, value)| (self.lang.word(name).to_owned(), self.lang.value(name, value)))
             .collect();
+        self.align_facts(shown);
+    }
+
+    /// Heads with their values, aligned. A field without a value is left out.
+    pub fn fields(&mut self, fields: Fields) {
+        self.align_facts(fields.render(self.lang));
+    }
+
+    /// A table. One without rows says so, and a column without any value is left out.
+    pub fn list<'r, Row: 'r>(&mut self, rows: impl IntoIterator<Item = &'r Row>, columns: &Columns<'_, Row>) {
+        let lang = self.lang;
+        let cells = |row| columns.of(row).0.iter().map(|(_, cell)| visible_line(&cell.render(lang))).collect();
+        self.align_table(
+            columns.heads.iter().map(|head| lang.head(head)).collect(),
+            rows.into_iter().map(cells).collect(),
+        );
+    }
+
+    /// A table that belongs to the text above it, if it has rows.
+    pub fn sublist<'r, Row: 'r>(&mut self, rows: impl IntoIterator<Item = &'r Row>, columns: &Columns<'_, Row>) {
+        let mut rows = rows.into_iter().peekable();
+        if rows.peek().is_some() {
+            if !self.text.is_empty() {
+                self.line("");
+            }
+            self.list(rows, columns);
+        }
+    }
+
+    fn align_facts(&mut self, shown: Vec<(String, String)>) {
         let width = shown.iter().map(|(name, _)| columns(name)).max().unwrap_or(0);
         for (name, value) in shown {
             // A further line of a value must not look like another fact.
             let value = value.replace('\n', &format!("\n{}", " ".repeat(width + 2)));
-            self.line(format!("{name}{} {value}", " ".repeat(width - columns(name) + 1)));
+            self.line(format!("{name}{} {value}", " ".repeat(width - columns(&name) + 1)));
         }
     }
 
     /// A table under heads; no rows is said in words, and a column without any value is left out.
     pub fn table(&mut self, heads: &[&'static str], rows: &[Vec<String>]) {
-        if rows.is_empty() {
-            self.line(self.lang.say(&msg!("label-table-empty")));
-            return;
-        }
         let said = |row: &Vec<String>| {
             heads.iter().zip(row).map(|(head, cell)| visible_line(&self.lang.value(head, cell))).collect()
         };
         let rows: Vec<Vec<String>> = rows.iter().map(said).collect();
         let heads: Vec<String> = heads.iter().map(|head| self.lang.word(head).to_owned()).collect();
+        self.align_table(heads, rows);
+    }
+
+    fn align_table(&mut self, heads: Vec<String>, rows: Vec<Vec<String>>) {
+        if rows.is_empty() {
+            self.line(self.lang.say(&msg!("label-table-empty")));
+            return;
+        }
         // A column in which no row has anything has no place, and no width.
         let width = |column: usize| {
             let cells = || rows.iter().filter_map(|row| row.get(column));
@@ -131,6 +166,13 @@ pub fn csv(lang: Lang, heads: &[&'static str], rows: &[Vec<String>]) -> String {
     let rows: Vec<Vec<String>> = rows.iter().map(said).collect();
     let heads = heads.iter().map(|head| lang.word(head).to_owned()).collect();
     crate::csv::write([heads].into_iter().chain(rows))
+}
+
+/// A list as CSV: UTF-8 with a byte-order mark.
+pub fn csv_of<Row>(lang: Lang, rows: &[Row], columns: &Columns<'_, Row>) -> String {
+    let heads: Vec<_> = columns.heads.iter().map(|head| lang.head(head)).collect();
+    let cells = |row| columns.of(row).0.iter().map(|(_, cell)| cell.render_for_csv(lang)).collect();
+    crate::csv::write([heads].into_iter().chain(rows.iter().map(cells)))
 }
 
 #[cfg(test)]

@@ -1,89 +1,78 @@
-//! The Chinese words for heads and codes, from `locales/zh-words.ftl`. English shows heads and codes as they are.
+//! Single words of the catalogues: heads of columns, and the Chinese for codes.
 
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use fluent_syntax::ast::{Entry, Pattern, PatternElement};
+use strongroom_types::message::{ENGLISH, source};
 
-/// The whole file.
-pub static WORDS: LazyLock<Words> = LazyLock::new(|| Words::read(include_str!("../../../locales/zh-words.ftl")));
+use crate::Lang;
+use crate::chinese::CHINESE;
 
-/// Words by the heads, names or codes that they stand for.
-pub type Table = BTreeMap<String, &'static str>;
+/// The entries `codes-…` of `zh.ftl`, in their order.
+static SETS: LazyLock<Vec<CodeSet>> = LazyLock::new(|| {
+    let set = |line: &str| {
+        let (id, names) = line.split_once(" = ").filter(|(id, _)| id.starts_with("codes-"))?;
+        Some(CodeSet { id: id.to_owned(), names: names.split(' ').map(str::to_owned).collect() })
+    };
+    source("zh.ftl").lines().filter_map(set).collect()
+});
 
-/// The entries, by the kind that their ids begin with.
-#[derive(Default)]
-pub struct Words {
-    /// Heads of tables, and names of facts.
-    pub heads: Table,
-    /// Names in `name=value`.
-    pub pairs: Table,
-    /// What the reasons of refusals mean.
-    pub reasons: Table,
-    /// In the order of the file.
-    pub sections: Vec<Section>,
+/// Codes of one kind, such as the states of a case.
+pub struct CodeSet {
+    id: String,
+    /// The names by which code asks for it. The first is its own.
+    pub(crate) names: Vec<String>,
 }
 
-/// The words under some heads.
-pub struct Section {
-    /// A head may name its table, as `volume.state` does.
-    pub heads: Vec<&'static str>,
-    pub words: Table,
-}
-
-impl Words {
-    /// The words that a code has under any head, in the order of the file.
-    pub fn of(&self, code: &str) -> impl Iterator<Item = &'static str> {
-        self.sections.iter().filter_map(move |section| section.words.get(code).copied())
+impl CodeSet {
+    /// The sets with this name. `volume_state` and `volume.state` are the same name.
+    pub fn named(name: &str) -> Vec<&'static Self> {
+        let name = head_name(name);
+        SETS.iter().filter(|set| set.has_name(&name)).collect()
     }
 
-    fn read(source: &'static str) -> Self {
-        let entries = fluent_syntax::parser::parse(source).map_err(|(_, errors)| errors).expect("the words are Fluent");
-        let mut all = Self::default();
-        for entry in entries.body {
-            let Entry::Message(entry) = entry else { continue };
-            let value = text(&entry.value.expect("an entry has a value"));
-            match entry.id.name.split_once('-') {
-                Some(("head", name)) => insert(&mut all.heads, name, value),
-                Some(("pair", name)) => insert(&mut all.pairs, name, value),
-                Some(("reason", name)) => insert(&mut all.reasons, name, value),
-                Some(("values", _)) => {
-                    let mut words = Table::new();
-                    entry.attributes.iter().for_each(|code| insert(&mut words, code.id.name, text(&code.value)));
-                    all.sections.push(Section { heads: value.split(", ").collect(), words });
-                }
-                _ => panic!("{} is of no kind of words", entry.id.name),
-            }
-        }
-        all
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.names.iter().any(|known| known == name)
+    }
+
+    /// Whether a sentence may stand in place of a code.
+    pub(crate) fn has_sentences(&self) -> bool {
+        self.has_name("…")
+    }
+
+    pub(crate) fn word(&self, code: &str) -> Option<&'static str> {
+        CHINESE.word(&self.id, Some(&attribute(code)?))
     }
 }
 
-impl Section {
-    /// Whether messages stand there too.
-    pub(crate) fn has_messages(&self) -> bool {
-        self.heads.contains(&"…")
-    }
+/// The words that a code has in any set, in the order of the catalogue.
+pub fn of(code: &str) -> impl Iterator<Item = &'static str> {
+    let attribute = attribute(code);
+    SETS.iter().filter_map(move |set| CHINESE.word(&set.id, Some(attribute.as_ref()?)))
 }
 
-fn insert(table: &mut Table, identifier: &str, word: &'static str) {
-    assert!(table.insert(code(identifier), word).is_none(), "{identifier} has two words");
+/// The meaning of a refusal's reason, in Chinese.
+pub fn reason(name: &str) -> Option<&'static str> {
+    CHINESE.word("meanings-of-reasons", Some(name))
 }
 
-fn text(pattern: &Pattern<&'static str>) -> &'static str {
-    let [PatternElement::TextElement { value }] = pattern.elements[..] else { panic!("{pattern:?} is no plain word") };
-    value
+/// The Chinese name of a detail of a device's entry, or of a request's field.
+pub(crate) fn detail(name: &str) -> Option<&'static str> {
+    CHINESE.word("names-of-details", Some(name))
 }
 
-/// The code that an identifier spells. Fluent allows only letters, digits, `-` and `_` there.
-fn code(identifier: &str) -> String {
-    let spelled = identifier.replace("__", " ").replace("--", ".");
-    let mut parts = spelled.split("xx");
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |code, part| {
-        let byte = part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        format!("{code}{}{}", char::from(byte.expect("two hex digits follow xx")), &part[2..])
-    })
+/// The catalogue's entry for a head.
+pub fn head(lang: Lang, name: &str) -> Option<&'static str> {
+    let catalogue = if lang == Lang::Zh { &CHINESE } else { &ENGLISH };
+    catalogue.word(&format!("head-{}", head_name(name)), None)
+}
+
+fn head_name(name: &str) -> String {
+    name.replace(['\'', '(', ')'], "").replace([' ', '.', '-'], "_")
+}
+
+/// A code as a Fluent identifier. A text that is not ASCII is no code.
+fn attribute(code: &str) -> Option<String> {
+    code.is_ascii().then(|| code.replace(' ', "__").replace('.', "--").replace(['(', ')', ':', ','], ""))
 }
 
 #[cfg(test)]
@@ -91,14 +80,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_identifier_spells_its_code() {
-        for (identifier, expected) in [
-            ("kept__until", "kept until"),
-            ("copy-out--begin", "copy-out.begin"),
-            ("LATE_INGEST", "LATE_INGEST"),
-            ("xx28keysxx29", "(keys)"),
-        ] {
-            assert_eq!(code(identifier), expected);
-        }
+    fn a_space_and_a_hyphen_make_different_codes() {
+        assert_eq!((of("in force").next(), of("in-force").next()), (Some("有效"), Some("已生效")));
+        assert_eq!(of("已approved").next(), None);
     }
 }

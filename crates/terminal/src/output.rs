@@ -1,15 +1,18 @@
-//! Data goes to stdout, as text for people or as JSON for programs; talk goes to stderr. A reader that goes away is fine.
+//! Data goes to stdout, as text for people or as JSON for programs; notes and warnings go to stderr. A reader that goes
+//! away is no failure.
 
 use std::io::{self, IsTerminal as _, Write as _};
 
 use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use prost::Name;
 use serde_json::Value;
 use strongroom_client::Failure;
 use strongroom_client::report::{Progress, Reporter};
+use strongroom_i18n::cell::{Columns, Fields};
 use strongroom_i18n::table::{self, Page};
-use strongroom_i18n::{Lang, is_unseen, visible, visible_line};
-use strongroom_types::{Message, msg};
+use strongroom_i18n::{Lang, is_unseen, json, visible, visible_line};
+use strongroom_types::{Message, ToMessage, msg};
 
 /// The form of data on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -28,7 +31,7 @@ pub enum Format {
 pub struct Output {
     /// The form of data.
     pub format: Format,
-    /// The language of talk and heads.
+    /// The language of messages and heads.
     pub lang: Lang,
 }
 
@@ -66,6 +69,29 @@ impl Output {
         }
     }
 
+    /// Prints values: as a JSON object with their names as keys, or under their heads.
+    pub fn fields(self, fields: Fields) -> Result<(), Failure> {
+        self.show(&fields.json(), |page| page.fields(fields))
+    }
+
+    /// Prints an answer of the cluster: all of it as JSON, or these fields of it.
+    pub fn answer(self, answer: &impl Name, fields: Fields) -> Result<(), Failure> {
+        self.show(&json::of(answer), |page| page.fields(fields))
+    }
+
+    /// Prints rows of the cluster: all of each as JSON, or these columns as a table or CSV.
+    pub fn rows<Row: Name>(self, rows: &[Row], columns: &Columns<'_, Row>) -> Result<(), Failure> {
+        self.rows_as(&rows.iter().map(json::of).collect(), rows, columns)
+    }
+
+    /// Like [`Self::rows`], with another JSON.
+    pub fn rows_as<Row>(self, json: &Value, rows: &[Row], columns: &Columns<'_, Row>) -> Result<(), Failure> {
+        match self.format {
+            Format::Json | Format::Text => self.show(json, |page| page.list(rows, columns)),
+            Format::Csv => self.print(&table::csv_of(self.lang, rows, columns)),
+        }
+    }
+
     /// Prints data as it is.
     pub fn print(self, text: &str) -> Result<(), Failure> {
         self.print_bytes(text.as_bytes())
@@ -78,11 +104,11 @@ impl Output {
     }
 
     /// Writes a message to stderr. If stderr is closed, that is not a failure.
-    pub fn talk(self, text: impl AsRef<str>) {
-        let _ = writeln!(io::stderr().lock(), "{}", visible(text.as_ref()));
+    pub fn talk(self, message: impl ToMessage) {
+        let _ = writeln!(io::stderr().lock(), "{}", visible(&self.lang.say(&message.to_message())));
     }
 
-    /// Writes facts and tables that are talk to stderr: what is about to be done, and not what was asked for.
+    /// Writes facts and tables to stderr, such as a plan that is about to be carried out.
     pub fn talk_page(self, text: impl FnOnce(&mut Page)) {
         self.talk(Page::render(self.lang, text));
     }
@@ -106,7 +132,7 @@ impl Output {
     pub fn counter(self, name: &'static str, total: u64) -> ProgressBar {
         let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr());
         bar.set_style(ProgressStyle::with_template(COUNTER).unwrap_or_else(|_| ProgressStyle::default_bar()));
-        bar.set_message(self.lang.word(name));
+        bar.set_message(self.lang.head(name));
         bar
     }
 }

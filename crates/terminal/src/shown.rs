@@ -8,6 +8,7 @@ use bytes::Bytes;
 use prost::Name;
 use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
+use strongroom_i18n::cell::Columns;
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{Lang, json};
 use strongroom_proto::catalog::Item;
@@ -54,6 +55,19 @@ pub async fn list_as<Q: Paged>(
     let listed = client.list(request, limit).await?;
     tell_of_more(globals, listed.is_cut);
     globals.output().things(&listed.rows.iter().map(told).collect::<Vec<_>>(), columns)
+}
+
+/// The first `limit` rows of a list, fetched page by page. If there are more, a message says so.
+pub async fn pages<Q: Paged<Row: Name>>(
+    globals: &Globals,
+    client: &Client,
+    request: Q,
+    limit: usize,
+    columns: &Columns<'_, Q::Row>,
+) -> Result<(), Failure> {
+    let listed = client.list(request, limit).await?;
+    tell_of_more(globals, listed.is_cut);
+    globals.output().rows(&listed.rows, columns)
 }
 
 /// Says that a list is not whole.

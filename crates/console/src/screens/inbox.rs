@@ -226,7 +226,7 @@ fn address(entry: &InboxEntry) -> Option<String> {
     })
 }
 
-/// The Chinese is in `zh-words.ftl`, where the command line finds it too.
+/// The Chinese is in `zh.ftl`, where the command line finds it too.
 const fn english(kind: Kind) -> &'static str {
     match kind {
         Kind::ApproveRequest => "Decide on request",

@@ -4,7 +4,7 @@
 use strongroom_types::{Message, Role, msg};
 
 use super::{cell, instant, render};
-use crate::{Lang, version_1, words::WORDS};
+use crate::{Lang, version_1, words};
 
 /// `text` in Chinese, if it has a form of the section that begins with `head`.
 pub(super) fn say(head: &str, text: &str) -> Option<String> {
@@ -13,13 +13,13 @@ pub(super) fn say(head: &str, text: &str) -> Option<String> {
         return None;
     }
     let message = match head {
-        "approved by" => approver(text),
+        "approved_by" => approver(text),
         "basis" => basis(text),
-        "copy.place" => version_1::one_of(&COPIES, text),
+        "copy_place" => version_1::one_of(&COPIES, text),
         "covers" => condition(text),
         "facts" => mandate(text).or_else(|| detail(text)),
         "floor" => floor(text),
-        "follows it" => version_1::one_of(&KEEPERS, text),
+        "follows_it" => version_1::one_of(&KEEPERS, text),
         "found" => found(text),
         "state" => version_1::one_of(&STATES, text),
         _ => None,
@@ -63,7 +63,7 @@ fn basis(text: &str) -> Option<Message> {
 fn condition(text: &str) -> Option<Message> {
     let (name, value) = text.split_once('=')?;
     let is_ours = ["unit", "device", "activity", "from", "to"].contains(&name);
-    let name = WORDS.heads.get(name).filter(|_| is_ours).map_or(name, |word| word);
+    let name = words::head(Lang::Zh, name).filter(|_| is_ours).unwrap_or(name);
     Some(Message::text(format!("{name}={}", cell(value))))
 }
 
@@ -79,7 +79,7 @@ fn detail(text: &str) -> Option<Message> {
     // A name in Chinese was translated already, and what follows it may be typed text.
     let (name, value) = text.split_once('=').filter(|(name, _)| name.is_ascii())?;
     let value = if ["way", "shows_time"].contains(&name) { render(&Message::term(value)) } else { cell(value) };
-    Some(Message::text(format!("{}={value}", WORDS.pairs.get(name).map_or(name, |word| word))))
+    Some(Message::text(format!("{}={value}", words::detail(name).unwrap_or(name))))
 }
 
 /// `P12M`.

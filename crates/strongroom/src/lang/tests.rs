@@ -5,7 +5,7 @@ use std::ffi::OsString;
 
 use clap::CommandFactory as _;
 use strongroom_custody::base::record::Fact;
-use strongroom_i18n::words::WORDS;
+use strongroom_i18n::words as catalogue;
 use strongroom_i18n::{Lang, agency, json};
 use strongroom_profile::{Profile, words};
 use strongroom_proto::admin::{AgencyWords, Word};
@@ -31,9 +31,8 @@ fn the_first_variable_that_is_set_decides() {
 
 #[test]
 fn every_reason_has_a_meaning_of_its_own() {
-    let names = Reason::ALL.iter().map(|reason| reason.name().to_owned()).collect();
-    compare(&names, &WORDS.reasons.keys().cloned().collect(), "zh-words.ftl");
-    assert_eq!(WORDS.reasons.values().collect::<BTreeSet<_>>().len(), Reason::ALL.len());
+    let meanings = Reason::ALL.iter().map(|reason| catalogue::reason(reason.name()).ok_or(reason));
+    assert_eq!(meanings.collect::<Result<BTreeSet<_>, _>>().map(|all| all.len()), Ok(Reason::ALL.len()));
 }
 
 #[test]
@@ -123,7 +122,7 @@ fn all_heads_have_their_chinese() {
     let mut heads: Vec<_> = WITH_HEADS.iter().flat_map(|name| sources::literals(name)).filter(is_head).collect();
     heads.iter_mut().for_each(|head| head.text = head.text.split('=').next().unwrap_or_default().to_owned());
     assert!(heads.len() > 400, "the sources are read wrongly: {} heads", heads.len());
-    let known = |head: &str| WORDS.heads.contains_key(head);
+    let known = |head: &str| catalogue::head(Lang::Zh, head).is_some();
     let is_known = |head: &str| known(head) || head.rsplit_once('.').is_some_and(|(_, name)| known(name));
     let missing =
         heads.iter().filter(|head| !is_known(&head.text)).map(|head| format!("{}\t{}", head.place, head.text));
@@ -176,7 +175,7 @@ fn all_words_of_states_and_kinds_have_their_chinese() {
     let words: BTreeMap<_, _> = ENUMS.iter().flat_map(of).map(|literal| (literal.text, literal.place)).collect();
     assert!(words.len() > 250, "the sources are read wrongly: {} words", words.len());
     let words = words.into_iter().chain(json::words().map(|word| (word, "proto/".to_owned())));
-    let missing = words.filter(|(word, _)| !word.is_empty() && WORDS.of(word).next().is_none());
+    let missing = words.filter(|(word, _)| !word.is_empty() && catalogue::of(word).next().is_none());
     assert_eq!(missing.collect::<Vec<_>>(), Vec::new());
 }
 

@@ -1,0 +1,94 @@
+//! Maps of names to texts: the facts of a record, and labels and fields that people filled in. The wire gives these no
+//! types, so a fact's name says how its text is read.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::words::Of;
+use strongroom_proto::{message::Message as WireMessage, typed};
+use strongroom_types::Message;
+
+use crate::cell::Cell;
+use crate::{Lang, agency};
+
+/// Facts whose values are codes of the agency.
+const CODES: [(&str, &[Of]); 11] = [
+    ("activity_kind", &[Of::Activity]),
+    ("after", &[Of::Activity]),
+    ("before", &[Of::Activity]),
+    ("cause", &[Of::Cause, Of::Exemption, Of::Delay]),
+    ("delay", &[Of::Delay]),
+    ("detail", &[Of::Head]),
+    ("kind", &[Of::Activity]),
+    ("label", &[Of::Label]),
+    ("purpose", &[Of::Purpose]),
+    ("recipient_kind", &[Of::Recipient]),
+    ("trigger", &[Of::Trigger]),
+];
+
+/// Names with their texts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Facts {
+    pub(crate) names: Names,
+    /// Each text, and its message if it is one.
+    pub(crate) values: BTreeMap<String, (String, Option<Message>)>,
+    /// The profile and the unit that say whose words are used.
+    pub(crate) agency: [String; 2],
+}
+
+/// Who gave the names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Names {
+    /// The cluster. The value is the prefix of their own heads.
+    Ours(&'static str),
+    Agency(Of),
+}
+
+/// The facts of a record, with the field `facts_typed` beside them.
+pub fn of_record(facts: &BTreeMap<String, String>, messages: &BTreeMap<String, WireMessage>) -> Cell {
+    cell(Names::Ours("facts"), facts, messages)
+}
+
+/// The details of a task, or of an entry in the register of devices.
+pub fn details(details: &BTreeMap<String, String>, messages: &BTreeMap<String, WireMessage>) -> Cell {
+    cell(Names::Ours("details"), details, messages)
+}
+
+/// Labels or the fields of a form, whose names are codes of the agency.
+pub fn given(of: Of, values: &BTreeMap<String, String>) -> Cell {
+    cell(Names::Agency(of), values, &BTreeMap::new())
+}
+
+fn cell(names: Names, texts: &BTreeMap<String, String>, messages: &BTreeMap<String, WireMessage>) -> Cell {
+    let value = |(name, text): (&String, &String)| {
+        (name.clone(), (text.clone(), messages.get(name).map(|message| typed::read(text, Some(message)))))
+    };
+    Cell::Facts(Box::new(Facts { names, values: texts.iter().map(value).collect(), agency: Default::default() }))
+}
+
+impl Facts {
+    pub(crate) fn render(&self, lang: Lang) -> String {
+        let pair = |(name, (text, message)): (&String, &(String, Option<Message>))| match lang {
+            Lang::En => format!("{name}={text}"),
+            Lang::Zh => self.in_chinese(name, &message.as_ref().map_or_else(|| text.clone(), |it| lang.say(it))),
+        };
+        self.values.iter().map(pair).collect::<Vec<_>>().join(lang.pick(" ", "；"))
+    }
+
+    fn in_chinese(&self, name: &str, text: &str) -> String {
+        let word = |of: &[Of], code: &str| agency::word(of, code, &[&self.agency[0], &self.agency[1]]);
+        let coded = CODES.iter().find(|(known, _)| *known == name);
+        let text = coded.and_then(|(_, of)| word(of, text)).unwrap_or(text);
+        let (ours, english) = match self.names {
+            Names::Agency(of) => return format!("{}={text}", word(&[of], name).unwrap_or(name)),
+            Names::Ours(prefix) => (Lang::Zh.name(prefix, name), name.replace('_', " ")),
+        };
+        // The agency names the heads of an inspection and the fields of forms. A head may be called like a fact, such
+        // as `devices`: its verdict tells them apart.
+        let is_judged = text.trim_start_matches("not ").split(':').next() == Some("met");
+        let theirs = |of: &[Of]| word(of, name).filter(|_| is_judged || ours == english);
+        match theirs(&[Of::Head]) {
+            Some(head) => format!("{head}={}", Lang::Zh.value("found", text)),
+            None => format!("{}={}", theirs(&[Of::Field, Of::Label]).unwrap_or(&ours), Lang::Zh.value(&english, text)),
+        }
+    }
+}
