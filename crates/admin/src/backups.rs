@@ -40,7 +40,7 @@ pub(crate) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> R
     (json["node"], json["records"]) = (config.node.to_string().into(), records.into());
     output.show(&json, |page| {
         page.thing(&json, &["node", "taken at", "records"]);
-        page.tell(msg!("hint-survey-after-backup-staged"));
+        page.print(msg!("hint-survey-after-backup-staged"));
     })
 }
 

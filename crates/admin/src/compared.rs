@@ -35,7 +35,7 @@ impl Compared {
             return Err(Failure::failed(msg!("fingerprint-mismatch", actual = shown, given))
                 .hint(msg!("hint-call-sender-about-mismatch")));
         }
-        output.talk(output.lang.pair(output.lang.word(head), shown));
+        output.warn(output.lang.pair(output.lang.word(head), shown));
         if globals.yes || !io::stdin().is_terminal() {
             return Err(Failure::usage(msg!("fingerprint-not-compared")).hint(msg!("hint-pass-fingerprint")));
         }
@@ -47,10 +47,10 @@ impl Compared {
 
 /// Asked before a person or a machine believes a cluster.
 pub(crate) fn same_cluster(output: Output) -> String {
-    output.say(&msg!("confirm-cluster-fingerprint"))
+    output.render(&msg!("confirm-cluster-fingerprint"))
 }
 
 /// Asked before a machine gets what is sealed for it.
 pub(crate) fn machines(output: Output) -> String {
-    output.say(&msg!("confirm-machine-fingerprint"))
+    output.render(&msg!("confirm-machine-fingerprint"))
 }

@@ -27,7 +27,7 @@ impl Migrate {
         let plan = migration::plan(configs).map_err(of_node)?;
         let json = plan.as_ref().map_or_else(|| json!({ "nodes": [] }), shown);
         match plan {
-            None => output.talk_page(|page| page.tell(msg!("migration-not-needed"))),
+            None => output.warn_page(|page| page.print(msg!("migration-not-needed"))),
             Some(plan) if self.dry_run => tell(&plan, output),
             Some(plan) => carry_out(plan, output)?,
         }
@@ -45,29 +45,29 @@ pub(crate) fn where_due(configs: impl Iterator<Item = PathBuf>, output: Output) 
 fn carry_out(plan: Plan, output: Output) -> Result<(), Failure> {
     tell(&plan, output);
     plan.carry_out().map_err(of_node)?;
-    output.talk_page(|page| {
-        page.tell(msg!("migration-done"));
+    output.warn_page(|page| {
+        page.print(msg!("migration-done"));
     });
     Ok(())
 }
 
 fn tell(plan: &Plan, output: Output) {
     let Plan { source, log_index, dropped, migrated, .. } = plan;
-    output.talk_page(|page| {
-        page.tell(msg!("migration-plan-source", source, index = log_index));
-        page.tell(msg!("migration-plan-indexes", record = migrated.record.0));
+    output.warn_page(|page| {
+        page.print(msg!("migration-plan-source", source, index = log_index));
+        page.print(msg!("migration-plan-indexes", record = migrated.record.0));
         if *dropped > 0 {
-            page.tell(msg!("migration-plan-dropped", count = dropped));
+            page.print(msg!("migration-plan-dropped", count = dropped));
         }
         for step in plan.steps() {
             let kept = step.kept.display();
-            page.tell(msg!("migration-plan-node", node = step.node, index = step.log_index, path = kept));
+            page.print(msg!("migration-plan-node", node = step.node, index = step.log_index, path = kept));
         }
         for node in &plan.unnamed {
-            page.tell(msg!("migration-plan-node-unnamed", node));
+            page.print(msg!("migration-plan-node-unnamed", node));
         }
         if !migrated.recomputes {
-            page.tell(msg!("migration-rows-differ"));
+            page.print(msg!("migration-rows-differ"));
         }
     });
 }

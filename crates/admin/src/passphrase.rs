@@ -39,13 +39,13 @@ impl std::fmt::Debug for Known {
 impl Passphrase {
     /// A new one.
     pub(crate) fn choose(&self, output: Output) -> Result<&str, Failure> {
-        let chosen = self.given(output, &output.say(&msg!("label-new-ca-passphrase")))?;
+        let chosen = self.given(output, &output.render(&msg!("label-new-ca-passphrase")))?;
         if chosen.chars().count() < CHARS_LEAST {
             return Err(Failure::usage(msg!("passphrase-too-short", min = CHARS_LEAST))
                 .hint(msg!("hint-use-five-unrelated-words")));
         }
         if self.passphrase_file.is_none() {
-            let again = ask(output, &output.say(&msg!("label-repeat-passphrase")))?;
+            let again = ask(output, &output.render(&msg!("label-repeat-passphrase")))?;
             if *again != *chosen {
                 return Err(
                     Failure::usage(msg!("passphrase-confirmation-mismatch")).hint(msg!("hint-retry-passphrase"))
@@ -60,7 +60,7 @@ impl Passphrase {
         if let Some(known) = self.known.0.get() {
             return Ok(known);
         }
-        let given = self.given(output, &output.say(&msg!("label-ca-passphrase")))?;
+        let given = self.given(output, &output.render(&msg!("label-ca-passphrase")))?;
         Ok(self.known.0.get_or_init(|| given))
     }
 
@@ -82,7 +82,7 @@ fn ask(output: Output, question: &str) -> Result<Zeroizing<String>, Failure> {
     if !input.is_terminal() {
         return Err(Failure::usage(msg!("passphrase-needs-terminal")).hint(msg!("hint-pass-passphrase-file")));
     }
-    output.talk(format!("{question}:"));
+    output.warn(format!("{question}:"));
     let failed = |error: io::Error| Failure::caused_by(msg!("passphrase-prompt-failed"), with_causes!(error));
     let shown = tcgetattr(&input).map_err(|error| failed(error.into()))?;
     let mut hidden = shown.clone();

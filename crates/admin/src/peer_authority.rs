@@ -136,7 +136,7 @@ impl Take {
         let json = json!({ "node": config.node.to_string(), "issuer": issuer.short() });
         globals.output().show(&json, |page| {
             page.thing(&json, &["node", "issuer"]);
-            page.tell(msg!("hint-restart-for-peer-authority"));
+            page.print(msg!("hint-restart-for-peer-authority"));
         })
     }
 }

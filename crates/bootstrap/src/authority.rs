@@ -73,7 +73,7 @@ mod tests {
         let issued = authority.issue_client("legal", Validity::days_from(now().expect("a clock"), 1)).expect("issued");
         let write = || write_new(folder.path(), "legal", &issued.certificate_pem, &issued.key_pem);
         write().expect("writes");
-        assert!(write().expect_err("a key is there").told(strongroom_i18n::Lang::En).contains("is there already"));
+        assert!(write().expect_err("a key is there").render(strongroom_i18n::Lang::En).contains("is there already"));
         for name in ["", "../x", ".hidden"] {
             assert_eq!(write_new(folder.path(), name, "", &issued.key_pem).expect_err(name).exit_code(), 2);
         }

@@ -16,7 +16,7 @@ use crate::cluster::{SHARES, SHARES_NEEDED};
 pub fn share_page(lang: Lang, index: u8, text: &str) -> String {
     // The share is no argument: copies of those are not wiped.
     [
-        &lang.say(&msg!(
+        &lang.render(&msg!(
             "recovery-share-page",
             share_number = index,
             share_count = SHARES,

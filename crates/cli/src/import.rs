@@ -46,18 +46,18 @@ impl Import {
         }
         bar.finish_and_clear();
         let shown = rows.iter().map(|row| {
-            let problem = row.state.problem().map(|problem| output.say(problem));
+            let problem = row.state.problem().map(|problem| output.render(problem));
             json!({ "row": row.place, "name": row.name, "details": row.details, "plan": row.state.name(), "problem": problem })
         });
         output.things(&shown.collect::<Vec<_>>(), &["row", "name", "details", "plan", "problem"])?;
-        note.iter().for_each(|note| output.talk(output.say(note)));
+        note.iter().for_each(|note| output.warn(note));
         if let Some((word, choices)) = unknown.first_key_value() {
             let (code, words) = (choices.first().map_or("", |(code, _)| code), Joint::Comma.of(unknown.keys()));
-            output.talk(output.say(&msg!("hint-import-meanings", word, code, words)));
+            output.warn(msg!("hint-import-meanings", word, code, words));
         }
         ended?;
         if rows.iter().any(|row| matches!(row.state, State::New(_))) {
-            output.talk(output.say(&msg!("hint-import-apply")));
+            output.warn(msg!("hint-import-apply"));
         }
         match rows.iter().filter(|row| matches!(row.state, State::Bad(_))).count() {
             0 => Ok(()),

@@ -61,7 +61,7 @@ pub(crate) fn is_gone(error: &ClientError) -> bool {
 
 pub(crate) fn tell_of_gone(globals: &Globals, items: &[Bytes]) {
     for item in items {
-        globals.output().talk(globals.output().say(&msg!("item-left-out-as-gone", item = hex::encode(item))));
+        globals.output().warn(msg!("item-left-out-as-gone", item = hex::encode(item)));
     }
 }
 

@@ -145,22 +145,22 @@ impl Failure {
     }
 
     /// The message for people, without colours. Empty if the reader of our output has gone.
-    pub fn told(&self, lang: Lang) -> String {
+    pub fn render(&self, lang: Lang) -> String {
         let mut text = String::new();
         if self.kind == Kind::NobodyReads {
             return text;
         }
         let label = match self.kind {
-            Kind::Ended(ExitKind::Refused) => lang.say(&msg!("label-failure-refused")),
+            Kind::Ended(ExitKind::Refused) => lang.render(&msg!("label-failure-refused")),
             Kind::Ended(ExitKind::Failed | ExitKind::Usage) | Kind::NobodyReads => {
-                lang.say(&msg!("label-failure-error"))
+                lang.render(&msg!("label-failure-error"))
             }
         };
-        let colon = lang.say(&msg!("label-colon-separator"));
+        let colon = lang.render(&msg!("label-colon-separator"));
         // Writing to a string does not fail.
-        let _ = writeln!(text, "{label}{colon}{}", lang.say(&self.message).trim_start());
+        let _ = writeln!(text, "{label}{colon}{}", lang.render(&self.message).trim_start());
         if let Some(reason) = self.reason {
-            let _ = writeln!(text, "{}{colon}{}", lang.say(&msg!("label-failure-why")), self.why(lang, reason));
+            let _ = writeln!(text, "{}{colon}{}", lang.render(&msg!("label-failure-why")), self.why(lang, reason));
         }
         if let Some(words) = self.words(lang) {
             let told = if self.article.is_empty() {
@@ -168,10 +168,10 @@ impl Failure {
             } else {
                 msg!("failure-article-says", words)
             };
-            let _ = writeln!(text, "{}", lang.say(&told));
+            let _ = writeln!(text, "{}", lang.render(&told));
         }
         if !self.hint.is_empty() {
-            let _ = writeln!(text, "{}{colon}{}", lang.say(&msg!("label-failure-hint")), lang.say(&self.hint));
+            let _ = writeln!(text, "{}{colon}{}", lang.render(&msg!("label-failure-hint")), lang.render(&self.hint));
         }
         strongroom_i18n::visible(&text)
     }
@@ -186,11 +186,11 @@ impl Failure {
             id if rule::words(id).is_some() => Some(msg!("failure-cites-general-rule", rule = id)),
             id => Some(msg!("failure-cites-rule", rule = id)),
         };
-        let more: Vec<_> = name.into_iter().chain(cited.map(|cited| lang.say(&cited))).collect();
+        let more: Vec<_> = name.into_iter().chain(cited.map(|cited| lang.render(&cited))).collect();
         if more.is_empty() {
             return meaning;
         }
-        format!("{meaning}{}", lang.in_brackets(more.join(&lang.say(&msg!("label-comma-separator")))))
+        format!("{meaning}{}", lang.in_brackets(more.join(&lang.render(&msg!("label-comma-separator")))))
     }
 
     /// The words of the rule: the article of the agency's text, or else those of a general rule in the reader's
@@ -199,7 +199,7 @@ impl Failure {
     fn words(&self, lang: Lang) -> Option<String> {
         let refuses = self.reason.is_some_and(|reason| reason.kind() == ErrorKind::RefusedByPolicy);
         let decides = refuses && !self.rule.starts_with('C');
-        let general = || rule::words(&self.rule).filter(|_| decides).map(|words| lang.say(&words));
+        let general = || rule::words(&self.rule).filter(|_| decides).map(|words| lang.render(&words));
         let words = Some(self.article.clone()).filter(|article| !article.is_empty()).or_else(general)?;
         (!self.message.english().contains(&words)).then_some(words)
     }
@@ -298,12 +298,12 @@ mod tests {
         let failure = Failure::from(refusal);
         assert_eq!(failure.exit_code(), 3);
         assert_eq!(
-            failure.told(Lang::En),
+            failure.render(Lang::En),
             "refused: request REQ-1 is not approved\nwhy: APPROVAL_MISSING (rule R-003-6c)\nit says: 须经主管领导同意\n\
              hint: submit another\n"
         );
         assert_eq!(
-            failure.told(Lang::Zh),
+            failure.render(Lang::Zh),
             "拒绝：申请 REQ-1 尚未批准\n依据：尚缺审批（APPROVAL_MISSING，条款 R-003-6c）\n\
              条文：须经主管领导同意\n提示：请另行提交申请\n"
         );
@@ -313,18 +313,21 @@ mod tests {
     fn a_general_rule_is_told_in_the_language_of_the_reader_and_nothing_is_told_twice() {
         let failure =
             Failure::from(Refusal::new(Reason::HoldActive, "G7", Message::prose("I-1 is long-term"), Message::none()));
-        assert!(failure.told(Lang::En).contains("(general rule G7)\nit says: long-term has no end\n"));
-        assert!(failure.told(Lang::Zh).contains("，系统通用规则 G7）\n"));
-        assert!(failure.told(Lang::Zh).contains("系统通用规则（不是本机关制度的条文）：长期保存没有终止日期\n"));
+        assert!(failure.render(Lang::En).contains("(general rule G7)\nit says: long-term has no end\n"));
+        assert!(failure.render(Lang::Zh).contains("，系统通用规则 G7）\n"));
+        assert!(failure.render(Lang::Zh).contains("系统通用规则（不是本机关制度的条文）：长期保存没有终止日期\n"));
         let elsewhere =
             Refusal::new(Reason::OutsideUnit, "C5", Message::prose("this belongs to unit U9"), Message::none());
-        assert!(!Failure::from(elsewhere).told(Lang::En).contains("it says"), "a chapter explains no refusal");
+        assert!(!Failure::from(elsewhere).render(Lang::En).contains("it says"), "a chapter explains no refusal");
         let unknown = Refusal::new(Reason::NotFound, "G4", Message::prose("there is no unit U9"), Message::none());
-        assert!(!Failure::from(unknown).told(Lang::En).contains("it says"), "what is not there is refused by no rule");
+        assert!(
+            !Failure::from(unknown).render(Lang::En).contains("it says"),
+            "what is not there is refused by no rule"
+        );
         let mut refusal =
             Refusal::new(Reason::InvalidArgument, "R-X", Message::prose("no; the text says: 第一条"), Message::none());
         refusal.article = "第一条".to_owned();
-        assert!(!Failure::from(refusal).told(Lang::En).contains("it says"));
+        assert!(!Failure::from(refusal).render(Lang::En).contains("it says"));
     }
 
     #[test]
@@ -338,7 +341,7 @@ mod tests {
     #[test]
     fn a_reader_that_went_away_is_no_failure() {
         let failure = Failure::output(&io::ErrorKind::BrokenPipe.into());
-        assert_eq!((failure.exit_code(), failure.told(Lang::En)), (0, String::new()));
+        assert_eq!((failure.exit_code(), failure.render(Lang::En)), (0, String::new()));
         assert_eq!(Failure::output(&io::ErrorKind::StorageFull.into()).exit_code(), 1);
     }
 
@@ -348,7 +351,7 @@ mod tests {
             Failure::failed(Message::text("x"))
                 .hint(Message::text("first"))
                 .hint(Message::text("second"))
-                .told(Lang::En)
+                .render(Lang::En)
                 .contains("hint: first\n")
         );
     }

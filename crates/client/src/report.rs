@@ -21,8 +21,8 @@ pub trait Reporter: Send + Sync {
     fn count(&self, name: &'static str, total: u64) -> Progress;
 
     /// The text of this reporter's language.
-    fn say(&self, message: &Message) -> String {
-        self.lang().say(message)
+    fn render(&self, message: &Message) -> String {
+        self.lang().render(message)
     }
 }
 

@@ -66,7 +66,7 @@ pub(crate) fn law(v: &Visit, rule: &str, article: &str) -> Markup {
         @if !article.is_empty() {
             blockquote.law { p lang="zh-CN" { "“" (article) "”" } small { (rule) } }
         } @else if let Some(words) = strongroom_types::rule::words(rule) {
-            blockquote.law { p { (v.lang.say(&words)) } small { (v.t("通用规则 ", "General rule ")) (rule) } }
+            blockquote.law { p { (v.lang.render(&words)) } small { (v.t("通用规则 ", "General rule ")) (rule) } }
         }
     }
 }

@@ -33,7 +33,7 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
         ErrorKind::WeAreBroken => (StatusCode::BAD_GATEWAY, v.t("系统故障", "A fault of the system")),
     };
     if v.request.method == Method::PUT {
-        return reply::plain(status, v.say(&refusal.message)).into();
+        return reply::plain(status, v.render(&refusal.message)).into();
     }
     let page = Page { status, ..Page::new(title) };
     if status.is_server_error() {
@@ -54,7 +54,7 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
     if is_by_rule && roles.is_empty() && offers.is_empty() {
         roles = usual_helpers(v, refusal.reason);
     }
-    let mut message = v.without_profiles(v.say(&refusal.message));
+    let mut message = v.without_profiles(v.render(&refusal.message));
     let matter = v.lang.pair(form.as_ref().map_or(title, |form| &form.page.title), &message);
     let helpers = helpers(v, if is_by_rule || status == StatusCode::NOT_FOUND { &roles } else { &[] }, &matter).await;
     if !refusal.article.is_empty() {
@@ -258,7 +258,7 @@ fn heading(v: &Visit, reason: Reason) -> String {
 }
 
 fn sentence(v: &Visit, message: &Message) -> Markup {
-    html! { span.lines { (v.say(message)) } }
+    html! { span.lines { (v.render(message)) } }
 }
 
 /// Where the record is not known yet, an auditor finds it by the time and the person's name.

@@ -85,7 +85,7 @@ impl Signing {
                     h2 { (v.t("您要签署的内容", "What you sign")) }
                     // What people wrote is in these sentences: only our own advice loses its command.
                     ul.told { @for line in &told {
-                        li { (words::capital(&if line.id() == Some("sign-approval-revocable") { v.say(line) } else { v.lang.say(line) })) }
+                        li { (words::capital(&if line.id() == Some("sign-approval-revocable") { v.render(line) } else { v.lang.render(line) })) }
                     } }
                     @if !items.is_empty() { (parts::items(v, &items)) }
                 }

@@ -31,23 +31,23 @@ const OWN_LABELS: [(&str, &str); 7] = [
 
 impl Visit {
     /// A message of the cluster, such as what a request still lacks. Commands to type are left out.
-    pub(crate) fn say(&self, message: &Message) -> String {
-        short_times(&without_commands(&self.lang.say(message)))
+    pub(crate) fn render(&self, message: &Message) -> String {
+        short_times(&without_commands(&self.lang.render(message)))
     }
 
-    /// Like [`Self::say`], of a pair of fields in an answer.
+    /// Like [`Self::render`], of a pair of fields in an answer.
     pub(crate) fn tell(&self, english: &str, message: Option<&WireMessage>) -> String {
-        self.say(&typed::read(english, message))
+        self.render(&typed::read(english, message))
     }
 
     /// Like [`Self::tell`], of repeated fields.
     pub(crate) fn tell_all(&self, english: &[String], messages: &[WireMessage]) -> Vec<String> {
-        typed::read_all(english, messages).iter().map(|message| self.say(message)).collect()
+        typed::read_all(english, messages).iter().map(|message| self.render(message)).collect()
     }
 
     /// The remedy of a refusal, as far as it can be followed in a browser.
     pub(crate) fn advice(&self, remedy: &Message) -> String {
-        short_times(&for_browsers(&self.lang.say(remedy)))
+        short_times(&for_browsers(&self.lang.render(remedy)))
     }
 
     /// A failure of work that the console does itself, with its remedy.
@@ -57,7 +57,7 @@ impl Visit {
 
     /// Its words. Where the console's files lie is nothing for a page.
     pub(crate) fn failure(&self, failure: &Failure) -> String {
-        without_folders(&failure.told(self.lang))
+        without_folders(&failure.render(self.lang))
     }
 
     /// A sentence about the agency's rules, without the id of their profile.
@@ -120,7 +120,7 @@ impl Visit {
     /// The name and the value of a record's fact.
     pub(crate) fn fact(&self, name: &str, value: &str, messages: &BTreeMap<String, WireMessage>) -> (String, String) {
         let value = match name {
-            _ if let Some(message) = typed::fact(name, value, messages) => short_times(&self.lang.say(&message)),
+            _ if let Some(message) = typed::fact(name, value, messages) => short_times(&self.lang.render(&message)),
             "label" => self.word(Of::Label, value),
             "trigger" => self.word(Of::Trigger, value),
             "purpose" => self.word(Of::Purpose, value),

@@ -55,7 +55,7 @@ pub fn origins(cluster: &DevFolder) -> Vec<String> {
 
 /// How a visitor gets in.
 pub fn way_in(lang: Lang) -> String {
-    lang.say(&msg!("hint-open-trial-console"))
+    lang.render(&msg!("hint-open-trial-console"))
 }
 
 /// Makes and starts the consoles of a cluster that is in service, and returns when they answer.

@@ -16,7 +16,7 @@ pub const UP_TIMEOUT: Duration = Duration::from_secs(90);
 pub async fn bring_up(cluster: &DevFolder, reporter: &dyn Reporter) -> Result<(), Failure> {
     let down: Vec<_> = cluster.nodes().filter(|node| process::running(node).is_none()).collect();
     let names: Vec<_> = cluster.nodes().map(|node| node.node.name.clone()).collect();
-    reporter.note(&reporter.say(&msg!("dev-starting-nodes", count = down.len())));
+    reporter.note(&reporter.render(&msg!("dev-starting-nodes", count = down.len())));
     let started = down.iter().try_for_each(|node| process::start(node).map(|_| ()));
     let outcome = match started {
         Ok(()) => health::wait(cluster, &names, UP_TIMEOUT).await,

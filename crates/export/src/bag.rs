@@ -141,7 +141,7 @@ impl<R: BagRecords> Assembly<'_, R> {
 
     /// A copy that cannot be made keeps no original from its court.
     async fn write_playable(&self, files: &mut Files, part: &Part) -> Result<(), Failure> {
-        let note = |message| self.reporter.note(&self.reporter.say(&message));
+        let note = |message| self.reporter.note(&self.reporter.render(&message));
         for item in part.items.iter().filter(|item| playable::bytes_max(item) > 0) {
             note(msg!("package-making-playable-copy", path = item.path));
             match playable::make(&files.folder, item).await {
@@ -226,7 +226,7 @@ impl<R: BagRecords> Assembly<'_, R> {
         }
         // No failure: a package that is made again keeps its policy, and this machine may have a later one.
         if !self.policy.is_none_or(is_in_chain) {
-            self.reporter.note(&self.reporter.say(&msg!("package-under-other-policy")));
+            self.reporter.note(&self.reporter.render(&msg!("package-under-other-policy")));
         }
         Ok(proof)
     }

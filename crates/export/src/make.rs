@@ -65,10 +65,10 @@ impl Package {
         if is_first && !self.no_forms {
             plan.papers = Some(Papers::read(client, self.request, said.clone()).await?);
         } else if !is_first {
-            reporter.note(&reporter.say(&msg!("package-keeps-first-contents")));
+            reporter.note(&reporter.render(&msg!("package-keeps-first-contents")));
         }
         if plan.papers.is_none() && !self.no_forms {
-            reporter.note(&reporter.say(&msg!("package-begun-without-forms")));
+            reporter.note(&reporter.render(&msg!("package-begun-without-forms")));
         }
         let registered = match &plan.papers {
             Some(papers) => papers.registered(&said),
@@ -134,7 +134,7 @@ impl Package {
             if !opened.time_authority_url.is_empty() {
                 let certificate = opened.time_authority_certificate.as_bytes();
                 if let Err(failure) = stamp::stamp(&made.folder, &opened.time_authority_url, certificate).await {
-                    reporter.note(&reporter.say(&msg!("package-left-without-timestamp", error = failure.message())));
+                    reporter.note(&reporter.render(&msg!("package-left-without-timestamp", error = failure.message())));
                 }
             }
             if let Some(papers) = &plan.papers {

@@ -54,11 +54,11 @@ pub(crate) async fn preview(
             return Ok(preview);
         }
         if waited == SM3_WAIT_SECONDS {
-            reporter.note(&reporter.say(&msg!("package-sm3-digests-missing")));
+            reporter.note(&reporter.render(&msg!("package-sm3-digests-missing")));
             return Ok(preview);
         }
         if waited == 0 {
-            reporter.note(&reporter.say(&msg!("package-awaiting-sm3-digests")));
+            reporter.note(&reporter.render(&msg!("package-awaiting-sm3-digests")));
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
         waited += 1;

@@ -168,7 +168,7 @@ impl<'a> Film<'a> {
             (!self.streams.has_timeline).then(|| msg!("derive-timeline-made-up")),
         ];
         let notes: Vec<_> = own_notes.into_iter().flatten().chain(plan.notes.iter().cloned()).chain(notes).collect();
-        notes.iter().for_each(|note| reporter.note(&reporter.say(note)));
+        notes.iter().for_each(|note| reporter.note(&reporter.render(note)));
 
         let file = folder.join(self.name(work, &plan, part));
         // One that is there may be of a run whose upload broke off.

@@ -109,8 +109,8 @@ impl Shown {
 
     /// A player only sees that it ended.
     fn tell(&self, error: &ClientError) {
-        let why = self.reporter.lang().say(&argument!(error));
-        self.reporter.note(&self.reporter.lang().pair(self.reporter.say(&msg!("playback-interrupted")), why));
+        let why = self.reporter.lang().render(&argument!(error));
+        self.reporter.note(&self.reporter.lang().pair(self.reporter.render(&msg!("playback-interrupted")), why));
     }
 }
 

@@ -204,7 +204,7 @@ impl Cell {
             Self::Empty | Self::Flag(false) => String::new(),
             Self::Text(text) => text.clone(),
             Self::Number(number) => number.to_string(),
-            Self::Flag(true) => lang.say(&ours::msg!("label-flag-set")),
+            Self::Flag(true) => lang.render(&ours::msg!("label-flag-set")),
             Self::Time(time) if is_chinese => chinese::date(*time),
             Self::End(time) if is_chinese => chinese::end_date(*time),
             Self::Time(time) | Self::End(time) => time.to_string(),
@@ -213,10 +213,12 @@ impl Cell {
                 let text = if is_short { format!("{ms} ms") } else { length_text(*ms) };
                 if is_chinese { chinese::span(&text) } else { text }
             }
-            Self::Size(bytes @ ..1024) | Self::ExactSize(bytes @ ..1024) => lang.say(&ours::msg!("label-bytes", bytes)),
+            Self::Size(bytes @ ..1024) | Self::ExactSize(bytes @ ..1024) => {
+                lang.render(&ours::msg!("label-bytes", bytes))
+            }
             Self::Size(bytes) => short_size(*bytes),
             Self::ExactSize(bytes) => {
-                short_size(*bytes) + &lang.in_brackets(lang.say(&ours::msg!("label-bytes", bytes)))
+                short_size(*bytes) + &lang.in_brackets(lang.render(&ours::msg!("label-bytes", bytes)))
             }
             Self::Record(seq) => RecordSeq(*seq).to_string(),
             Self::Code(set, code) if is_chinese && !code.is_empty() => {
@@ -226,7 +228,7 @@ impl Cell {
                 agency::word(of, code, &[profile, unit]).unwrap_or(code).to_owned()
             }
             Self::Code(_, code) | Self::Word(_, code, _) => code.clone(),
-            Self::Message(message) => lang.say(message),
+            Self::Message(message) => lang.render(message),
             Self::Facts(facts) => facts.render(lang),
             Self::List(cells) => {
                 let texts = shown(cells);

@@ -160,7 +160,7 @@ pub(crate) fn code_of(set: &str, code: &str) -> Option<String> {
     let has_offices = sets.iter().any(|set| set.has_name("role"));
     let office = |code: &str| has_offices.then(|| agency::role(code))?.map(str::to_owned);
     let own = |code: &str| {
-        sets.iter().find_map(|set| set.word(code).map(str::to_owned).or_else(|| stored::say(&set.names[0], code)))
+        sets.iter().find_map(|set| set.word(code).map(str::to_owned).or_else(|| stored::read(&set.names[0], code)))
     };
     let one = |code: &str| office(code).or_else(|| own(code)).or_else(|| reason(code).map(str::to_owned));
     let sentence = || sets.iter().any(|set| set.has_sentences()).then(|| render(&Message::prose(code)));

@@ -69,7 +69,7 @@ impl Facts {
     pub(crate) fn render(&self, lang: Lang) -> String {
         let pair = |(name, (text, message)): (&String, &(String, Option<Message>))| match lang {
             Lang::En => format!("{name}={text}"),
-            Lang::Zh => self.in_chinese(name, &message.as_ref().map_or_else(|| text.clone(), |it| lang.say(it))),
+            Lang::Zh => self.in_chinese(name, &message.as_ref().map_or_else(|| text.clone(), |it| lang.render(it))),
         };
         self.values.iter().map(pair).collect::<Vec<_>>().join(lang.pick(" ", "；"))
     }

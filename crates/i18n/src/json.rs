@@ -216,7 +216,7 @@ impl Renderer<'_> {
             // A case has `archives` too: the times at which its file was archived.
             Value::Object(copy) if name == "archives" && copy.contains_key("archive") => {
                 let archive = copy["archive"].as_str().unwrap_or_default();
-                self.lang.say(&match copy["locked_until"].as_str() {
+                self.lang.render(&match copy["locked_until"].as_str() {
                     Some(time) => msg!("archive-has-item", archive, time),
                     None if copy["state"] == "withheld" => msg!("archive-withheld-item", archive),
                     None => msg!("archive-lacks-item", archive),
@@ -226,7 +226,12 @@ impl Renderer<'_> {
                 let part = |name: &str| Self { lang: Lang::En, ..self }.text(name, &offer[name]);
                 let to = Some(part("to")).filter(|to| !to.is_empty());
                 let to = to.map_or_else(|| msg!("device-offer-to-store"), strongroom_types::Message::text);
-                self.lang.say(&msg!("device-offer", way = self.lang.value("way", &part("way")), from = part("by"), to))
+                self.lang.render(&msg!(
+                    "device-offer",
+                    way = self.lang.value("way", &part("way")),
+                    from = part("by"),
+                    to
+                ))
             }
             // What people or records have named: the names are to be used again as they are.
             Value::Object(named) if MAPS.iter().any(|(map, _)| *map == name) => {

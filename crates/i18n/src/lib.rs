@@ -1,5 +1,5 @@
 //! The two languages that people are spoken to in. The code speaks English, and what people read is said in theirs where it is
-//! shown: [`Lang::word`] for heads, [`Lang::value`] for what stands under them, [`Lang::say`] for messages and hints. JSON and
+//! shown: [`Lang::word`] for heads, [`Lang::value`] for what stands under them, [`Lang::render`] for messages and hints. JSON and
 //! records stay as they are, and so do names, numbers and what people typed. The command line and the console share it.
 
 pub mod agency;
@@ -58,7 +58,7 @@ impl Lang {
     }
 
     /// A message, a hint or an answer of the cluster in this language.
-    pub fn say(self, message: &Message) -> String {
+    pub fn render(self, message: &Message) -> String {
         match self {
             Self::En => message.english(),
             Self::Zh => chinese::render(message),

@@ -323,7 +323,7 @@ mod tests {
 
     fn zh(assent: &DecisionText) -> String {
         let text = assent.text(ClusterId::new([1; 16]), &"k".parse().expect("a key"), UnixMillis(7));
-        told(&text).iter().map(|sentence| Lang::Zh.say(sentence)).collect::<Vec<_>>().join("；")
+        told(&text).iter().map(|sentence| Lang::Zh.render(sentence)).collect::<Vec<_>>().join("；")
     }
 
     #[test]

@@ -32,8 +32,8 @@ impl Page {
     }
 
     /// A line that is a message.
-    pub fn tell(&mut self, message: Message) {
-        self.line(self.lang.say(&message));
+    pub fn print(&mut self, message: Message) {
+        self.line(self.lang.render(&message));
     }
 
     /// Fields of a thing with their values, as [`json::shown`] reads them.
@@ -109,7 +109,7 @@ impl Page {
 
     fn align_table(&mut self, heads: Vec<String>, rows: Vec<Vec<String>>) {
         if rows.is_empty() {
-            self.line(self.lang.say(&msg!("label-table-empty")));
+            self.line(self.lang.render(&msg!("label-table-empty")));
             return;
         }
         // A column in which no row has anything has no place, and no width.

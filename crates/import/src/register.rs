@@ -317,7 +317,7 @@ mod tests {
         let crate::State::New(Entry::Device(added, _)) = &plan.rows[0].state else { panic!("it is new") };
         assert!(added.device.as_ref().is_some_and(|one| one.brand_model == "警翼 G7" && one.unit_id == "U2"));
         let refused = read(Register::People, "姓名,职务,所属部门\n刘洋,队长,U1").err().expect("is refused");
-        assert!(refused.told(strongroom_i18n::Lang::Zh).contains("缺少“岗位/role”"));
+        assert!(refused.render(strongroom_i18n::Lang::Zh).contains("缺少“岗位/role”"));
     }
 
     #[test]
@@ -349,6 +349,6 @@ mod tests {
         let rows =
             plan.rows.iter().map(|row| format!("{} {} {} {}", row.place, row.name, row.details, row.state.name()));
         assert_eq!(rows.collect::<Vec<_>>(), ["2 C1 甲 · U1 new", "4 C2 乙 · U2 new", "5   bad", "6   bad"]);
-        assert!(strongroom_i18n::Lang::En.say(&plan.note.expect("a note")).ends_with("归口"));
+        assert!(strongroom_i18n::Lang::En.render(&plan.note.expect("a note")).ends_with("归口"));
     }
 }

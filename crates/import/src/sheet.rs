@@ -241,7 +241,7 @@ mod tests {
         for bad in [&file[..file.len() / 2], "a\n".repeat(ROWS_MAX + 1).as_bytes()] {
             assert!(read(bad).is_err());
         }
-        let old = strongroom_i18n::Lang::Zh.say(&read(b"\xd0\xcf\x11\xe0\0\0").err().expect("is refused").0);
+        let old = strongroom_i18n::Lang::Zh.render(&read(b"\xd0\xcf\x11\xe0\0\0").err().expect("is refused").0);
         assert!(old.contains("旧版") && !old.contains(".txt"), "{old}");
     }
 }

@@ -210,7 +210,7 @@ impl Board {
         Status {
             unit: config.unit.to_string(),
             connected: contact.is_online,
-            error: Some(lang.say(&contact.why_not)).filter(|_| !contact.why_not.is_empty()),
+            error: Some(lang.render(&contact.why_not)).filter(|_| !contact.why_not.is_empty()),
             backlog_files: load.backlog_files,
             backlog_bytes: load.backlog_bytes,
             room_bytes: load.room_bytes,
@@ -271,8 +271,8 @@ fn tile(
         (true, None, false, false) => State::Idle,
     };
     let told = |(trouble, detail): (Trouble, Message)| {
-        let [cause, remedy] = trouble.told().map(|message| lang.say(&message));
-        Told { trouble: trouble.name().to_owned(), cause, remedy, detail: lang.say(&detail) }
+        let [cause, remedy] = trouble.told().map(|message| lang.render(&message));
+        Told { trouble: trouble.name().to_owned(), cause, remedy, detail: lang.render(&detail) }
     };
     let (percent, minutes_left) = reading.unwrap_or_else(|| (percent(size_bytes - unsent_bytes, size_bytes), None));
     let (must_stay, troubles) = (tile.must_stay || reading.is_some(), troubles.into_iter().map(told).collect());

@@ -125,7 +125,7 @@ pub fn header(status: &Status) -> [(Message, bool); 3] {
 }
 
 fn page(status: &Status, lang: Lang) -> Markup {
-    let title = lang.say(&msg!("wall-title", unit = status.unit));
+    let title = lang.render(&msg!("wall-title", unit = status.unit));
     html! {
         (DOCTYPE)
         html lang=(lang.pick("en", "zh-CN")) {
@@ -137,15 +137,15 @@ fn page(status: &Status, lang: Lang) -> Markup {
                 script type="module" src="/wall.js" {}
             }
             body {
-                p #stale role="alert" { (lang.say(&msg!("wall-stale"))) }
+                p #stale role="alert" { (lang.render(&msg!("wall-stale"))) }
                 main {
                     header {
                         h1 { (title) }
-                        @for (words, is_warning) in header(status) { span.warning[is_warning] { (lang.say(&words)) } }
+                        @for (words, is_warning) in header(status) { span.warning[is_warning] { (lang.render(&words)) } }
                     }
                     ul { @for one in &status.bays { (tile(one, lang)) } }
                     @if !status.departed.is_empty() {
-                        h2 { (lang.say(&msg!("wall-departed"))) }
+                        h2 { (lang.render(&msg!("wall-departed"))) }
                         ul { @for one in &status.departed { (tile(one, lang)) } }
                     }
                 }
@@ -162,11 +162,11 @@ fn tile(tile: &Tile, lang: Lang) -> Markup {
         State::Sealed => ("sealed", "✓"),
         State::Trouble => ("trouble", "！"),
     };
-    let progress = lang.say(&tile.progress());
+    let progress = lang.render(&tile.progress());
     html! {
         li class=(class) data-bay=(tile.bay) {
             h2 { b { (tile.bay) } bdi { (tile.officer.as_deref().unwrap_or_default()) } small { (tile.device.as_deref().unwrap_or_default()) } }
-            p.state { span aria-hidden="true" { (sign) " " } (lang.say(&tile.words())) }
+            p.state { span aria-hidden="true" { (sign) " " } (lang.render(&tile.words())) }
             @if matches!(tile.state, State::Reading | State::Spooled) { progress max="100" value=(tile.percent) aria-label=(progress) {} }
             @if !progress.is_empty() { p { (progress) } }
             @for told in &tile.troubles { p.why { (told.cause) (lang.pick("; ", "。")) (told.remedy) } }

@@ -70,7 +70,7 @@ pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
                 None => break error,
             },
             Err(several) => {
-                let _ = std::io::stderr().lock().write_all(several.told(lang).as_bytes());
+                let _ = std::io::stderr().lock().write_all(several.render(lang).as_bytes());
                 std::process::exit(several.exit_code().into())
             }
         }
@@ -101,7 +101,7 @@ pub(crate) fn respelled(words: &[OsString], globals: &Globals, failure: &Failure
     let mut words = words.to_vec();
     words[at] = format!("{option}{name}").into();
     let output = globals.output();
-    output.talk(output.say(&msg!("name-taken-as-registered", given = Message::quoted(given), name)));
+    output.warn(msg!("name-taken-as-registered", given = Message::quoted(given), name));
     Some(words)
 }
 

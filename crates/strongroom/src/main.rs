@@ -38,7 +38,7 @@ fn main() {
     globals.tell_of_trial();
     globals.remember_nodes();
     if let Err(failure) = done {
-        let told = failure.told(globals.output().lang);
+        let told = failure.render(globals.output().lang);
         // If stderr is closed, the message is lost.
         let _ = std::io::stderr().lock().write_all(told.as_bytes());
         drop(globals);

@@ -104,18 +104,18 @@ impl Output {
     }
 
     /// Writes a message to stderr. If stderr is closed, that is not a failure.
-    pub fn talk(self, message: impl ToMessage) {
-        let _ = writeln!(io::stderr().lock(), "{}", visible(&self.lang.say(&message.to_message())));
+    pub fn warn(self, message: impl ToMessage) {
+        let _ = writeln!(io::stderr().lock(), "{}", visible(&self.lang.render(&message.to_message())));
     }
 
     /// Writes facts and tables to stderr, such as a plan that is about to be carried out.
-    pub fn talk_page(self, text: impl FnOnce(&mut Page)) {
-        self.talk(Page::render(self.lang, text));
+    pub fn warn_page(self, text: impl FnOnce(&mut Page)) {
+        self.warn(Page::render(self.lang, text));
     }
 
     /// A message in this command's language.
-    pub fn say(self, message: &Message) -> String {
-        self.lang.say(message)
+    pub fn render(self, message: &Message) -> String {
+        self.lang.render(message)
     }
 
     /// A bar over bytes, on stderr; invisible where that is no terminal.
@@ -143,7 +143,7 @@ impl Reporter for Output {
     }
 
     fn note(&self, text: &str) {
-        self.talk(text);
+        self.warn(text);
     }
 
     fn bytes(&self, name: &str, total_bytes: u64) -> Progress {

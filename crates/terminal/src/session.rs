@@ -136,7 +136,7 @@ impl Globals {
     pub fn tell_of_trial(&self) {
         if self.met_trial.load(Ordering::Relaxed) {
             let output = self.output();
-            output.talk(output.say(&msg!("trial-cluster-warning")));
+            output.warn(msg!("trial-cluster-warning"));
         }
     }
 
@@ -145,7 +145,7 @@ impl Globals {
         let output = self.output();
         let Some(who) = self.acted.get().filter(|_| self.changed.load(Ordering::Relaxed)) else { return };
         if output.format == Format::Text {
-            output.talk(output.lang.say(&msg!("session-acted-as", person = who)));
+            output.warn(msg!("session-acted-as", person = who));
         }
     }
 
@@ -211,7 +211,7 @@ impl Globals {
         let output = self.output();
         let (end, now) = (client.certificate().facts().not_after, crate::clock::now());
         if output.format == Format::Text && end > now && end.since_ms(now) < RENEW_BEFORE_MS {
-            output.talk(output.lang.say(&msg!("certificate-renewal-due", time = end)));
+            output.warn(msg!("certificate-renewal-due", time = end));
         }
         if output.lang == Lang::Zh && output.format != Format::Json {
             let (context, identity) = (context.clone(), identity.map(str::to_owned));
@@ -224,12 +224,12 @@ impl Globals {
     fn confirm(&self, context: Context, identity: Option<String>) -> Confirm {
         let (output, yes) = (self.output(), self.yes);
         Arc::new(move |text| {
-            output.talk(output.say(&msg!("sign-heading")));
-            let tell = |line: &str| output.talk(format!("  {}", strongroom_i18n::visible_line(line)));
+            output.warn(msg!("sign-heading"));
+            let tell = |line: &str| output.warn(format!("  {}", strongroom_i18n::visible_line(line)));
             // Programs, and people who ask for it, get the exact text that is signed.
             match output.format {
                 Format::Text => {
-                    signing::told(text).iter().for_each(|line| tell(&output.lang.say(line)));
+                    signing::told(text).iter().for_each(|line| tell(&output.lang.render(line)));
                     footage(&context, identity.as_deref(), &signing::items(text), output.lang)
                         .iter()
                         .for_each(|line| tell(line));
@@ -240,7 +240,7 @@ impl Globals {
                 return Ok(());
             }
             loop {
-                output.talk(output.say(&msg!("sign-confirm-prompt")));
+                output.warn(msg!("sign-confirm-prompt"));
                 let mut word = String::new();
                 // If the answer cannot be read, the person has not agreed.
                 let heard = io::stdin().read_line(&mut word).is_ok();
@@ -264,7 +264,7 @@ impl Globals {
         if self.yes || !io::stdin().is_terminal() {
             return Ok(());
         }
-        self.output().talk(question);
+        self.output().warn(question);
         let mut word = String::new();
         let heard = io::stdin().read_line(&mut word).is_ok();
         match word.trim() {

@@ -73,16 +73,14 @@ pub async fn pages<Q: Paged<Row: Name>>(
 /// Says that a list is not whole.
 pub fn tell_of_more(globals: &Globals, is_cut: bool) {
     if is_cut {
-        let output = globals.output();
-        output.talk(output.say(&msg!("hint-raise-list-limit")));
+        globals.output().warn(msg!("hint-raise-list-limit"));
     }
 }
 
 /// Says that so many of the items at hand cannot be read.
 pub fn tell_of_lost(globals: &Globals, count: usize) {
     if count > 0 {
-        let output = globals.output();
-        output.talk(output.say(&msg!("lost-among-these", count)));
+        globals.output().warn(msg!("lost-among-these", count));
     }
 }
 
@@ -90,7 +88,7 @@ pub fn tell_of_lost(globals: &Globals, count: usize) {
 pub fn refused(lang: Lang, [reason, rule]: [&str; 2], message: Message, remedy: Message) -> String {
     let reason = Message::term(reason);
     let reason = if rule.is_empty() { reason } else { msg!("with-remark", subject = reason, remark = rule) };
-    lang.say(&Joint::Colon.of([reason, Joint::Semicolon.of([message, remedy])]))
+    lang.render(&Joint::Colon.of([reason, Joint::Semicolon.of([message, remedy])]))
 }
 
 /// A catalogue entry.
@@ -181,7 +179,7 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
         item["recorded_end"].take();
     }
     globals.output().show(&json, |page| {
-        loss.or(recovered).into_iter().chain(withdrawn).for_each(|note| page.tell(note));
+        loss.or(recovered).into_iter().chain(withdrawn).for_each(|note| page.print(note));
         page.thing(&item, &facts);
         prompts(page, &item);
     })
@@ -301,6 +299,6 @@ pub fn written(
     file.write_all(content).map_err(Failure::file("write", path))?;
     let path = path.display().to_string();
     globals.output().show(&json!({ what.0: what.1.to_string(), kind: path }), |page| {
-        page.tell(msg!("file-written-verify-with", path, command = check));
+        page.print(msg!("file-written-verify-with", path, command = check));
     })
 }

@@ -26,7 +26,7 @@ pub(crate) fn check(
     digests: &[Sha256Digest],
 ) -> Result<Report, Failure> {
     let folder = Folder::walk(top).map_err(Failure::file("read", top))?;
-    let bar = reporter.bytes(&reporter.say(&msg!("label-verifying-package")), folder.size_bytes());
+    let bar = reporter.bytes(&reporter.render(&msg!("label-verifying-package")), folder.size_bytes());
     let outcome = check::package(&folder, given, records, &|bytes| bar.inc(bytes));
     drop(bar);
     let own = outcome.as_ref().map_or_else(|faults| digest_despite(faults, top), |report| Some(report.facts.digest));

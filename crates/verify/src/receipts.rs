@@ -102,7 +102,7 @@ pub fn verify_proof<T: Provable>(
 
 /// How far a verdict can be believed, in the reader's language.
 pub fn trust_text(lang: Lang, trust: Trust) -> String {
-    lang.say(&match trust {
+    lang.render(&match trust {
         Trust::SelfConsistent { policy } => msg!("trust-self-consistent", policy),
         Trust::Trusted { policy, voter_changes: 0 } => msg!("trust-under-policy", policy),
         Trust::Trusted { policy, voter_changes } => msg!("trust-after-voter-changes", policy, count = voter_changes),

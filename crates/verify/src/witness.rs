@@ -140,7 +140,7 @@ impl Folder {
                 Asked::Post(..) => Ok(Reply::text(404, "")),
             };
             answered.unwrap_or_else(|failure| {
-                reporter.note(&failure.told(reporter.lang()));
+                reporter.note(&failure.render(reporter.lang()));
                 Reply::text(500, "")
             })
         };
@@ -164,7 +164,7 @@ impl Folder {
         };
         let (why, kind) = explained(objection, last.head.size);
         if (kind.is_some() || objection == Objection::NotSigned) && why.english() != self.told {
-            reporter.note(&format!("{now} {}", reporter.lang().say(&why)));
+            reporter.note(&format!("{now} {}", reporter.lang().render(&why)));
             let file = kind.map(|kind| self.path.join(format!("{REFUSED}{:.10}-{kind}", now.to_string())));
             if let Some(file) = file.filter(|file| !file.exists()) {
                 let evidence =

@@ -181,7 +181,7 @@ impl Archive {
                 let json = json::of(&globals.client(Usual::Legal)?.decide(request).await?);
                 globals.output().show(&json, |page| {
                     page.thing(&json, &["record"]);
-                    page.tell(msg!("archive-discard-signed"));
+                    page.print(msg!("archive-discard-signed"));
                 })
             }
             Self::Restore(restore) => restore.run(globals).await,
@@ -208,7 +208,7 @@ impl Place {
 }
 
 fn caution(globals: &Globals, settings: &ArchiveSettings) {
-    settings.cautions().iter().for_each(|caution| globals.output().talk(globals.output().say(caution)));
+    settings.cautions().iter().for_each(|caution| globals.output().warn(caution));
 }
 
 async fn propose(globals: &Globals, request: ProposeArchiveRequest) -> Result<(), Failure> {
@@ -218,9 +218,9 @@ async fn propose(globals: &Globals, request: ProposeArchiveRequest) -> Result<()
     globals.output().show(&json, |page| {
         page.thing(&json, &["record"]);
         if has_place && !proposed.tried {
-            page.tell(msg!("archive-not-tried"));
+            page.print(msg!("archive-not-tried"));
         }
-        page.tell(msg!("hint-approve-archive", record = proposed.record_seq));
+        page.print(msg!("hint-approve-archive", record = proposed.record_seq));
     })
 }
 
@@ -264,20 +264,20 @@ async fn status(globals: &Globals, queue_of: String) -> Result<(), Failure> {
             ArchiveSettings::from(archive.settings.clone().unwrap_or_default())
                 .cautions()
                 .into_iter()
-                .for_each(|caution| page.tell(caution));
+                .for_each(|caution| page.print(caution));
             typed::read_all(&archive.concerns, &archive.concerns_typed)
                 .into_iter()
-                .for_each(|concern| page.tell(concern));
+                .for_each(|concern| page.print(concern));
             page.line("");
         }
-        typed::read_all(&listed.concerns, &listed.concerns_typed).into_iter().for_each(|concern| page.tell(concern));
+        typed::read_all(&listed.concerns, &listed.concerns_typed).into_iter().for_each(|concern| page.print(concern));
         if !listed.proposals.is_empty() {
             page.things(
                 &json["proposals"],
                 &["proposal=record", "off-site archive=name", "stored at=settings.place", "reason", "proposed by"],
             );
         } else if listed.archives.is_empty() {
-            page.tell(msg!("archive-none"));
+            page.print(msg!("archive-none"));
         }
         listed.queued_item_ids.iter().for_each(|item| page.line(hex::encode(item)));
     })
@@ -294,7 +294,7 @@ async fn follow(globals: &Globals, client: &Client, name: &str) -> Result<(), Fa
         let progress = archive.verification.unwrap_or_default();
         if progress.finished_at_unix_ms != 0 {
             if archive.lost > 0 {
-                bar.suspend(|| output.talk(output.say(&msg!("archive-lacks-lost-items", count = archive.lost))));
+                bar.suspend(|| output.warn(msg!("archive-lacks-lost-items", count = archive.lost)));
             }
             break progress;
         }
@@ -304,7 +304,7 @@ async fn follow(globals: &Globals, client: &Client, name: &str) -> Result<(), Fa
         concerns
             .iter()
             .filter(|concern| !told.contains(*concern))
-            .for_each(|concern| bar.suspend(|| output.talk(output.say(concern))));
+            .for_each(|concern| bar.suspend(|| output.warn(concern)));
         told = concerns;
         tokio::time::sleep(POLL_INTERVAL).await;
     };

@@ -146,7 +146,7 @@ async fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>)
     }
     let total = size_bytes(&chosen(&backups, path)?.head);
     let Some((key, genesis)) = keys else {
-        output.talk_page(|page| page.tell(msg!("backups-all-complete")));
+        output.warn_page(|page| page.print(msg!("backups-all-complete")));
         return Ok(());
     };
     let (bar, path) = (output.bar("", total), path.to_owned());
@@ -154,7 +154,7 @@ async fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>)
         source(&backups, chosen(&backups, &path)?, &key, &bar)?.unpack(&genesis, NodeId(1), folder).map_err(of_node)
     };
     let records = signals::unless_ended(in_private_folder(unpack)).await?;
-    output.talk_page(|page| page.tell(msg!("backup-newest-verified", count = records)));
+    output.warn_page(|page| page.print(msg!("backup-newest-verified", count = records)));
     Ok(())
 }
 

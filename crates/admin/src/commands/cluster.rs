@@ -312,7 +312,7 @@ impl Voter {
                 let (old_node_id, new_node_id) = (old.0, new.0);
                 let planned = client.ask(PlanVoterRequest { old_node_id, new_node_id, ..Default::default() }).await?;
                 if !planned.decisive_district.is_empty() {
-                    globals.output().talk(one_district_decides(globals.output(), &planned.decisive_district));
+                    globals.output().warn(one_district_decides(globals.output(), &planned.decisive_district));
                 }
                 if dry_run {
                     return show_plan(globals, &planned);
@@ -324,7 +324,7 @@ impl Voter {
             Self::Resize { voters, reason, dry_run } => {
                 let planned = client.ask(PlanVoterRequest { voter_count: voters, ..Default::default() }).await?;
                 if !planned.decisive_district.is_empty() {
-                    globals.output().talk(one_district_decides(globals.output(), &planned.decisive_district));
+                    globals.output().warn(one_district_decides(globals.output(), &planned.decisive_district));
                 }
                 if dry_run {
                     return show_plan(globals, &planned);
@@ -349,7 +349,7 @@ impl Voter {
 }
 
 fn one_district_decides(output: Output, district: &str) -> String {
-    output.lang.say(&msg!("voter-district-concentration-warning", district))
+    output.lang.render(&msg!("voter-district-concentration-warning", district))
 }
 
 fn show_plan(globals: &Globals, planned: &PlanVoterResponse) -> Result<(), Failure> {
@@ -364,16 +364,20 @@ fn show_plan(globals: &Globals, planned: &PlanVoterResponse) -> Result<(), Failu
             &["voter", "nodes", "policy"],
             &[
                 row(
-                    &output.say(&msg!("label-before-voter-replacement")),
+                    &output.render(&msg!("label-before-voter-replacement")),
                     &planned.voters_before,
                     &planned.policy_before,
                 ),
-                row(&output.say(&msg!("label-after-voter-replacement")), &planned.voters_after, &planned.policy_after),
+                row(
+                    &output.render(&msg!("label-after-voter-replacement")),
+                    &planned.voters_after,
+                    &planned.policy_after,
+                ),
             ],
         );
         page.line("");
         if planned.reason.is_empty() {
-            page.line(output.say(&msg!("voter-replacement-possible")));
+            page.line(output.render(&msg!("voter-replacement-possible")));
         } else {
             let message = typed::read(&planned.message, planned.message_typed.as_ref());
             let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());
@@ -427,11 +431,11 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
             ],
         );
         if status.reencoding.is_some_and(|reencoding| reencoding.waits) {
-            page.tell(msg!("reencoding-waits"));
+            page.print(msg!("reencoding-waits"));
         }
         for (node, status) in json["nodes"].as_array_mut().into_iter().flatten().zip(&status.nodes) {
-            node["disks"] = output.say(&disks(output, status)).into();
-            let unknown = || output.say(&msg!("label-view-unknown")).into();
+            node["disks"] = output.render(&disks(output, status)).into();
+            let unknown = || output.render(&msg!("label-view-unknown")).into();
             if !status.view_known {
                 node["unreached_nodes"] = unknown();
             }
@@ -521,12 +525,12 @@ fn show_clock(globals: &Globals, clock: &ShowClockResponse) -> Result<(), Failur
         page.things(&json["outages"], &columns);
         page.line("");
         if !clock.trusted {
-            page.line(output.say(&msg!("clock-untrusted-disposal-frozen")));
+            page.line(output.render(&msg!("clock-untrusted-disposal-frozen")));
         }
         if unexplained_ms.unsigned_abs() >= strongroom_custody::keeping::jump::JUMP_MS_MIN {
             page.line(what_fixes(output, clock, behind_ms, unexplained_ms));
         }
-        page.line(output.say(&msg!("clock-never-ahead-of-majority")));
+        page.line(output.render(&msg!("clock-never-ahead-of-majority")));
     })
 }
 
@@ -534,12 +538,12 @@ fn show_clock(globals: &Globals, clock: &ShowClockResponse) -> Result<(), Failur
 fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexplained_ms: i64) -> String {
     let waits = &clock.waiting_correction_id;
     if !waits.is_empty() {
-        return output.say(&msg!("hint-show-pending-correction")).to_owned() + waits;
+        return output.render(&msg!("hint-show-pending-correction")).to_owned() + waits;
     }
     if behind_ms < -limits::CLOCK_APART_MS_MAX {
-        return output.say(&msg!("hint-fix-lagging-wall-clocks")).to_owned();
+        return output.render(&msg!("hint-fix-lagging-wall-clocks")).to_owned();
     }
-    let told = output.say(&msg!("hint-fix-clocks-correct-outage"));
+    let told = output.render(&msg!("hint-fix-clocks-correct-outage"));
     // What an outage was recorded too long by, or what no record names.
     let is_false = |outage: &&Outage| outage.right_ms >= -unexplained_ms;
     let which = match clock.outages.iter().find(is_false).filter(|_| unexplained_ms < 0) {

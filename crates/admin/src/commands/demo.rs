@@ -70,7 +70,7 @@ impl Demo {
             () = &mut ended => return Err(Failure::failed(msg!("demo-interrupted"))),
         }
         if has_visitor() && !stage.keep {
-            output.talk(output.say(&msg!("hint-end-and-delete-demo")));
+            output.warn(msg!("hint-end-and-delete-demo"));
             ended.await;
         }
         Ok(())
@@ -161,8 +161,11 @@ impl<'a> Story<'a> {
         let cluster = create::create(&stage.cluster(), &plan, &clock::system()?)?;
         start::bring_up(&cluster, &output).await?;
         for node in cluster.nodes() {
-            let voter =
-                if node.node.voter { output.say(&msg!("label-voter")) } else { output.say(&msg!("label-learner")) };
+            let voter = if node.node.voter {
+                output.render(&msg!("label-voter"))
+            } else {
+                output.render(&msg!("label-learner"))
+            };
             output.print(&format!("   {}  {}  {}  {voter}\n", node.node.name, node.node.district, node.node.client))?;
         }
         let context = Some(cluster.context_file());
@@ -178,7 +181,7 @@ impl<'a> Story<'a> {
         station.bring_up().await?;
         self.print(&format!("   {}\n", self.wall_screen()))?;
         self.dock(1, 1..=RECORDINGS).await?;
-        self.say(&msg!("demo-receipts-verified"))
+        self.narrate(&msg!("demo-receipts-verified"))
     }
 
     /// Docks a card with these recordings. Each is kept beside the stage with its receipt, to compare copies with.
@@ -187,7 +190,7 @@ impl<'a> Story<'a> {
         for number in numbers {
             let recording = footage::make(&self.stage.root.join("footage"), number, &clock::system()?)?;
             if number == 1 && !recording.is_video {
-                self.say(&msg!("demo-without-ffmpeg"))?;
+                self.narrate(&msg!("demo-without-ffmpeg"))?;
             }
             files.push((station::film_name(create::DEVICE, recording.start, number, false), read(&recording.path)?));
             recordings.push(recording);
@@ -207,12 +210,12 @@ impl<'a> Story<'a> {
             self.print(&format!("   {name}  {}  →  {}  #{}\n", short_size(item.size_bytes), item.item, item.record.0))?;
             self.ingested.push((recording, item));
         }
-        self.say(&told)
+        self.narrate(&told)
     }
 
     fn wall_screen(&self) -> String {
         let wall = StationFolder::of(&self.cluster).wall().unwrap_or_default();
-        self.output.lang.pair(self.output.say(&msg!("label-wall-screen")), wall)
+        self.output.lang.pair(self.output.render(&msg!("label-wall-screen")), wall)
     }
 
     fn verify_offline(&mut self) -> Result<(), Failure> {
@@ -226,7 +229,7 @@ impl<'a> Story<'a> {
             item.sha256,
             receipts::trust_text(self.output.lang, verdict.trust)
         ))?;
-        self.say(&msg!(
+        self.narrate(&msg!(
             "demo-receipt-in-ledger",
             record = verdict.seq.0,
             size = verdict.checkpoint.head().size,
@@ -279,7 +282,7 @@ impl<'a> Story<'a> {
         let client = archivist.client(Usual::Archivist)?;
         for made in package.make(&client, &self.output, &CustodyRecords, Some(&self.policy), [].into()).await? {
             check_folder(&self.output, &CustodyRecords, &made.folder)?;
-            let recorded = self.output.say(&msg!("demo-package-verified"));
+            let recorded = self.output.render(&msg!("demo-package-verified"));
             self.print(&format!("   {recorded} {}\n   {}\n", made.digest, made.folder.join("核验.html").display()))?;
         }
         Ok(())
@@ -303,7 +306,7 @@ impl<'a> Story<'a> {
             process::start(&node)?;
         }
         health::wait(&self.cluster, &names, BACK_TIMEOUT).await?;
-        self.say(&msg!("demo-district-back"))
+        self.narrate(&msg!("demo-district-back"))
     }
 
     async fn flip_a_byte(&mut self) -> Result<(), Failure> {
@@ -329,13 +332,13 @@ impl<'a> Story<'a> {
         self.copy_and_compare(request, 0, "copy-after-tampering").await?;
         let fact = |record: &Record, name: &str| record.facts.get(name).cloned().unwrap_or_default();
         let Some(found) = self.record_of(item, "shard.fault").await? else {
-            return self.say(&msg!("demo-shard-read-around"));
+            return self.narrate(&msg!("demo-shard-read-around"));
         };
         let (node, fault) = (fact(&found, "node"), fact(&found, "finding"));
-        self.print(&format!("   {}: {node}, {fault}\n", self.output.say(&msg!("label-shard-fault-identified"))))?;
+        self.print(&format!("   {}: {node}, {fault}\n", self.output.render(&msg!("label-shard-fault-identified"))))?;
         match self.record_of(item, "shard.mend").await? {
-            Some(_) => self.say(&msg!("demo-shard-repaired")),
-            None => self.say(&msg!("demo-shard-being-repaired")),
+            Some(_) => self.narrate(&msg!("demo-shard-repaired")),
+            None => self.narrate(&msg!("demo-shard-being-repaired")),
         }
     }
 
@@ -360,14 +363,14 @@ impl<'a> Story<'a> {
         self.next(&msg!("demo-step-ledger"))?;
         let auditor = Auditor::connect(&self.context, Some("auditor"))?;
         let (_, newest) = auditor.newest().await?;
-        self.say(&msg!("demo-newest-checkpoint", size = newest.head().size, policy = newest.policy()))?;
+        self.narrate(&msg!("demo-newest-checkpoint", size = newest.head().size, policy = newest.policy()))?;
         let seq = self.first().1.record;
         let (_, _, checkpoint) = auditor.prove_inclusion(seq).await?;
-        self.say(&msg!("demo-seal-included", record = seq.0, size = checkpoint.head().size))?;
+        self.narrate(&msg!("demo-seal-included", record = seq.0, size = checkpoint.head().size))?;
         auditor.prove_consistency(early, newest.head()).await?;
-        self.say(&msg!("demo-ledger-consistent", older = early.size, newer = newest.head().size))?;
+        self.narrate(&msg!("demo-ledger-consistent", older = early.size, newer = newest.head().size))?;
         let refused = self.refused_records().await?;
-        self.print(&format!("   {} {refused}\n", self.output.say(&msg!("label-recorded-refusal-count"))))?;
+        self.print(&format!("   {} {refused}\n", self.output.render(&msg!("label-recorded-refusal-count"))))?;
         if refused == 0 {
             return Err(Failure::failed(msg!("demo-refusals-not-recorded")));
         }
@@ -391,7 +394,7 @@ impl<'a> Story<'a> {
         console::bring_up(&self.cluster, &Passphrase::default().on_demand(self.output)).await?;
         let origin = console::origins(&self.cluster).into_iter().next().unwrap_or_default();
         self.print(&format!("   {origin}\n   {}\n", console::way_in(self.output.lang)))?;
-        self.say(&msg!("demo-console-people"))?;
+        self.narrate(&msg!("demo-console-people"))?;
         self.print(&format!("   {}\n", self.wall_screen()))
     }
 
@@ -405,7 +408,7 @@ impl<'a> Story<'a> {
             let down = pasted::command(["dev", "down", "--delete", "--dir", &self.cluster.root().to_string_lossy()]);
             self.print(&format!("   {down}\n"))?;
         } else {
-            self.say(&msg!("demo-how-to-keep"))?;
+            self.narrate(&msg!("demo-how-to-keep"))?;
         }
         self.print(&format!("   {:.1} s\n", took.as_secs_f64()))
     }
@@ -424,7 +427,7 @@ impl<'a> Story<'a> {
         self.print(&format!(
             "   {request}: {} {}\n",
             item.path.file_name().unwrap_or_default().to_string_lossy(),
-            self.output.say(&msg!("demo-copy-matches-original"))
+            self.output.render(&msg!("demo-copy-matches-original"))
         ))
     }
 
@@ -440,8 +443,8 @@ impl<'a> Story<'a> {
         let rule = if refused.rule().is_empty() { String::new() } else { format!(" · {}", refused.rule()) };
         self.print(&format!(
             "   ✗ {}\n     {}{why}{rule}\n",
-            self.output.say(action),
-            self.output.say(refused.message())
+            self.output.render(action),
+            self.output.render(refused.message())
         ))
     }
 
@@ -459,8 +462,8 @@ impl<'a> Story<'a> {
         head(self.output, self.step, text)
     }
 
-    fn say(&self, text: &Message) -> Result<(), Failure> {
-        self.print(&format!("   {}\n", self.output.say(text)))
+    fn narrate(&self, text: &Message) -> Result<(), Failure> {
+        self.print(&format!("   {}\n", self.output.render(text)))
     }
 
     fn print(&self, text: &str) -> Result<(), Failure> {
@@ -473,7 +476,7 @@ fn has_visitor() -> bool {
 }
 
 fn head(output: Output, step: u32, text: &Message) -> Result<(), Failure> {
-    let text = output.say(text);
+    let text = output.render(text);
     if may_colour() {
         output.print(&format!("\n\u{1b}[1m{step}. {text}\u{1b}[0m\n"))
     } else {

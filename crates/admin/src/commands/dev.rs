@@ -179,10 +179,10 @@ async fn start_again(which: &Which, output: Output) -> Result<(), Failure> {
     }
     if quorum_runs(&cluster) {
         health::wait(&cluster, &which.nodes, UP_TIMEOUT).await?;
-        output.talk(output.lang.pair(output.say(&msg!("label-nodes-in-service")), which.nodes.join(" ")));
+        output.warn(output.lang.pair(output.render(&msg!("label-nodes-in-service")), which.nodes.join(" ")));
     } else {
         health::wait_opened(&cluster, &which.nodes, UP_TIMEOUT).await?;
-        output.talk(output.say(&msg!("dev-nodes-started-without-quorum")));
+        output.warn(msg!("dev-nodes-started-without-quorum"));
     }
     Ok(())
 }
@@ -215,9 +215,12 @@ async fn end(which: &Which, signal: Signal, patience: Duration, output: Output) 
     let cluster = DevFolder::open(&which.dir)?;
     for name in &which.nodes {
         let ran = process::end(&cluster.node(name)?, signal, patience).await?;
-        let says =
-            if ran { output.say(&msg!("label-node-stopped")) } else { output.say(&msg!("label-node-was-not-running")) };
-        output.talk(output.lang.pair(name, says));
+        let says = if ran {
+            output.render(&msg!("label-node-stopped"))
+        } else {
+            output.render(&msg!("label-node-was-not-running"))
+        };
+        output.warn(output.lang.pair(name, says));
     }
     Ok(())
 }
@@ -241,10 +244,10 @@ async fn down(dir: &Path, delete: bool, output: Output) -> Result<(), Failure> {
     if delete {
         std::fs::remove_dir_all(cluster.root()).map_err(Failure::file("delete", cluster.root()))?;
     }
-    output.talk(if delete {
-        output.say(&msg!("label-cluster-stopped-and-deleted"))
+    output.warn(if delete {
+        output.render(&msg!("label-cluster-stopped-and-deleted"))
     } else {
-        output.say(&msg!("label-cluster-stopped"))
+        output.render(&msg!("label-cluster-stopped"))
     });
     Ok(())
 }
@@ -275,10 +278,10 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
         page.table(NODE_HEADS, &rows);
         page.line("");
         if let Some(wall) = StationFolder::of(cluster).wall() {
-            page.line(output.lang.pair(output.say(&msg!("label-wall-screen")), wall));
+            page.line(output.lang.pair(output.render(&msg!("label-wall-screen")), wall));
         }
         if let Some(origin) = console::origins(cluster).first() {
-            page.line(output.lang.pair(output.say(&msg!("label-web-console")), origin));
+            page.line(output.lang.pair(output.render(&msg!("label-web-console")), origin));
             page.line(console::way_in(output.lang));
             page.line("");
         }
@@ -301,7 +304,7 @@ async fn show_status(cluster: &DevFolder, output: Output) -> Result<(), Failure>
         let rows: Vec<_> = cluster.nodes().map(|node| node_row(&node, status.as_ref())).collect();
         page.table(NODE_HEADS, &rows);
         if status.is_none() {
-            page.line(output.say(&msg!("dev-no-node-reachable")));
+            page.line(output.render(&msg!("dev-no-node-reachable")));
         }
     })
 }

@@ -65,12 +65,12 @@ impl Doctor {
         let output = globals.output();
         output.show(&report.json(|said| said.english().into()), |page| {
             for (_, verdict, said) in &report.findings {
-                page.line(format!("{} {}", ["✓", "?", "!", "✗"][*verdict as usize], output.say(said)));
+                page.line(format!("{} {}", ["✓", "?", "!", "✗"][*verdict as usize], output.render(said)));
             }
         })?;
         if let Some(path) = &self.bundle {
             report.write_bundle(path).map_err(Failure::file("create", path))?;
-            output.talk(output.say(&msg!("doctor-bundle-written", path)));
+            output.warn(msg!("doctor-bundle-written", path));
         }
         match report.findings.iter().filter(|(_, verdict, _)| *verdict == Verdict::Problem).count() {
             0 => Ok(()),

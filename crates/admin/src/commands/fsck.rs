@@ -48,22 +48,22 @@ impl Fsck {
             page.thing(&json, &["records"]);
             page.things(&json["disks"], &["folder", "shards good", "shards corrupt", "shards missing", "shards extra"]);
             for (folder, what) in &report.troubles {
-                page.line(format!("{}: {}", folder.display(), output.lang.say(what)));
+                page.line(format!("{}: {}", folder.display(), output.lang.render(what)));
             }
-            report.lost.iter().take(NAMED_MAX).for_each(|item| page.tell(msg!("fsck-item-unreadable", item)));
+            report.lost.iter().take(NAMED_MAX).for_each(|item| page.print(msg!("fsck-item-unreadable", item)));
             if report.records.is_none() {
-                page.tell(msg!("fsck-metadata-not-given"));
+                page.print(msg!("fsck-metadata-not-given"));
             }
             if !report.unchecked.is_empty() {
-                page.tell(msg!("fsck-unchecked-disk-count", count = report.unchecked.len()));
+                page.print(msg!("fsck-unchecked-disk-count", count = report.unchecked.len()));
             }
             if !report.written_off.is_empty() {
-                page.tell(msg!("fsck-written-off-count", count = report.written_off.len()));
+                page.print(msg!("fsck-written-off-count", count = report.written_off.len()));
             }
             if is_good && (report.records.is_none() || !report.unchecked.is_empty()) {
-                page.tell(msg!("fsck-no-faults-in-part"));
+                page.print(msg!("fsck-no-faults-in-part"));
             } else if is_good {
-                page.tell(msg!("fsck-no-faults"));
+                page.print(msg!("fsck-no-faults"));
             }
         })?;
         if is_good {

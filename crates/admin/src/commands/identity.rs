@@ -73,7 +73,7 @@ impl Identity {
                 output.show(&json, |page| {
                     page.thing(&json, &["person=name", "key request=request", "fingerprint"]);
                     page.line("");
-                    page.line(output.say(&msg!("hint-send-identity-request")));
+                    page.line(output.render(&msg!("hint-send-identity-request")));
                 })
             }
             Self::Accept { file, at, compared } => {
@@ -93,7 +93,7 @@ impl Identity {
                     page.thing(&json, &["person=name", "context", "cluster fingerprint=fingerprint"]);
                     page.line("");
                     if is_own {
-                        page.line(output.say(&msg!("hint-try-cluster-status")));
+                        page.line(output.render(&msg!("hint-try-cluster-status")));
                     } else {
                         page.line(pasted::export_context(&context));
                     }

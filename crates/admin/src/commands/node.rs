@@ -243,13 +243,13 @@ impl Node {
             Self::ShareKeys { request, to, home } => share_keys(globals, &request, &to, &Home::at(home)),
             Self::TakeKeys { file, home } if Letter::NextKeys.is_in(&file) => {
                 Home::at(home).take_next_keys(&file)?;
-                globals.output().talk_page(|page| page.tell(msg!("node-new-keys-installed")));
+                globals.output().warn_page(|page| page.print(msg!("node-new-keys-installed")));
                 Ok(())
             }
             Self::TakeKeys { file, home } => {
                 Home::at(home).take_keys(&file)?;
                 let output = globals.output();
-                output.talk(output.say(&msg!("hint-restart-with-voter-keys")));
+                output.warn(msg!("hint-restart-with-voter-keys"));
                 Ok(())
             }
             Self::Join { admission, to, no_start, compared } => {
@@ -279,7 +279,7 @@ impl Init {
         let output = globals.output();
         let place = self.place()?;
         for (first, second) in on_one_device(&place.disks) {
-            output.talk(output.say(&msg!("disks-share-file-system", first, second)));
+            output.warn(msg!("disks-share-file-system", first, second));
         }
         let (home, system) = (Home::at(&self.to), clock::system()?);
         let told = format!("{}, {}: {} disks", place.client_address, place.district, place.disks.len());
@@ -297,7 +297,7 @@ impl Init {
         output.show(&json, |page| {
             page.thing(&json, &["address", "district", "disks", "node request=request", "fingerprint"]);
             page.line("");
-            page.line(output.say(&msg!("hint-send-node-request")));
+            page.line(output.render(&msg!("hint-send-node-request")));
         })
     }
 
@@ -360,14 +360,14 @@ fn new_keys(globals: &Globals, home: &Home) -> Result<(), Failure> {
     output.show(&json, |page| {
         page.thing(&json, &["node request=request", "fingerprint"]);
         page.line("");
-        page.line(output.say(&msg!("hint-readmit-with-new-keys")));
+        page.line(output.render(&msg!("hint-readmit-with-new-keys")));
     })
 }
 
 fn share_keys(globals: &Globals, request: &Path, to: &Path, home: &Home) -> Result<(), Failure> {
     let (request, keys, output) = (read_request(request)?, home.voter_keys()?, globals.output());
-    output.talk(output.lang.pair(&request.client_address, request.fingerprint()));
-    globals.agree(&output.say(&msg!("confirm-sharing-voter-keys")))?;
+    output.warn(output.lang.pair(&request.client_address, request.fingerprint()));
+    globals.agree(&output.render(&msg!("confirm-sharing-voter-keys")))?;
     keys.write(to, &request, std::slice::from_ref(&request.client_address))?;
     let json = json!({ "address": request.client_address, "file": to.display().to_string() });
     output.thing(&json, &["address", "file"])
@@ -487,8 +487,8 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
     let json = json!({ "node": node.to_string(), "done": done.english() });
     output.show(&json, |page| {
         page.thing(&json, &["node"]);
-        page.tell(done);
-        page.tell(msg!("hint-start-node-now"));
+        page.print(done);
+        page.print(msg!("hint-start-node-now"));
     })
 }
 
@@ -503,7 +503,7 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
     }
     if renews {
         home.take_new_keys(&admission)?;
-        output.talk(output.say(&msg!("hint-restart-with-new-keys")));
+        output.warn(msg!("hint-restart-with-new-keys"));
     } else {
         home.join(&admission)?;
     }
@@ -512,18 +512,18 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
     let config = home.config();
     let Checked { problems, warnings } =
         strongroom_node::check(&config).map_err(|error| Failure::failed(argument!(error)))?;
-    warnings.iter().for_each(|warning| output.talk(format!("! {}", output.lang.say(warning))));
+    warnings.iter().for_each(|warning| output.warn(format!("! {}", output.lang.render(warning))));
     if let Some(problem) = problems.first() {
         return Err(Failure::failed(problem.clone()).hint(msg!("hint-fix-config-and-rerun")));
     }
     let name = admission.node.to_string();
-    output.talk(output.lang.pair(&name, output.say(&msg!("node-files-installed"))));
+    output.warn(output.lang.pair(&name, output.render(&msg!("node-files-installed"))));
     let by_systemd = service::is_of_systemd();
     if by_systemd && !no_start {
-        output.talk(output.say(&msg!("hint-start-node-with-systemd")));
+        output.warn(msg!("hint-start-node-with-systemd"));
     } else if !no_start {
         service::start(home)?;
-        output.talk(output.say(&msg!("node-started-awaiting-service")));
+        output.warn(msg!("node-started-awaiting-service"));
     }
     if !no_start {
         service::wait(home, output).await?;
@@ -563,13 +563,13 @@ fn check(globals: &Globals, file: &Path) -> Result<(), Failure> {
     let output = globals.output();
     output.show(&json, |page| {
         for problem in &problems {
-            page.tell(msg!("node-check-problem", problem));
+            page.print(msg!("node-check-problem", problem));
         }
         for warning in &warnings {
-            page.tell(msg!("node-check-warning", warning));
+            page.print(msg!("node-check-warning", warning));
         }
         if problems.is_empty() {
-            let told = output.say(&msg!("node-config-usable"));
+            let told = output.render(&msg!("node-config-usable"));
             page.line(output.lang.pair(format!("✓ {}", file.display()), told));
         }
     })?;

@@ -265,8 +265,8 @@ fn asked(globals: &Globals, request: &Path, compared: &Compared) -> Result<Asked
     let name = asked.name.unwrap_or_else(stem);
     check_name(&name)?;
     let output = globals.output();
-    output.talk(output.lang.pair(output.lang.word("person"), &name));
-    let question = output.say(&msg!("confirm-person-fingerprint"));
+    output.warn(output.lang.pair(output.lang.word("person"), &name));
+    let question = output.render(&msg!("confirm-person-fingerprint"));
     compared.check(globals, "fingerprint", &welcome::fingerprint(&asked.key), &question)?;
     Ok(Asked { name, key: asked.key })
 }
@@ -276,7 +276,7 @@ fn welcome(globals: &Globals, authorities: &Path, to: &Path, name: &str, certifi
     let Some(context) = &globals.context else { return Ok(()) };
     let (output, path) = (globals.output(), context.with_file_name("genesis.cbor"));
     if !path.exists() {
-        output.talk(output.say(&msg!("welcome-needs-bootstrap-context")));
+        output.warn(msg!("welcome-needs-bootstrap-context"));
         return Ok(());
     }
     let genesis = text_file::read_bytes(&path).map_err(Failure::file("read", &path))?;
@@ -284,7 +284,7 @@ fn welcome(globals: &Globals, authorities: &Path, to: &Path, name: &str, certifi
     let peers = authorities.join(format!("{}.pem", file_stem(AuthorityKind::Peer)));
     let peers = text_file::read(&peers).map_err(Failure::file("read", &peers))?;
     let place = welcome::Cluster::of(&globals.context()?, &genesis, &peers)?;
-    output.talk(output.lang.pair(output.lang.word("cluster fingerprint"), place.fingerprint()?));
+    output.warn(output.lang.pair(output.lang.word("cluster fingerprint"), place.fingerprint()?));
     let welcome = Welcome { name: name.to_owned(), certificate: certificate.to_owned(), place };
     welcome.write(&to.join(format!("{name}.welcome")), &[name.to_owned()])
 }
@@ -333,7 +333,7 @@ fn show(globals: &Globals, file: &Path, facts: &CertificateFacts) -> Result<(), 
             ("file", file.display().to_string()),
             ("subject", facts.subject.clone()),
             ("certificate.kind", usage(facts.usage).to_owned()),
-            ("issuer", globals.output().say(&issuer)),
+            ("issuer", globals.output().render(&issuer)),
             ("good from", facts.not_before.to_string()),
             ("good until", facts.not_after.to_string()),
             ("key", facts.key_hash.to_string()),

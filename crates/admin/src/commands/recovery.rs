@@ -76,8 +76,8 @@ impl Recovery {
         let output = globals.output();
         output.show(&json, |page| {
             page.thing(&json, &["key", "file"]);
-            page.tell(msg!("shares-consistent"));
-            page.tell(match belongs {
+            page.print(msg!("shares-consistent"));
+            page.print(match belongs {
                 Some(()) => msg!("shares-match-genesis-key"),
                 None if shares.key.is_some() => msg!("shares-match-cluster"),
                 None => msg!("hint-check-shares-against-genesis"),

@@ -118,12 +118,12 @@ async fn serve(config: Config, globals: &Globals) -> Result<(), Failure> {
 fn status(config: &Config, output: Output) -> Result<(), Failure> {
     let (lang, status) = (output.data_lang(), wall::status(config, output.data_lang())?);
     output.show(&json!(status), |page| {
-        page.tell(Joint::Semicolon.of(wall::header(&status).map(|(words, _)| words)));
+        page.print(Joint::Semicolon.of(wall::header(&status).map(|(words, _)| words)));
         status.error.iter().for_each(|error| page.line(error));
         page.line("");
         let row = |tile: &Tile| {
             let [officer, device] = [&tile.officer, &tile.device].map(|name| name.clone().unwrap_or_default());
-            vec![tile.bay.clone(), lang.say(&tile.words()), officer, device, lang.say(&tile.progress())]
+            vec![tile.bay.clone(), lang.render(&tile.words()), officer, device, lang.render(&tile.progress())]
         };
         page.table(
             &["bay", "bay.state", "officer", "device", "progress"],
@@ -137,7 +137,7 @@ fn status(config: &Config, output: Output) -> Result<(), Failure> {
             .chain(status.departed.iter().map(|tile| (named(tile), tile)));
         for (bay, told) in tiles.flat_map(|(bay, tile)| tile.troubles.iter().map(move |told| (bay.clone(), told))) {
             page.line("");
-            page.tell(msg!("station-bay-red", bay, cause = told.cause, remedy = told.remedy));
+            page.print(msg!("station-bay-red", bay, cause = told.cause, remedy = told.remedy));
             if !told.detail.is_empty() {
                 page.line(format!("  {}", told.detail));
             }

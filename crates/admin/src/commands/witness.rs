@@ -95,7 +95,7 @@ fn show(output: Output, folder: &Folder) -> Result<(), Failure> {
         page.thing(&json, &["key", "ledger", "policy", "cosigned size", "cosigned at"]);
         for (file, why) in &refused {
             page.line(format!("\n{file}"));
-            page.tell(Message::prose(why));
+            page.print(Message::prose(why));
         }
     })
 }

@@ -322,7 +322,7 @@ impl Activity {
                 let listed = client.ask(activity::ListVisitsRequest {}).await?;
                 let output = globals.output();
                 if listed.cut {
-                    output.talk(output.say(&msg!("visits-cut")));
+                    output.warn(msg!("visits-cut"));
                 }
                 let visits: Vec<_> = listed.visits.iter().map(strongroom_i18n::json::of).collect();
                 return output.things(

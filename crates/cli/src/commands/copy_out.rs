@@ -35,7 +35,7 @@ impl CopyOut {
             client.copy_out(self.request, &parse::once(self.fields)?, &self.to, |progress| bars.tell(&progress)).await;
         bars.finish();
         if matches!(&copied, Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing)) {
-            output.talk(output.say(&msg!("copy-out-others-copied", request = self.request)));
+            output.warn(msg!("copy-out-others-copied", request = self.request));
         }
         let copied = copied?;
         let json = json!({

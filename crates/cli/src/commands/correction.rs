@@ -203,7 +203,7 @@ impl Correction {
 fn told(lang: Lang, correction: &WireCorrection) -> Value {
     let mut told = json::of(correction);
     let kind = correction.mistake.as_ref().and_then(|mistake| mistake.kind.as_ref());
-    told["mistake"] = kind.map(|kind| lang.say(&mistake_message(lang, kind))).into();
+    told["mistake"] = kind.map(|kind| lang.render(&mistake_message(lang, kind))).into();
     told
 }
 
@@ -261,13 +261,13 @@ fn show_plan(globals: &Globals, planned: &PlanOutagesResponse) -> Result<(), Fai
             vec![what.to_owned(), length_text(explained_ms), length_text(left_ms(explained_ms))]
         };
         let rows = [
-            row(&output.say(&msg!("label-before-correction")), before_ms),
-            row(&output.say(&msg!("label-after-correction")), after_ms),
+            row(&output.render(&msg!("label-before-correction")), before_ms),
+            row(&output.render(&msg!("label-after-correction")), after_ms),
         ];
         page.table(&["correction", "explained by outages", "unexplained"], &rows);
         page.line("");
         if planned.reason.is_empty() {
-            page.line(output.say(&msg!("outage-correction-possible")));
+            page.line(output.render(&msg!("outage-correction-possible")));
         } else {
             let message = typed::read(&planned.message, planned.message_typed.as_ref());
             let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());

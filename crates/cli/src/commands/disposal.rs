@@ -207,11 +207,7 @@ impl Propose {
         let items = if self.due {
             let planned = self.due(globals, client).await?;
             let items = strongroom_client::disposable(&planned)?;
-            output.talk(output.say(&msg!(
-                "disposal-due-found",
-                count = items.len(),
-                kept = planned.len() - items.len()
-            )));
+            output.warn(msg!("disposal-due-found", count = items.len(), kept = planned.len() - items.len()));
             items
         } else {
             self.named()?.into_iter().map(|(item, basis)| ProposedItem { item_id: item.into(), basis }).collect()
@@ -234,7 +230,7 @@ impl Propose {
             let planned = self.due(globals, client).await?;
             let output = globals.output();
             let count = strongroom_client::disposable(&planned).map_or(0, |items| items.len());
-            output.talk(output.say(&msg!("disposal-due-found", count, kept = planned.len() - count)));
+            output.warn(msg!("disposal-due-found", count, kept = planned.len() - count));
             tell_of_more(globals, planned.len() > self.limit);
             return output.things(&shown::planned(&planned[..planned.len().min(self.limit)]), &shown::PLANNED);
         }
@@ -326,7 +322,7 @@ impl Disposal {
                 let json = json!({ "record": answer.record_seq, "replaced": answer.replaced });
                 return globals.output().show(&json, |page| {
                     page.thing(&json, &["record"]);
-                    page.tell(if answer.replaced { msg!("person-replaced") } else { msg!("replacement-signed") });
+                    page.print(if answer.replaced { msg!("person-replaced") } else { msg!("replacement-signed") });
                 });
             }
             Self::CloseLost(lost) => {
@@ -410,7 +406,7 @@ async fn resume(globals: &Globals, client: &Client, reason: String) -> Result<()
     let json = serde_json::json!({ "record": record, "frozen": frozen });
     globals.output().show(&json, |page| {
         page.thing(&json, &["record"]);
-        page.tell(if frozen { msg!("disposal-resume-signed") } else { msg!("disposal-resumed") });
+        page.print(if frozen { msg!("disposal-resume-signed") } else { msg!("disposal-resumed") });
     })
 }
 

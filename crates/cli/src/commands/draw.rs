@@ -218,11 +218,11 @@ async fn verify(globals: &Globals, what: Verified, policy: Option<&Path>) -> Res
         receipts::verify_proof::<strongroom_package::draw::Draw>(&CustodyRecords, &name, &bytes, policy.as_deref())?;
     let output = globals.output();
     output.show(&verdict_json(&name, &verdict, trust), |page| {
-        let told = output.say(&msg!("draw-sample-reproduced"));
+        let told = output.render(&msg!("draw-sample-reproduced"));
         page.line(output.lang.pair(format!("✓ {name}"), told));
         verdict_page(page, &verdict);
         page.line(receipts::trust_text(output.lang, trust));
-        page.line(output.say(&msg!("draw-proof-scope")));
+        page.line(output.render(&msg!("draw-proof-scope")));
     })
 }
 
@@ -271,7 +271,7 @@ fn verdict_page(page: &mut Page, verdict: &DrawVerdict) {
         ("cluster", recorded.cluster.to_string()),
     ]);
     for (step, at, seq) in &verdict.steps {
-        page.tell(msg!("draw-step-line", step, time = at, record = seq.0));
+        page.print(msg!("draw-step-line", step, time = at, record = seq.0));
     }
 }
 

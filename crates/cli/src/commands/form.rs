@@ -143,15 +143,15 @@ impl Attach {
 
 fn list(output: Output) -> Result<(), Failure> {
     let source = |kind: Kind| match kind.source() {
-        Source::Request => output.say(&msg!("label-form-source-request")),
-        Source::Case => output.say(&msg!("label-form-source-case")),
-        Source::Unit => output.say(&msg!("label-form-source-unit")),
-        Source::Device => output.say(&msg!("label-form-source-device")),
-        Source::Activity => output.say(&msg!("label-form-source-activity")),
-        Source::Inspection => output.say(&msg!("label-form-source-inspection")),
-        Source::Disposal => output.say(&msg!("label-form-source-batch")),
-        Source::Transcript => output.say(&msg!("label-form-source-transcript")),
-        Source::Hold => output.say(&msg!("label-form-source-hold")),
+        Source::Request => output.render(&msg!("label-form-source-request")),
+        Source::Case => output.render(&msg!("label-form-source-case")),
+        Source::Unit => output.render(&msg!("label-form-source-unit")),
+        Source::Device => output.render(&msg!("label-form-source-device")),
+        Source::Activity => output.render(&msg!("label-form-source-activity")),
+        Source::Inspection => output.render(&msg!("label-form-source-inspection")),
+        Source::Disposal => output.render(&msg!("label-form-source-batch")),
+        Source::Transcript => output.render(&msg!("label-form-source-transcript")),
+        Source::Hold => output.render(&msg!("label-form-source-hold")),
     };
     let kinds = || Kind::ALL.iter().copied();
     let json: Value = kinds()

@@ -205,7 +205,7 @@ impl Place {
 fn warn_if_empty(globals: &Globals, counts: &Counts) {
     crate::items::tell_of_gone(globals, &counts.gone_item_ids);
     if counts.matched == 0 && !counts.at_least {
-        globals.output().talk(globals.output().say(&msg!("hold-matches-nothing")));
+        globals.output().warn(msg!("hold-matches-nothing"));
     }
 }
 

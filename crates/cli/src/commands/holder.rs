@@ -122,7 +122,7 @@ impl Holder {
         let json = json!({ "holder": holder, "record": record });
         globals.output().show(&json, |page| {
             page.thing(&json, &["holder.name=holder", "record"]);
-            page.tell(next);
+            page.print(next);
         })
     }
 }

@@ -66,8 +66,8 @@ impl Inbox {
         let columns = ["due", "inbox.task=kind", "about=subject", "text", "person=from", "roles", "record"];
         output.things(&entries.iter().map(json::of).collect::<Vec<_>>(), &columns)?;
         for list in &inbox.cut_lists {
-            let more = output.say(&msg!("inbox-list-truncated"));
-            output.talk(format!("{more}{}", output.lang.value("inbox.list", &format!("{list} list"))));
+            let more = output.render(&msg!("inbox-list-truncated"));
+            output.warn(format!("{more}{}", output.lang.value("inbox.list", &format!("{list} list"))));
         }
         Ok(())
     }

@@ -62,7 +62,7 @@ impl Ingest {
         let context = globals.context()?;
         let policy = receipts::policy_of(&context)?;
         if policy.is_none() {
-            output.talk(output.say(&msg!("ingest-context-without-policy")));
+            output.warn(msg!("ingest-context-without-policy"));
         }
         let proofs = self.device_proof.as_ref().map(|(_, ending)| ending.as_str());
         let found = card::look(&self.paths, proofs);
@@ -134,8 +134,9 @@ impl Run<'_> {
         let tell = |outcome: &Outcome| {
             if let (Err(failure), true) = (&outcome.ended, count > 1) {
                 self.bar.suspend(|| {
-                    output
-                        .talk(output.lang.pair(file_name::shown(&outcome.file), failure.told(output.lang).trim_end()));
+                    output.warn(
+                        output.lang.pair(file_name::shown(&outcome.file), failure.render(output.lang).trim_end()),
+                    );
                 });
             }
         };
@@ -159,7 +160,7 @@ impl Run<'_> {
                     }
                     _ = ticks.tick(), if !io::stderr().is_terminal() => {
                         let (done, sent) = (outcomes.len(), short_size(self.bar.position()));
-                        output.talk(output.say(&msg!("ingest-progress", done, count, sent, size = short_size(size_bytes))));
+                        output.warn(msg!("ingest-progress", done, count, sent, size = short_size(size_bytes)));
                     }
                 }
             }
@@ -208,14 +209,14 @@ impl Run<'_> {
         }
         *told_at = Some(Instant::now());
         let why = match reason {
-            Some(reason) => self.output.say(&Message::term(reason)),
-            None => self.output.say(&msg!("ingest-cluster-unreachable")).to_owned(),
+            Some(reason) => self.output.render(&Message::term(reason)),
+            None => self.output.render(&msg!("ingest-cluster-unreachable")).to_owned(),
         };
         self.bar.suspend(|| {
-            self.output.talk(format!(
+            self.output.warn(format!(
                 "{} ({why}); {}",
-                self.output.say(&msg!("ingest-waiting-for-cluster")),
-                self.output.say(&msg!("ingest-resumes-automatically")),
+                self.output.render(&msg!("ingest-waiting-for-cluster")),
+                self.output.render(&msg!("ingest-resumes-automatically")),
             ));
         });
     }

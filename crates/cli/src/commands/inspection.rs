@@ -200,9 +200,9 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
         None => String::new(),
         Some(head) => {
             let word = if head.met {
-                output.say(&msg!("label-inspection-met"))
+                output.render(&msg!("label-inspection-met"))
             } else {
-                output.say(&msg!("label-inspection-not-met"))
+                output.render(&msg!("label-inspection-not-met"))
             };
             if head.note.is_empty() { word.to_owned() } else { output.lang.pair(word, &head.note) }
         }
@@ -210,13 +210,13 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
     let told = |entry: &ResultEntry| {
         let heads = sheet.heads.iter().map(|head| (head, entry.heads.get(&head.code)));
         let heads = heads.map(|(head, result)| format!("{} {}", head.words, found(result)));
-        heads.collect::<Vec<_>>().join(&output.say(&msg!("label-inspection-result-separator")))
+        heads.collect::<Vec<_>>().join(&output.render(&msg!("label-inspection-result-separator")))
     };
     let mut rows = Vec::new();
     for line in &sheet.lines {
         let item = hex::encode(&line.item_id);
         if line.entries.is_empty() {
-            let none = output.say(&msg!("label-inspection-result-pending")).to_owned();
+            let none = output.render(&msg!("label-inspection-result-pending")).to_owned();
             rows.push([vec![item.clone(), none], vec![String::new(); 7]].concat());
         }
         for entry in &line.entries {
@@ -246,8 +246,8 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
             ]);
             page.table(&heads, &rows);
             page.line(match sheet.missing_count {
-                0 => output.say(&msg!("inspection-results-complete")).to_owned(),
-                missing => output.say(&msg!("inspection-items-without-result", count = missing)),
+                0 => output.render(&msg!("inspection-results-complete")).to_owned(),
+                missing => output.render(&msg!("inspection-items-without-result", count = missing)),
             });
         }),
         strongroom_terminal::output::Format::Json | strongroom_terminal::output::Format::Csv => {

@@ -240,9 +240,9 @@ impl Item {
                 return output.show(&json, |page| {
                     page.thing(&json, &["item", "kept whole=activities", "record"]);
                     page.line(match (alone, only_this) {
-                        (false, _) => output.say(&msg!("trigger-keeps-whole-activity")),
-                        (true, true) => output.say(&msg!("trigger-keeps-only-item")),
-                        (true, false) => output.say(&msg!("trigger-keeps-item-without-activity")),
+                        (false, _) => output.render(&msg!("trigger-keeps-whole-activity")),
+                        (true, true) => output.render(&msg!("trigger-keeps-only-item")),
+                        (true, false) => output.render(&msg!("trigger-keeps-item-without-activity")),
                     });
                 });
             }

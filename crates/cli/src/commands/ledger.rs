@@ -152,16 +152,16 @@ async fn checkpoint(
         page.line("");
         page.line(format!(
             "{}{}",
-            output.say(&msg!("label-checkpoint-verified")),
+            output.render(&msg!("label-checkpoint-verified")),
             output.lang.in_brackets(format!(
                 "{}{} {}",
-                output.lang.say(&Message::term(auditor.trust())),
-                output.say(&msg!("label-trust-policy-suffix")),
+                output.lang.render(&Message::term(auditor.trust())),
+                output.render(&msg!("label-trust-policy-suffix")),
                 verified.policy()
             ))
         ));
         if let Some(size) = since_size {
-            let says = output.say(&msg!("ledger-extends-older-checkpoint"));
+            let says = output.render(&msg!("ledger-extends-older-checkpoint"));
             page.line(format!("{says} {size}"));
         }
     })
@@ -208,10 +208,10 @@ async fn prove(globals: &Globals, auditor: &Auditor, seq: RecordSeq, to: Option<
         page.line("");
         page.line(format!(
             "{} #{} / {}{}",
-            output.say(&msg!("record-inclusion-verified")),
+            output.render(&msg!("record-inclusion-verified")),
             seq.0,
             checkpoint.head().size,
-            output.lang.in_brackets(output.lang.say(&Message::term(auditor.trust())))
+            output.lang.in_brackets(output.lang.render(&Message::term(auditor.trust())))
         ));
     })
 }
@@ -243,7 +243,7 @@ async fn policy_history(globals: &Globals, auditor: &Auditor) -> Result<(), Fail
     let fingerprints: Vec<_> = policies.iter().map(|policy| policy.fingerprint().to_string()).collect();
     let output = globals.output();
     output.show(&json!({ "fingerprints": fingerprints, "history": history }), |page| page.line(history.trim_end()))?;
-    output.talk(output.say(&msg!("policy-history-fingerprints", fingerprints = fingerprints.join("\n"))));
+    output.warn(msg!("policy-history-fingerprints", fingerprints = fingerprints.join("\n")));
     Ok(())
 }
 
@@ -264,9 +264,9 @@ async fn policy(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
         page.line("");
         page.facts(&[("fingerprint", told.fingerprint().to_string())]);
         page.line(match same {
-            Some(true) => output.say(&msg!("policy-comparison-same")),
-            Some(false) => output.say(&msg!("policy-comparison-different")),
-            None => output.say(&msg!("policy-comparison-unavailable")),
+            Some(true) => output.render(&msg!("policy-comparison-same")),
+            Some(false) => output.render(&msg!("policy-comparison-different")),
+            None => output.render(&msg!("policy-comparison-unavailable")),
         });
     })?;
     if same == Some(false) {

@@ -158,7 +158,7 @@ async fn write_off(
         if losses.is_empty() {
             return Err(told);
         }
-        globals.output().talk(told.told(globals.output().lang));
+        globals.output().warn(told.render(globals.output().lang));
     }
     let me = client.ask(strongroom_proto::identity::WhoAmIRequest {}).await?.person.unwrap_or_default().principal_id;
     let is_mine = |loss: &LostItem| loss.signatures.iter().any(|signed| signed.principal_id == me);
@@ -169,7 +169,7 @@ async fn write_off(
     let items: Vec<_> = losses.iter().map(json::of).collect();
     let held = losses.iter().filter(|loss| !loss.hold_ids.is_empty()).count();
     if held > 0 {
-        globals.output().talk(globals.output().say(&msg!("write-off-covers-held", count = held)));
+        globals.output().warn(msg!("write-off-covers-held", count = held));
     }
     let (second, first): (Vec<_>, Vec<_>) = losses.iter().partition(|loss| !loss.signatures.is_empty());
     let (mut records, mut done) = (Vec::new(), 0);
@@ -185,7 +185,7 @@ async fn write_off(
     globals.output().show(&json, |page| {
         page.things(&json["items"], &COLUMNS[..7]);
         let records = strongroom_types::Joint::Comma.of(&records);
-        page.tell(match items.len() {
+        page.print(match items.len() {
             0 => msg!("no-open-losses"),
             _ => msg!("losses-signed", written_off = second.len(), waiting = first.len(), records),
         });
@@ -239,11 +239,11 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
     let json = json!({ "recovered": recovered, "files": files.len(), "still_lost": still_lost });
     output.show(&json, |page| {
         page.things(&json["recovered"], &["item", "file"]);
-        page.tell(msg!("losses-recovered", recovered = recovered.len(), files = files.len(), still_lost));
+        page.print(msg!("losses-recovered", recovered = recovered.len(), files = files.len(), still_lost));
     })?;
     let last = failures.pop();
     for failure in failures {
-        output.talk(failure.told(output.lang).trim_end());
+        output.warn(failure.render(output.lang).trim_end());
     }
     match last {
         Some(failure) => Err(failure),

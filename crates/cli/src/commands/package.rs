@@ -73,7 +73,7 @@ impl Package {
                 let output = globals.output();
                 let size_bytes = strongroom_export::read_back(&output, &image, &drive)?;
                 output.show(&json!({ "identical": true, "size_bytes": size_bytes }), |page| {
-                    page.line(output.say(&msg!("disc-matches-image")));
+                    page.line(output.render(&msg!("disc-matches-image")));
                 })
             }
             Self::Sign(sign) => sign.run(globals),

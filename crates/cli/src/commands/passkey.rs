@@ -143,7 +143,7 @@ async fn show_consoles(globals: &Globals, client: &Client) -> Result<(), Failure
         page.things(&told["consoles"], &columns);
         if let Some(by) = told["proposed_by"].as_str() {
             page.line("");
-            page.tell(msg!("passkey-list-awaits-second-office", person = by));
+            page.print(msg!("passkey-list-awaits-second-office", person = by));
             page.thing(&told, &["rp id=proposed_rp"]);
             page.things(&told["proposed_consoles"], &columns);
         }

@@ -238,7 +238,7 @@ fn can_act_here(globals: &Globals, person: &PrincipalId, certificate: &Path) -> 
     }
     let output = globals.output();
     if output.format == Format::Text {
-        output.talk(output.lang.say(&msg!("hint-act-as-new-principal", person)));
+        output.warn(msg!("hint-act-as-new-principal", person));
     }
     Ok(())
 }

@@ -194,7 +194,7 @@ fn show_proposal(output: Output, proposal: &Proposal) -> Result<(), Failure> {
 /// Where a version that waits stands, in words.
 fn state(output: Output, proposal: &Proposal) -> String {
     let Proposal { version, proposed_by, approved_by, record_seq, .. } = proposal;
-    output.say(&match proposal.effective_at_unix_ms {
+    output.render(&match proposal.effective_at_unix_ms {
         Some(at) => {
             let time = shown::time(at);
             msg!("profile-version-approved-by", version, person = approved_by, time)
@@ -221,20 +221,20 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
             page.line(format!("    {}", cited(output, source)));
         }
         page.line("");
-        page.line(output.say(&msg!("label-profile-left-open")));
+        page.line(output.render(&msg!("label-profile-left-open")));
         for Left { place, zh, en, source } in &left {
             page.line(output.lang.pair(place, output.lang.pick(en, zh)));
             match source.as_ref().filter(|source| !source.rule.is_empty() || !source.note.is_empty()) {
                 Some(source) => page.line(format!("    {}", cited(output, source))),
-                None => page.line(format!("    {}", output.say(&msg!("profile-topic-not-mentioned")))),
+                None => page.line(format!("    {}", output.render(&msg!("profile-topic-not-mentioned")))),
             }
         }
         let Some(quotations) = quotations else { return };
         let found = quotations.iter().filter(|one| one.missing.is_none()).count();
         page.line("");
-        page.tell(msg!("profile-quotations-found", found, total = quotations.len()));
+        page.print(msg!("profile-quotations-found", found, total = quotations.len()));
         for (place, missing) in quotations.iter().filter_map(|one| Some((&one.place, one.missing.as_ref()?))) {
-            page.line(output.lang.pair(place, output.say(&msg!("label-quotation-not-found"))));
+            page.line(output.lang.pair(place, output.render(&msg!("label-quotation-not-found"))));
             page.line(format!("    {missing}"));
         }
     })
@@ -242,7 +242,7 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
 
 /// Rule, words and note of a value on one line.
 fn cited(output: Output, source: &profile::Source) -> String {
-    let interpreted = output.say(&msg!("label-stricter-reading"));
+    let interpreted = output.render(&msg!("label-stricter-reading"));
     let parts = [
         source.rule.as_str(),
         source.article.as_str(),

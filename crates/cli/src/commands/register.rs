@@ -154,10 +154,10 @@ async fn look_alikes(globals: &Globals) -> Result<(), Failure> {
     let (listed, output) = (globals.client(Usual::Legal)?.ask(ListLookAlikesRequest {}).await?, globals.output());
     output.things(&listed.groups.iter().map(json::of).collect::<Vec<_>>(), &["register=kind", "spellings=names"])?;
     if !listed.groups.is_empty() {
-        output.talk(output.say(&msg!("hint-merge-look-alikes")));
+        output.warn(msg!("hint-merge-look-alikes"));
     }
     if !listed.complete {
-        output.talk(output.say(&msg!("look-alikes-incomplete")));
+        output.warn(msg!("look-alikes-incomplete"));
     }
     Ok(())
 }

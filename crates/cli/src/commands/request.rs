@@ -172,7 +172,7 @@ impl Request {
                 let ((items, left_out), fields, mut all) =
                     (client.whole_case(case.as_str()).await?, form(reason, fields)?, Vec::new());
                 for item in left_out.iter().map(hex::encode) {
-                    globals.output().talk(globals.output().say(&msg!("derived-item-left-out", item)));
+                    globals.output().warn(msg!("derived-item-left-out", item));
                 }
                 for (index, part) in items.chunks(limits::REQUEST_ITEMS_MAX).enumerate() {
                     let (act, item_ids, fields) = (act.wire().into(), part.to_vec(), fields.clone());

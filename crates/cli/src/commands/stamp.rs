@@ -30,7 +30,7 @@ impl StampPackage {
             .map_err(Failure::file("read", &self.authority_certificate))?;
         let stamp = strongroom_export::stamp(&self.package, &self.authority, &pem).await?;
         globals.output().show(&stamp_json(&stamp), |page| {
-            page.tell(msg!("timestamp-issued-by", time = stamp.time, signer = stamp.signer))
+            page.print(msg!("timestamp-issued-by", time = stamp.time, signer = stamp.signer))
         })
     }
 }

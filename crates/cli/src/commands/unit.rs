@@ -317,7 +317,11 @@ async fn propose(globals: &Globals, client: &Client, change: Change, terms: Term
     let record = client.ask(request).await?.record_seq;
     let output = globals.output();
     if needs_approval {
-        output.talk(format!("{} `strongroom unit approve {}`", output.say(&msg!("hint-approve-unit-change")), record));
+        output.warn(format!(
+            "{} `strongroom unit approve {}`",
+            output.render(&msg!("hint-approve-unit-change")),
+            record
+        ));
     }
     done(globals, "proposal", record, record)
 }
@@ -345,7 +349,7 @@ fn told(lang: Lang, change: Option<&UnitChange>) -> [String; 4] {
             "split".to_owned(),
             split.unit_id.clone(),
             split.successor_ids.join(" "),
-            lang.say(&Joint::Semicolon.of(split.moved.iter().map(moved))),
+            lang.render(&Joint::Semicolon.of(split.moved.iter().map(moved))),
         ],
         Some(Change::Abolish(abolish)) => ["abolish", &abolish.unit_id, &abolish.successor_id, ""].map(str::to_owned),
         None => Default::default(),

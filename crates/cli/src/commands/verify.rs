@@ -93,30 +93,30 @@ impl Verify {
             // Of one everything is told; of many which they are, and how many.
             for (checked, remarks) in all.iter().zip(&remarks) {
                 show(checked, page, output, all.len() == 1);
-                remarks.iter().for_each(|remark| page.line(format!("! {}", output.say(remark))));
+                remarks.iter().for_each(|remark| page.line(format!("! {}", output.render(remark))));
             }
             if all.len() > 1 {
                 let (good, bad) = (all.len() - bad, bad);
-                page.line(output.lang.say(&msg!("verify-summary-counts", verified = good, failed = bad)));
+                page.line(output.lang.render(&msg!("verify-summary-counts", verified = good, failed = bad)));
             }
             if bad == 0 && asked.checkpoint.is_some() {
-                page.tell(msg!("checkpoint-same-ledger"));
+                page.print(msg!("checkpoint-same-ledger"));
             }
             let (packages, others): (Vec<&Checked>, Vec<&Checked>) =
                 all.iter().partition(|checked| matches!(checked.outcome, Ok(Found::Package(_))));
             if packages.iter().any(|checked| !asked.paths.contains(&checked.path)) {
-                page.line(output.say(&msg!("verify-adjacent-files-unchecked")));
+                page.line(output.render(&msg!("verify-adjacent-files-unchecked")));
             }
             if !packages.is_empty() && asked.digests.is_empty() {
-                page.line(output.say(&msg!("hint-pass-package-digest")));
+                page.line(output.render(&msg!("hint-pass-package-digest")));
             }
             if packages.into_iter().any(Checked::is_self_consistent) {
-                page.line(output.say(&msg!("verify-origin-needs-fingerprint")));
+                page.line(output.render(&msg!("verify-origin-needs-fingerprint")));
             }
             if others.into_iter().any(Checked::is_self_consistent) {
-                page.line(output.say(&msg!("verify-origin-needs-policy")));
+                page.line(output.render(&msg!("verify-origin-needs-policy")));
             }
-            page.line(output.say(&msg!("verify-proof-starts-at-docking")));
+            page.line(output.render(&msg!("verify-proof-starts-at-docking")));
         })?;
         if bad == 0 {
             Ok(())
@@ -131,15 +131,15 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
     match &checked.outcome {
         Ok(Found::Receipt(verdict)) if !whole => {
             let trust = match verdict.trust {
-                Trust::Trusted { .. } => output.say(&msg!("label-trusted")),
-                Trust::SelfConsistent { .. } => output.say(&msg!("label-self-consistent-only")),
+                Trust::Trusted { .. } => output.render(&msg!("label-trusted")),
+                Trust::SelfConsistent { .. } => output.render(&msg!("label-self-consistent-only")),
             };
             page.line(format!("✓ {path}  {}  {trust}", verdict.facts.item));
         }
         Ok(Found::Receipt(verdict)) => {
             let file = match verdict.file {
-                Some(_) => output.say(&msg!("verify-original-matches")),
-                None => output.say(&msg!("verify-receipt-without-file")),
+                Some(_) => output.render(&msg!("verify-original-matches")),
+                None => output.render(&msg!("verify-receipt-without-file")),
             };
             page.line(lang.pair(format!("✓ {path}"), file));
             receipt_facts(page, verdict);
@@ -151,8 +151,11 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
                 && certified.verdict.backups.is_none()
                 && certified.verdict.holders.have_erased()
                 && certified.verdict.archives.holding.is_none();
-            let told =
-                output.say(&if is_whole { msg!("verify-disposal-complete") } else { msg!("verify-disposal-partial") });
+            let told = output.render(&if is_whole {
+                msg!("verify-disposal-complete")
+            } else {
+                msg!("verify-disposal-partial")
+            });
             page.line(lang.pair(format!("✓ {path}"), told));
             certificate_facts(page, &certified.verdict);
             page.line(receipts::trust_text(output.lang, certified.trust));
@@ -160,7 +163,7 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
         }
         Ok(Found::Removal(certified)) => {
             let verdict = &certified.verdict;
-            let told = output.say(&if verdict.lost == 0
+            let told = output.render(&if verdict.lost == 0
                 && verdict.archives.holding.is_none()
                 && verdict.holders.have_erased()
             {
@@ -174,7 +177,7 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
             page.line("");
         }
         Ok(Found::Package(report)) => {
-            let told = output.say(&msg!("verify-package-intact"));
+            let told = output.render(&msg!("verify-package-intact"));
             page.line(lang.pair(format!("✓ {path}"), told));
             package::show(page, output, report);
             page.line(receipts::trust_text(lang, report.trust));
@@ -182,13 +185,13 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
         }
         Ok(Found::Inclusion(seq, checkpoint)) => {
             let message = msg!("verify-record-content-absent", record = seq);
-            page.line(lang.pair(format!("✓ {path}"), lang.say(&message)));
+            page.line(lang.pair(format!("✓ {path}"), lang.render(&message)));
             page.line(receipts::trust_text(lang, Trust::Trusted { policy: checkpoint.policy(), voter_changes: 0 }));
         }
         Ok(Found::Sums(count)) => {
-            page.line(format!("✓ {}", output.say(&msg!("verify-files-as-listed", path, count))));
+            page.line(format!("✓ {}", output.render(&msg!("verify-files-as-listed", path, count))));
         }
-        Err(failure) => page.line(format!("✗ {}", failure.clone().shortened(FINDINGS_SHOWN).told(lang).trim_end())),
+        Err(failure) => page.line(format!("✗ {}", failure.clone().shortened(FINDINGS_SHOWN).render(lang).trim_end())),
     }
 }
 
@@ -215,7 +218,7 @@ fn receipt_facts(page: &mut Page, verdict: &ReceiptVerdict) {
         ("unit", facts.unit.to_string()),
         ("record", verdict.seq.to_string()),
         ("checkpoint", verdict.checkpoint.head().size.to_string()),
-        ("cosigned by", lang.say(&cosigners)),
+        ("cosigned by", lang.render(&cosigners)),
         ("cluster", facts.cluster.to_string()),
         ("trial", if facts.trial { "yes".to_owned() } else { String::new() }),
     ]);
@@ -240,7 +243,7 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
         ("cluster", verdict.cluster.to_string()),
     ]);
     for (step, by, at, seq) in &verdict.steps {
-        page.tell(msg!("verify-step-line", step, person = by, time = at, record = seq.0));
+        page.print(msg!("verify-step-line", step, person = by, time = at, record = seq.0));
     }
 }
 
@@ -276,7 +279,7 @@ fn removal_facts(page: &mut Page, output: strongroom_terminal::output::Output, v
         }
     }
     for (step, by, at, seq) in &verdict.steps {
-        page.tell(msg!("verify-step-line", step, person = by, time = at, record = seq.0));
+        page.print(msg!("verify-step-line", step, person = by, time = at, record = seq.0));
     }
 }
 

@@ -56,7 +56,7 @@ impl View {
 
         let json = json!({ "address": address, "session": session.to_string(), "record": begun.record_seq });
         output.show(&json, |page| page.line(&address))?;
-        output.talk(output.say(&msg!("hint-open-in-player")));
+        output.warn(msg!("hint-open-in-player"));
         tokio::select! {
             served = server.run() => served?,
             // A paused player keeps its connection for as long as it likes: nobody waits for it.

@@ -124,7 +124,7 @@ async fn edit(v: &Visit) -> Answer {
         return v.done(&sealed);
     }
     Page::new(v.t("已入库", "It is kept")).show(html! { .box.stack {
-        @for note in &notes { (parts::note(parts::Tone::Amber, v.say(note))) }
+        @for note in &notes { (parts::note(parts::Tone::Amber, v.render(note))) }
         .buttons { a.btn.go href=(sealed) { (v.t("打开派生资料", "Open the new item")) } }
     } })
 }

@@ -151,8 +151,8 @@ async fn place(v: &Visit) -> Answer {
             "/holds",
             html! {
                 (facts)
-                @if counts.matched == 0 && !counts.at_least { (parts::note(Tone::Amber, v.say(&msg!("hold-matches-nothing")))) }
-                @for item in &counts.gone_item_ids { (parts::note(Tone::Amber, v.say(&msg!("item-left-out-as-gone", item = hex::encode(item))))) }
+                @if counts.matched == 0 && !counts.at_least { (parts::note(Tone::Amber, v.render(&msg!("hold-matches-nothing")))) }
+                @for item in &counts.gone_item_ids { (parts::note(Tone::Amber, v.render(&msg!("item-left-out-as-gone", item = hex::encode(item))))) }
                 p { (follows) }
             },
         );

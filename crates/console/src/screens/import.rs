@@ -94,7 +94,7 @@ async fn import(v: &Visit) -> Answer {
             State::New(_) => parts::tag(Tone::Blue, v.t("将登记", "to be entered")),
             State::Entered(None) => parts::tag(Tone::Green, v.t("已登记", "entered")),
             State::Present => parts::tag(Tone::Plain, v.t("已有", "there already")),
-            State::Bad(problem) | State::Entered(Some(problem)) => html! { span.late { (v.say(problem)) } },
+            State::Bad(problem) | State::Entered(Some(problem)) => html! { span.late { (v.render(problem)) } },
         };
         cells![row.place, parts::typed(&row.name), parts::typed(&row.details), state]
     });
@@ -102,7 +102,7 @@ async fn import(v: &Visit) -> Answer {
         form.box.stack method="post" action=(v.here()) {
             (v.key_field())
             @for (name, value) in [("file", v.get("file")), ("cells", pasted), ("unit", v.get("unit"))] { input type="hidden" name=(name) value=(value); }
-            @if let Some(note) = &note { (parts::note(Tone::Amber, v.say(note))) }
+            @if let Some(note) = &note { (parts::note(Tone::Amber, v.render(note))) }
             @for (word, code) in meanings.iter().filter(|(word, _)| !unknown.contains_key(*word)) { input type="hidden" name={ "means." (word) } value=(code); }
             @if !unknown.is_empty() { fieldset {
                 legend { (v.t("这些词指什么？每个词只需选择一次。", "What do these words mean? Choose once for each.")) }

@@ -167,7 +167,7 @@ fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Ste
             let lapses = t!(v, "{} 前不决定即失效", "lapses on {}", time::date(request.decide_by_unix_ms));
             steps.extend(missing(request).iter().map(|missing| {
                 let lines = cells![holders(v, people, &roles_of(missing), unit), html! { span.late { (lapses) } }];
-                step(Progress::Now, &v.say(missing), lines)
+                step(Progress::Now, &v.render(missing), lines)
             }));
             steps.push(step(Progress::Later, handing, cells![executors, v.role(&request.executor_role)]));
         }

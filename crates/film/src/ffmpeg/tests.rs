@@ -165,13 +165,13 @@ async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause
     let stream = ffmpeg(&format!("-i {flat} -an -c copy -f mpegts -"));
     std::fs::write(at("twice.ts"), stream.repeat(2)).expect("writes");
     let film = Film::open(&at("twice.ts"), &item, Choice::default()).await.expect("opens");
-    assert!(film.check(Work::Still(Offset(0))).is_err_and(|why| why.told(Lang::En).contains("jump back")));
+    assert!(film.check(Work::Still(Offset(0))).is_err_and(|why| why.render(Lang::En).contains("jump back")));
     assert!(film.make(&Quiet, Work::Playable, folder.path()).await.expect("is made").part.is_none());
 
     std::fs::write(at("list.mp4"), "ffconcat version 1.0\nfile flat.mov\n").expect("writes");
     std::fs::write(at("cut.mov"), &std::fs::read(&flat).expect("reads")[..5000]).expect("writes");
     for (name, cause) in [("list.mp4", "whitelist"), ("cut.mov", "moov atom not found")] {
-        let why = Film::open(&at(name), &item, Choice::default()).await.err().expect("is refused").told(Lang::En);
+        let why = Film::open(&at(name), &item, Choice::default()).await.err().expect("is refused").render(Lang::En);
         assert!(why.contains(cause), "{why}");
     }
 }
@@ -290,7 +290,7 @@ async fn a_box_covers_the_picture_that_is_on_the_screen_and_is_refused_in_a_paus
     };
     film(&paused, true, &format!("{H264} -an"));
     let film = Film::open(&paused, &item, Choice::default()).await.expect("opens");
-    assert!(film.check(Work::Masked(&whole(7.5, 8.5))).is_err_and(|why| why.told(Lang::En).contains("no picture")));
+    assert!(film.check(Work::Masked(&whole(7.5, 8.5))).is_err_and(|why| why.render(Lang::En).contains("no picture")));
     film.check(Work::Masked(&whole(4.5, 8.5))).expect("it fits");
 
     ffmpeg(&format!("-f lavfi -i color=white:s=96x64:r=1:d=4 {H264} {}", slow.display()));
@@ -309,7 +309,7 @@ async fn a_result_that_is_not_whole_is_refused() {
     let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
     let to_full_disk =
         Job { to: Some(Path::new("/dev/full")), ..film.job("-y", "-c copy -f matroska") }.run(|_| {}).await;
-    assert!(to_full_disk.is_err_and(|why| why.told(Lang::En).contains("No space")));
+    assert!(to_full_disk.is_err_and(|why| why.render(Lang::En).contains("No space")));
     let still = film.make(&Quiet, work, folder.path()).await.expect("is made").file;
     let whole = std::fs::read(&still).expect("reads");
     std::fs::write(&still, &whole[..whole.len() / 2]).expect("writes");
@@ -333,7 +333,7 @@ async fn a_result_with_another_track_or_with_sound_out_of_step_is_refused() {
     ] {
         ffmpeg(&format!("-y -i {} {options} {}", path.display(), result.display()));
         let checked = film.compare(Work::Playable, &plan, &result, is_damaged).await;
-        match (checked.map(|checked| checked.notes.len()).map_err(|why| why.told(Lang::En)), outcome) {
+        match (checked.map(|checked| checked.notes.len()).map_err(|why| why.render(Lang::En)), outcome) {
             (Err(why), Err(words)) => assert!(why.contains(words), "{options}: {why}"),
             (found, wanted) => assert_eq!(found, wanted.map_err(str::to_owned), "{options}"),
         }
@@ -354,10 +354,10 @@ async fn a_masked_copy_holds_the_chosen_camera_and_part_and_a_box_may_have_thous
     let (start, end) = (Some(Offset(2000)), Some(Offset(26_000)));
     let mask = Mask { boxes: vec![keys.join(" ").parse().expect("a box")], muted: Vec::new(), start, end };
     let open = async |number| Film::open(&path, &item, Choice { picture: Some(number), sound: None }).await;
-    assert!(open(3).await.is_err_and(|why| why.told(Lang::En).contains("no picture track 3")));
+    assert!(open(3).await.is_err_and(|why| why.render(Lang::En).contains("no picture track 3")));
     let film = open(2).await.expect("opens");
     let elsewhere = Mask { start: Some(Offset(27_000)), end: None, ..mask.clone() };
-    assert!(film.check(Work::Masked(&elsewhere)).is_err_and(|why| why.told(Lang::En).contains("outside the part")));
+    assert!(film.check(Work::Masked(&elsewhere)).is_err_and(|why| why.render(Lang::En).contains("outside the part")));
 
     let made = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy");
     assert_eq!(made.part, start.zip(end));

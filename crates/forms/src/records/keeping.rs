@@ -67,7 +67,7 @@ pub(super) async fn of_disposal(reader: &mut Reader<'_>, id: &str) -> Result<Fac
                 "free".to_owned(),
                 format!(
                     "已移出批次：{}",
-                    strongroom_i18n::Lang::Zh.say(&typed::read(&verdict.message, verdict.message_typed.as_ref()))
+                    strongroom_i18n::Lang::Zh.render(&typed::read(&verdict.message, verdict.message_typed.as_ref()))
                 ),
             );
         }

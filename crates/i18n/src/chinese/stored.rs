@@ -7,7 +7,7 @@ use super::{cell, instant, render};
 use crate::{Lang, version_1, words};
 
 /// `text` in Chinese, if it has a form of the section that begins with `head`.
-pub(super) fn say(head: &str, text: &str) -> Option<String> {
+pub(super) fn read(head: &str, text: &str) -> Option<String> {
     // A row of values is read one by one.
     if text.contains("; ") || text.contains('\n') {
         return None;

@@ -23,16 +23,16 @@ pub(super) fn field<'a>(lang: Lang, thing: &'a Value, name: &str) -> Cow<'a, Val
     Cow::Owned(match english {
         Value::Array(all) => {
             let all = all.iter().enumerate().map(|(index, english)| read(english, &typed[index]));
-            lang.say(&Joint::Semicolon.of(all)).into()
+            lang.render(&Joint::Semicolon.of(all)).into()
         }
         Value::Object(named) => {
             let one = |(name, english): (&String, &Value)| match &typed[name] {
                 Value::Null => (name.clone(), english.clone()),
-                typed => (name.clone(), lang.say(&read(english, typed)).into()),
+                typed => (name.clone(), lang.render(&read(english, typed)).into()),
             };
             Value::Object(named.iter().map(one).collect())
         }
-        _ => lang.say(&read(english, typed)).into(),
+        _ => lang.render(&read(english, typed)).into(),
     })
 }
 

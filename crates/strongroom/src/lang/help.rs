@@ -25,7 +25,7 @@ impl Texts {
     }
 
     /// Paragraph by paragraph. Examples stay as they are, and so does what is Chinese already.
-    fn say(&self, english: &str) -> String {
+    fn render(&self, english: &str) -> String {
         let paragraph = |paragraph: &str| {
             let (text, example) = split_example(paragraph);
             let text = self.0.get(text.trim_end_matches('.')).copied().unwrap_or(text);
@@ -81,14 +81,14 @@ fn translated(command: Command, texts: &Texts) -> Command {
     let page = page(&command, texts);
     // For manual pages, which have a layout of their own.
     let [about, long] =
-        [command.get_about(), command.get_long_about()].map(|text| text.map(|text| texts.say(&text.to_string())));
+        [command.get_about(), command.get_long_about()].map(|text| text.map(|text| texts.render(&text.to_string())));
     let command = about.into_iter().fold(command, Command::about);
     long.into_iter().fold(command, Command::long_about).override_help(StyledStr::from(page))
 }
 
 fn argument(arg: Arg, texts: &Texts) -> Arg {
     let own = OF_CLAP.iter().find(|(name, _)| arg.get_id() == name).map(|(_, help)| (*help).to_owned());
-    let help = own.or_else(|| arg.get_help().map(|help| texts.say(&help.to_string())));
+    let help = own.or_else(|| arg.get_help().map(|help| texts.render(&help.to_string())));
     let names: Vec<_> = value_names(&arg).iter().filter_map(|name| texts.name(name)).collect();
     let arg = help.into_iter().fold(arg, Arg::help);
     if names.is_empty() { arg } else { arg.value_names(names) }
@@ -105,11 +105,11 @@ pub(super) fn value_names(arg: &Arg) -> Vec<String> {
 
 fn page(command: &Command, texts: &Texts) -> String {
     let about = command.get_long_about().or_else(|| command.get_about());
-    let mut page = about.map(|about| texts.say(&about.to_string()) + "\n\n").unwrap_or_default();
+    let mut page = about.map(|about| texts.render(&about.to_string()) + "\n\n").unwrap_or_default();
     page += &format!("{}{}\n", head("用法："), usage(command));
     let about = |command: &Command| match command.get_name() {
         "help" => HELP_COMMAND.to_owned(),
-        _ => command.get_about().map(|about| texts.say(&about.to_string())).unwrap_or_default(),
+        _ => command.get_about().map(|about| texts.render(&about.to_string())).unwrap_or_default(),
     };
     let commands = command.get_subcommands().filter(|command| !command.is_hide_set());
     page += &section("命令：", commands.map(|command| (command.get_name().to_owned(), about(command))).collect());
@@ -120,7 +120,7 @@ fn page(command: &Command, texts: &Texts) -> String {
         shown().filter(|arg| !arg.is_positional()).partition(|arg| arg.get_help_heading().is_some());
     page += &section("选项：", rows(own));
     page += &section("通用选项：", rows(common));
-    let after = command.get_after_help().map(|after| format!("\n{}\n", texts.say(&after.to_string())));
+    let after = command.get_after_help().map(|after| format!("\n{}\n", texts.render(&after.to_string())));
     page + &after.unwrap_or_default()
 }
 
@@ -161,7 +161,7 @@ fn told(arg: &Arg, texts: &Texts) -> String {
         // What has a word is typed by it; the others by their names.
         let value = |value: &PossibleValue| match (chinese::word_for(value.get_name()), value.get_help()) {
             (word, _) if word != value.get_name() => word.to_owned(),
-            (name, Some(help)) => format!("`{name}`（{}）", texts.say(&help.to_string())),
+            (name, Some(help)) => format!("`{name}`（{}）", texts.render(&help.to_string())),
             (name, None) => format!("`{name}`"),
         };
         let values: Vec<_> = arg.get_possible_values().iter().filter(|value| !value.is_hide_set()).map(value).collect();

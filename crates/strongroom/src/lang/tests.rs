@@ -232,7 +232,7 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
             "资料 I 仍须保存：法院 提出的暂缓销毁 H 有效（存证条目 #4）".into(),
         ),
     ] {
-        assert_eq!(Lang::Zh.say(&Message::prose(english)), expected);
+        assert_eq!(Lang::Zh.render(&Message::prose(english)), expected);
     }
 }
 
@@ -266,7 +266,7 @@ const NAMES: &str = "recorder station custodian unit-head legal archivist approv
 fn what_version_1_recorded_is_chinese_throughout() {
     agency::learn_by(agencies);
     let mixed = HEARD.lines().filter_map(|heard| {
-        let said = Lang::Zh.say(&Message::prose(heard));
+        let said = Lang::Zh.render(&Message::prose(heard));
         let english = strongroom_testkit::chinese::english_in(&said, NAMES)?;
         Some(format!("{english}: {heard}\n\t{said}"))
     });

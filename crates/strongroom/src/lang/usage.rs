@@ -14,7 +14,7 @@ pub(crate) fn told(error: &Error) -> String {
     let (argument, value) = (of(ContextKind::InvalidArg).join("、"), of(ContextKind::InvalidValue).join("、"));
     let why = error
         .source()
-        .map(|error| format!("：{}", strongroom_i18n::Lang::Zh.say(&Message::of_error(error))))
+        .map(|error| format!("：{}", strongroom_i18n::Lang::Zh.render(&Message::of_error(error))))
         .unwrap_or_default();
     let what = match error.kind() {
         ErrorKind::MissingRequiredArgument => {

@@ -115,12 +115,12 @@ impl Drill {
             );
             report.failed_items.iter().for_each(|item| page.line(format!("✗ {item}")));
             if report.passed {
-                page.tell(msg!("drill-passed"));
+                page.print(msg!("drill-passed"));
             }
             if report.not_archived > 0 {
-                page.tell(msg!("drill-leaves-items-out", count = report.not_archived));
+                page.print(msg!("drill-leaves-items-out", count = report.not_archived));
             }
-            page.tell(msg!("hint-record-drill", path = to));
+            page.print(msg!("hint-record-drill", path = to));
         })?;
         written.map_err(Failure::file("write", to))?;
         match (report.passed, report.signers.is_empty()) {

@@ -167,17 +167,17 @@ impl Restore {
             );
             page.things(&json["archives"], &["off-site archive=name", "items"]);
             for row in archives.iter().filter(|row| !is_given(row.id)) {
-                page.tell(msg!("archive-not-compared", archive = row.name, place = row.settings.place));
+                page.print(msg!("archive-not-compared", archive = row.name, place = row.settings.place));
             }
             for (place, count) in absent.iter().filter(|(_, count)| **count > 0) {
-                page.tell(msg!("archive-copy-incomplete", place, count = *count));
+                page.print(msg!("archive-copy-incomplete", place, count = *count));
             }
             if leaves_behind {
-                page.tell(msg!("archive-restore-leaves-behind"));
+                page.print(msg!("archive-restore-leaves-behind"));
             }
-            page.tell(msg!("archive-restore-loses-later"));
-            page.tell(msg!("restore-voids-approvals"));
-            page.tell(msg!("hint-archive-restore-next"));
+            page.print(msg!("archive-restore-loses-later"));
+            page.print(msg!("restore-voids-approvals"));
+            page.print(msg!("hint-archive-restore-next"));
         })
     }
 }

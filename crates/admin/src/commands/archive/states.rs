@@ -192,8 +192,8 @@ impl States {
             }
         }
         let (failure, json) = (failure.unwrap_or_else(|| Failure::failed(msg!("archive-has-no-head"))), self.json());
-        self.output.talk_page(|page| {
-            page.tell(msg!("archive-states-found"));
+        self.output.warn_page(|page| {
+            page.print(msg!("archive-states-found"));
             page.things(&json, &COLUMNS);
             self.all.iter().for_each(|state| {
                 page.line(format!("--head {}", if state.archive.is_some() { &state.name } else { &state.place }))

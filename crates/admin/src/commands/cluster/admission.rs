@@ -93,7 +93,7 @@ pub(super) async fn propose(
     output.show(&json, |page| {
         page.thing(&json, &["proposal", "node", "names for clients=hosts", "district", "fingerprint"]);
         page.line("");
-        page.line(output.say(&msg!("hint-approve-and-write-admission")));
+        page.line(output.render(&msg!("hint-approve-and-write-admission")));
     })
 }
 
@@ -119,8 +119,8 @@ impl Admission {
         }
         refuse_taken(&genesis, node, &asked)?;
         let shown = json!({ "node": node.to_string(), "hosts": asked.hosts().0 });
-        output.talk_page(|page| page.thing(&shown, &["node", "names for clients=hosts"]));
-        let question = output.say(&msg!("confirm-node-names-and-fingerprint"));
+        output.warn_page(|page| page.thing(&shown, &["node", "names for clients=hosts"]));
+        let question = output.render(&msg!("confirm-node-names-and-fingerprint"));
         compared.check(globals, "fingerprint", &asked.fingerprint(), &question)?;
         let authority = |kind| load_authority(&from.join("authorities"), kind, &passphrase.on_demand(output));
         let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);

@@ -106,7 +106,7 @@ impl Create {
         globals.output().show(&json, |page| {
             page.thing(&json, &["cluster", "cluster fingerprint=fingerprint", "policy fingerprint", "data=folder"]);
             page.line("");
-            next_steps().into_iter().for_each(|step| page.tell(step));
+            next_steps().into_iter().for_each(|step| page.print(step));
         })
     }
 }
@@ -119,7 +119,7 @@ impl Founding<'_> {
         let founded = founder.found(self.terms(&plan), &plan.requests)?;
         founded.genesis.rehearse()?;
         plan.tell(output);
-        globals.agree(&output.say(&msg!("confirm-cluster-creation")))?;
+        globals.agree(&output.render(&msg!("confirm-cluster-creation")))?;
         let made = Made { founder: &founder, founded: &founded, requests: &plan.requests, people: plan.people };
         made.write_whole(to, passphrase.choose(output)?, &system, output)?;
         Ok(json!({
@@ -316,7 +316,7 @@ impl Plan<'_> {
             },
             "profiles": self.profiles.iter().map(|(profile, _)| profile.name.as_str()).collect::<Vec<_>>().join(" "),
         });
-        output.talk_page(|page| {
+        output.warn_page(|page| {
             page.things(
                 &nodes.into(),
                 &["node", "district", "address", "further names=names", "disks", "votes", "fingerprint"],
@@ -325,7 +325,7 @@ impl Plan<'_> {
             page.line("");
             page.thing(&promise, &["survives", "profile=profiles"]);
             for warning in &self.warnings {
-                page.tell(msg!("cluster-create-warning", warning));
+                page.print(msg!("cluster-create-warning", warning));
             }
         });
     }

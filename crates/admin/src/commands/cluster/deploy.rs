@@ -114,10 +114,10 @@ impl Deploy {
         let compared = Comparison::of(&inventory, &found, known.as_ref())?;
         tell_plan(output, &open, warnings);
         if self.dry_run || !compared.steps.is_empty() {
-            output.talk_page(|page| page.things(&compared.json(output), &DIFFERENCES));
+            output.warn_page(|page| page.things(&compared.json(output), &DIFFERENCES));
         }
         if open.is_empty() && compared.differences.is_empty() && unreached.is_empty() {
-            output.talk(output.say(&msg!("deploy-nothing-to-do")));
+            output.warn(msg!("deploy-nothing-to-do"));
         }
         if self.dry_run {
             return output
@@ -126,7 +126,7 @@ impl Deploy {
         }
         let cluster = before.map(|run| run.place.cluster);
         if !open.is_empty() || !compared.steps.is_empty() {
-            globals.agree(&output.say(&msg!("confirm-deploy")))?;
+            globals.agree(&output.render(&msg!("confirm-deploy")))?;
         }
         let requests = tempfile::tempdir().map_err(Failure::file("create", &std::env::temp_dir()))?;
         let asked = on_each(&open, |one| request_of(one, cluster, requests.path()))
@@ -139,7 +139,7 @@ impl Deploy {
         let mut run = Run::open(&self, globals)?;
         if let Err(failure) = run.set_up(&inventory, &open, &compared).await {
             // The next run finds these parts done, and would not say it.
-            output.talk_page(|page| run.next_steps.into_iter().for_each(|step| page.tell(step)));
+            output.warn_page(|page| run.next_steps.into_iter().for_each(|step| page.print(step)));
             return Err(failure);
         }
         run.next_steps.extend((!is_new).then(|| msg!("deploy-only-adds")));
@@ -226,8 +226,8 @@ impl<'a> Run<'a> {
             if is_last || compared.steps.is_empty() {
                 break;
             }
-            output.talk_page(|page| page.things(&self.differences, &DIFFERENCES));
-            self.globals.agree(&output.say(&msg!("confirm-deploy")))?;
+            output.warn_page(|page| page.things(&self.differences, &DIFFERENCES));
+            self.globals.agree(&output.render(&msg!("confirm-deploy")))?;
             steps.take_all(&compared).await?;
         }
         Ok(())
@@ -246,9 +246,7 @@ impl<'a> Run<'a> {
         let (output, asked) = (self.globals.output(), async { Known::ask(&self.client()?).await });
         asked
             .await
-            .inspect_err(|failure| {
-                output.talk(output.say(&msg!("deploy-cluster-not-compared", error = failure.message())))
-            })
+            .inspect_err(|failure| output.warn(msg!("deploy-cluster-not-compared", error = failure.message())))
             .ok()
     }
 
@@ -262,7 +260,7 @@ impl<'a> Run<'a> {
 
     fn tell(&self, one: &Found<'_>, done: &Message) {
         let output = self.globals.output();
-        output.talk(output.lang.pair(one.part.name(), output.say(done)));
+        output.warn(output.lang.pair(one.part.name(), output.render(done)));
     }
 
     /// Gives a person or a console its certificate. One that the cluster did not begin with is left to a security officer to register.
@@ -391,7 +389,7 @@ impl<'a> Run<'a> {
             page.thing(&json, &["cluster", "cluster fingerprint=fingerprint", "data=folder", "console=consoles"]);
             page.things(&self.differences, &DIFFERENCES);
             page.line("");
-            self.next_steps.into_iter().for_each(|step| page.tell(step));
+            self.next_steps.into_iter().for_each(|step| page.print(step));
         })
     }
 }
@@ -409,22 +407,22 @@ fn planned(output: Output, one: &Found<'_>) -> Value {
         "machine": one.host.as_ref().map(host::Host::name),
         "district": node.map(|node| node.district.0.as_str()),
         "disks": node.map(|node| &node.disks),
-        "step": output.data_lang().say(&step),
+        "step": output.data_lang().render(&step),
     })
 }
 
 fn tell_plan(output: Output, open: &[&Found<'_>], warnings: Vec<Message>) {
     let is_shared = |one: &&Found<'_>| matches!((one.part, &one.host), (Part::Person(person), Some(host::Host::Ssh(_))) if person.roles.iter().any(|role| role.0 != Role::Station));
-    output.talk_page(|page| {
+    output.warn_page(|page| {
         page.things(
             &open.iter().map(|one| planned(output, one)).collect(),
             &["name", "machine", "district", "disks", "next step=step"],
         );
         for warning in open.iter().flat_map(|one| one.warnings.clone()).chain(warnings) {
-            page.tell(msg!("cluster-create-warning", warning));
+            page.print(msg!("cluster-create-warning", warning));
         }
         if open.iter().any(is_shared) {
-            page.tell(msg!("cluster-create-warning", warning = msg!("deploy-accounts-shared")));
+            page.print(msg!("cluster-create-warning", warning = msg!("deploy-accounts-shared")));
         }
     });
 }

@@ -138,7 +138,7 @@ fn show(globals: &Globals, kek: &KeyEncryptionKey, next: Message) -> Result<(), 
     let json = json!({ "key": kek.id().to_string(), "fingerprint": key_ring::public(kek).fingerprint() });
     globals.output().show(&json, |page| {
         page.thing(&json, &["key", "fingerprint of the keys=fingerprint"]);
-        page.tell(next);
+        page.print(next);
     })
 }
 
@@ -148,7 +148,7 @@ async fn approve(globals: &Globals, proposal: RecordSeq, compared: &Compared) ->
     let rotation = rotations.iter().find(|rotation| rotation.record_seq == proposal.0).ok_or_else(|| {
         Failure::failed(msg!("record-not-key-proposal", record = proposal)).hint(msg!("hint-see-keys-list"))
     })?;
-    let question = globals.output().say(&msg!("confirm-new-recovery-shares"));
+    let question = globals.output().render(&msg!("confirm-new-recovery-shares"));
     compared.check(globals, "fingerprint of the keys", &rotation.fingerprint, &question)?;
     let record = client.approve_keys(proposal, &rotation.fingerprint).await?.record_seq;
     shown::done(globals, "proposal", proposal.0, record)
@@ -163,7 +163,7 @@ async fn list(globals: &Globals) -> Result<(), Failure> {
         page.things(&json["rotations"], &columns);
         page.things(&json["peer_authorities"], &["node", "trusted authorities=trusts", "issuer"]);
         if json["rotations"][0]["state"] == "approved" {
-            page.tell(msg!("voters-lack-new-keys"));
+            page.print(msg!("voters-lack-new-keys"));
         }
     })
 }

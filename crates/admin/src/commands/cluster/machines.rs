@@ -162,7 +162,7 @@ async fn spread(globals: &Globals, client: &Client, step: Option<Rebalance>) -> 
         Some(Rebalance::Start { reason }) => {
             let plan = PlanMachineRequest { change: "spread".to_owned(), ..Default::default() };
             if client.ask(plan).await?.moving_volumes == 0 {
-                globals.output().talk(globals.output().say(&msg!("rebalance-nothing-to-move")));
+                globals.output().warn(msg!("rebalance-nothing-to-move"));
             }
             ("spread", 0, reason)
         }
@@ -189,12 +189,12 @@ impl Which {
         }
         let unreadable: u64 = planned.risks.iter().map(|risk| risk.unreadable_volumes).sum();
         if change == "lost" && lost_in_ms == 0 && unreadable > 0 {
-            globals.output().talk(globals.output().say(&msg!("loss-leaves-volumes-unreadable", count = unreadable)));
+            globals.output().warn(msg!("loss-leaves-volumes-unreadable", count = unreadable));
         } else if planned.reason.is_empty() && planned.moving_bytes > 0 && planned.moving_volumes > 0 {
-            globals.output().talk(told(globals.output(), &planned));
+            globals.output().warn(told(globals.output(), &planned));
         }
         if planned.stuck_volumes > 0 {
-            globals.output().talk(without_place(globals.output(), planned.stuck_volumes));
+            globals.output().warn(without_place(globals.output(), planned.stuck_volumes));
         }
         let request = ChangeMachineRequest {
             node_id,
@@ -213,7 +213,7 @@ impl Which {
 fn told(output: Output, planned: &PlanMachineResponse) -> String {
     let (volumes, size) = (planned.moving_volumes, short_size(planned.moving_bytes));
     let lasts = length_text(i64::try_from(planned.lasts_ms).unwrap_or(i64::MAX));
-    output.say(&msg!("volumes-move-elsewhere", size, volumes, lasts = output.lang.value("lasts", &lasts)))
+    output.render(&msg!("volumes-move-elsewhere", size, volumes, lasts = output.lang.value("lasts", &lasts)))
 }
 
 async fn repair(globals: &Globals, client: &Client) -> Result<(), Failure> {
@@ -277,12 +277,12 @@ pub(super) async fn await_stop(
             Err(error) if error.is_outage() && began.elapsed() < wait => vec![msg!("stop-verdict-unknown")],
             Err(error) => {
                 if error.is_outage() {
-                    output.talk(output.say(&msg!("stop-verdict-unknown")));
+                    output.warn(msg!("stop-verdict-unknown"));
                 }
                 return Err(error.into());
             }
         };
-        concerns.iter().filter(|concern| !told.contains(*concern)).for_each(|concern| output.talk(output.say(concern)));
+        concerns.iter().filter(|concern| !told.contains(*concern)).for_each(|concern| output.warn(concern));
         told = concerns;
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -293,11 +293,11 @@ async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: D
     let planned = await_stop(output, client, to_stop(what)?, wait).await?;
     output.show(&json::of(&planned), |page| {
         if planned.possible {
-            page.tell(msg!("nodes-safe-to-stop"));
+            page.print(msg!("nodes-safe-to-stop"));
         }
-        typed::read_all(&planned.concerns, &planned.concerns_typed).into_iter().for_each(|concern| page.tell(concern));
+        typed::read_all(&planned.concerns, &planned.concerns_typed).into_iter().for_each(|concern| page.print(concern));
         if !planned.unknown_nodes.is_empty() {
-            page.tell(msg!("stop-views-unknown", nodes = Joint::Comma.of(&planned.unknown_nodes)));
+            page.print(msg!("stop-views-unknown", nodes = Joint::Comma.of(&planned.unknown_nodes)));
         }
         show_risks(page, &planned.risks);
     })?;
@@ -307,7 +307,7 @@ async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: D
 /// The first line of the status: whether anybody has to look, and why.
 pub(crate) fn health(output: Output, status: &strongroom_proto::cluster::ShowStatusResponse) -> String {
     let concerns = typed::read_all(&status.concerns, &status.concerns_typed);
-    output.say(&if concerns.is_empty() {
+    output.render(&if concerns.is_empty() {
         msg!("cluster-healthy")
     } else {
         msg!("cluster-needs-attention", concerns = Joint::Semicolon.of(concerns))

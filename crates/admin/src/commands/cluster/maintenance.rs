@@ -60,12 +60,12 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Mainten
     for old in replaced {
         let (from, until) = (UnixMillis(old.from_unix_ms), UnixMillis(old.until_unix_ms));
         let (node, person, reason) = (old.node, old.announced_by, Message::quoted(old.reason));
-        output.talk(output.say(&msg!("maintenance-replaced", node, from, until, person, reason)));
+        output.warn(msg!("maintenance-replaced", node, from, until, person, reason));
     }
     // A power cut comes whether the cluster can bear it or not.
     if length_ms.is_some() && !planned.possible {
         let concerns = Joint::Semicolon.of(typed::read_all(&planned.concerns, &planned.concerns_typed));
-        output.talk(output.say(&msg!("maintenance-would-interrupt", concerns)));
+        output.warn(msg!("maintenance-would-interrupt", concerns));
     }
     output.thing(&json!({ "nodes": planned.nodes, "record": record }), &["nodes", "record"])
 }

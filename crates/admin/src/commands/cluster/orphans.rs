@@ -54,7 +54,7 @@ pub(super) async fn run(globals: &Globals, step: Option<Orphans>) -> Result<(), 
     let json = json!({ "record": record, "decided": !waits });
     output.show(&json, |page| {
         page.thing(&json, &["record"]);
-        page.tell(if waits { msg!("orphans-second-person-pending") } else { msg!("orphans-decision-complete") });
+        page.print(if waits { msg!("orphans-second-person-pending") } else { msg!("orphans-decision-complete") });
     })
 }
 
@@ -62,14 +62,14 @@ fn show(output: Output, listed: &ListStraysResponse) -> Result<(), Failure> {
     let json = json::of(listed);
     output.show(&json, |page| {
         page.things(&json["slots"], &["volume", "slot", "node", "disk"]);
-        page.tell(msg!("orphans-adoptable-slot-count", count = listed.slots.len()));
-        page.tell(msg!("orphans-unknown-item-count", count = listed.item_ids.len()));
+        page.print(msg!("orphans-adoptable-slot-count", count = listed.slots.len()));
+        page.print(msg!("orphans-unknown-item-count", count = listed.item_ids.len()));
         listed.item_ids.iter().for_each(|item| page.line(format!("  {}", hex::encode(item))));
         for disk in &listed.absent_disk_ids {
-            page.tell(msg!("orphan-scan-disk-skipped", disk = hex::encode(disk)));
+            page.print(msg!("orphan-scan-disk-skipped", disk = hex::encode(disk)));
         }
         for node in &listed.waiting_node_ids {
-            page.tell(msg!("orphan-scan-incomplete", node = NodeId(*node)));
+            page.print(msg!("orphan-scan-incomplete", node = NodeId(*node)));
         }
     })
 }

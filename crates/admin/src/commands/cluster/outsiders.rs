@@ -97,7 +97,7 @@ impl Witness {
         globals.output().show(&json, |page| {
             page.thing(&json, &["record"]);
             if is_step {
-                page.tell(msg!("hint-distribute-new-policy"));
+                page.print(msg!("hint-distribute-new-policy"));
             }
         })
     }
@@ -144,7 +144,7 @@ async fn show_stamps(globals: &Globals, limit: usize, to: Option<&Path>) -> Resu
     let json = json!({ "address": listed.address, "stamps": stamps });
     globals.output().show(&json, |page| {
         if listed.address.is_empty() {
-            page.tell(msg!("time-authority-not-set"));
+            page.print(msg!("time-authority-not-set"));
         }
         page.thing(&json, &["address"]);
         page.things(&json["stamps"], &["at", "stamped size", "record"]);

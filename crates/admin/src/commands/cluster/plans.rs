@@ -89,7 +89,7 @@ impl Plan {
         show_plan(globals, &planned)?;
         let output = globals.output();
         if planned.reason.is_empty() && !classes.is_empty() {
-            output.talk(output.say(&msg!("parity-increase-irreversible")));
+            output.warn(msg!("parity-increase-irreversible"));
         }
         let Some(to) = self.to else { return Ok(()) };
         if !planned.reason.is_empty() {
@@ -102,7 +102,7 @@ impl Plan {
             PlanFile { cluster: client.cluster().to_string(), planned_for: planned.planned_for, changes, classes };
         let text = toml::to_string(&file).map_err(|error| Failure::failed(argument!(error)))?;
         fs::write(&to, text).map_err(Failure::file("write", &to))?;
-        output.talk(output.lang.pair(to.display(), output.say(&msg!("hint-apply-cluster-plan"))));
+        output.warn(output.lang.pair(to.display(), output.render(&msg!("hint-apply-cluster-plan"))));
         Ok(())
     }
 }

@@ -37,7 +37,7 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Quota>)
     let Some(Quota::Set { principal, unit, stored, daily, reason }) = step else {
         let listed = client.ask(ListQuotasRequest {}).await?;
         if listed.counting {
-            output.talk(output.say(&msg!("quota-still-counting")));
+            output.warn(msg!("quota-still-counting"));
         }
         let columns = [
             "quota.kind",

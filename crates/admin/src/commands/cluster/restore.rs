@@ -128,10 +128,10 @@ impl Plan {
             page.things(&json["nodes"], &["node", "records", "log position=entry", "trouble"]);
             page.thing(&json, &["restored from=from", "records", "records missing=missing", "voters", "file"]);
             if let Some(by) = &planned.missed_by {
-                page.tell(msg!("restore-loses-known-records", source = by));
+                page.print(msg!("restore-loses-known-records", source = by));
             }
-            page.tell(msg!("restore-voids-approvals"));
-            page.tell(msg!("hint-sign-restore-next"));
+            page.print(msg!("restore-voids-approvals"));
+            page.print(msg!("hint-sign-restore-next"));
         })
     }
 
@@ -172,9 +172,9 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
     let at = clock::now()?;
     let text = file.order.plan.assent().text(file.cluster, &file.order.plan.key, at);
     for sentence in signing::told(&text) {
-        output.talk(output.lang.say(&sentence));
+        output.warn(&sentence);
     }
-    globals.agree(&output.say(&msg!("confirm-restore-decision")))?;
+    globals.agree(&output.render(&msg!("confirm-restore-decision")))?;
     let pem = Zeroizing::new(text_file::read(&identity.key).map_err(Failure::file("read", &identity.key))?);
     let files = CertificateFiles::open(&identity.certificate, &identity.key)
         .map_err(|error| Failure::caused_by(msg!("restore-signer-certificate-unusable"), with_causes!(error)))?;
@@ -197,8 +197,8 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
     output.show(&json, |page| {
         page.thing(&json, &["signed by", "file"]);
         match &signers {
-            Ok(_) => page.tell(msg!("hint-restore-every-machine")),
-            Err(missing) => page.tell(msg!("restore-signatures-pending", missing)),
+            Ok(_) => page.print(msg!("hint-restore-every-machine")),
+            Err(missing) => page.print(msg!("restore-signatures-pending", missing)),
         }
     })
 }

@@ -32,7 +32,7 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
         show_risks(page, &planned.risks);
         if planned.risks_afterwards != planned.risks {
             page.line("");
-            page.line(output.say(&msg!("label-risks-after-change")));
+            page.line(output.render(&msg!("label-risks-after-change")));
             show_risks(page, &planned.risks_afterwards);
         }
     })
@@ -46,12 +46,12 @@ pub(crate) fn show_risks(page: &mut Page, risks: &[ClassRisk]) {
         let volumes = by_spares(risk.unreadable_volumes, &risk.volumes_by_spares, |count, spares| {
             msg!("risk-volumes-with-spares", count, spares)
         });
-        told["spares"] = lang.say(&Joint::Comma.of(volumes)).into();
+        told["spares"] = lang.render(&Joint::Comma.of(volumes)).into();
         let mut items = by_spares(risk.unreadable_items, &risk.weakened_items_by_spares, |count, spares| {
             msg!("risk-items-with-spares", count, spares)
         });
         items.extend(risk.more_items.then(|| msg!("risk-more-not-counted")));
-        told["items"] = lang.say(&Joint::Comma.of(items)).into();
+        told["items"] = lang.render(&Joint::Comma.of(items)).into();
         told
     };
     let risks: Value = risks.iter().map(told).collect();
@@ -66,7 +66,7 @@ fn fullness(output: Output, planned: &PlanMachineResponse) -> String {
     let percent = |permille: u64| format!("{}.{} %", permille / 10, permille % 10);
     let [fullest, emptiest] = [planned.fullest_permille, planned.emptiest_permille].map(percent);
     let [fullest_then, emptiest_then] = [planned.fullest_then_permille, planned.emptiest_then_permille].map(percent);
-    output.lang.say(&msg!(
+    output.lang.render(&msg!(
         "disk-usage-before-and-after",
         fullest,
         emptiest,
@@ -77,7 +77,7 @@ fn fullness(output: Output, planned: &PlanMachineResponse) -> String {
 
 /// Slots that would have to go, and cannot.
 pub(super) fn without_place(output: Output, volumes: u64) -> String {
-    output.lang.say(&msg!("slots-without-move-target", volume_count = volumes))
+    output.lang.render(&msg!("slots-without-move-target", volume_count = volumes))
 }
 
 fn by_spares(unreadable: u64, counts: &[u64], told: fn(u64, usize) -> Message) -> Vec<Message> {

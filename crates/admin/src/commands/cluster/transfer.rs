@@ -27,7 +27,7 @@ impl TransferDisk {
         let json = json!({ "record": signed.record_seq, "decided": signed.transferred });
         globals.output().show(&json, |page| {
             page.thing(&json, &["record"]);
-            page.tell(match signed.transferred {
+            page.print(match signed.transferred {
                 true => msg!("disk-transferred", node = to),
                 false => msg!("orphans-second-person-pending"),
             });

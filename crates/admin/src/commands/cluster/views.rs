@@ -66,12 +66,12 @@ impl Views {
     fn show(&self, output: Output) -> Result<(), Failure> {
         let silent = self.0.iter().filter_map(|(address, view)| Some((address, view.as_ref().err()?)));
         let silent: Value = silent
-            .map(|(address, error)| json!({ "address": address, "why": output.data_lang().say(&with_causes!(*error)) }))
+            .map(|(address, error)| json!({ "address": address, "why": output.data_lang().render(&with_causes!(*error)) }))
             .collect();
         let views: Value = self.given().map(json::of).collect();
         let json = json!({ "healthy": false, "own_views": views, "without_view": silent, "next_step": self.next_step().english() });
         output.show(&json, |page| {
-            page.tell(msg!("status-own-views"));
+            page.print(msg!("status-own-views"));
             page.things(
                 &views,
                 &[
@@ -86,7 +86,7 @@ impl Views {
             );
             page.things(&silent, &["address", "no view=why"]);
             page.line("");
-            page.tell(self.next_step());
+            page.print(self.next_step());
         })
     }
 }

@@ -112,7 +112,7 @@ pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path) -> Result<()
         );
     }
     let json = json!({ "folder": folder.display().to_string(), "file": file.display().to_string() });
-    globals.output().show(&json, |page| page.tell(msg!("disk-safe-to-unmount", path = folder.display())))
+    globals.output().show(&json, |page| page.print(msg!("disk-safe-to-unmount", path = folder.display())))
 }
 
 fn load(file: &Path) -> Result<(RawConfig, Config), Failure> {

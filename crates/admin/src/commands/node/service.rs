@@ -42,7 +42,7 @@ pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
     let config =
         Config::load(&home.config()).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
     let Some(address) = config.listen.metrics else {
-        output.talk(output.say(&msg!("node-readiness-needs-metrics")));
+        output.warn(msg!("node-readiness-needs-metrics"));
         return Ok(());
     };
     let node = described(home)?;
@@ -53,10 +53,11 @@ pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
         match look(address, "/health/ready") {
             Some((true, _)) => return Ok(()),
             Some((false, waits_for)) if waits_for != told => {
-                output.talk(
-                    output
-                        .lang
-                        .pair(output.say(&msg!("label-node-waiting")), output.lang.say(&Message::prose(&waits_for))),
+                output.warn(
+                    output.lang.pair(
+                        output.render(&msg!("label-node-waiting")),
+                        output.lang.render(&Message::prose(&waits_for)),
+                    ),
                 );
                 told = waits_for;
             }

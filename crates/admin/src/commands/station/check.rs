@@ -53,11 +53,11 @@ pub(super) fn run(card: &Path, config: Option<PathBuf>, output: Output) -> Resul
         "model": model,
         "clears": model.is_some_and(|model| clear.contains(model)),
         "files": files,
-        "skipped": skipped.map(|(why, file)| json!({ "file": file, "why": lang.say(&if *why == Why::Other { msg!("station-skipped-other") } else { why.told() }) })).collect::<Vec<_>>(),
-        "unread": unread.iter().map(|why| lang.say(why.message())).collect::<Vec<_>>(),
+        "skipped": skipped.map(|(why, file)| json!({ "file": file, "why": lang.render(&if *why == Why::Other { msg!("station-skipped-other") } else { why.told() }) })).collect::<Vec<_>>(),
+        "unread": unread.iter().map(|why| lang.render(why.message())).collect::<Vec<_>>(),
     });
     output.show(&json, |page| {
-        page.tell(match model {
+        page.print(match model {
             Some(model) if clear.contains(model) => msg!("station-check-clears", model, count = files.len()),
             Some(model) => msg!("station-check-keeps", model, count = files.len()),
             None => msg!("station-check-empty"),

@@ -49,7 +49,7 @@ impl Setup {
                 format!(
                     "unit = {}\n# {}\nclear = []\n",
                     quoted(unit.as_str()),
-                    output.say(&msg!("station-setup-clear-comment"))
+                    output.render(&msg!("station-setup-clear-comment"))
                 )
             }
         };
@@ -79,7 +79,7 @@ impl Setup {
         let json = json!({ "file": path.display().to_string(), "unit": config.unit.as_str(), "bays": names, "wall": format!("http://{}", wall::address(&config)) });
         output.thing(&json, &["file", "unit", "bays", "wall screen=wall"])?;
         let services = if config.bays.is_empty() { "strongroom-station" } else { "strongroom-bays strongroom-station" };
-        output.talk(output.say(&msg!("hint-start-station-services", services)));
+        output.warn(msg!("hint-start-station-services", services));
         Ok(())
     }
 }
@@ -88,16 +88,16 @@ impl Setup {
 fn learn(config: &Config, bay: &str, output: Output) -> Result<String, Failure> {
     let ports = || usb::devices().into_iter().map(|device| (device.port, device.id)).collect::<BTreeSet<_>>();
     let (mut before, began) = (ports(), Instant::now());
-    output.talk(output.say(&msg!("station-setup-plug", bay)));
+    output.warn(msg!("station-setup-plug", bay));
     while began.elapsed() < PLUG_TIMEOUT {
         std::thread::sleep(POLL_INTERVAL);
         let now = ports();
         for (port, id) in now.difference(&before) {
             let Some(known) = config.bays.iter().find(|known| known.ports.contains(port)) else {
-                output.talk(output.say(&msg!("station-setup-learned", bay, port, id)));
+                output.warn(msg!("station-setup-learned", bay, port, id));
                 return Ok(port.clone());
             };
-            output.talk(output.say(&msg!("station-setup-known-port", known = known.name, bay)));
+            output.warn(msg!("station-setup-known-port", known = known.name, bay));
         }
         before = now;
     }

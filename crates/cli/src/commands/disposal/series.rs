@@ -63,6 +63,6 @@ pub(super) async fn write_certificates(
     }
     bar.finish_and_clear();
     globals.output().show(&json!({ "batch": id.to_string(), "certificates": paths }), |page| {
-        page.tell(msg!("series-certificates-written", count = paths.len(), path = folder.display()));
+        page.print(msg!("series-certificates-written", count = paths.len(), path = folder.display()));
     })
 }

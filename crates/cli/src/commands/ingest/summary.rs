@@ -25,7 +25,7 @@ const NAMES_SHOWN: usize = 5;
 pub(super) fn title(output: Output, files: &[FoundFile]) -> String {
     match files {
         [one] => one.path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
-        files => format!("{} {}", files.len(), output.say(&msg!("label-files-after-count"))),
+        files => format!("{} {}", files.len(), output.render(&msg!("label-files-after-count"))),
     }
 }
 
@@ -36,7 +36,7 @@ pub(super) fn skipped(output: Output, skipped: &BTreeMap<Why, Vec<PathBuf>>) {
         let names = if names { paths.iter().map(|path| file_name::shown(path)).collect() } else { Vec::new() };
         let names = if names.is_empty() { String::new() } else { output.lang.pair("", some(output, &names)) };
         let count = paths.len();
-        output.talk(output.lang.say(&msg!("ingest-files-skipped", count, kind = what, names)));
+        output.warn(msg!("ingest-files-skipped", count, kind = what, names));
     }
 }
 
@@ -52,7 +52,7 @@ pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> 
     if outcomes.len() > 1 {
         let before = items().filter(|(_, item)| item.already_ingested).count();
         let (ingested, failed) = (rows.len() - before, outcomes.len() - rows.len());
-        output.talk(output.lang.say(&msg!("ingest-outcome-counts", ingested, already_ingested = before, failed)));
+        output.warn(msg!("ingest-outcome-counts", ingested, already_ingested = before, failed));
     }
     let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (outcome, item) in items() {
@@ -61,7 +61,7 @@ pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> 
         }
     }
     for (note, files) in notes {
-        output.talk(format!("{note}\n  {}", some(output, &files)));
+        output.warn(format!("{note}\n  {}", some(output, &files)));
     }
     Ok(())
 }
@@ -82,7 +82,7 @@ fn some(output: Output, names: &[String]) -> String {
     let shown = names.iter().take(NAMES_SHOWN).cloned().collect::<Vec<_>>().join(", ");
     match names.len().checked_sub(NAMES_SHOWN) {
         None | Some(0) => shown,
-        Some(more) => format!("{shown}{} {more}", output.say(&msg!("label-more-names-count"))),
+        Some(more) => format!("{shown}{} {more}", output.render(&msg!("label-more-names-count"))),
     }
 }
 
@@ -100,36 +100,38 @@ fn row(item: &IngestedItem) -> Vec<String> {
 fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> {
     let mut notes = Vec::new();
     if item.lost_as.is_some() {
-        notes.push(output.say(&msg!("ingest-lost-item-resent")).to_owned());
+        notes.push(output.render(&msg!("ingest-lost-item-resent")).to_owned());
     }
     if item.recovered {
-        notes.push(output.say(&msg!("ingest-lost-item-recovered")));
+        notes.push(output.render(&msg!("ingest-lost-item-recovered")));
     }
     if !item.is_read_whole {
-        notes.push(output.say(&msg!("ingest-known-by-samples")));
+        notes.push(output.render(&msg!("ingest-known-by-samples")));
     }
     if item.is_gone {
-        notes.push(output.say(&msg!("ingest-erased-item-not-resent")).to_owned());
+        notes.push(output.render(&msg!("ingest-erased-item-not-resent")).to_owned());
     }
     if item.sealed_as.findings.iter().any(|finding| finding == "DISPOSED_BEFORE") {
-        notes.push(output.say(&msg!("ingest-quarantined-disposed-before")));
+        notes.push(output.render(&msg!("ingest-quarantined-disposed-before")));
     } else if item.sealed_as.quarantined {
-        notes.push(output.say(&msg!("ingest-quarantined-unregistered-device")).to_owned());
+        notes.push(output.render(&msg!("ingest-quarantined-unregistered-device")).to_owned());
     }
     if item.size_bytes == 0 {
-        notes.push(output.say(&msg!("ingest-empty-file-kept")).to_owned());
+        notes.push(output.render(&msg!("ingest-empty-file-kept")).to_owned());
     }
     let odd: Vec<_> = item.sealed_as.findings.iter().filter(|name| *name != "UNREGISTERED_DEVICE").cloned().collect();
     if !odd.is_empty() && !item.already_ingested {
         let odd = output.lang.value("findings", &odd.join(" "));
-        notes.push(output.lang.pair(output.say(&msg!("ingest-accepted-with-finding")), odd));
+        notes.push(output.lang.pair(output.render(&msg!("ingest-accepted-with-finding")), odd));
     }
     if item.already_ingested {
         for Difference { what, sealed, given } in differences(asked, &item.sealed_as) {
-            notes.push(output.lang.say(&msg!("ingest-sealed-field-differs", field = what, sealed, given)));
+            notes.push(output.lang.render(&msg!("ingest-sealed-field-differs", field = what, sealed, given)));
         }
     }
-    notes.extend(item.copy_of.as_ref().map(|path| format!("{} {path}", output.say(&msg!("ingest-duplicate-of-file")))));
+    notes.extend(
+        item.copy_of.as_ref().map(|path| format!("{} {path}", output.render(&msg!("ingest-duplicate-of-file")))),
+    );
     notes
 }
 

@@ -66,7 +66,7 @@ impl Recompute {
         let output = globals.output();
         output.show(&told(&found), |page| {
             let trust = if found.trusted { "trusted" } else { "self-consistent" };
-            let trust = output.lang.in_brackets(output.say(&Message::term(trust)));
+            let trust = output.lang.in_brackets(output.render(&Message::term(trust)));
             page.facts(&[
                 ("records", found.records.to_string()),
                 ("checkpoint", format!("{}{trust}", found.checkpoint)),
@@ -75,9 +75,9 @@ impl Recompute {
                 ("passkey signatures", or_empty(Some(found.passkey_signatures).filter(|count| *count > 0))),
                 ("rows compared", found.compared.map_or_else(String::new, |count| count.to_string())),
             ]);
-            page.line(output.say(&msg!("recompute-digests-match")));
+            page.line(output.render(&msg!("recompute-digests-match")));
             if found.compared.is_some() {
-                page.line(output.say(&msg!("recompute-rows-match")));
+                page.line(output.render(&msg!("recompute-rows-match")));
             }
         })
     }

@@ -67,7 +67,7 @@ pub(super) async fn run(
             }
             Err(failure) => {
                 failed += 1;
-                bar.suspend(|| output.talk(format!("✗ {}", failure.told(output.lang).trim_end())));
+                bar.suspend(|| output.warn(format!("✗ {}", failure.render(output.lang).trim_end())));
             }
         }
         bar.inc(1);
@@ -77,10 +77,10 @@ pub(super) async fn run(
     output.show(&json, |page| {
         page.things(&json["certificates"], &["certificate of=matter", "items", "back and quarantined=came_back"]);
         if certificates.iter().any(|one| one["came_back"] != 0) {
-            page.tell(msg!("hint-erase-again"));
+            page.print(msg!("hint-erase-again"));
         }
         page.things(&json["unknown"], &["item", "file=file_name", "device", "sealed at"]);
-        page.tell(msg!("receipts-compared", known, unknown = unknown.len()));
+        page.print(msg!("receipts-compared", known, unknown = unknown.len()));
     })?;
     if failed > 0 {
         Err(Failure::failed(msg!("verify-failure-count", count = failed, total = files.len())))

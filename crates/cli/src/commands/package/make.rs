@@ -50,8 +50,7 @@ enum ArchiveName {
 impl Make {
     pub(super) async fn run(&self, globals: &Globals) -> Result<(), Failure> {
         if self.no_forms {
-            let output = globals.output();
-            output.talk(output.say(&msg!("package-without-forms-warning")));
+            globals.output().warn(msg!("package-without-forms-warning"));
         }
         let told = |made: &Made| {
             json!({

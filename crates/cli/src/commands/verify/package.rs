@@ -18,11 +18,11 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
             Some(_) => msg!("verify-derived-item-sealed", path, time),
             None => msg!("verify-original-sealed", path, time),
         };
-        page.line(format!("  {}", output.say(&sealed)));
+        page.line(format!("  {}", output.render(&sealed)));
         // The maker chose the path, with the device and the time in it. These are the seal's.
         let start = output.lang.value("sealed at", &seal.recorded_start.to_string());
         let as_sealed = msg!("verify-item-as-sealed", name = seal.file_name, device = seal.device, start);
-        page.line(visible_line(&format!("    {}", output.say(&as_sealed))));
+        page.line(visible_line(&format!("    {}", output.render(&as_sealed))));
     }
     let voters = report.checkpoint.cosigned_by().iter().filter(|by| by.is_voter);
     let voters: Vec<_> = voters.filter_map(|by| by.name.as_str().rsplit('/').next()).collect();
@@ -37,23 +37,23 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
         ("trial", if facts.trial { "yes".to_owned() } else { String::new() }),
     ]);
     if facts.bags > 1 {
-        page.tell(msg!("package-part-of-set", part = facts.bag, total = facts.bags));
+        page.print(msg!("package-part-of-set", part = facts.bag, total = facts.bags));
     }
     if report.witnesses.is_empty() {
-        page.tell(msg!("package-not-cosigned"));
+        page.print(msg!("package-not-cosigned"));
     }
     for (by, key) in &report.witnesses {
-        page.tell(msg!("package-witness-cosigned", witness = by.name, time = by.time));
-        let label = output.say(&msg!("hint-confirm-witness-key"));
+        page.print(msg!("package-witness-cosigned", witness = by.name, time = by.time));
+        let label = output.render(&msg!("hint-confirm-witness-key"));
         page.line(format!("  {label} {key}"));
     }
     if report.unchecked_stamp_count > 0 {
-        page.tell(msg!("timestamps-unchecked", count = report.unchecked_stamp_count));
+        page.print(msg!("timestamps-unchecked", count = report.unchecked_stamp_count));
     }
     for stamp in &report.stamps {
-        page.tell(msg!("timestamp-issued-by", time = stamp.time, signer = visible_line(&stamp.signer)));
+        page.print(msg!("timestamp-issued-by", time = stamp.time, signer = visible_line(&stamp.signer)));
         if !stamp.is_trusted {
-            page.tell(msg!("timestamp-signer-unverified"));
+            page.print(msg!("timestamp-signer-unverified"));
         }
     }
 }

@@ -33,7 +33,7 @@ pub(super) async fn list(v: &Visit) -> Answer {
                 "Nothing to confirm. Your recordings of the last seven days that have no activity are listed here, grouped by time.",
             )))
         }
-        @if listed.cut { (parts::note(Tone::Plain, v.lang.say(&strongroom_types::msg!("visits-cut")))) }
+        @if listed.cut { (parts::note(Tone::Plain, v.lang.render(&strongroom_types::msg!("visits-cut")))) }
     })
 }
 

@@ -54,7 +54,7 @@ pub(super) async fn bind(v: &Visit) -> Answer {
     if bound.gone_item_ids.is_empty() {
         return v.done(&case);
     }
-    let told = |item| v.say(&strongroom_types::msg!("item-left-out-as-gone", item = hex::encode(item)));
+    let told = |item| v.render(&strongroom_types::msg!("item-left-out-as-gone", item = hex::encode(item)));
     crate::reply::Page::new(title).show(html! { .box {
         @for item in &bound.gone_item_ids { (parts::note(parts::Tone::Amber, told(item))) }
         (parts::main_button(v, &case, v.t("其余已关联，打开案件", "The others are bound: open the case")))

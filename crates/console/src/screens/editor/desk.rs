@@ -205,6 +205,6 @@ pub(super) async fn progress(v: &Visit) -> Answer {
 fn answer(v: &Visit, content_type: &str, body: Result<Body, Failure>) -> Answer {
     Ok(match body {
         Ok(body) => Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, content_type)], body),
-        Err(failure) => Reply::Raw(Box::new(reply::plain(StatusCode::CONFLICT, failure.told(v.lang)))),
+        Err(failure) => Reply::Raw(Box::new(reply::plain(StatusCode::CONFLICT, failure.render(v.lang)))),
     })
 }

@@ -45,7 +45,7 @@ pub(super) async fn review(v: &Visit) -> Answer {
                 "This is the result, and it is not kept yet. Watch it through, with its sound. If it shows what it should hide, go back.",
             )) }
             video #result src={ "/copying/" (copy.session) "/masked/" (draft.id) } controls playsinline {}
-            @for note in &draft.made.notes { (parts::note(Tone::Amber, v.say(note))) }
+            @for note in &draft.made.notes { (parts::note(Tone::Amber, v.render(note))) }
         })
         .field(Field::check("watched", v.t("本人已看过，应遮挡的内容均已遮挡", "I have watched it, and it hides all that it must")))
         .button(v.t("入库", "Keep it"))

@@ -55,7 +55,7 @@ pub(super) async fn write(v: &Visit) -> Answer {
             Ok(Ok(answer)) => return answer,
             Ok(Err(draft)) => (lines, is_by_machine) = (draft.to_string(), true),
             // The page comes back with what was typed.
-            Err(Stop::Failed(error)) => problem = Some(strongroom_client::Failure::from(*error).told(v.lang)),
+            Err(Stop::Failed(error)) => problem = Some(strongroom_client::Failure::from(*error).render(v.lang)),
             Err(shown) => return Err(shown),
         }
     }

@@ -30,7 +30,7 @@ pub(crate) fn notes(v: &Visit, tracks: &Tracks) -> Markup {
             "此文件含 {pictures} 路画面、{sounds} 路声音，一次只播放各一路。",
             "This file has {pictures} picture and {sounds} sound tracks, and one of each plays at a time."
         ))) }
-        @for note in tracks.unplayable() { (parts::note(Tone::Amber, v.say(&note))) }
+        @for note in tracks.unplayable() { (parts::note(Tone::Amber, v.render(&note))) }
         @if others > 0 { p.small.dim { (t!(
             v,
             "此文件另含 {others} 路字幕或数据（如位置），这里不显示。",

@@ -68,7 +68,7 @@ pub(super) async fn search(v: &Visit) -> Answer {
                     v,
                     "未检索：{}",
                     "Not searched: {}",
-                    error.refusal().map(|refusal| v.say(&refusal.message)).unwrap_or_default()
+                    error.refusal().map(|refusal| v.render(&refusal.message)).unwrap_or_default()
                 ),
             ),
             Err(stop) => return Err(stop),

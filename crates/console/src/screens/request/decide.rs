@@ -27,7 +27,7 @@ pub(super) async fn approve(v: &Visit) -> Answer {
     let about = Facts::new()
         .fact(v.t("提交", "Submitted"), time::at(v, request.submitted_at_unix_ms))
         .fact(v.t("已批准", "Approved by"), v.join(request.approvals.iter().map(|approval| approval.approver.clone())))
-        .fact(v.t("尚缺", "Missing"), v.say(&Joint::Semicolon.of(super::missing(&request))))
+        .fact(v.t("尚缺", "Missing"), v.render(&Joint::Semicolon.of(super::missing(&request))))
         .fact(
             v.t("然后", "Then"),
             t!(v, "由{executor}提供，至多 {} 次", "{executor} hands it out; uses: {}", request.uses_max),

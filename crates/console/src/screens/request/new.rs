@@ -60,7 +60,7 @@ pub(super) async fn ask(v: &Visit) -> Answer {
         );
     Form::new(t!(v, "申请{}", "Ask to {}", named(v, act, rule)), address(v, "", ""))
         .about(parts::items(v, &items))
-        .about(html! { @for item in left_out.iter().map(hex::encode) { (parts::note(parts::Tone::Amber, v.say(&strongroom_types::msg!("derived-item-left-out", item)))) } })
+        .about(html! { @for item in left_out.iter().map(hex::encode) { (parts::note(parts::Tone::Amber, v.render(&strongroom_types::msg!("derived-item-left-out", item)))) } })
         .about(parts::law(v, &rule.source.rule, &rule.source.article))
         .about(follows)
         .about(html! { @if count > 1 { (parts::note(parts::Tone::Blue, t!(v, "每份申请最多 1000 件资料，将提交 {count} 份申请，须分别批准。", "A request takes 1,000 items, so {count} are submitted, and each is approved."))) } })
@@ -160,7 +160,7 @@ fn approvers(v: &Visit, rule: &ActRule) -> String {
     if missing.is_empty() {
         t!(v, "无须审批，登记即可", "none: it is only registered")
     } else {
-        v.say(&Joint::Semicolon.of(&missing))
+        v.render(&Joint::Semicolon.of(&missing))
     }
 }
 

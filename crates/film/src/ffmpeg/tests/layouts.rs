@@ -107,7 +107,7 @@ async fn what_real_recorders_write_plays_clips_and_masks_or_names_what_is_left_o
         if HARDEST.iter().any(|part| name.contains(part)) || std::env::var_os("ALL_LAYOUTS").is_some() {
             count += 1;
             let faults = Box::pin(try_layout(&layout, folder.path())).await;
-            let faults = faults.unwrap_or_else(|why| vec![why.told(Lang::En)]);
+            let faults = faults.unwrap_or_else(|why| vec![why.render(Lang::En)]);
             wrong.extend(faults.into_iter().map(|fault| format!("{name}: {fault}")));
         }
     }

@@ -92,7 +92,7 @@ impl<'a> Comparison<'a> {
     pub(super) fn json(&self, output: Output) -> Value {
         self.differences
             .iter()
-            .map(|(name, said)| json!({ "name": name, "difference": output.data_lang().say(said) }))
+            .map(|(name, said)| json!({ "name": name, "difference": output.data_lang().render(said) }))
             .collect()
     }
 

@@ -69,7 +69,7 @@ impl Restarts {
             planned = await_stop(output, client, request.clone(), REPAIR_TIMEOUT).await?;
         }
         if !planned.unknown_nodes.is_empty() {
-            output.talk(output.say(&msg!("stop-views-unknown", nodes = Joint::Comma.of(&planned.unknown_nodes))));
+            output.warn(msg!("stop-views-unknown", nodes = Joint::Comma.of(&planned.unknown_nodes)));
         }
         let mut concerns = typed::read_all(&planned.concerns, &planned.concerns_typed);
         if nodes.iter().any(|one| one.state != "unreachable" && !one.view_known) {

@@ -55,7 +55,7 @@ impl Steps<'_> {
                 node.host().feed(&[TAKE_KEYS, RESTART].concat(), &[], &giver.host().feed(SHARE_KEYS, &[], &request)?)?
             }
             Step::ProposeVoter { old, new } => {
-                let reason = self.output.say(&msg!("deploy-reason-reinstalled", address = node.address));
+                let reason = self.output.render(&msg!("deploy-reason-reinstalled", address = node.address));
                 let request =
                     ProposeVoterRequest { old_node_id: old.0, new_node_id: new.0, reason, ..Default::default() };
                 return Ok(self.client.ask(request).await.map(drop)?);
@@ -63,7 +63,7 @@ impl Steps<'_> {
         };
         if said.ends_with("restarted\n") {
             self.output
-                .talk(self.output.lang.pair(&node.address, self.output.say(&msg!("node-started-awaiting-service"))));
+                .warn(self.output.lang.pair(&node.address, self.output.render(&msg!("node-started-awaiting-service"))));
             tokio::time::sleep(NOTICED_AFTER).await;
             await_node(self.client, node).await?;
         }

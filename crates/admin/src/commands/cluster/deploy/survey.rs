@@ -115,7 +115,7 @@ pub(super) fn survey(inventory: &Inventory, output: Output) -> Result<(Vec<Found
                 } else {
                     count += problems.len();
                 }
-                problems.iter().for_each(|problem| output.talk(problem.told(output.lang).trim_end()));
+                problems.iter().for_each(|problem| output.warn(problem.render(output.lang).trim_end()));
             }
         }
     }

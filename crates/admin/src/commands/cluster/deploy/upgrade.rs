@@ -68,7 +68,7 @@ impl Upgrade {
         for (machine, said) in all.iter().zip(done) {
             match said {
                 Err(failure) if is_unreached(&failure) => {
-                    output.talk(output.say(failure.message()));
+                    output.warn(failure.message());
                     unreached.push(machine.0.name().to_owned());
                 }
                 said => open.push((machine, said?)),
@@ -89,9 +89,9 @@ impl Upgrade {
         });
         let steps: Vec<_> = steps.collect();
         let json = json!({ "machines": installed.iter().map(|(machine, _)| machine).collect::<Vec<_>>(), "steps": steps, "left_out": unreached });
-        output.talk_page(|page| {
+        output.warn_page(|page| {
             if open.is_empty() && unreached.is_empty() {
-                page.tell(msg!("deploy-nothing-to-do"))
+                page.print(msg!("deploy-nothing-to-do"))
             } else {
                 page.things(&json["steps"], &["machine", "installed version=from", "new version=to"])
             }
@@ -99,19 +99,19 @@ impl Upgrade {
         if self.dry_run || open.is_empty() {
             return output.show(&json, |_| {}).and_then(|()| left_out(&unreached));
         }
-        globals.agree(&output.say(&msg!("confirm-upgrade")))?;
+        globals.agree(&output.render(&msg!("confirm-upgrade")))?;
         let mut needed = None;
         for ((host, service, node), _) in open {
             // A console needs the nodes of its release.
             if needed.is_some() && node.is_none() {
                 continue;
             }
-            output.talk(output.lang.pair(host.name(), output.say(&msg!("upgrade-begins"))));
+            output.warn(output.lang.pair(host.name(), output.render(&msg!("upgrade-begins"))));
             if let Some(node) = node {
                 match self.restarts.await_spare(output, &client, node).await {
                     // While a machine is off, the cluster may need this node and still spare the next.
                     Err(failure) if !unreached.is_empty() && failure.message().id() == Some("restart-node-needed") => {
-                        output.talk(output.say(failure.message()));
+                        output.warn(failure.message());
                         needed = Some(failure);
                         continue;
                     }
@@ -131,7 +131,7 @@ impl Upgrade {
         }
         output.show(&json, |page| {
             if unreached.is_empty() {
-                page.tell(msg!("upgrade-done"));
+                page.print(msg!("upgrade-done"));
             }
         })?;
         needed.map_or_else(|| left_out(&unreached), Err)
@@ -160,7 +160,7 @@ impl Upgrade {
             }
             Ok(_) => {}
             // Another package may be what brings the cluster back.
-            Err(error) => output.talk(output.say(&msg!("upgrade-rules-unknown", error = with_causes!(error)))),
+            Err(error) => output.warn(msg!("upgrade-rules-unknown", error = with_causes!(error))),
         }
         let mut known = installed.iter().filter_map(|(machine, installed)| Some((*machine, installed.as_ref()?)));
         let later = known.find(|(_, installed)| release.is_before(installed) && !self.allow_downgrade);
