@@ -24,27 +24,19 @@ use strongroom_terminal::session::Globals;
 #[derive(Debug, Subcommand)]
 #[allow(private_interfaces, reason = "callers only parse it and run it")]
 pub enum Setup {
-    /// Runs a full demo on this machine in under a minute: ingest, refusals, copies, lost nodes, proofs
     Demo(demo::Demo),
-    /// Creates and runs a trial cluster of node processes on this machine
     #[command(subcommand)]
     Dev(dev::Dev),
-    /// Runs a storage node
     #[command(subcommand)]
     Node(node::Node),
-    /// The web console 证据库房, for people who do not use a terminal
     #[command(subcommand)]
     Console(console::Console),
-    /// The ingest station 采集工作站: takes footage from docked cameras and watched folders
     #[command(subcommand)]
     Station(station::Station),
-    /// Keys and certificates
     #[command(subcommand)]
     Pki(pki::Pki),
-    /// Recovers the key-encryption key from recovery shares
     #[command(subcommand)]
     Recovery(recovery::Recovery),
-    /// Your own key, generated on your machine
     #[command(subcommand)]
     Identity(identity::Identity),
 }
@@ -69,25 +61,15 @@ impl Setup {
 #[derive(Debug, Subcommand)]
 #[allow(private_interfaces, reason = "callers only parse it and run it")]
 pub enum Maintenance {
-    /// Cluster administration, for operators
     #[command(subcommand)]
     Cluster(cluster::Cluster),
-    /// Backups of metadata and ledger
     #[command(subcommand)]
     Backup(backup::Backup),
-    /// Off-site archives 异地归档: a copy of every item and of the metadata, in a bucket or a folder
     #[command(subcommand)]
     Archive(archive::Archive),
-    /// Runs a witness 见证方 on another agency's machine, which cosigns the ledger as long as it stays append-only
     #[command(subcommand)]
     Witness(witness::Witness),
-    /// Checks this machine's clock, ports, disks, certificates, swap and programs, and names each remedy
-    ///
-    /// Example: strongroom doctor --bundle support.json
     Doctor(doctor::Doctor),
-    /// Checks stopped disks, nodes or a whole cluster; needs no key and repairs nothing
-    ///
-    /// Example: strongroom fsck /var/lib/strongroom
     Fsck(fsck::Fsck),
 }
 

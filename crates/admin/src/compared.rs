@@ -11,7 +11,6 @@ use strongroom_types::msg;
 /// The fingerprint that a script compares in place of a person.
 #[derive(Debug, Default, Args)]
 pub(crate) struct Compared {
-    /// Expected fingerprint, for scripts (default: ask you to compare it)
     #[arg(long, value_name = "DIGITS")]
     fingerprint: Option<String>,
 }

@@ -13,10 +13,8 @@ use strongroom_types::msg;
 
 #[derive(Debug, Args)]
 pub(crate) struct Migrate {
-    /// Folders of all nodes of the cluster
     #[arg(required = true, value_name = "DIR")]
     homes: Vec<PathBuf>,
-    /// Only print the plan
     #[arg(long)]
     dry_run: bool,
 }

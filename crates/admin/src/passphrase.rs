@@ -18,10 +18,8 @@ const CHARS_LEAST: usize = 12;
 /// Where it comes from.
 #[derive(Debug, Default, Args)]
 pub(crate) struct Passphrase {
-    /// File with the passphrase of the CA keys (default: prompt for it)
     #[arg(long, env = "STRONGROOM_PASSPHRASE_FILE", value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
-    /// Asked once.
     #[arg(skip)]
     known: Known,
 }

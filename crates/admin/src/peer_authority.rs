@@ -27,10 +27,8 @@ use crate::passphrase::Passphrase;
 
 #[derive(Debug, Args)]
 pub(crate) struct New {
-    /// Each node's current certificate, HOME/tls/peer.pem on that node
     #[arg(required = true, value_name = "FILE")]
     certificates: Vec<PathBuf>,
-    /// Folder to write to
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
     #[command(flatten)]
@@ -39,11 +37,8 @@ pub(crate) struct New {
 
 #[derive(Debug, Args)]
 pub(crate) struct Take {
-    /// Step to run
     step: Step,
-    /// This node's file from `strongroom pki new-peer-authority`
     file: PathBuf,
-    /// Folder of this node
     #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
     home: PathBuf,
 }
@@ -51,11 +46,8 @@ pub(crate) struct Take {
 /// Each includes those before it, for a node that was away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 enum Step {
-    /// Trust both the old and the new CA
     Trust,
-    /// Present the certificate from the new CA
     Use,
-    /// Trust only the new CA
     Finish,
 }
 

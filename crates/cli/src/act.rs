@@ -6,15 +6,10 @@ use strongroom_proto::request;
 /// One of the five acts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Act {
-    /// 查阅
     View,
-    /// 复制调取
     Copy,
-    /// 移送
     Transfer,
-    /// 对外提供
     Provide,
-    /// 公开
     Publish,
 }
 

@@ -10,16 +10,12 @@ use strongroom_types::{ActivityId, DeviceId, UnitId};
 /// Conditions of a command line; none of them means everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub(crate) struct Conditions {
-    /// Recorded by this unit
     #[arg(long, value_name = "UNIT")]
     unit: Option<UnitId>,
-    /// Recorded with this device
     #[arg(long, value_name = "DEVICE")]
     device: Option<DeviceId>,
-    /// Recorded in this activity
     #[arg(long, value_name = "ACTIVITY")]
     activity: Option<ActivityId>,
-    /// Has or ever had this label (repeatable)
     #[arg(long = "label", value_parser = parse::pair, value_name = "NAME=VALUE")]
     labels: Vec<(String, String)>,
 }

@@ -12,15 +12,11 @@ use strongroom_types::{Joint, UnitId, msg};
 
 #[derive(Debug, Args)]
 pub(crate) struct Import {
-    /// The spreadsheet, as XLSX or CSV, with a row of headings
     file: PathBuf,
-    /// Unit of the rows that name none
     #[arg(long)]
     unit: Option<UnitId>,
-    /// What a word in the file means, such as 队员=recorder or 一中队=U1 (repeatable)
     #[arg(long = "map", value_name = "WORD=CODE", value_parser = parse::pair)]
     meanings: Vec<(String, String)>,
-    /// Enter the new rows; without this, only the plan is shown
     #[arg(long)]
     apply: bool,
 }

@@ -13,10 +13,8 @@ use strongroom_types::{ItemId, Reason, limits, msg};
 /// Items of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub(crate) struct Items {
-    /// Item (repeatable)
     #[arg(long = "item", value_name = "ITEM")]
     items: Vec<ItemId>,
-    /// File with one item per line; `-` reads standard input
     #[arg(long, value_name = "FILE")]
     items_from: Option<PathBuf>,
 }

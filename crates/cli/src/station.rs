@@ -9,7 +9,6 @@ use strongroom_types::msg;
 /// Where a station keeps what it remembers.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct StationFolder {
-    /// Folder where the station tracks what it has ingested (default: the user's state folder)
     #[arg(long, env = "STRONGROOM_STATE", value_name = "DIR")]
     state: Option<PathBuf>,
 }

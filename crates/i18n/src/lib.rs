@@ -20,6 +20,7 @@ use std::ffi::OsString;
 use std::fmt::Display;
 
 use strongroom_types::Message;
+use strongroom_types::message::{Catalogue, ENGLISH};
 use strongroom_types::text;
 
 /// A language.
@@ -55,6 +56,13 @@ impl Lang {
             })
             .last();
         asked.unwrap_or_else(|| Self::of_environment(variable))
+    }
+
+    pub fn catalogue(self) -> &'static Catalogue {
+        match self {
+            Self::En => &ENGLISH,
+            Self::Zh => &chinese::CHINESE,
+        }
     }
 
     /// A message, a hint or an answer of the cluster in this language.

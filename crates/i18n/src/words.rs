@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use strongroom_types::message::{ENGLISH, source};
+use strongroom_types::message::source;
 
 use crate::Lang;
 use crate::chinese::CHINESE;
@@ -62,8 +62,7 @@ pub(crate) fn detail(name: &str) -> Option<&'static str> {
 
 /// The catalogue's entry for a head.
 pub fn head(lang: Lang, name: &str) -> Option<&'static str> {
-    let catalogue = if lang == Lang::Zh { &CHINESE } else { &ENGLISH };
-    catalogue.word(&format!("head-{}", head_name(name)), None)
+    lang.catalogue().word(&format!("head-{}", head_name(name)), None)
 }
 
 fn head_name(name: &str) -> String {

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::sync::atomic::Ordering;
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use clap::{CommandFactory as _, Parser, Subcommand};
 use strongroom_client::Failure;
 use strongroom_i18n::Lang;
 use strongroom_node::version;
@@ -15,7 +15,6 @@ use strongroom_types::{Message, msg};
 
 use crate::{lang, pages};
 
-/// Keeps law-enforcement footage as evidence: sealed, retained, handed out only with approval, provable to outsiders.
 #[derive(Debug, Parser)]
 #[command(name = "strongroom", version = version::line(), arg_required_else_help = true, propagate_version = true)]
 pub(crate) struct Arguments {
@@ -25,7 +24,6 @@ pub(crate) struct Arguments {
     pub(crate) command: Command,
 }
 
-/// What can be asked for, in the order of the help.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     #[command(flatten)]
@@ -52,14 +50,9 @@ impl Command {
 /// The parsed arguments. A usage error ends the process here with exit code 2, help and version with 0.
 pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
     let lang = Lang::of_words(&words, |name| std::env::var(name).ok());
-    // Translating all help takes longer than most commands do, so it waits until there is help or a mistake to show.
-    let parse = |words: &[OsString]| match Arguments::try_parse_from(words) {
-        Err(_) if lang == Lang::Zh => arguments_in_chinese(words),
-        parsed => parsed,
-    };
     // Each time one more word gives way to its code, or to the number of the item that it names.
     let error = loop {
-        let error = match parse(&words) {
+        let error = match Arguments::try_parse_from(&words) {
             Ok(arguments) => return arguments,
             Err(error) => error,
         };
@@ -75,6 +68,8 @@ pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
             }
         }
     };
+    // Loading all help takes longer than most commands do, so it waits until there is help or a mistake to show.
+    let error = lang::described(Arguments::command(), lang).try_get_matches_from(&words).err().unwrap_or(error);
     let is_help = matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion | HELP_UNASKED);
     if lang == Lang::En || is_help {
         error.exit();
@@ -106,12 +101,6 @@ pub(crate) fn respelled(words: &[OsString], globals: &Globals, failure: &Failure
 }
 
 const HELP_UNASKED: ErrorKind = ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand;
-
-fn arguments_in_chinese(words: &[OsString]) -> Result<Arguments, clap::Error> {
-    let mut command = lang::in_chinese(Arguments::command());
-    let found = command.try_get_matches_from_mut(words)?;
-    Arguments::from_arg_matches(&found).map_err(|error| error.format(&mut command))
-}
 
 #[cfg(test)]
 mod tests {

@@ -12,7 +12,7 @@ mod tests;
 
 use strongroom_i18n::chinese;
 
-pub(crate) use help::in_chinese;
+pub(crate) use help::described;
 pub(crate) use typed::in_codes;
 pub(crate) use usage::told as usage_told;
 

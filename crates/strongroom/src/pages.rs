@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Command};
 use clap_complete::Shell;
 use strongroom_client::Failure;
+use strongroom_i18n::Lang;
 use strongroom_types::{msg, with_causes};
 
 use crate::lang;
@@ -13,7 +14,6 @@ use crate::lang;
 /// Writes manual pages and completions below a folder
 #[derive(Debug, Args)]
 pub(crate) struct Pages {
-    /// The folder; it gets `man` and `completions`
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
 }
@@ -22,12 +22,13 @@ impl Pages {
     pub(crate) fn run(self, command: fn() -> Command) -> Result<(), Failure> {
         let [english, chinese, completions] =
             ["man/man1", "man/zh_CN/man1", "completions"].map(|name| self.to.join(name));
+        let described = |lang| lang::described(command(), lang);
         let write = || {
             [&english, &chinese, &completions].into_iter().try_for_each(fs::create_dir_all)?;
-            clap_mangen::generate_to(command(), &english)?;
-            clap_mangen::generate_to(lang::in_chinese(command()), &chinese)?;
+            clap_mangen::generate_to(described(Lang::En), &english)?;
+            clap_mangen::generate_to(described(Lang::Zh), &chinese)?;
             for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
-                clap_complete::generate_to(shell, &mut command(), "strongroom", &completions)?;
+                clap_complete::generate_to(shell, &mut described(Lang::En), "strongroom", &completions)?;
             }
             Ok::<_, std::io::Error>(())
         };

@@ -18,7 +18,6 @@ const DIGITS_MIN: usize = 4;
 /// So many are looked through for the one that is meant.
 const FOUND_MAX: usize = 200;
 
-/// What has to be known of a command line that is not understood yet.
 #[derive(Parser)]
 struct Early {
     #[command(flatten)]

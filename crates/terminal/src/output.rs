@@ -17,12 +17,9 @@ use strongroom_types::{Message, ToMessage, msg};
 /// The form of data on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// Human-readable; the layout may change.
     #[default]
     Text,
-    /// For programs.
     Json,
-    /// For spreadsheets: lists only, UTF-8 with a byte-order mark.
     Csv,
 }
 

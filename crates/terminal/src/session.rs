@@ -26,37 +26,26 @@ const RENEW_BEFORE_MS: i64 = 30 * 24 * 3600 * 1000;
 /// Options of every command.
 #[derive(Clone, Debug, Args)]
 pub struct Globals {
-    /// Context file: the cluster, its addresses and your identities
     #[arg(long, global = true, help_heading = COMMON, env = "STRONGROOM_CONTEXT", value_name = "FILE")]
     pub context: Option<PathBuf>,
-    /// Identity in the context to act as
     #[arg(long = "as", global = true, help_heading = COMMON, value_name = "NAME")]
     pub identity: Option<String>,
-    /// Output format
     #[arg(long, global = true, help_heading = COMMON, value_enum, default_value_t, value_name = "FORM")]
     pub output: Format,
-    /// Language of messages (default: from LANG)
     #[arg(long, global = true, help_heading = COMMON, value_parser = LangName::parser(), value_name = "LANG")]
     pub lang: Option<Lang>,
-    /// Sign decisions without asking for confirmation
     #[arg(long, global = true, help_heading = COMMON)]
     pub yes: bool,
-    /// Set where a cluster answered that it is only a trial.
     #[arg(skip)]
     pub met_trial: Arc<AtomicBool>,
-    /// Set where something was changed.
     #[arg(skip)]
     pub changed: Arc<AtomicBool>,
-    /// Set where a change has succeeded.
     #[arg(skip)]
     pub has_succeeded: Arc<AtomicBool>,
-    /// Who acted, where nobody was named.
     #[arg(skip)]
     pub acted: Arc<OnceLock<String>>,
-    /// Where clients reach the nodes, as the cluster answered.
     #[arg(skip)]
     pub nodes: Arc<Mutex<MetNodes>>,
-    /// Whether the context is one's own, and not one that was named.
     #[arg(skip)]
     pub has_own_context: bool,
 }
@@ -64,9 +53,7 @@ pub struct Globals {
 /// The values of `--lang`.
 #[derive(Clone, Copy, ValueEnum)]
 enum LangName {
-    /// 中文.
     Zh,
-    /// English.
     En,
 }
 

@@ -24,113 +24,72 @@ use strongroom_types::{ArchiveSettings, DecisionText, NodeId, RecordSeq, Refusal
 /// Between two looks at a read-back.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What can be done with archives.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Archive {
-    /// Proposes an archive, or other settings for one; a security officer approves (role: ops)
-    ///
-    /// Example: strongroom archive add offsite https://s3.example.org/evidence --credentials /etc/strongroom/offsite --reason 异地容灾
     Add(Box<Add>),
-    /// Proposes to stop using an archive; a security officer approves. Nothing in it is deleted (role: ops)
     Remove {
-        /// Name of the archive
         name: String,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Approves a proposed archive or removal, with your signature (role: security)
     Approve {
-        /// Record of the proposal, as shown by `strongroom archive status`
         record: u64,
     },
-    /// Withdraws a proposal
     Withdraw {
-        /// Record of the proposal, as shown by `strongroom archive status`
         record: u64,
     },
-    /// Shows what each archive has, how far it lags, and the open proposals
     Status {
-        /// Also list the first 1,000 items that are not copied to this archive yet
         #[arg(long, value_name = "NAME")]
         waiting: Option<String>,
     },
-    /// Has the cluster read an archive back, and write again what is missing or changed
-    ///
-    /// The read-back goes on if this command is interrupted.
     Verify {
-        /// Name of the archive
         name: String,
-        /// Do not wait for the result
         #[arg(long)]
         no_wait: bool,
     },
-    /// Restores the metadata on this machine, decrypts and compares the items, and writes a report. It only reads the archive
-    ///
-    /// Example: strongroom archive drill /mnt/nas/evidence --share share-1.txt --share share-3.txt --sample 1000 --to drill.json
     Drill(Box<drill::Drill>),
-    /// Enters the report of a drill into the ledger and the status (role: ops)
     RecordDrill {
-        /// Report from `strongroom archive drill`
         #[arg(value_name = "FILE")]
         report: PathBuf,
     },
-    /// Gives up another history in an archive, with the footage that only it has the keys of; legal and the head must both sign
     Discard {
-        /// Name of the archive
         name: String,
-        /// The history, as shown by `strongroom archive status`
         #[arg(long, value_name = "NAME")]
         history: String,
-        /// Its records, as shown there
         #[arg(long, value_name = "COUNT")]
         records: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Plans a new cluster on new machines from an archive and two recovery shares; two people then sign the plan
-    ///
-    /// Example: strongroom archive restore /mnt/nas/evidence --share share-1.txt --share share-3.txt --node a.request --node b.request --node c.request --reason 机房火灾 --to restore
     Restore(Box<restore::Restore>),
 }
 
 /// Where an archive is.
 #[derive(Debug, Args)]
 struct Place {
-    /// A folder, or a bucket as https://HOST/BUCKET/PREFIX or https://BUCKET.HOST#PREFIX
     #[arg(value_name = "PLACE")]
     place: String,
-    /// File with the bucket's aws_access_key_id and aws_secret_access_key
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
-    /// Region of the bucket
     #[arg(long, value_name = "NAME", default_value = "us-east-1")]
     region: String,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Add {
-    /// Name of the archive
     name: String,
     #[command(flatten)]
     place: Place,
-    /// Node that reaches the archive (repeatable; at least one voter). Default: all
     #[arg(long = "node", value_name = "NODE")]
     nodes: Vec<NodeId>,
-    /// How long keys are locked there: stolen credentials cannot destroy them sooner, and a disposal cannot either
     #[arg(long = "key-lock", value_name = "LENGTH", value_parser = length, default_value = "14d")]
     key_lock_ms: i64,
-    /// How often new metadata is written there
     #[arg(long = "every", value_name = "LENGTH", value_parser = length, default_value = "5m")]
     every_ms: i64,
-    /// For a bucket without Object Lock: how long its own policy keeps every object
     #[arg(long = "bucket-retention", value_name = "LENGTH", value_parser = length)]
     bucket_retention_ms: Option<i64>,
-    /// Most MiB a second, for all nodes together (default: no limit)
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
     rate: Option<u32>,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }

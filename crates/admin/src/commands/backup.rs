@@ -20,48 +20,26 @@ use strongroom_types::{Message, NodeId, ToMessage, msg, with_causes};
 
 use crate::backups::{around, chosen, shown, source};
 
-/// What can be done with backups.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Backup {
-    /// Writes a backup to a folder, fetching only what the folder lacks (role: ops)
-    ///
-    /// A backup holds the catalogue, the ledger and the item keys, but no footage. Only the key-encryption key decrypts
-    /// it. If interrupted, run it again.
-    ///
-    /// Example: strongroom backup write /srv/backup
     Write {
-        /// An empty folder, or the one used last time
         #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// Delete backups older than this from the folder once the new one is complete
         #[arg(long = "keep", value_name = "LENGTH", value_parser = length, default_value = "30d")]
         keep_ms: i64,
     },
-    /// Reads all backups in a folder and reports which are complete; works offline
-    ///
-    /// With the key, it also decrypts the newest backup in TMPDIR and checks all its rows against the voters'
-    /// signatures.
-    ///
-    /// Example: strongroom backup check /srv/backup --key-encryption-key kek --genesis cluster/genesis.cbor
     Check {
-        /// A folder of backups, or one backup in it
         #[arg(value_name = "PATH")]
         path: PathBuf,
-        /// Key-encryption key file, as restored from recovery shares
         #[arg(long, value_name = "FILE", requires = "genesis")]
         key_encryption_key: Option<PathBuf>,
-        /// The cluster's genesis file; every node has it
         #[arg(long, value_name = "FILE", requires = "key_encryption_key")]
         genesis: Option<PathBuf>,
     },
-    /// Lists the backup folders and the newest backup in each
     List,
-    /// Records that a backup folder was destroyed, so that later disposals no longer list it
     Forget {
-        /// The folder, as shown by `strongroom backup list`
         #[arg(value_name = "NAME")]
         folder: String,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

@@ -38,179 +38,97 @@ use admission::Admission;
 use machines::{Machine, Pause, health};
 use risks::show_risks;
 
-/// What can be asked about the machines.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
-    /// Bootstraps a cluster from machines prepared with `strongroom node init`; asks for confirmation first
-    ///
-    /// Works offline. The output lists where each file must go.
-    ///
-    /// Example: strongroom cluster create --profile city.toml --security wang.request --security li.request --ops chen.request n1.request n2.request n3.request
     Create(Box<create::Create>),
-    /// Sets up a cluster from an inventory file, over your own SSH; run it again to finish or to add machines and people
-    ///
-    /// It checks every machine and shows a plan first. Private keys are generated on each machine and stay there.
-    ///
-    /// Example: strongroom cluster deploy inventory.toml
     Deploy(deploy::Deploy),
-    /// Installs a package on the nodes and consoles of an inventory, one at a time, while stations keep uploading
-    ///
-    /// Example: strongroom cluster upgrade inventory.toml strongroom_0.2.0_amd64.deb
     Upgrade(deploy::upgrade::Upgrade),
-    /// Proposes a machine as a new node (role: ops); security approves it
-    ///
-    /// Example: strongroom cluster admit n7.request
     Admit {
-        /// The machine's request file, from `strongroom node init` or `strongroom node new-keys`
         request: PathBuf,
-        /// Existing node whose keys the request replaces
         #[arg(long, value_name = "NODE")]
         keys_of: Option<NodeId>,
     },
-    /// Admission of proposed nodes
     #[command(subcommand)]
     Admission(Admission),
-    /// Nodes, disks, volumes, Raft, ledger and bad shards as the nodes see them; without a quorum, each node's own view
     Status,
-    /// Shows the compliance clock, its offset from the wall clocks, and the cause
     Clock,
-    /// Shows cluster metrics over time, as one node sampled them: disks, ingest, repair, clock and checkpoints
-    ///
-    /// Example: strongroom cluster samples --for 365d --output csv
     Samples {
-        /// Time span to show, such as 8h
         #[arg(long = "for", value_name = "LENGTH", value_parser = length, default_value = "1h")]
         span_ms: i64,
     },
-    /// Shows what each sender and unit has stored and sent today, and their quotas
     Quota {
         #[command(subcommand)]
         step: Option<quota::Quota>,
     },
-    /// Lists announced maintenance, during which a stopped node starts no rebuild
     Maintenance {
         #[command(subcommand)]
         step: Option<maintenance::Maintenance>,
     },
-    /// Shows each disk's scrub progress and findings
-    ///
-    /// Every shard is scrubbed automatically within a month, and bad shards are repaired. `start` scrubs all disks now.
     Scrub {
         #[command(subcommand)]
         step: Option<Scrub>,
     },
-    /// Raft voters: replace one or change their number; needs two people
     #[command(subcommand)]
     Voter(Voter),
-    /// Rotates the voters' shared keys (key-encryption key and log key) while the cluster runs; needs two people
     #[command(subcommand)]
     Keys(keys::Keys),
-    /// Witnesses: other agencies that cosign the ledger and detect a rollback or fork
     #[command(subcommand)]
     Witness(outsiders::Witness),
-    /// Time-stamps (RFC 3161) on one checkpoint a day
     #[command(subcommand)]
     TimeAuthority(outsiders::TimeAuthority),
-    /// Restores the cluster from the surviving machines after most voters are lost; needs two people, and reports
-    /// anything missing
     #[command(subcommand)]
     Restore(restore::Restore),
-    /// Lists orphaned shards, which are newer than the restored metadata; two people can adopt or dispose of them
     #[command(alias = "strays")]
     Orphans {
         #[command(subcommand)]
         step: Option<orphans::Orphans>,
     },
-    /// Gives a disk of a lost node to another node, with its shards; two people of ops or security must sign
-    ///
-    /// Example: strongroom cluster transfer-disk DISK --to n7 --reason 系统盘损坏
     TransferDisk(transfer::TransferDisk),
     #[command(flatten)]
     Machine(Machine),
-    /// Advances the clock; trial clusters only
-    ///
-    /// Example: strongroom cluster advance-clock --days 400 --reason 演练到期
     AdvanceClock {
-        /// Number of days
         #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(1..=36_600))]
         days: u32,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
 }
 
-/// What can be done about reading the disks again.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Scrub {
-    /// Scrubs every shard of all disks now, as fast as uploads and reads allow; also ends a pause
-    ///
-    /// Example: strongroom cluster scrub start --reason 断电之后
     Start {
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Pauses scrubbing for up to a week; it resumes automatically
-    ///
-    /// Example: strongroom cluster scrub pause --for 8h --reason 搬迁机柜
     Pause(Pause),
 }
 
-/// What can be done with voters.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Voter {
-    /// Proposes replacing a voter with another node (role: ops); security approves it. --dry-run only shows the effect
-    ///
-    /// The new node must be in service, hold the cluster's key-encryption key and log key, and have caught up. The
-    /// record of the change links the old voters to the new ones for disks, receipts and auditors.
-    ///
-    /// Example: strongroom cluster voter replace n2 n7 --reason 主板损坏 --dry-run
     Replace {
-        /// Voter to replace
         old: NodeId,
-        /// Node that becomes a voter
         new: NodeId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Only show the effect; change nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Proposes changing to three or five voters (role: ops); security approves it. --dry-run only shows the effect
-    ///
-    /// Five voters survive two simultaneous failures. Voters are chosen so that no district has a majority, if
-    /// possible. Each new voter needs the voters' shared keys: see `strongroom node share-keys`.
-    ///
-    /// Example: strongroom cluster voter resize 5 --reason 新增机房 --dry-run
     Resize {
-        /// New number of voters
         #[arg(value_parser = clap::value_parser!(u32).range(3..=5))]
         voters: u32,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Only show the effect; change nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Approves replacing a voter or changing the number of voters (role: security)
-    ///
-    /// Example: strongroom --as security cluster voter approve 57
     Approve {
-        /// Record of the proposal
         record: u64,
     },
-    /// Withdraws a replacement before it is approved
     Withdraw {
-        /// Record of the proposal
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Replacements, newest first
     List,
 }
 

@@ -17,30 +17,20 @@ use strongroom_verify::receipts;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 
-/// What can be done with a console.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Console {
-    /// Serves the console until stopped; needs an identity with the role `console`
-    ///
-    /// Example: strongroom console run --origin https://a.jlzx.example:8443 --listen 0.0.0.0:8443 --certificate web.pem --key web.key
     #[allow(rustdoc::bare_urls, reason = "the example is shown as help")]
     Run {
-        /// The address that people type into their browsers
         #[arg(long, value_name = "URL")]
         origin: String,
-        /// IP address and port to listen on
         #[arg(long, value_name = "ADDRESS")]
         listen: SocketAddr,
-        /// Certificate for browsers, from an authority that the office's PCs trust
         #[arg(long, value_name = "FILE", requires = "key")]
         certificate: Option<PathBuf>,
-        /// Private key of the certificate for browsers
         #[arg(long, value_name = "FILE", requires = "certificate")]
         key: Option<PathBuf>,
-        /// Let anybody on this machine act as any identity in the context, without a passkey; trial clusters only
         #[arg(long)]
         trial_identities: bool,
-        /// Folder in which packages are assembled and wait for their download (default: `packages` in the cache folder)
         #[arg(long, value_name = "DIR")]
         packages: Option<PathBuf>,
     },

@@ -51,10 +51,8 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How to show it.
 #[derive(Debug, Args)]
 pub(crate) struct Demo {
-    /// Leave the cluster running and keep its files
     #[arg(long)]
     keep: bool,
-    /// Working folder, new or empty (default: a temporary one)
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }

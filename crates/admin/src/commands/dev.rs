@@ -29,58 +29,45 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// A killed process is gone after this long, or the machine is in trouble.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What can be done with a local cluster.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Dev {
-    /// Creates a cluster, or starts the stopped processes of an existing one; returns when it is in service
     Up {
         #[command(flatten)]
         at: At,
         #[command(flatten)]
         shape: Shape,
-        /// Start only the nodes, without the two web consoles
         #[arg(long)]
         no_console: bool,
-        /// Load sample footage, cases and requests if the cluster has no items yet
         #[arg(long)]
         samples: bool,
     },
-    /// Shows the running processes and their status in the cluster
     Status {
         #[command(flatten)]
         at: At,
     },
-    /// Stops nodes gracefully
     Stop {
         #[command(flatten)]
         which: Which,
     },
-    /// Starts nodes, and returns when they are in service
     Start {
         #[command(flatten)]
         which: Which,
     },
-    /// Kills nodes immediately, like a power loss
     Kill {
         #[command(flatten)]
         which: Which,
     },
-    /// Creates and starts another node, which joins the cluster; returns when it is in service
     AddNode {
         #[command(flatten)]
         at: At,
-        /// District of the new node (default: the one with the fewest nodes)
         #[arg(long)]
         district: Option<String>,
-        /// Also give it the voters' keys, so that it can replace a voter
         #[arg(long)]
         can_vote: bool,
     },
-    /// Stops all nodes and keeps their data
     Down {
         #[command(flatten)]
         at: At,
-        /// Also delete the folder and all its data
         #[arg(long)]
         delete: bool,
     },
@@ -89,7 +76,6 @@ pub(crate) enum Dev {
 /// Where the cluster is.
 #[derive(Debug, Args)]
 pub(crate) struct At {
-    /// Folder of the cluster
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
 }
@@ -97,27 +83,20 @@ pub(crate) struct At {
 /// Which nodes of it.
 #[derive(Debug, Args)]
 pub(crate) struct Which {
-    /// Nodes, such as n1
     #[arg(required = true, value_name = "NODE")]
     nodes: Vec<String>,
-    /// Folder of the cluster
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
 }
 
-/// What a new cluster looks like.
 #[derive(Debug, Args)]
 pub(crate) struct Shape {
-    /// Number of nodes
     #[arg(long, default_value_t = 6, value_name = "COUNT")]
     nodes: u64,
-    /// Number of districts
     #[arg(long, default_value_t = 3, value_name = "COUNT")]
     districts: u64,
-    /// Data and parity shards per chunk; with too few nodes, a narrower scheme with the same parity is used
     #[arg(long, default_value = "4+2", value_name = "K+M")]
     scheme: ErasureScheme,
-    /// Profile of the first unit; repeat it for more units (default: a built-in profile)
     #[arg(long = "profile", value_name = "FILE")]
     profiles: Vec<PathBuf>,
 }

@@ -19,10 +19,8 @@ const NAMELESS_LABELS: [&str; 7] = ["node", "peer", "disk", "certificate", "reas
 
 #[derive(Debug, Args)]
 pub(crate) struct Doctor {
-    /// The node's configuration (default: that of the installed node, if there is one)
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Also write a new file for support, which holds no footage, key or person's name
     #[arg(long, value_name = "FILE")]
     bundle: Option<PathBuf>,
 }

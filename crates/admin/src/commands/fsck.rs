@@ -16,7 +16,6 @@ const NAMED_MAX: usize = 20;
 
 #[derive(Debug, Args)]
 pub(crate) struct Fsck {
-    /// Disk or node folders; a node folder covers its metadata and all its disks
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
 }

@@ -13,28 +13,14 @@ use strongroom_types::{PrincipalId, msg};
 use crate::compared::{Compared, same_cluster};
 use crate::pasted;
 
-/// What people do for their own access.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Identity {
-    /// Generates a key, which stays on this machine, and writes a certificate request
-    ///
-    /// Running it again rewrites the same request.
-    ///
-    /// Example: strongroom identity new wang
     New {
-        /// Your name in the cluster
         name: PrincipalId,
         #[command(flatten)]
         at: At,
     },
-    /// Installs the issued certificate and the settings for reaching the cluster
-    ///
-    /// Compare the cluster's fingerprint with the person who bootstrapped it, to be sure that the file is not from
-    /// another cluster.
-    ///
-    /// Example: strongroom identity accept wang.welcome
     Accept {
-        /// The file that you received
         file: PathBuf,
         #[command(flatten)]
         at: At,
@@ -46,7 +32,6 @@ pub(crate) enum Identity {
 /// Where identities are.
 #[derive(Debug, Args)]
 pub(crate) struct At {
-    /// Folder for keys and context (default: ~/.config/strongroom)
     #[arg(long, value_name = "DIR")]
     to: Option<PathBuf>,
 }

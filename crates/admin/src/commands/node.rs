@@ -46,190 +46,98 @@ const THREADS_LEAST: usize = 2;
 /// Ports after that of clients: nodes call the next, Prometheus the one after it.
 const PORTS: u16 = 3;
 
-/// What can be done with a node.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Node {
-    /// Prepares this machine as a node: generates its keys, which stay here, and writes a request for the cluster's
-    /// administrator
-    ///
-    /// Run it as the service's user. It is safe to repeat after a mistake: keys are generated only once.
-    ///
-    /// Example: strongroom node init --district d1 --address n1.example.org --disk /srv/a --disk /srv/b
     Init(Init),
-    /// Joins the cluster with an admission file, starts the node and waits until it is in service
-    ///
-    /// Compare the cluster's fingerprint with the person who bootstrapped it, to be sure that the file is not from
-    /// another cluster. Every step is safe to repeat: if interrupted, run it again.
-    ///
-    /// Example: strongroom node join n1.admission
     Join {
-        /// This machine's admission file
         admission: PathBuf,
-        /// Folder that `strongroom node init` wrote to
         #[arg(long, value_name = "DIR", default_value = HOME)]
         to: PathBuf,
-        /// Install the files, but do not start the node
         #[arg(long)]
         no_start: bool,
         #[command(flatten)]
         compared: Compared,
     },
-    /// Generates new keys for this node, which must not be a voter; they replace the old ones once two people have
-    /// approved
-    ///
-    /// Ops propose the request with `strongroom cluster admit --keys-of`, the CA administrator writes an admission
-    /// file, and `strongroom node join` activates the new keys with it. The old keys stay in use until then.
-    ///
-    /// Example: strongroom node new-keys
     NewKeys {
-        /// Folder of this node
         #[arg(long, value_name = "DIR", default_value = HOME)]
         home: PathBuf,
     },
-    /// Exports the voters' shared keys, encrypted for another node, so that it can replace a voter
-    ///
-    /// Example: strongroom node share-keys n7.request --to n7.keys
     ShareKeys {
-        /// Request file of the node that receives the keys
         request: PathBuf,
-        /// File to write
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
-        /// Folder of this node, which must be a voter
         #[arg(long, value_name = "DIR", default_value = HOME)]
         home: PathBuf,
     },
-    /// Imports the keys that a voter shared; they take effect when the node restarts
-    ///
-    /// Example: strongroom node take-keys n7.keys
     TakeKeys {
-        /// File from `strongroom node share-keys`, `strongroom cluster keys seal` or `strongroom pki issue-renewal`
         file: PathBuf,
-        /// Folder of this node
         #[arg(long, value_name = "DIR", default_value = HOME)]
         home: PathBuf,
     },
-    /// Runs one step of a peer CA rotation on this node; all nodes must finish a step before any starts the next
-    ///
-    /// Example: strongroom node peer-authority trust n1.authority
     PeerAuthority(crate::peer_authority::Take),
-    /// Verifies a backup and loads it onto a stopped node, for a cluster that has lost its metadata
-    ///
-    /// The node's own metadata is unchanged. `strongroom cluster restore plan` uses the newer of the two.
-    ///
-    /// Example: strongroom node load-backup /media/stick/backup --key-encryption-key kek
     LoadBackup {
-        /// A folder of backups, or one backup in it
         #[arg(value_name = "PATH")]
         path: PathBuf,
-        /// Key-encryption key file, as restored from recovery shares
         #[arg(long, value_name = "FILE")]
         key_encryption_key: PathBuf,
-        /// Folder of this node
         #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
-    /// Writes an inventory of a stopped node, to restore a cluster that has lost most of its voters; changes nothing
-    ///
-    /// Example: strongroom node survey --to n4.survey
     Survey {
-        /// File to write
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
-        /// Folder of this node
         #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
-    /// Applies a restore order, signed by two people, to a stopped node
-    ///
-    /// Run it on every machine of the cluster, including any that returns later. Depending on the node, it restores the
-    /// cluster, makes the node a voter, or moves a former voter's metadata aside so that it starts empty. Nothing is
-    /// deleted. If interrupted, run it again.
-    ///
-    /// Example: strongroom node restore restore.order
     Restore {
-        /// Signed restore order from `strongroom cluster restore`
         order: PathBuf,
-        /// Move the metadata aside even if the restored cluster will lack some of it, or if it cannot be opened
         #[arg(long)]
         set_aside: bool,
-        /// Folder of this node
         #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
-    /// Migrates a stopped cluster from data version 1: prints the plan, writes new metadata and keeps the old
-    ///
-    /// Footage and keys are unchanged. If interrupted, run it again.
-    ///
-    /// Example: strongroom node migrate trial/nodes/n1 trial/nodes/n2 trial/nodes/n3
     Migrate(crate::migration::Migrate),
-    /// Runs a node until it is stopped (SIGTERM) or can no longer be trusted
     Run {
-        /// Node configuration file
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
-        /// Log one JSON object per line
         #[arg(long)]
         log_json: bool,
     },
-    /// Checks a configuration file and the files that it refers to
     CheckConfig {
-        /// The configuration
         file: PathBuf,
     },
-    /// Adds a folder to a node's configuration as a new disk; a running node starts using it within seconds
-    ///
-    /// Example: strongroom node add-disk /srv/b --config node.toml
     AddDisk {
-        /// An empty folder on the new disk, or one that does not exist yet
         #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// The node's configuration
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
-        /// Takes over a disk of this lost node, with its shards, after `cluster transfer-disk`
         #[arg(long, value_name = "NODE")]
         from: Option<strongroom_types::NodeId>,
     },
-    /// Removes a disk from a node's configuration and waits until the node has closed it, so that it can be unmounted.
-    /// Deletes nothing
-    ///
-    /// Example: strongroom node remove-disk /srv/a --config node.toml
     RemoveDisk {
-        /// Folder of the disk
         #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// The node's configuration
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
-        /// Remove it even if the cluster still uses it; it then counts as failed
         #[arg(long)]
         failed: bool,
     },
 }
 
-/// What a machine is as a node.
 #[derive(Debug, Args)]
 pub(crate) struct Init {
-    /// District (failure domain) of this machine: machines that may fail together, such as those in one building
     #[arg(long)]
     district: DistrictName,
-    /// Host name or IP address by which clients and other nodes reach it
     #[arg(long, value_name = "HOST")]
     address: String,
-    /// Client port; the next port is for other nodes, and the one after that for Prometheus on this machine
     #[arg(long, default_value_t = 7443)]
     port: u16,
-    /// Additional host name or address for clients (repeatable)
     #[arg(long = "name", value_name = "HOST")]
     names: Vec<String>,
-    /// Empty folder on a disk for footage (repeatable, once per disk)
     #[arg(long = "disk", value_name = "DIR")]
     disks: Vec<PathBuf>,
-    /// Local address to listen on (default: all)
     #[arg(long, value_name = "IP")]
     listen: Option<IpAddr>,
-    /// Folder for the node's keys, configuration and metadata
     #[arg(long, value_name = "DIR", default_value = HOME)]
     to: PathBuf,
 }

@@ -22,69 +22,40 @@ use strongroom_types::{ClusterId, Message, NodeId, msg};
 use crate::compared::{Compared, machines};
 use crate::passphrase::Passphrase;
 
-/// What can be done with keys and certificates.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Pki {
-    /// Creates a cluster's two certificate authorities (CAs), client-ca.{pem,key} and peer-ca.{pem,key}; the keys are
-    /// encrypted with a passphrase
     CreateAuthorities {
-        /// Folder to write to
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
-        /// The cluster's id (default: a random one)
         #[arg(long)]
         cluster: Option<ClusterId>,
         #[command(flatten)]
         passphrase: Passphrase,
     },
-    /// Creates a new peer CA, and a file for each node to use with `strongroom node peer-authority`
-    ///
-    /// Nodes keep their keys, and the old CA's key is not needed. Running it again with the same folder reuses the same
-    /// CA.
-    ///
-    /// Example: strongroom pki new-peer-authority n1.pem n2.pem n3.pem --to next
     NewPeerAuthority(crate::peer_authority::New),
-    /// Issues a certificate to a person, station or service
     IssueClient {
-        /// Name in the certificate
         name: String,
         #[command(flatten)]
         issue: Issue,
     },
-    /// Issues a node's server certificate, for its client port
     IssueServer {
-        /// Name in the certificate
         name: String,
-        /// Host name or address that clients use (repeatable)
         #[arg(long = "host", required = true)]
         hosts: Vec<String>,
         #[command(flatten)]
         issue: Issue,
     },
-    /// Issues a node's peer certificate, for connections between nodes
     IssuePeer {
-        /// Such as n1
         node: NodeId,
-        /// Additional host name or address (repeatable)
         #[arg(long = "host")]
         hosts: Vec<String>,
         #[command(flatten)]
         issue: Issue,
     },
-    /// Issues the key with which voters renew nodes' certificates, encrypted for one voter; needed after the client CA
-    /// is replaced
-    ///
-    /// That voter imports it with `strongroom node take-keys` and passes it to the others with
-    /// `strongroom node share-keys`.
-    ///
-    /// Example: strongroom pki issue-renewal n1.request --authorities authorities --to n1.keys
     IssueRenewal {
-        /// The voter's request file, HOME/node.request on that node
         request: PathBuf,
-        /// Folder with the CAs
         #[arg(long, value_name = "DIR")]
         authorities: PathBuf,
-        /// File to write
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
         #[command(flatten)]
@@ -92,19 +63,10 @@ pub(crate) enum Pki {
         #[command(flatten)]
         passphrase: Passphrase,
     },
-    /// Signs a certificate request; the private key stays with its owner
-    ///
-    /// With the context from `cluster create`, it also writes NAME.welcome, the only file that the person needs for
-    /// `strongroom identity accept`. Compare the fingerprint with them by phone.
-    ///
-    /// Example: strongroom --context cluster/context.toml pki sign wang.request --authorities cluster/authorities
     Sign {
-        /// From `strongroom identity new` or `openssl req`
         request: PathBuf,
-        /// Folder with the CAs
         #[arg(long, value_name = "DIR")]
         authorities: PathBuf,
-        /// Folder to write NAME.pem to
         #[arg(long, value_name = "DIR", default_value = ".")]
         to: PathBuf,
         #[command(flatten)]
@@ -114,16 +76,11 @@ pub(crate) enum Pki {
         #[command(flatten)]
         passphrase: Passphrase,
     },
-    /// Prints the contents of a certificate
     Inspect {
-        /// PEM or DER
         file: PathBuf,
     },
-    /// Renews a certificate with the same key, replacing the old one
     Renew {
-        /// The certificate
         file: PathBuf,
-        /// Folder with the CAs
         #[arg(long, value_name = "DIR")]
         authorities: PathBuf,
         #[command(flatten)]
@@ -136,7 +93,6 @@ pub(crate) enum Pki {
 /// How long a certificate is good.
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct Life {
-    /// Validity in days (default: as long as the CA, or 90 for a node's server certificate)
     #[arg(long)]
     days: Option<u32>,
 }
@@ -156,10 +112,8 @@ impl Life {
 /// How to issue.
 #[derive(Debug, Args)]
 pub(crate) struct Issue {
-    /// Folder with the CAs
     #[arg(long, value_name = "DIR")]
     authorities: PathBuf,
-    /// Folder to write NAME.pem and NAME.key to
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
     #[command(flatten)]

@@ -14,26 +14,15 @@ use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
 use zeroize::Zeroizing;
 
-/// What can be done with recovery shares.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Recovery {
-    /// Checks that recovery shares combine into a key, and that it is the cluster's; writes nothing
-    ///
-    /// A typing error is reported with its position.
-    ///
-    /// Example: strongroom recovery check share-1.txt share-3.txt --genesis cluster/genesis.cbor
     Check {
         #[command(flatten)]
         shares: Shares,
     },
-    /// Combines the shares and writes the key-encryption key. Anyone with this key and any node's metadata can decrypt
-    /// all footage
-    ///
-    /// Example: strongroom recovery restore share-1.txt share-3.txt --genesis cluster/genesis.cbor --to kek
     Restore {
         #[command(flatten)]
         shares: Shares,
-        /// File to write, readable only by its owner; an existing file is never overwritten
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
@@ -42,13 +31,10 @@ pub(crate) enum Recovery {
 /// Shares as people bring them back.
 #[derive(Debug, Args)]
 pub(crate) struct Shares {
-    /// Files with one share each, as generated or retyped from the printout
     #[arg(required = true, value_name = "SHARE")]
     files: Vec<PathBuf>,
-    /// The cluster's genesis file, which identifies its key; nodes also have a copy
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
-    /// Name of the current key, as shown by `strongroom cluster keys list`
     #[arg(long, value_name = "NAME", conflicts_with = "genesis")]
     key: Option<String>,
 }

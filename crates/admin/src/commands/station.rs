@@ -27,40 +27,25 @@ use strongroom_verify::receipts;
 /// The station tries again by itself, and its wall screen should soon say that the cluster is away.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// What can be done with stations.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Station {
-    /// Writes a station's settings, or adds to them; learns each bay when you plug a camera into it
-    ///
-    /// Example: strongroom station setup --unit U1 --bays 25
     Setup(setup::Setup),
-    /// Shows what would be taken from a card, as what and why; needs no cluster and changes nothing
-    ///
-    /// Example: strongroom station check /media/card
     Check {
-        /// The folder where the card is mounted
         #[arg(value_name = "DIR")]
         card: PathBuf,
-        /// The station's settings, for its own camera models (default: those of this machine, if any)
         #[arg(long, env = "STRONGROOM_STATION", value_name = "FILE")]
         config: Option<PathBuf>,
     },
-    /// Takes footage from bays and watched folders until stopped; needs an identity with the role `station`
     Run(Settings),
-    /// Mounts the cards in the bays for the station until stopped; needs root
     Mount(Settings),
-    /// Shows the bays of the station on this machine, as its wall screen does
     Status(Settings),
-    /// Lists the cluster's stations, the worst first
     List(Of),
-    /// Lists cameras that are issued and were not docked for three days
     Undocked(Of),
 }
 
 /// Which station.
 #[derive(Debug, Args)]
 pub(crate) struct Settings {
-    /// The station's settings
     #[arg(long, env = "STRONGROOM_STATION", default_value = USUAL_PATH, value_name = "FILE")]
     config: PathBuf,
 }
@@ -68,7 +53,6 @@ pub(crate) struct Settings {
 /// Which stations.
 #[derive(Debug, Args)]
 pub(crate) struct Of {
-    /// Only this unit (default: all units that you have access to)
     #[arg(long)]
     unit: Option<UnitId>,
 }

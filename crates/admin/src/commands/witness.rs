@@ -18,46 +18,29 @@ use strongroom_verify::witness::{Folder, read_policy};
 use tokio::net::TcpListener;
 use zeroize::Zeroizing;
 
-/// What the keeper of a witness can do.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Witness {
-    /// Generates the key of a new witness for one cluster
-    ///
-    /// Example: strongroom witness init /var/lib/witness --name jcy.example/w1 --policy policy.tlog-policy
     Init {
-        /// The witness's folder
         #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// The witness's name in cosignatures, in ASCII
         #[arg(long, value_name = "NAME")]
         name: KeyName,
-        /// The cluster's policy; compare its fingerprint with the agency's letter
         #[arg(long, value_name = "FILE")]
         policy: PathBuf,
     },
-    /// Cosigns each checkpoint that is consistent with the previous one, until stopped
-    ///
-    /// Example: strongroom witness run /var/lib/witness --listen 0.0.0.0:7380
     Run {
-        /// The witness's folder
         #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// IP address and port to listen on
         #[arg(long, value_name = "ADDRESS")]
         listen: SocketAddr,
     },
-    /// Shows the witness's key, its last cosignature and its refusals
     Show {
-        /// The witness's folder
         #[arg(value_name = "DIR")]
         folder: PathBuf,
     },
-    /// Accepts a new policy after the cluster's voters or keys have changed; keeps its cosigning history
     Trust {
-        /// The witness's folder
         #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// The cluster's policy; compare its fingerprint with the agency's letter
         #[arg(long, value_name = "FILE")]
         policy: PathBuf,
     },

@@ -14,215 +14,136 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, or_empty};
 use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis, argument, message::MessageError, msg};
 
-/// What can be done with activities.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Activity {
-    /// Opens an activity and attaches any items that a station has already uploaded for it
     Open(Box<Open>),
-    /// Adds a phase: `strongroom activity phase A-7 询问 --place 室内 --started 2026-03-01T09:40:00`
     Phase {
-        /// The activity
         activity: ActivityId,
-        /// The phase
         name: String,
-        /// Place
         #[arg(long, default_value = "", value_name = "TEXT")]
         place: String,
-        /// When it began
         #[arg(long, value_name = "TIME")]
         started: UnixMillis,
-        /// When it ended
         #[arg(long, value_name = "TIME")]
         ended: Option<UnixMillis>,
     },
-    /// Records when the activity, its matter or the working day ended; changing it later needs a reason
     End {
-        /// The activity
         activity: ActivityId,
-        /// Time (default: now)
         #[arg(long, value_name = "TIME")]
         at: Option<UnixMillis>,
-        /// What ended
         #[arg(long, default_value = "activity_ended", value_name = "WHAT", value_parser = PossibleValuesParser::new(
             [Moment::ActivityEnded, Moment::MatterEnded, Moment::WorkDayEnded].map(Moment::name)))]
         what: String,
-        /// Reason for changing the earlier entry
         #[arg(long, default_value = "", value_name = "TEXT")]
         reason: String,
     },
-    /// Records when the officers returned to their unit, and why export was delayed
     Return {
-        /// The activity
         activity: ActivityId,
-        /// Time (default: now)
         #[arg(long, value_name = "TIME")]
         at: Option<UnixMillis>,
-        /// Why export was delayed: a reason from the unit's profile, such as 异地执法 or `away`; it counts once the
-        /// unit's head confirms it
         #[arg(long, value_name = "REASON")]
         delay: Option<String>,
-        /// Reason for changing the earlier entry; on the first entry, the same as --delay
         #[arg(long, default_value = "", value_name = "TEXT")]
         reason: String,
     },
-    /// Confirms or rejects the reason for a late upload (role: unit-head)
-    ///
-    /// Example: strongroom activity confirm-delay A-7 --record 57
     ConfirmDelay {
-        /// The activity
         activity: ActivityId,
-        /// Record of the return that gave the reason, as shown by `activity show` and the notice
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// Reject the delay, for this reason
         #[arg(long, value_name = "TEXT")]
         refuse: Option<String>,
     },
-    /// Corrects a detail of an activity; the old and new values both stay visible
     Correct(Correct),
-    /// Attaches an item to an activity, or detaches it with a reason
     Attach {
-        /// The activity
         activity: ActivityId,
-        /// The item
         item: ItemId,
-        /// Phase, counted from 1
         #[arg(long, value_name = "NUMBER")]
         phase: Option<u32>,
-        /// Camera angle
         #[arg(long, default_value = "", value_name = "NAME")]
         angle: String,
-        /// Detach the item, for this reason
         #[arg(long, value_name = "TEXT")]
         detach: Option<String>,
     },
-    /// Keeps all items of an activity indefinitely, including later uploads, for one of the profile's long-term reasons
     Trigger {
-        /// The activity
         activity: ActivityId,
-        /// The reason's code in the profile
         code: String,
-        /// Basis for the decision
         #[arg(long, value_name = "TEXT")]
         basis: String,
     },
-    /// One activity with its items, gaps, deadlines and registers
     Show {
-        /// The activity
         activity: ActivityId,
     },
-    /// Activities, newest first
     List(List),
-    /// Lists your recordings of the last week that have no activity, grouped into visits
     Proposed,
-    /// Open gaps, or all gaps of one activity
     Gaps {
-        /// Only this activity, with its closed gaps too
         activity: Option<ActivityId>,
         #[command(flatten)]
         list: List,
     },
-    /// Lists overdue tasks by unit and person
     Overdue(List),
-    /// Lists a month's late and missing uploads, with the reason and who confirmed it
-    ///
-    /// Example: strongroom activity late --month 2026-12 --unit U1 --output csv
     Late {
-        /// Only items due in this month, such as 2026-12
         #[arg(long, default_value = "", value_name = "MONTH")]
         month: String,
-        /// Only this unit (default: your own)
         #[arg(long)]
         unit: Option<UnitId>,
-        /// Maximum number of rows
         #[arg(long, default_value_t = 1000, value_name = "COUNT")]
         limit: usize,
     },
-    /// Records an interruption: `strongroom activity interruption A-7 --from T --to T --cause battery_low
-    /// --voice-note ITEM@3.5`
     Interruption(Box<Interruption>),
-    /// Records a lawful exemption from recording
     Exempt(Box<Exempt>),
-    /// Files a written statement for an interruption or an exemption
     File {
-        /// The activity
         activity: ActivityId,
-        /// Number of the record in the register
         number: u64,
-        /// The statement, ingested like any original
         #[arg(long)]
         item: ItemId,
-        /// To whom it was reported
         #[arg(long, value_name = "NAME")]
         reported_to: String,
-        /// The number refers to an exemption
         #[arg(long)]
         exemption: bool,
     },
 }
 
-/// What an activity is opened with.
 #[derive(Debug, Args)]
 pub(crate) struct Open {
-    /// Its number
     activity: ActivityId,
-    /// Unit that the activity belongs to
     #[arg(long)]
     unit: UnitId,
-    /// Kind of activity, from the profile's list if it has one
     #[arg(long, value_name = "TEXT")]
     kind: String,
-    /// Officer's name and certificate number; give the recording officer first (repeatable)
     #[arg(long = "officer", required = true, value_parser = officer, value_name = "NAME:NUMBER")]
     officers: Vec<(String, String)>,
-    /// Place
     #[arg(long, value_name = "TEXT")]
     place: String,
-    /// When it began (default: now)
     #[arg(long, value_name = "TIME")]
     started: Option<UnixMillis>,
-    /// Matter
     #[arg(long, default_value = "", value_name = "TEXT")]
     matter: String,
-    /// The party concerned: a name, or 无特定相对人, 身份不明, 拒不提供
     #[arg(long, value_name = "TEXT")]
     party: String,
-    /// Name of its document
     #[arg(long, value_name = "TEXT")]
     document: Option<String>,
-    /// Start time stated in the document
     #[arg(long, value_name = "TIME", requires = "document")]
     document_start: Option<UnixMillis>,
-    /// End time stated in the document
     #[arg(long, value_name = "TIME", requires = "document")]
     document_end: Option<UnixMillis>,
-    /// Expected camera angle (repeatable)
     #[arg(long = "angle", value_name = "NAME")]
     angles: Vec<String>,
 }
 
-/// What is corrected.
 #[derive(Debug, Args)]
 pub(crate) struct Correct {
-    /// The activity
     activity: ActivityId,
-    /// Field to correct
     #[arg(long, value_name = "FIELD", value_parser = PossibleValuesParser::new(
         ["kind", "place", "matter", "party", "started_at", "document", "officers"]))]
     field: String,
-    /// Corrected value: a text, or a time for `started_at`
     #[arg(long, default_value = "", value_name = "TEXT")]
     value: String,
-    /// For `document`: the start time that it states
     #[arg(long, value_name = "TIME")]
     document_start: Option<UnixMillis>,
-    /// For `document`: the end time that it states
     #[arg(long, value_name = "TIME")]
     document_end: Option<UnixMillis>,
-    /// For `officers`: one officer (repeatable)
     #[arg(long = "officer", value_parser = officer, value_name = "NAME:NUMBER")]
     officers: Vec<(String, String)>,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }
@@ -230,13 +151,10 @@ pub(crate) struct Correct {
 /// Which activities to list.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// Only this unit (default: your own)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Only activities of this officer, or opened by this principal
     #[arg(long, default_value = "", value_name = "NAME")]
     person: String,
-    /// Maximum number of activities
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
 }
@@ -244,30 +162,21 @@ pub(crate) struct List {
 /// An interruption.
 #[derive(Debug, Args)]
 pub(crate) struct Interruption {
-    /// The activity
     activity: ActivityId,
-    /// When recording stopped
     #[arg(long, value_name = "TIME")]
     from: UnixMillis,
-    /// When it resumed, or the activity ended
     #[arg(long, value_name = "TIME")]
     to: UnixMillis,
-    /// Cause from the unit's profile, such as `battery_low`; an invalid one prints the valid choices
     #[arg(long, value_name = "CAUSE")]
     cause: String,
-    /// Explanation in free text
     #[arg(long, default_value = "", value_name = "TEXT")]
     text: String,
-    /// Position in the resumed recording where the officer explains the interruption
     #[arg(long, value_parser = voice_note, value_name = "ITEM@SECONDS")]
     voice_note: Option<(ItemId, u64)>,
-    /// The written statement, ingested like any original
     #[arg(long, value_name = "ITEM")]
     statement: Option<ItemId>,
-    /// To whom it was reported
     #[arg(long, default_value = "", value_name = "NAME")]
     reported_to: String,
-    /// Custodian who keeps the report
     #[arg(long, value_name = "NAME")]
     kept_by: Option<PrincipalId>,
 }
@@ -275,31 +184,22 @@ pub(crate) struct Interruption {
 /// An exemption.
 #[derive(Debug, Args)]
 pub(crate) struct Exempt {
-    /// The activity
     activity: ActivityId,
-    /// Reason from the unit's profile, such as `force_majeure`; an invalid one prints the valid choices
     #[arg(long, value_name = "REASON")]
     cause: String,
-    /// Explanation in free text
     #[arg(long, value_name = "TEXT")]
     text: String,
-    /// Legal basis, if the regulation requires one
     #[arg(long, default_value = "", value_name = "TEXT")]
     legal_basis: String,
-    /// Who consented, if the regulation requires consent
     #[arg(long, default_value = "", value_name = "NAME")]
     consented_by: String,
-    /// Office of the person who consented
     #[arg(long, default_value = ConsentOffice::CaseUnit.name(), value_name = "OFFICE",
         value_parser = PossibleValuesParser::new(ConsentOffice::ALL.map(ConsentOffice::name)))]
     office: String,
-    /// When consent was given (default: now)
     #[arg(long, value_name = "TIME")]
     consented: Option<UnixMillis>,
-    /// The work record, ingested like any original
     #[arg(long, value_name = "ITEM")]
     work_record: Option<ItemId>,
-    /// To whom it was reported
     #[arg(long, default_value = "", value_name = "NAME")]
     reported_to: String,
 }

@@ -21,156 +21,96 @@ use strongroom_types::{ActivityId, CaseId, ItemId, UnitId, UnixMillis, limits};
 use crate::import::Import;
 use crate::items::Items;
 
-/// What can be done with cases.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Case {
-    /// Opens a case; its items are kept indefinitely until the case file is archived
-    ///
-    /// Example: strongroom case open 城罚〔2026〕1号 --unit U1 --title 占道经营
     Open {
-        /// Its number
         case: CaseId,
-        /// Unit that handles it
         #[arg(long)]
         unit: UnitId,
-        /// Title of the case
         #[arg(long, value_name = "TEXT")]
         title: String,
     },
-    /// Opens the cases of a spreadsheet
     Import(Import),
-    /// Binds items to a case; items already bound are skipped
     Bind {
-        /// The case's number
         case: CaseId,
         #[command(flatten)]
         items: Items,
-        /// Also bind every item of this activity
         #[arg(long)]
         activity: Option<ActivityId>,
     },
-    /// Records the outcome of a case; its items are still kept until the case file is archived
     Close {
-        /// The case's number
         case: CaseId,
-        /// Outcome of the case
         #[arg(long, value_enum)]
         outcome: Outcome,
-        /// Reason, or the decision that it is based on
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Archives a case file for a retention term, which also applies to its items
-    ///
-    /// Example: strongroom case archive 城罚〔2026〕1号 --date 2026-03-01T00:00:00 --term-months 360
     Archive {
-        /// The case's number
         case: CaseId,
-        /// Date of archiving
         #[arg(long, value_name = "TIME")]
         date: UnixMillis,
-        /// Term in calendar months
         #[arg(long, value_name = "MONTHS", conflicts_with = "permanent")]
         term_months: Option<u32>,
-        /// 永久
         #[arg(long)]
         permanent: bool,
     },
-    /// Reopens a closed or archived case
     Reopen {
-        /// The case's number
         case: CaseId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Corrects a case number; the case keeps its items, terms and holds
-    ///
-    /// Example: strongroom case renumber 城罚〔2026〕15号 城罚〔2026〕51号 --reason 笔误
     Renumber {
-        /// The wrong number
         case: CaseId,
-        /// The correct number
         number: CaseId,
-        /// Why it was wrong
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Offers a case to another unit; it stays with the current unit until the offer is accepted
-    ///
-    /// Example: strongroom case transfer 城罚〔2026〕1号 --to U2 --reason 管辖变更 --document 移字〔2026〕3号
     Transfer {
-        /// The case's number
         case: CaseId,
-        /// Receiving unit
         #[arg(long)]
         to: UnitId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Number of the letter
         #[arg(long, value_name = "TEXT", default_value = "")]
         document: String,
     },
-    /// Accepts a case transfer; the case then belongs to the receiving unit
-    ///
-    /// Example: strongroom --as unit-head case accept 城罚〔2026〕1号 --record 57
     Accept {
-        /// The case's number
         case: CaseId,
-        /// Record of the offer, as shown by `case transfers`
         #[arg(long, value_name = "SEQ")]
         record: u64,
     },
-    /// Declines a case transfer, or withdraws the offer
     Decline {
-        /// The case's number
         case: CaseId,
-        /// Record of the offer
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Shows a case's transfer receipts for both sides; without a case number, lists all pending offers
     Transfers {
-        /// The case's number
         case: Option<CaseId>,
     },
-    /// One case
     Show {
-        /// Its number
         case: CaseId,
     },
-    /// Items of a case
     Items {
-        /// The case's number
         case: CaseId,
     },
-    /// Cases by number
     List,
 }
 
 /// How a case ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Outcome {
-    /// 不予立案
     #[value(alias = "不予立案")]
     NotFiled,
-    /// 撤案
     #[value(alias = "撤案")]
     Withdrawn,
-    /// 不予处罚
     #[value(alias = "不予处罚")]
     NotPunished,
-    /// 移送
     #[value(alias = "移送")]
     Transferred,
-    /// 结案
     #[value(alias = "结案")]
     Concluded,
-    /// 误立: opened by mistake, and nothing is bound to it
     #[value(alias = "误立")]
     Mistaken,
 }

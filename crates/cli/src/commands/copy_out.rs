@@ -13,15 +13,11 @@ use strongroom_types::{Reason, msg};
 
 use crate::copied::{Bars, ITEMS, item_json};
 
-/// What to copy out. Run again after it broke off, it goes on and spends no second use.
 #[derive(Debug, Args)]
 pub(crate) struct CopyOut {
-    /// Such as REQ-1
     request: RequestId,
-    /// Folder to write to
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
-    /// Register field to fill in when handing out the copy (repeatable)
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
 }

@@ -18,108 +18,66 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
 use strongroom_types::{CaseId, CorrectionId, ItemId, Joint, Message, UnixMillis, msg};
 
-/// What can be done with corrections.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Correction {
-    /// Proposes a correction (role: legal or head)
     #[command(subcommand)]
     Propose(Propose),
-    /// Approves a correction that the other office proposed; it takes effect seven days later
     Approve {
-        /// Such as COR-1
         correction: CorrectionId,
     },
-    /// Withdraws a correction that is not yet in force
     Withdraw {
-        /// Such as COR-1
         correction: CorrectionId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// One correction
     Show {
-        /// Such as COR-1
         correction: CorrectionId,
     },
-    /// Corrections, newest first
     List,
 }
 
-/// What is mistaken.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Propose {
-    /// Corrects an item's retention extension
-    ///
-    /// Example: strongroom correction propose extension ITEM --record 41 --reason 录入错误
     Extension {
-        /// The item
         item: ItemId,
-        /// Record that set it, as shown by `item explain`
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Corrects an item's long-term retention trigger
     Trigger {
-        /// The item
         item: ItemId,
-        /// Record that set it, as shown by `item explain`
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Corrects the binding of an item to a case
     Binding {
-        /// The case's number
         case: CaseId,
-        /// The item
         item: ItemId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Corrects the archive date and retention term of a case file
     Archive {
-        /// The case's number
         case: CaseId,
-        /// Record that archived it, as shown by `case show`
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// The correct date
         #[arg(long, value_name = "TIME")]
         date: UnixMillis,
-        /// The correct term in calendar months
         #[arg(long, value_name = "MONTHS", conflicts_with = "permanent", required_unless_present = "permanent")]
         term_months: Option<u32>,
-        /// 永久
         #[arg(long)]
         permanent: bool,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Corrects compliance clock outages that were recorded wrongly, or missed, because wall clocks were wrong
-    ///
-    /// Accepted only if the corrected outages account for the current wall clocks. Compliance time does not change, so
-    /// nothing expires.
-    ///
-    /// Example: strongroom correction propose outages 41=0s --reason 断电后墙上时钟快十年 --dry-run
     Outages {
-        /// Record of an outage, as shown by `cluster clock`, and its correct duration, such as 41=0s or 41=3d4h
         #[arg(value_name = "RECORD=LENGTH", value_parser = parse::outage, required_unless_present = "unrecorded")]
         outages: Vec<(u64, i64)>,
-        /// Adjustment for outage time that no record covers: more, such as 3d, or less, such as -3d
         #[arg(long, value_name = "LENGTH", value_parser = units::length, allow_hyphen_values = true)]
         unrecorded: Option<i64>,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Only show the effect; change nothing
         #[arg(long)]
         dry_run: bool,
     },

@@ -25,81 +25,53 @@ use strongroom_verify::receipts;
 
 use crate::station::StationFolder;
 
-/// What can be made of an original.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Derive {
-    /// Cuts a clip without re-encoding; it starts at the last key frame before the start position
-    ///
-    /// Example: strongroom derive clip out/MOV0001.MP4 --request REQ-1 --start 1:30 --end 2:10 --to made
     Clip {
         #[command(flatten)]
         source: CopiedOut,
-        /// Start position in the recording, such as 1:30
         #[arg(long, value_name = "TIME")]
         start: Offset,
-        /// End position in the recording
         #[arg(long, value_name = "TIME")]
         end: Offset,
     },
-    /// Transcodes footage, such as H.265 or AVI, to a copy that browsers can play (H.264)
     Playable(CopiedOut),
-    /// Makes a copy with black boxes and muted sound, and with nothing else of the original
-    ///
-    /// Example: strongroom derive masked out/MOV0001.MP4 --request REQ-1 --box "0:01@10,10,20,30 0:05@40,10,20,30" --mute 0:02-0:04 --to made
     Masked {
         #[command(flatten)]
         source: CopiedOut,
-        /// Key frames of a box, each POSITION@LEFT,TOP,WIDTH,HEIGHT in percent of the picture (repeatable)
         #[arg(long = "box", value_name = "TEXT", required_unless_present = "muted")]
         boxes: Vec<MovingBox>,
-        /// Stretch to mute, such as 0:02-0:04 (repeatable)
         #[arg(long = "mute", value_name = "TEXT")]
         muted: Vec<Stretch>,
-        /// Start position in the recording, such as 1:30
         #[arg(long, value_name = "TIME")]
         start: Option<Offset>,
-        /// End position in the recording
         #[arg(long, value_name = "TIME")]
         end: Option<Offset>,
-        /// Which picture track to take, from 1; by default the first that plays
         #[arg(long, value_name = "NUMBER")]
         picture: Option<usize>,
-        /// Which sound track to take, from 1; by default the first that plays
         #[arg(long, value_name = "NUMBER")]
         sound: Option<usize>,
     },
-    /// Extracts still images, each captioned with its time and its original
     Stills {
         #[command(flatten)]
         source: CopiedOut,
-        /// Position in the recording, such as 1:30.5 (repeatable)
         #[arg(long, value_name = "TIME", required = true)]
         at: Vec<Offset>,
-        /// Which picture track to take, from 1; by default the first that plays
         #[arg(long, value_name = "NUMBER")]
         picture: Option<usize>,
     },
-    /// Has the speech recogniser write a transcript, which is marked as machine-made
     Transcript {
         #[command(flatten)]
         source: CopiedOut,
-        /// Which sound track to take, from 1; by default the first that plays
         #[arg(long, value_name = "NUMBER")]
         sound: Option<usize>,
     },
-    /// Imports a file made with another tool, such as a masked copy or a transcript
-    ///
-    /// Example: strongroom derive import masked.mp4 --from 5f0c… --request REQ-1 --method masked --tool "Kdenlive 24.08"
     Import {
-        /// The derived file
         file: PathBuf,
-        /// The original that it was derived from
         #[arg(long, value_name = "ITEM")]
         from: ItemId,
-        /// How it was made
         #[arg(long, value_name = "KIND", value_parser = Method::ALL.map(Method::name))]
         method: String,
-        /// The program and its version, or the person who made it by hand
         #[arg(long, value_name = "TEXT")]
         tool: String,
         #[command(flatten)]
@@ -109,9 +81,7 @@ pub(crate) enum Derive {
 
 #[derive(Debug, Args)]
 pub(crate) struct CopiedOut {
-    /// The original, as it was copied out
     file: PathBuf,
-    /// Folder to write to
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
     #[command(flatten)]
@@ -120,7 +90,6 @@ pub(crate) struct CopiedOut {
 
 #[derive(Debug, Args)]
 pub(crate) struct Grant {
-    /// The request under which the original was handed out, to you or by you
     #[arg(long)]
     request: RequestId,
     #[command(flatten)]

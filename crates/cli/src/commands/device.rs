@@ -15,230 +15,149 @@ use strongroom_types::{DeviceId, PrincipalId, UnitId, UnixMillis};
 
 use crate::import::Import;
 
-/// What can be done with devices.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Device {
-    /// Registers a device
     Add {
-        /// Register number
         device: DeviceId,
-        /// Unit that holds it
         #[arg(long)]
         unit: UnitId,
-        /// Kind
         #[arg(long = "type", value_name = "KIND",
             value_parser = PossibleValuesParser::new(DeviceType::ALL.map(DeviceType::name)))]
         kind: String,
-        /// Brand and model
         #[arg(long, default_value = "", value_name = "TEXT")]
         model: String,
-        /// Asset number
         #[arg(long, default_value = "", value_name = "TEXT")]
         asset: String,
-        /// Accessories
         #[arg(long, default_value = "", value_name = "TEXT")]
         accessories: String,
-        /// The device's own custodian, if it has one besides the unit's
         #[arg(long, value_name = "NAME")]
         custodian: Option<PrincipalId>,
     },
-    /// Registers the devices of a spreadsheet
     Import(Import),
-    /// All devices
     List,
-    /// Compares each unit's equipment with what its regulation requires
     Equipment {
-        /// Only this unit (default: all units that you have access to)
         #[arg(long)]
         unit: Option<UnitId>,
     },
-    /// One device and where it is
     Show {
-        /// The device
         device: DeviceId,
     },
-    /// Issues a device to a person, who then accepts it: `strongroom device issue D1 --to zhang`
     Issue {
-        /// The device
         device: DeviceId,
-        /// Who is to receive it
         #[arg(long, value_name = "NAME")]
         to: PrincipalId,
         #[command(flatten)]
         along: Along,
     },
-    /// Hands a device over to another person, who accepts it
     HandOver {
-        /// The device
         device: DeviceId,
-        /// Who is to receive it
         #[arg(long, value_name = "NAME")]
         to: PrincipalId,
-        /// Number of recordings on it that are not yet ingested
         #[arg(long, value_name = "COUNT")]
         un_ingested: u64,
         #[command(flatten)]
         along: Along,
     },
-    /// Returns a device to the store, where a custodian accepts it
     Return {
-        /// The device
         device: DeviceId,
-        /// Number of recordings on it that are not yet ingested
         #[arg(long, value_name = "COUNT")]
         un_ingested: u64,
         #[command(flatten)]
         along: Along,
     },
-    /// Accepts a device that was issued, handed over or returned
     Accept {
-        /// The device
         device: DeviceId,
     },
-    /// Declines a device, or withdraws your own offer of it
     Decline {
-        /// The device
         device: DeviceId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Reports a device lost 挂失
     ReportLoss {
-        /// The device
         device: DeviceId,
-        /// When it was noticed (default: now)
         #[arg(long, value_name = "TIME")]
         noticed: Option<UnixMillis>,
-        /// How it was lost
         #[arg(long, value_name = "TEXT")]
         circumstances: String,
     },
-    /// Reports a fault
     ReportFault {
-        /// The device
         device: DeviceId,
-        /// When it was found (default: now)
         #[arg(long, value_name = "TIME")]
         found: Option<UnixMillis>,
-        /// Description of the fault
         #[arg(long, value_name = "TEXT")]
         fault: String,
-        /// To whom it was reported
         #[arg(long, value_name = "NAME")]
         reported_to: String,
     },
-    /// Confirms the open fault (role: unit-head)
     ConfirmFault {
-        /// The device
         device: DeviceId,
     },
-    /// Sends a device for repair; you must state how many recordings are still on it
     Repair {
-        /// The device
         device: DeviceId,
-        /// Who repairs it
         #[arg(long, value_name = "TEXT")]
         repairer: String,
-        /// Number of recordings on it that are not yet ingested
         #[arg(long, value_name = "COUNT")]
         un_ingested: Option<u64>,
-        /// Why any remaining recordings are not ingested first
         #[arg(long, default_value = "", value_name = "TEXT")]
         explanation: String,
     },
-    /// Returns a repaired or found device to the store
     Restore {
-        /// The device
         device: DeviceId,
-        /// What was repaired, or how the device was found
         #[arg(long, value_name = "TEXT")]
         note: String,
     },
-    /// Records a docking check: `strongroom device dock-check D1 --offset-ms=-1500 --un-ingested 0`
     DockCheck {
-        /// The device
         device: DeviceId,
-        /// The device's clock minus the reference, in milliseconds; omit it if the clock was not read
         #[arg(long, allow_hyphen_values = true, value_name = "MS")]
         offset_ms: Option<i64>,
-        /// Reference clock for the offset
         #[arg(long, default_value = "station", value_name = "TEXT")]
         against: String,
-        /// Battery level in percent
         #[arg(long, value_name = "PERCENT")]
         battery: Option<u32>,
-        /// Free space on the device in bytes
         #[arg(long, value_name = "BYTES")]
         free_bytes: Option<u64>,
-        /// Number of recordings on it that are not yet ingested
         #[arg(long, value_name = "COUNT")]
         un_ingested: u64,
-        /// Whether the picture shows the time: true or false; omit it if nobody checked
         #[arg(long, value_name = "BOOL")]
         shows_time: Option<bool>,
     },
-    /// Replaces the numbers by which stations know a device
-    ///
-    /// Example: strongroom device numbers D1 A123456
     Numbers {
-        /// The device
         device: DeviceId,
-        /// The number in the names of its files, its serial number or its card's label
         #[arg(value_name = "NUMBER", required_unless_present = "none")]
         numbers: Vec<String>,
-        /// Remove all of its numbers
         #[arg(long, conflicts_with = "numbers")]
         none: bool,
     },
-    /// Appends a correction to a register entry; the entry itself is unchanged
     Correct {
-        /// The device
         device: DeviceId,
-        /// Number of the entry
         entry: u64,
-        /// Field of the entry to correct
         #[arg(long, value_name = "NAME")]
         field: String,
-        /// Corrected value
         #[arg(long, value_name = "TEXT")]
         value: String,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// The register of a device: `strongroom device ledger D1 --output csv > D1.csv`
     Ledger {
-        /// The device
         device: DeviceId,
-        /// Maximum number of rows
         #[arg(long, default_value_t = 1000, value_name = "COUNT")]
         limit: usize,
     },
-    /// Lists devices that were not collected today and are still with people
     NotCollected {
-        /// Only this unit (default: your own)
         #[arg(long)]
         unit: Option<UnitId>,
     },
-    /// Issues the clearance 离岗清退证明 for a person who is leaving; refused while they hold a device or owe
-    /// recordings
     Clearance {
-        /// Who leaves
         person: PrincipalId,
-        /// Only show what they hold or owe
         #[arg(long)]
         check: bool,
     },
 }
 
-/// What goes along with a device.
 #[derive(Debug, Args)]
 pub(crate) struct Along {
-    /// Accessories that go with it
     #[arg(long, default_value = "", value_name = "TEXT")]
     accessories: String,
-    /// What was recorded with it
     #[arg(long, default_value = "", value_name = "TEXT")]
     content: String,
 }

@@ -25,112 +25,55 @@ use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, UnitId, Uni
 
 use crate::items;
 
-/// What can be done with batches.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Disposal {
-    /// Proposes a disposal batch; --dry-run only shows the result for each item
-    ///
-    /// More than 1,000 items become a series of batches, which is approved, executed and signed as one.
-    ///
-    /// Example: strongroom disposal propose --due --unit U1 --month 2026-03 --basis "到期鉴定"
     Propose(Propose),
-    /// Approves a batch, 7 days or more after its proposal: the legal office first, then the head
-    ///
-    /// Example: strongroom --as head disposal approve DSP-1
     Approve {
-        /// Such as DSP-1
         batch: BatchId,
     },
-    /// Withdraws a batch before it is executed
-    ///
-    /// Example: strongroom disposal withdraw DSP-1 --reason "异议"
     Withdraw {
-        /// Such as DSP-1
         batch: BatchId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Executes an approved batch; this cannot be undone
-    ///
-    /// Example: strongroom --as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head
     Execute {
-        /// Such as DSP-1
         batch: BatchId,
-        /// Supervisor 监销人; give two
         #[arg(long = "supervisor", required = true, value_name = "NAME")]
         supervisors: Vec<PrincipalId>,
     },
-    /// Signs, as a supervisor, that a batch has been erased; the second signature closes it
-    ///
-    /// Example: strongroom --as inspector disposal sign DSP-1
     Sign {
-        /// Such as DSP-1
         batch: BatchId,
     },
-    /// Shows a batch, its items and the progress of each disk and replica
-    ///
-    /// Example: strongroom disposal show DSP-1
     Show {
-        /// Such as DSP-1
         batch: BatchId,
     },
-    /// Writes the list of all items of a series, and checks it against the digest that its approvers sign
-    ///
-    /// Example: strongroom disposal items DSP-1 --to DSP-1.txt
     Items {
-        /// Such as DSP-1
         batch: BatchId,
-        /// File to write
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Batches, newest first
-    ///
-    /// Example: strongroom disposal list --open
     List {
-        /// Only those that are neither closed nor withdrawn
         #[arg(long)]
         open: bool,
-        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
-    /// Writes the certificate of a closed batch, which `strongroom verify` checks offline
-    ///
-    /// Example: strongroom disposal certificate DSP-1 --to DSP-1.certificate
     Certificate {
-        /// Such as DSP-1
         batch: BatchId,
-        /// File to write (default: the batch's name plus .certificate); for a series, a folder
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Declares a disk or replica lost, so that disposals can close; needs two people
-    ///
-    /// Example: strongroom disposal close-lost --disk 9a1b… --reason "burnt with the machine room"
     CloseLost(CloseLost),
-    /// Replaces a supervisor who has not signed, or the executor of a removal; legal and the head must both sign
-    ///
-    /// Example: strongroom disposal replace DSP-2 --person inspector --successor approver --reason 已调离
     Replace {
-        /// The batch or the removal, such as DSP-2 or RMV-1
         matter: String,
-        /// The person whom it waits for
         #[arg(long, value_name = "NAME")]
         person: strongroom_types::PrincipalId,
-        /// Who takes their place
         #[arg(long, value_name = "NAME")]
         successor: strongroom_types::PrincipalId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Ends the freeze after a restore, once later holds, cases and revocations are entered again; legal and the head must both sign
-    ///
-    /// Example: strongroom disposal resume --reason 已与纸质台账核对
     Resume {
-        /// What you compared the cluster with
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -139,32 +82,23 @@ pub(crate) enum Disposal {
 /// A proposal.
 #[derive(Debug, Args)]
 pub(crate) struct Propose {
-    /// Item, or ITEM=BASIS to give it its own basis (repeatable). With --dry-run, the default is all items that are due
     #[arg(long = "item", required_unless_present_any = ["items_from", "dry_run", "due"], value_parser = item_with_basis,
         value_name = "ITEM[=BASIS]")]
     items: Vec<(ItemId, String)>,
-    /// File with one ITEM or ITEM=BASIS per line; `-` reads standard input
     #[arg(long, value_name = "FILE")]
     items_from: Option<PathBuf>,
-    /// Every item that is due and that nothing keeps
     #[arg(long, conflicts_with_all = ["items", "items_from"])]
     due: bool,
-    /// With --due, only items of this unit
     #[arg(long, requires = "due", value_name = "UNIT")]
     unit: Option<UnitId>,
-    /// With --due, only items that were sealed in this month, such as 2026-03
     #[arg(long, requires = "due", value_parser = parse::month, value_name = "MONTH")]
     month: Option<(UnixMillis, UnixMillis)>,
-    /// Add the items to your series, before its first approval
     #[arg(long, value_name = "SERIES")]
     add_to: Option<BatchId>,
-    /// Basis for the disposal
     #[arg(long, required_unless_present_any = ["dry_run", "add_to"], value_name = "TEXT")]
     basis: Option<String>,
-    /// Only show how the rules apply to each item
     #[arg(long)]
     dry_run: bool,
-    /// Maximum number of due items
     #[arg(long, default_value_t = 1000, value_name = "COUNT")]
     limit: usize,
 }
@@ -249,16 +183,12 @@ impl Propose {
     }
 }
 
-/// What is lost.
 #[derive(Debug, Args)]
 pub(crate) struct CloseLost {
-    /// Disk
     #[arg(long, value_name = "DISK", required_unless_present = "replica", conflicts_with = "replica")]
     disk: Option<DiskId>,
-    /// Node whose metadata replica is lost, such as n3
     #[arg(long, value_name = "NODE")]
     replica: Option<NodeId>,
-    /// Why it is permanently lost
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }

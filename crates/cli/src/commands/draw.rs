@@ -25,48 +25,24 @@ use crate::conditions::{Conditions, WireConditions};
 /// How the name of a proof ends.
 const PROOF: &str = "draw";
 
-/// What can be done with draws.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Draw {
-    /// Records a draw 抽样: what is inspected, how much of it, and by whom. The voters generate the seed afterwards, so
-    /// you cannot predict the sample. --dry-run only counts the items to sample from
-    ///
-    /// Example: strongroom draw record --unit U1 --from 2026-10-01T00:00:00 --to 2026-11-01T00:00:00 --ratio 10
     Record(Box<Record>),
-    /// Shows a draw: its state, who it is waiting for, and the selected items 抽中的资料
-    ///
-    /// Example: strongroom draw show DRAW-1
     Show {
-        /// Such as DRAW-1
         draw: DrawId,
     },
-    /// Lists draws, newest first, including repeated and void ones
-    ///
-    /// Example: strongroom draw list
     List {
-        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
-    /// Writes the proof of a completed draw, from which anybody can recompute it offline
-    ///
-    /// Example: strongroom draw export DRAW-1 --to DRAW-1.draw
     Export {
-        /// Such as DRAW-1
         draw: DrawId,
-        /// File to write (default: the draw's name plus .draw)
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Recomputes a draw 复算 from the records alone and compares the result: offline from a proof file, or with the
-    /// cluster's proof
-    ///
-    /// Example: strongroom draw verify DRAW-1.draw --policy policy.tlog-policy
     Verify {
-        /// A proof file, or a draw in the cluster such as DRAW-1
         #[arg(value_name = "FILE|DRAW")]
         what: Verified,
-        /// Verification policy from a source other than the proof (default: the context's)
         #[arg(long, value_name = "FILE")]
         policy: Option<PathBuf>,
     },
@@ -92,19 +68,14 @@ impl FromStr for Verified {
 /// A draw to record.
 #[derive(Debug, Args)]
 pub(crate) struct Record {
-    /// Start of the period: items recorded or sealed at or after this time
     #[arg(long, value_name = "TIME")]
     from: UnixMillis,
-    /// End of the period: items recorded or sealed before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: UnixMillis,
-    /// Sample size in percent 比例, rounded up; only if the profile does not set it
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u32).range(1..=100))]
     ratio: Option<u32>,
-    /// Reason; required when repeating an earlier draw
     #[arg(long, default_value = "", value_name = "TEXT")]
     reason: String,
-    /// Only count the items to sample from
     #[arg(long)]
     dry_run: bool,
     #[command(flatten, next_help_heading = "Filters (all must match; without a unit, the whole agency)")]

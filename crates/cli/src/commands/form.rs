@@ -18,18 +18,12 @@ use strongroom_types::{CaseId, UnitId, UnixMillis, msg};
 use crate::scans;
 use crate::station::StationFolder;
 
-/// What is done with forms.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Form {
-    /// Lists the forms, and what each is filled from
     List,
-    /// Fills a form from the records and writes it as PDF, CSV and JSON; refused while a field is empty
     Fill(Fill),
-    /// Stores the scan of a signed form as an item
     Attach(Attach),
-    /// Writes the templates into a folder, where the agency can change them
     Templates {
-        /// Folder to write to
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
@@ -37,14 +31,10 @@ pub(crate) enum Form {
 
 #[derive(Debug, Args)]
 struct Which {
-    /// Name of the form, or a part of its title
     kind: String,
-    /// Subject of the form: a request, case, unit, device, activity, inspection, batch or hold
     subject: String,
-    /// For a register: only this month, such as 2026-12
     #[arg(long, value_parser = parse::month)]
     month: Option<(UnixMillis, UnixMillis)>,
-    /// For a hold: the unit that issues the form
     #[arg(long)]
     unit: Option<UnitId>,
 }
@@ -53,19 +43,14 @@ struct Which {
 pub(crate) struct Fill {
     #[command(flatten)]
     which: Which,
-    /// Value for a field that the records leave empty; NAME.2 sets row 2 only (repeatable)
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
-    /// Allow empty fields, and mark every page as a draft
     #[arg(long)]
     draft: bool,
-    /// Folder to write to
     #[arg(long, value_name = "DIR", default_value = ".")]
     to: PathBuf,
-    /// Write only CSV and JSON, which need no Typst
     #[arg(long)]
     no_pdf: bool,
-    /// Folder with the agency's own templates and fonts
     #[arg(long, value_name = "DIR", env = "STRONGROOM_TEMPLATES")]
     templates: Option<PathBuf>,
 }
@@ -74,10 +59,8 @@ pub(crate) struct Fill {
 pub(crate) struct Attach {
     #[command(flatten)]
     which: Which,
-    /// The scan or photo
     #[arg(value_name = "FILE")]
     scan: PathBuf,
-    /// Bind it to this case, so that it is kept as long as the case file
     #[arg(long)]
     case: Option<CaseId>,
     #[command(flatten)]

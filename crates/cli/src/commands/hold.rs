@@ -13,31 +13,18 @@ use strongroom_types::{CaseId, HoldId, UnixMillis, limits, msg};
 use crate::conditions::{Conditions, WireConditions};
 use crate::items::Items;
 
-/// What can be done with holds.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Hold {
-    /// Places a hold, or widens an existing one; it is in force when the command returns
-    ///
-    /// Example: strongroom hold place 李某复议 --authority 市司法局 --document 复议函3号 --reason 行政复议 --case 城罚〔2026〕1号
     Place(Box<Place>),
-    /// Signs the release of a hold; legal and the head must both sign
-    ///
-    /// Example: strongroom --as head hold release 李某复议 --reason 复议已结
     Release {
-        /// Name of the hold
         hold: HoldId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// One hold
     Show {
-        /// Name of the hold
         hold: HoldId,
     },
-    /// Holds by name
     List {
-        /// Include released holds
         #[arg(long)]
         all: bool,
     },
@@ -46,41 +33,31 @@ pub(crate) enum Hold {
 /// A hold to place.
 #[derive(Debug, Args)]
 pub(crate) struct Place {
-    /// Name of the hold
     hold: HoldId,
-    /// Authority that requests the hold
     #[arg(long, value_name = "TEXT")]
     authority: String,
-    /// Number of the authority's letter
     #[arg(long, default_value = "", value_name = "TEXT")]
     document: String,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
     #[command(flatten)]
     covers: Covers,
-    /// Only count what the hold would cover
     #[arg(long)]
     dry_run: bool,
 }
 
-/// What a hold covers.
 #[derive(Debug, Args)]
 pub(crate) struct Covers {
     #[command(flatten)]
     items: Items,
-    /// Only these items, and not the others of their activities
     #[arg(long)]
     only_this: bool,
-    /// Case, including every item ever bound to it (repeatable)
     #[arg(long = "case", value_name = "CASE")]
     cases: Vec<CaseId>,
     #[command(flatten, next_help_heading = "Filters (items that match all of them, now or later)")]
     conditions: Conditions,
-    /// Items recorded or sealed at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Items recorded or sealed before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
 }

@@ -16,36 +16,21 @@ use strongroom_terminal::{
 };
 use strongroom_types::{ItemDigest, msg};
 
-/// What can be done with holders.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Holder {
-    /// Lists the stations and consoles that keep copies
     List,
-    /// Lists the copies of a holder, with their standing and their orders
-    ///
-    /// Example: strongroom holder copies station-1/1 --ordered
     Copies {
-        /// The holder, as `holder list` names it
         #[arg(value_name = "PLACE")]
         holder: String,
-        /// Only copies that have an order or wait for an office
         #[arg(long)]
         ordered: bool,
     },
-    /// Lets a station send copies that it withholds as suspected state secrets; needs the secrecy office
     Release(Copies),
-    /// Has a station check copies against the cluster, and send what the cluster lacks
     Resend(Copies),
-    /// Has a holder erase copies, even the only ones; the custodian and the secrecy office must both sign
     Erase(Copies),
-    /// Gives up a holder that will not report again, so that nothing waits for it; needs two people
-    ///
-    /// Example: strongroom --as legal holder close station-1/1 --reason 硬盘已消磁
     Close {
-        /// The holder, as `holder list` names it
         #[arg(value_name = "PLACE")]
         holder: String,
-        /// What became of its disk
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -54,13 +39,10 @@ pub(crate) enum Holder {
 /// Which copies, and why.
 #[derive(Debug, Args)]
 pub(crate) struct Copies {
-    /// The holder, as `holder list` names it
     #[arg(value_name = "PLACE")]
     holder: String,
-    /// The BLAKE3 of a copy, as `holder copies` shows it (repeatable)
     #[arg(long = "copy", required = true, value_name = "DIGEST")]
     copies: Vec<ItemDigest>,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }

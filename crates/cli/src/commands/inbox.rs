@@ -10,7 +10,6 @@ use strongroom_types::{PrincipalId, msg};
 
 #[derive(Debug, Args)]
 pub(crate) struct Inbox {
-    /// List tasks that you started and that are waiting for others
     #[arg(long)]
     waiting: bool,
     #[command(subcommand)]
@@ -19,21 +18,14 @@ pub(crate) struct Inbox {
 
 #[derive(Debug, Subcommand)]
 enum Note {
-    /// Asks a colleague for help, by a note in their inbox
     Ask {
-        /// The colleague
         person: PrincipalId,
-        /// Message text
         #[arg(long)]
         text: String,
     },
-    /// Removes a colleague's note from your inbox, optionally with a reply
     Close {
-        /// The colleague
         person: PrincipalId,
-        /// The record of the note
         record: u64,
-        /// Message text
         #[arg(long)]
         text: Option<String>,
     },

@@ -15,55 +15,30 @@ use strongroom_types::{ItemId, Message, PrincipalId, UnixMillis, msg};
 
 use crate::items::Items;
 
-/// What can be done with targeted inspections.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Inspection {
-    /// Records a targeted inspection 定向检查 of items that a complaint names; they are marked as chosen, not sampled
-    ///
-    /// Example: strongroom inspection target --item 5f0c… --complaint 12345热线-0077 --reason 投诉执法态度
     Target {
         #[command(flatten)]
         items: Items,
-        /// Number of the complaint that names the items; a unit's head may omit it if the regulation allows
         #[arg(long, default_value = "", value_name = "TEXT")]
         complaint: String,
-        /// Reason for the inspection
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Records the inspection result of one item, under the headings of the agency's regulation
-    ///
-    /// Example: strongroom inspection result DRAW-1 --item 5f0c… --head recorded=met --head conduct='not met: 未亮证'
-    /// --problem 未亮证 --measure 专题培训 --responsible li --due 2026-12-31T18:00:00
     Result(Box<Entered>),
-    /// Records that a problem found in an inspection has been fixed
-    ///
-    /// Example: strongroom inspection rectified DRAW-1 --item 5f0c… --entry 812 --done 已培训并抽考
     Rectified {
-        /// The inspection: a draw, or `#` and the record number of a targeted inspection
         inspection: String,
-        /// The item
         #[arg(long, value_name = "ITEM")]
         item: ItemId,
-        /// Record of the inspection result that required the fix
         #[arg(long, value_name = "SEQ")]
         entry: u64,
-        /// What was done
         #[arg(long, value_name = "TEXT")]
         done: String,
     },
-    /// Shows the inspection sheet 抽查记录: every sampled or targeted item with its result; also as CSV
-    ///
-    /// Example: strongroom inspection sheet DRAW-1 --output csv > sheet.csv
     Sheet {
-        /// The inspection: a draw, or `#` and the record number of a targeted inspection
         inspection: String,
     },
-    /// Targeted inspections, newest first
-    ///
-    /// Example: strongroom inspection list
     List {
-        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
@@ -72,34 +47,23 @@ pub(crate) enum Inspection {
 /// One entry.
 #[derive(Debug, Args)]
 pub(crate) struct Entered {
-    /// The inspection: a draw, or `#` and the record number of a targeted inspection
     inspection: String,
-    /// The item
     #[arg(long, value_name = "ITEM")]
     item: ItemId,
-    /// Result under one heading of the regulation: `CODE=met` or `CODE=not met`, with an optional note after a colon
-    /// (repeatable)
     #[arg(long = "head", value_name = "CODE=FOUND", value_parser = strongroom_terminal::parse::pair)]
     heads: Vec<(String, String)>,
-    /// The problem; required if a heading is not met
     #[arg(long, default_value = "", value_name = "TEXT")]
     problem: String,
-    /// Corrective measure
     #[arg(long, requires_all = ["responsible", "due"], value_name = "TEXT")]
     measure: Option<String>,
-    /// Person responsible for the measure
     #[arg(long, requires = "measure", value_name = "NAME")]
     responsible: Option<PrincipalId>,
-    /// Due date
     #[arg(long, requires = "measure", value_parser = parse::end, value_name = "TIME")]
     due: Option<UnixMillis>,
-    /// Reporting period that it belongs to
     #[arg(long, default_value = "", value_name = "TEXT")]
     report_period: String,
-    /// Record of the entry to correct; both entries are kept
     #[arg(long, requires = "reason", value_name = "SEQ")]
     corrects: Option<u64>,
-    /// Why it is corrected
     #[arg(long, default_value = "", value_name = "TEXT")]
     reason: String,
 }

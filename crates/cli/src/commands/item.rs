@@ -19,150 +19,91 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty};
 use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, UnitId, UnixMillis, msg};
 
-/// What can be done with items.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Item {
-    /// One item
     Show {
-        /// The item
         item: ItemId,
     },
-    /// Items, newest first
     List(List),
-    /// Searches labels, file names, digests and ids for a text
     Search {
-        /// The text
         text: String,
         #[command(flatten)]
         list: List,
     },
-    /// Finds items by party, place, officer, case and labels, also in pinyin; newest recording first
-    ///
-    /// Example: strongroom item find xinhe --from 2026-12-08 --to 2026-12-14
     Find(find::Find),
-    /// Counts the items recorded on each day
     Count(find::Count),
-    /// Lists items whose retention has expired and that are not in a disposal batch
     Due(find::Due),
-    /// Lists uploads that were started but are not sealed
     Uploads,
-    /// Why an item is kept and until when
     Explain {
-        /// The item
         item: ItemId,
     },
-    /// Appends labels to an item, or to every item of an activity; earlier values stay visible
-    ///
-    /// Example: strongroom item label --activity A-7 摄录内容=占道经营现场检查
     Label {
-        /// The item, unless --activity is given, then labels as NAME=VALUE; a name is the profile's code or its wording
         #[arg(required = true, value_parser = labelled, value_name = "NAME=VALUE")]
         what: Vec<Labelled>,
-        /// Every item of this activity
         #[arg(long)]
         activity: Option<ActivityId>,
     },
-    /// Corrects the times or the media type of an item; earlier values stay visible
     Correct {
-        /// The item
         item: ItemId,
-        /// The right start by the device's clock; without --recorded-end the length stays
         #[arg(long, value_parser = parse::moment, value_name = "TIME", required_unless_present_any = ["recorded_end", "media_type"])]
         recorded_start: Option<UnixMillis>,
-        /// The right end by the device's clock; the start itself means an unknown length
         #[arg(long, value_parser = parse::moment, value_name = "TIME")]
         recorded_end: Option<UnixMillis>,
-        /// The right media type: `video`, `audio` or `photo`
         #[arg(long)]
         media_type: Option<MediaType>,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Lists the records about an item, in ledger order
     History {
-        /// The item
         item: ItemId,
     },
-    /// Extends an item's retention to a later date
-    ///
-    /// Example: strongroom item extend ITEM --until 2030-01-01T00:00:00 --reason 行政诉讼
     Extend {
-        /// The item
         item: ItemId,
-        /// New end of retention
         #[arg(long, value_parser = parse::end, value_name = "TIME")]
         until: UnixMillis,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Keeps all items of an item's activity indefinitely, for one of the profile's long-term reasons
-    ///
-    /// Example: strongroom item trigger ITEM objection_complaint_petition --basis 12345工单88号
     Trigger {
-        /// The item
         item: ItemId,
-        /// The reason's code in the profile
         code: String,
-        /// Basis for the decision
         #[arg(long, value_name = "TEXT")]
         basis: String,
-        /// Only this item, and not the others of its activity
         #[arg(long)]
         only_this: bool,
     },
-    /// Restricts an item to use through approved requests, effective immediately
     Restrict {
-        /// The item
         item: ItemId,
-        /// Kind of restriction
         #[arg(long, value_name = "KIND",
             value_parser = PossibleValuesParser::new(RestrictionKind::ALL.map(RestrictionKind::name)))]
         kind: String,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Withdraws a derived item for good: it is kept, and never handed out again
     Withdraw {
-        /// The item
         item: ItemId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Lifts the restriction on an item
     Unrestrict {
-        /// The item
         item: ItemId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Sets the confidentiality class of an item
     Classify {
-        /// The item
         item: ItemId,
-        /// Confidentiality class
         #[arg(value_parser = PossibleValuesParser::new(Class::ALL.map(Class::name)))]
         class: String,
-        /// Basis for the decision
         #[arg(long, value_name = "TEXT")]
         basis: String,
     },
-    /// Signs the release of an item from quarantine; a custodian and the unit's head must both sign
     ReleaseQuarantine {
-        /// The item
         item: ItemId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Tries to delete an item; every node refuses this
     #[command(hide = true)]
     Delete {
-        /// The item
         item: ItemId,
     },
 }
@@ -170,25 +111,18 @@ pub(crate) enum Item {
 /// Which items to list.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// Only this unit (default: your own)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Only this device's
     #[arg(long)]
     device: Option<DeviceId>,
-    /// Only this activity's
     #[arg(long)]
     activity: Option<ActivityId>,
-    /// Only items recorded at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Only items recorded before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
-    /// Only items whose retention expires by this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     due_before: Option<UnixMillis>,
-    /// Maximum number of rows
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
 }

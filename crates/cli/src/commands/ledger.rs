@@ -18,66 +18,45 @@ use strongroom_terminal::shown;
 use strongroom_types::{Message, RecordSeq, msg, with_causes};
 use strongroom_verify::auditor::{Auditor, check_record, parse_policy};
 
-/// What can be asked of the ledger.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Ledger {
-    /// Shows the newest cosigned checkpoint; save it to prove later that no earlier record was changed
     Checkpoint {
-        /// An older checkpoint file; proves that the current ledger extends it
         #[arg(long, value_name = "FILE")]
         since: Option<PathBuf>,
-        /// Also write the signed note to a file
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Lists records from a given position, checking each against its Merkle leaf
     Records {
-        /// Position of the first record
         #[arg(long, default_value_t = 0, value_name = "SEQ")]
         from: u64,
-        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
-    /// Proves that a record is included in a checkpoint
     Prove {
-        /// Position of the record
         seq: u64,
-        /// Also write the tlog-proof to a file
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Prints a consistency proof between two ledger sizes, for `verify --consistency`
     Consistency {
-        /// Number of records in the smaller ledger
         #[arg(value_name = "COUNT")]
         old_size: u64,
-        /// Number of records in the larger ledger
         #[arg(value_name = "COUNT")]
         new_size: u64,
     },
-    /// Shows the verification policy for checkpoints, and compares it with the context's
     Policy {
-        /// Prints one file with every policy that the cluster has had, which verifies receipts and certificates of any age
         #[arg(long)]
         history: bool,
     },
-    /// Hourly digests of all data that determines retention
     #[command(subcommand)]
     Digest(digest::Digest),
-    /// Exports all records to one file, with the proof that links them to the newest checkpoint
     Export {
-        /// The file
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Exports the node's rows that determine retention to one file; export them before the records
     Rows {
-        /// The file
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Recomputes the retention state from exported records, offline, and reports the first difference
     Recompute(recompute::Recompute),
 }
 

@@ -39,54 +39,33 @@ const COLUMNS: [&str; 10] = [
     "archived in",
 ];
 
-/// What can be done about losses.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Loss {
-    /// Lists lost and damaged items, with their cases and holds
-    ///
-    /// Example: strongroom --output csv loss list --unit U1
     List {
         #[command(flatten)]
         filter: Filter,
-        /// Include losses that are written off
         #[arg(long)]
         written_off: bool,
     },
-    /// Recovers lost items from copies, such as a camera's card, a disc or a package
-    ///
-    /// Example: strongroom loss recover /media/disc
     Recover {
-        /// Files, or folders to search; a copy is recognised by its digest, whatever its name
         #[arg(required = true, value_name = "PATH")]
         paths: Vec<PathBuf>,
     },
-    /// After a restore: quarantines what certificates call erased, and lists receipts of items that the cluster does not know
-    ///
-    /// Example: strongroom loss compare /media/stick/proofs
     Compare {
-        /// Certificates and receipts, or folders of them
         #[arg(required = true, value_name = "PATH")]
         paths: Vec<PathBuf>,
-        /// Verification policy, if voters or keys changed after the restored state
         #[arg(long, value_name = "FILE")]
         policy: Option<PathBuf>,
     },
-    /// Signs that lost items will not come back; legal and the head must both sign. Erases nothing
-    ///
-    /// Example: strongroom loss write-off --all --reason 机房火灾，无副本
     WriteOff {
-        /// Lost items
         #[arg(required_unless_present = "all", conflicts_with_all = ["all", "unit", "case", "hold"], value_name = "ITEM")]
         items: Vec<ItemId>,
-        /// Every lost item that the filters match
         #[arg(long)]
         all: bool,
-        /// Also items that an archive has; use this only if that archive is gone for good
         #[arg(long)]
         archived_too: bool,
         #[command(flatten)]
         filter: Filter,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -95,13 +74,10 @@ pub(crate) enum Loss {
 /// Which losses.
 #[derive(Debug, Args)]
 pub(crate) struct Filter {
-    /// Only items of this unit
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Only items that are evidence in this case
     #[arg(long)]
     case: Option<CaseId>,
-    /// Only items that this hold covers
     #[arg(long)]
     hold: Option<HoldId>,
 }

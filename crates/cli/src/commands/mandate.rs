@@ -13,70 +13,41 @@ use strongroom_types::{PrincipalId, ProfileName, Role, UnitId, UnixMillis};
 
 use crate::act::Act;
 
-/// What can be done with mandates.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Mandate {
-    /// Appoints a deputy as acting head 主持工作的副职 on the basis of a document (role: security); takes effect once
-    /// legal or the head confirms it
-    ///
-    /// Example: strongroom mandate appoint li --until 2026-12-31T00:00:00 --document 任字〔2026〕7号
     Appoint {
-        /// Person who receives the mandate
         holder: PrincipalId,
-        /// Number of the document 文号
         #[arg(long, value_name = "TEXT")]
         document: String,
         #[command(flatten)]
         term: Term,
     },
-    /// Confirms, as a second person, that an appointment matches its document
-    ///
-    /// Example: strongroom --as legal mandate confirm li --record 57
     Confirm {
-        /// Holder of the mandate
         holder: PrincipalId,
-        /// Its number
         #[arg(long, value_name = "RECORD")]
         record: u64,
     },
-    /// Delegates your right to decide 授权 for the given acts
-    ///
-    /// It applies only where the article says 或经授权的负责人, and cannot be delegated further.
-    /// Example: strongroom --as head mandate delegate zhang --act view --unit U1 --until 2026-04-01T00:00:00
     Delegate {
-        /// Person who receives the mandate
         holder: PrincipalId,
-        /// Act to delegate (repeatable)
         #[arg(long = "act", value_enum, required = true)]
         acts: Vec<Act>,
-        /// Role whose right is delegated
         #[arg(long, default_value = "head")]
         role: Role,
-        /// Document number, if there is one
         #[arg(long, default_value = "", value_name = "TEXT")]
         document: String,
         #[command(flatten)]
         term: Term,
     },
-    /// Ends a mandate early; allowed for its grantor, legal, the head and security
-    ///
-    /// Example: strongroom --as head mandate revoke zhang --record 57 --reason 回任
     Revoke {
-        /// Holder of the mandate
         holder: PrincipalId,
-        /// Its number
         #[arg(long, value_name = "RECORD")]
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Mandates, by holder
     List {
-        /// Only those of this person
         #[arg(long, value_name = "NAME")]
         holder: Option<PrincipalId>,
-        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
@@ -85,16 +56,12 @@ pub(crate) enum Mandate {
 /// From when until when, and for which footage.
 #[derive(Debug, Args)]
 pub(crate) struct Term {
-    /// Start time (default: now)
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// End time, at most a year
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     until: UnixMillis,
-    /// Only footage of this unit
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Only footage of the agency with this profile
     #[arg(long)]
     profile: Option<ProfileName>,
 }

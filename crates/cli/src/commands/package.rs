@@ -15,52 +15,31 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{CaseId, ItemId, msg};
 
-/// What can be done with packages.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Package {
-    /// Builds the package for an approved request; if interrupted, run it again to resume without spending another use
-    ///
-    /// Example: strongroom package make REQ-1 --to out --disc dvd
     Make(Box<make::Make>),
-    /// Compares a burnt disc with its image, byte by byte
-    ///
-    /// Example: strongroom package read-back out/REQ-1.iso /dev/sr0
     ReadBack {
-        /// The image that was burnt
         #[arg(value_name = "FILE")]
         image: PathBuf,
-        /// The drive that holds the disc
         #[arg(value_name = "DEVICE")]
         drive: PathBuf,
     },
-    /// For the receiver: checks a package and signs for it, without the cluster
-    ///
-    /// Example: strongroom package sign /media/disc --signer 周某 --key zhou.key --to REQ-1.received
     Sign(receipt::Sign),
-    /// Files the receipt that the receiver signed, with a key or on paper
-    ///
-    /// Example: strongroom package receive REQ-1.received --receiver-key zhou.pub
     Receive(Box<receipt::Receive>),
-    /// Lists what was given to whom, and who signed for it
     List(List),
 }
 
 /// Which packages to list.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// Only packages with this item
     #[arg(long)]
     item: Option<ItemId>,
-    /// Only packages with an item of this case
     #[arg(long)]
     case: Option<CaseId>,
-    /// Only packages whose receiver has this in its name
     #[arg(long, value_name = "TEXT")]
     receiver: Option<String>,
-    /// Only packages that nobody has signed for
     #[arg(long)]
     unsigned: bool,
-    /// Maximum number of rows
     #[arg(long, default_value_t = 1000, value_name = "COUNT")]
     limit: usize,
 }

@@ -14,55 +14,35 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, or_empty};
 use strongroom_types::{PrincipalId, msg};
 
-/// What can be done with passkeys.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Passkey {
-    /// Issues a code with which a person can submit one passkey at a console within ten minutes
     Invite {
-        /// The person
         principal: PrincipalId,
     },
-    /// Registers the passkey that a person has submitted
     Register {
-        /// The person
         principal: PrincipalId,
-        /// The check code of the passkey: twenty characters
         #[arg(value_name = "CHECK")]
         check: String,
     },
-    /// Confirms a registered passkey as the second person; get the check code from its owner
     Confirm {
-        /// The person
         principal: PrincipalId,
-        /// The check code of the passkey: twenty characters
         #[arg(value_name = "CHECK")]
         check: String,
     },
-    /// Revokes a passkey and ends its logins immediately
     Revoke {
-        /// The person
         principal: PrincipalId,
-        /// The check code of the passkey: twenty characters
         #[arg(value_name = "CHECK")]
         check: String,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// The passkeys of one person, or all that you may see
     List {
-        /// The person
         principal: Option<PrincipalId>,
     },
-    /// The addresses of the consoles
     Consoles,
-    /// Sets the addresses of all consoles; takes effect once the security officer and the head have both signed the
-    /// same list
     SetConsoles {
-        /// Host name that passkeys are bound to; changing it invalidates every passkey
         #[arg(long, value_name = "NAME")]
         rp_id: String,
-        /// A console's principal and address (repeatable)
         #[arg(long = "console", value_name = "NAME=ORIGIN")]
         consoles: Vec<String>,
     },

@@ -20,101 +20,60 @@ use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis, msg};
 
 use crate::import::Import;
 
-/// What can be done with principals.
 #[derive(Debug, Subcommand)]
-#[command(after_help = "\
-Examples:
-  strongroom principal tasks wang                                            lists their open tasks
-  strongroom principal leave wang --to li --reason 调离 --dry-run              shows what blocks them from leaving
-  strongroom principal leave wang --on 2026-07-01T00:00:00 --to li --reason 调离
-  strongroom principal stay wang --reason 暂缓调动")]
 pub(crate) enum Principal {
-    /// Registers a principal for a certificate's key
     Register {
-        /// Name
         principal: PrincipalId,
-        /// Its certificate, PEM or DER; only its key is registered
         #[arg(long, value_name = "FILE", required_unless_present = "passkey_only")]
         certificate: Option<PathBuf>,
-        /// The person has no certificate, and only uses a passkey
         #[arg(long, conflicts_with = "certificate")]
         passkey_only: bool,
-        /// Role (repeatable)
         #[arg(long = "role", required = true)]
         roles: Vec<Role>,
-        /// Its unit (default: the whole agency)
         #[arg(long)]
         unit: Option<UnitId>,
     },
-    /// Registers the people of a spreadsheet, who only use passkeys
     Import(Import),
-    /// Replaces a principal's key; the old one stops working immediately
     Rotate {
-        /// Name
         principal: PrincipalId,
-        /// The new certificate, PEM or DER
         #[arg(long, value_name = "FILE")]
         certificate: PathBuf,
     },
-    /// Revokes a principal's access, immediately and permanently
     Revoke {
-        /// Name
         principal: PrincipalId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Records that a person leaves: on that date their posts pass to a successor, and their mandates and access end;
-    /// their name stays on record
     Leave {
-        /// The person
         principal: PrincipalId,
-        /// Leaving date (default: now)
         #[arg(long, value_name = "TIME")]
         on: Option<UnixMillis>,
-        /// Who takes over their posts
         #[arg(long, value_name = "NAME")]
         to: PrincipalId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Only show their open tasks and what blocks them from leaving
         #[arg(long)]
         dry_run: bool,
     },
-    /// Cancels a person's leaving, before its date
     Stay {
-        /// The person
         principal: PrincipalId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Lists a person's open tasks: devices, posts, mandates, requests to decide, disposals to sign
     Tasks {
-        /// The person (default: you)
         principal: Option<PrincipalId>,
     },
-    /// All principals
     List,
-    /// Names, roles and units of the people who have access
     People,
-    /// Shows your identity in the cluster
     Whoami,
-    /// Lists the decisions signed in your name, newest first
     Signed {
-        /// List the decisions that anybody has disowned; for the head, security officers and auditors
         #[arg(long)]
         disowned: bool,
-        /// Maximum number of decisions
         #[arg(long, default_value_t = 100)]
         limit: usize,
     },
-    /// Declares that you did not sign a decision: withdraws it if possible, and revokes the passkey that signed it
     Disown {
-        /// The record of the decision
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

@@ -23,58 +23,32 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{ProfileName, ToMessage, msg};
 
-/// What can be done with profiles.
 #[derive(Debug, Subcommand)]
-#[command(after_help = "\
-Examples:
-  strongroom profile check city.toml --lang zh       explains the file and lists errors by line
-  strongroom profile preview city.toml               counts the stored items whose retention would grow
-  strongroom profile propose city.toml               as the security officer
-  strongroom profile show city --proposed            for the approver to read
-  strongroom --as head profile approve city --record 57
-  strongroom profile withdraw city --reason '报批未完成'    within 24 hours of compliance time")]
 pub(crate) enum Profile {
-    /// Lists all profiles and pending versions
     List,
-    /// Shows the newest version of a profile, as submitted
     Show {
-        /// Its name
         name: ProfileName,
-        /// Show the version that is waiting for approval or for its date, with the record number needed to approve it
         #[arg(long)]
         proposed: bool,
     },
-    /// Checks a profile file, and explains what it means and what it leaves open; works offline
     Check {
-        /// The file
         file: PathBuf,
-        /// The regulation as plain text; every quotation in the profile must appear in it
         #[arg(long, value_name = "FILE")]
         text: Option<PathBuf>,
     },
-    /// Counts the stored items that a version would affect, by unit; changes nothing
     Preview {
-        /// The file
         file: PathBuf,
     },
-    /// Proposes a new agency's profile or a new version; another person approves it
     Propose {
-        /// The file
         file: PathBuf,
     },
-    /// Approves the pending version; it takes effect after 24 hours of compliance time
     Approve {
-        /// The profile's name
         name: ProfileName,
-        /// Record of the proposal, as shown by `profile show --proposed`
         #[arg(long, value_name = "SEQ")]
         record: u64,
     },
-    /// Withdraws the pending version, approved or not
     Withdraw {
-        /// The profile's name
         name: ProfileName,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

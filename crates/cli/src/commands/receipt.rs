@@ -11,17 +11,10 @@ use strongroom_terminal::shown;
 use strongroom_types::ItemId;
 use strongroom_verify::receipts;
 
-/// What can be done with receipts.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Receipt {
-    /// Fetches the receipt of an item again 补取回执, and verifies it
-    ///
-    /// Example: strongroom receipt fetch 5f0c… --to video.mp4.receipt
     Fetch {
-        /// The item; `strongroom item search` finds it by file name or digest
         item: ItemId,
-        /// File to write (default: the item's id plus .receipt). `strongroom verify` looks for the receipt of video.mp4
-        /// in video.mp4.receipt beside it
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },

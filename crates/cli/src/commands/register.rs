@@ -18,31 +18,19 @@ use strongroom_types::{UnitId, msg};
 /// Registers.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Register {
-    /// Lists viewings and hand-outs, newest first; --register selects one of the regulation's registers by title
-    ///
-    /// Example: strongroom register uses --register 查阅登记 --unit U1 --from 2026-12-01 --output csv
     Uses(uses::Uses),
-    /// Interruption records, newest first: `strongroom register interruptions --unit U1 --output csv`
     Interruptions(List),
-    /// Exemptions, newest first
     Exemptions(List),
-    /// Notices to the head of a unit, newest first
     Notices {
         #[command(flatten)]
         list: List,
-        /// Include acknowledged notices
         #[arg(long)]
         all: bool,
     },
-    /// Lists registered names that look the same, such as two spellings of one case number
     LookAlikes,
-    /// Acknowledges a notice, as the unit's head
     Acknowledge {
-        /// Unit of the notice
         unit: UnitId,
-        /// Its number
         number: u64,
-        /// The head's comment
         #[arg(long, default_value = "", value_name = "TEXT")]
         opinion: String,
     },
@@ -51,10 +39,8 @@ pub(crate) enum Register {
 /// Which rows to list.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// Only this unit (default: your own)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Maximum number of rows
     #[arg(long, default_value_t = 1000, value_name = "COUNT")]
     limit: usize,
 }

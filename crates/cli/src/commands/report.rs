@@ -14,27 +14,17 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::or_empty;
 use strongroom_types::{UnitId, UnixMillis};
 
-/// What can be reported.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Report {
-    /// Shows a month's statistics by unit: recorded or not, on time or late, gaps, requests, views, refusals, faults,
-    /// spot checks
-    ///
-    /// Example: strongroom report month 2026-12 --unit U1 --output csv
     Month {
-        /// Such as 2026-12
         #[arg(value_parser = parse::month, value_name = "MONTH")]
         month: (UnixMillis, UnixMillis),
-        /// Only this unit (default: all units that you have access to)
         #[arg(long)]
         unit: Option<UnitId>,
-        /// Only this person
         #[arg(long, value_name = "NAME")]
         person: Option<String>,
-        /// Add a row for each person
         #[arg(long, conflicts_with = "list")]
         people: bool,
-        /// List the entries that a figure counts, each with its record
         #[arg(long, value_parser = PossibleValuesParser::new(Figure::ALL.map(Figure::name)), value_name = "FIGURE")]
         list: Option<String>,
     },

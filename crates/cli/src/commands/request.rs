@@ -22,143 +22,84 @@ use crate::act::Act;
 use crate::scans::{self, unit_of};
 use crate::station::StationFolder;
 
-/// What can be done with requests.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Request {
-    /// Submits a request, and prints what is still missing and who can provide it
     Submit {
-        /// The act requested
         #[arg(long, value_enum)]
         act: Act,
-        /// Item (repeatable)
         #[arg(long = "item", required_unless_present = "case", value_name = "ITEM")]
         items: Vec<ItemId>,
-        /// Every item of this case; more than 1,000 become several requests
         #[arg(long, conflicts_with = "items")]
         case: Option<CaseId>,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,
-        /// Additional field of the request form (repeatable)
         #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
         fields: Vec<(String, String)>,
     },
-    /// Approves a request, in a role that its approval chain still needs
     Approve {
-        /// Such as REQ-1
         request: RequestId,
     },
-    /// Rejects, with a reason
     Reject {
-        /// Such as REQ-1
         request: RequestId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Withdraws your own pending request
-    ///
-    /// Example: strongroom --as legal request withdraw REQ-1 --reason 已由当事人提供
     Withdraw {
-        /// Such as REQ-1
         request: RequestId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Revokes an approval and its grant; allowed for the approver and, once granted, for legal
-    ///
-    /// Reads in progress under it fail at their next read.
-    /// Example: strongroom --as head request revoke REQ-1 --reason 误批
     Revoke {
-        /// Such as REQ-1
         request: RequestId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Files a form that an approver signed on paper; another person then attests to having seen it
-    ///
-    /// The scan is stored as a separate item.
-    /// Example: strongroom request file-paper REQ-1 审批表.pdf --approver head
     FilePaper {
-        /// Such as REQ-1
         request: RequestId,
-        /// The scan of the signed form
         #[arg(value_name = "FILE", required_unless_present = "form")]
         scan: Option<PathBuf>,
-        /// The signed form, if it is already stored as an item
         #[arg(long, value_name = "ITEM", conflicts_with = "scan")]
         form: Option<ItemId>,
         #[command(flatten)]
         state: StationFolder,
-        /// Who signed it
         #[arg(long, value_name = "NAME")]
         approver: PrincipalId,
     },
-    /// Attests, as a second person, to having seen a signed form, which then counts as the signer's approval
-    ///
-    /// `request show` prints the number.
-    /// Example: strongroom --as archivist request attest REQ-1 --paper 57
     Attest {
-        /// Such as REQ-1
         request: RequestId,
-        /// Record number of the filed form that you saw
         #[arg(long, value_name = "RECORD")]
         paper: u64,
     },
-    /// Records an oral approval, if the profile allows urgent-oral (role: legal)
-    ///
-    /// Example: strongroom request enter-oral REQ-1 --approver head --witness li --said-at 2026-03-01T21:40:00 --reason 现场等候
     EnterOral {
-        /// Such as REQ-1
         request: RequestId,
-        /// Who approved it
         #[arg(long, value_name = "NAME")]
         approver: PrincipalId,
-        /// Who witnessed the approval
         #[arg(long, value_name = "NAME")]
         witness: PrincipalId,
-        /// When the oral approval was given
         #[arg(long, value_name = "TIME")]
         said_at: UnixMillis,
-        /// Why it could not wait
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Confirms your oral approval, within a day of giving it; the head may also confirm
-    ///
-    /// Example: strongroom --as head request confirm-oral REQ-1
     ConfirmOral {
-        /// Such as REQ-1
         request: RequestId,
     },
-    /// Shows a request: its state, every step, and who can act next
     Show {
-        /// Such as REQ-1
         request: RequestId,
     },
-    /// Requests, newest first
     List {
-        /// Only those still waiting for approval
         #[arg(long)]
         pending: bool,
-        /// Only those that you submitted
         #[arg(long)]
         mine: bool,
-        /// Only those where you can take the next step
         #[arg(long)]
         my_turn: bool,
-        /// Only requests in this state
         #[arg(long, value_parser = PossibleValuesParser::new(Standing::ALL.map(Standing::name)), value_name = "CODE")]
         state: Option<String>,
-        /// Only footage of this unit
         #[arg(long)]
         unit: Option<UnitId>,
-        /// Only those that name this item
         #[arg(long)]
         item: Option<ItemId>,
-        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },

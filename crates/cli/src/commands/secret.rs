@@ -29,134 +29,64 @@ use strongroom_types::{
 
 use crate::copied::{self, Bars};
 
-/// What can be done about state secrets.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Secret {
-    /// Records at the station that a device may hold a state secret, and was physically sealed instead of uploaded.
-    /// Nothing about its content is recorded
-    ///
-    /// Example: strongroom --as station secret seal-device D7 --envelope MF-0031 --found-by recorder --reason "疑似国家秘密，未上传"
     SealDevice(SealDevice),
-    /// Generates the receiver's key pair, offline: NAME.key stays with the receiver, NAME.pub goes to the sender.
-    /// An OpenSSL key also works
-    ///
-    /// Example: strongroom secret key lisi --to /media/keys
     Key {
-        /// Name of the two files
         name: String,
-        /// Folder to write them to
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
-    /// Proposes a removal; --dry-run only shows the result for each item and the obligations that would pass on
-    ///
-    /// Example: strongroom --as legal secret propose --item 5f0c… --organ "市国家保密局" --receiver 李四 --receiver-key lisi.pub
-    /// --carrier JM-2026-014 --executor archivist --basis "保密审查意见〔2026〕3号" --copy "备份磁带 B12=信息中心"
     Propose(Propose),
-    /// Approves a removal: the secrecy office first, then the head
-    ///
-    /// Example: strongroom --as secrecy secret approve RMV-1
     Approve {
-        /// Such as RMV-1
         removal: RemovalId,
     },
-    /// Withdraws a removal before it is executed
-    ///
-    /// Example: strongroom secret withdraw RMV-1 --reason "已解密"
     Withdraw {
-        /// Such as RMV-1
         removal: RemovalId,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Writes the originals and the statement for the receiver to sign to a folder, for the carrier; executor only. If
-    /// interrupted, run it again to resume
-    ///
-    /// Example: strongroom --as archivist secret hand-over RMV-1 --to /media/jm
     HandOver {
-        /// Such as RMV-1
         removal: RemovalId,
-        /// Folder to write to
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
-    /// Compares every file on the carrier with the statement, then signs as the receiver; works offline
-    ///
-    /// Example: strongroom secret sign /media/jm --key lisi.key --to RMV-1.signature
     Sign {
-        /// Folder with the originals and the statement
         carrier: PathBuf,
-        /// The receiver's private key, in PEM
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
-        /// File to write the signature to
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Files the receiver's signature
-    ///
-    /// Example: strongroom --as archivist secret file-signature RMV-1 --signature RMV-1.signature
     FileSignature {
-        /// Such as RMV-1
         removal: RemovalId,
-        /// The signature: 64 bytes, as `secret sign` or `openssl pkeyutl -sign -rawin` write them
         #[arg(long, value_name = "FILE")]
         signature: PathBuf,
     },
-    /// Executes a removal that the receiver has signed for; this cannot be undone. --dry-run only shows the items, the
-    /// obligations that would pass on, and what is missing
-    ///
-    /// Example: strongroom --as archivist secret execute RMV-1 --supervisor inspector --supervisor unit-head
     Execute {
-        /// Such as RMV-1
         removal: RemovalId,
-        /// Supervisor 监销人; give two
         #[arg(long = "supervisor", required = true, value_name = "NAME")]
         supervisors: Vec<PrincipalId>,
-        /// Preview only; change nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Lists the copies named in a removal; --destroyed marks one as destroyed
-    ///
-    /// Example: strongroom --as custodian secret copies RMV-1 --destroyed 0 --on 2026-04-02T10:00:00+08:00 --note "采集站缓存已清除"
     Copies(Copies),
-    /// Signs, as a supervisor, that nothing is left; the second signature closes the removal
-    ///
-    /// Example: strongroom --as inspector secret close RMV-1
     Close {
-        /// Such as RMV-1
         removal: RemovalId,
     },
-    /// Shows a removal: its items, their obligations, its copies and the progress of each disk and replica
-    ///
-    /// Example: strongroom secret show RMV-1 --statement RMV-1.statement
     Show {
-        /// Such as RMV-1
         removal: RemovalId,
-        /// Also write the statement that the receiver signs to this file
         #[arg(long, value_name = "FILE")]
         statement: Option<PathBuf>,
     },
-    /// Removals, newest first
-    ///
-    /// Example: strongroom secret list --open
     List {
-        /// Only those that are neither closed nor withdrawn
         #[arg(long)]
         open: bool,
-        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
-    /// Writes the certificate of a closed removal, which `strongroom verify` checks offline
-    ///
-    /// Example: strongroom secret certificate RMV-1 --to RMV-1.certificate
     Certificate {
-        /// Such as RMV-1
         removal: RemovalId,
-        /// File to write (default: the removal's name plus .certificate)
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
@@ -165,18 +95,13 @@ pub(crate) enum Secret {
 /// A sealed device.
 #[derive(Debug, Args)]
 pub(crate) struct SealDevice {
-    /// Register number of the device
     device: DeviceId,
-    /// Number of the seal on its envelope
     #[arg(long, value_name = "NUMBER")]
     envelope: String,
-    /// Who found it
     #[arg(long, value_name = "NAME")]
     found_by: PrincipalId,
-    /// Reason; do not describe the content
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// The activity that was recorded, where it is known
     #[arg(long, value_name = "NUMBER")]
     activity: Option<ActivityId>,
 }
@@ -184,31 +109,22 @@ pub(crate) struct SealDevice {
 /// A proposal.
 #[derive(Debug, Args)]
 pub(crate) struct Propose {
-    /// Item (repeatable)
     #[arg(long = "item", required = true, value_name = "ITEM")]
     items: Vec<ItemId>,
-    /// The receiving authority 接收单位
     #[arg(long, value_name = "TEXT")]
     organ: String,
-    /// Who receives it 接收人
     #[arg(long, value_name = "TEXT")]
     receiver: String,
-    /// The receiver's Ed25519 public key or certificate, in PEM
     #[arg(long, value_name = "FILE")]
     receiver_key: PathBuf,
-    /// Number of the classified carrier 涉密载体编号
     #[arg(long, value_name = "NUMBER")]
     carrier: String,
-    /// The only person who may hand over the originals and execute the removal
     #[arg(long, value_name = "NAME")]
     executor: PrincipalId,
-    /// Basis for the decision
     #[arg(long, value_name = "TEXT")]
     basis: String,
-    /// A copy outside the cluster, such as a disc or a backup, and who must destroy it (repeatable)
     #[arg(long = "copy", value_parser = copy_at, value_name = "PLACE=WHO")]
     copies: Vec<(String, String)>,
-    /// Only show how the rules apply to each item, and which obligations would pass to the receiver
     #[arg(long)]
     dry_run: bool,
 }
@@ -216,15 +132,11 @@ pub(crate) struct Propose {
 /// Copies of a removal.
 #[derive(Debug, Args)]
 pub(crate) struct Copies {
-    /// Such as RMV-1
     removal: RemovalId,
-    /// Number of the copy to mark as destroyed
     #[arg(long, value_name = "NUMBER", requires = "note")]
     destroyed: Option<u64>,
-    /// When it was destroyed (default: now)
     #[arg(long, value_name = "TIME", requires = "destroyed")]
     on: Option<UnixMillis>,
-    /// How it was destroyed
     #[arg(long, value_name = "TEXT", requires = "destroyed")]
     note: Option<String>,
 }

@@ -10,16 +10,12 @@ use strongroom_types::msg;
 
 use crate::proofs::stamp_json;
 
-/// What to stamp, and where.
 #[derive(Debug, Args)]
 pub(crate) struct StampPackage {
-    /// Folder of the package to stamp
     #[arg(value_name = "DIR")]
     package: PathBuf,
-    /// Address of the time-stamp authority
     #[arg(long, value_name = "URL")]
     authority: String,
-    /// Certificate of the time-stamp authority or of its root, in PEM
     #[arg(long, value_name = "FILE")]
     authority_certificate: PathBuf,
 }

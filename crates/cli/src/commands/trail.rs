@@ -13,72 +13,48 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, tell_of_more};
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, UnixMillis};
 
-/// What a trail can follow.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Trail {
-    /// Shows the trail of an item: who had the device; who recorded, labelled, requested, approved, viewed and copied
-    /// it; and who was refused
-    ///
-    /// Example: strongroom trail item 5f0c… --output csv
     Item {
-        /// The item
         item: ItemId,
         #[command(flatten)]
         period: Period,
     },
-    /// Shows the trail of an activity, with all its items and their devices
     Activity {
-        /// Its number
         activity: ActivityId,
         #[command(flatten)]
         period: Period,
     },
-    /// Shows every record about a device; faster with a time range
     Device {
-        /// Its register number
         device: DeviceId,
         #[command(flatten)]
         period: Period,
     },
-    /// Shows a person's actions and the records that name them; faster with a time range
     Person {
-        /// Their principal
         person: PrincipalId,
         #[command(flatten)]
         period: Period,
     },
-    /// Records a sanction that the office imposed on a person; it appears in the trails of the item and the activity
-    ///
-    /// Example: strongroom trail enter --activity A-7 --person li --sanction 全局通报批评 --decided-by 局务会 --reason 不按规定记录
     Enter(Box<Entered>),
 }
 
-/// What the office decided.
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("about").required(true))]
 pub(crate) struct Entered {
-    /// The item that shows the fault
     #[arg(long, group = "about")]
     item: Option<ItemId>,
-    /// The activity in which it happened
     #[arg(long, group = "about")]
     activity: Option<ActivityId>,
-    /// The sanctioned person's principal or name
     #[arg(long, value_name = "NAME")]
     person: String,
-    /// A sanction from the agency's regulation; omit it to withdraw an earlier entry
     #[arg(long, required_unless_present = "corrects", default_value = "", value_name = "TEXT")]
     sanction: String,
-    /// Who decided
     #[arg(long, value_name = "NAME")]
     decided_by: String,
-    /// Number of the decision
     #[arg(long, default_value = "", value_name = "TEXT")]
     document: String,
-    /// Reason for the sanction
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// Record of the entry to correct or withdraw; both entries are kept
     #[arg(long, value_name = "SEQ")]
     corrects: Option<u64>,
 }
@@ -104,13 +80,10 @@ impl Entered {
 /// Which part of a trail to show.
 #[derive(Debug, Args)]
 pub(crate) struct Period {
-    /// Only at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Only before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
-    /// Maximum number of rows
     #[arg(long, default_value_t = 10_000, value_name = "COUNT")]
     limit: usize,
 }

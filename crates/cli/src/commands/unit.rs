@@ -16,130 +16,80 @@ use strongroom_types::{
     msg,
 };
 
-/// What can be done with units.
 #[derive(Debug, Subcommand)]
-#[command(after_help = "\
-Examples:
-  strongroom unit rename U1 --name 综合执法一中队 --basis '编办〔2026〕3号'
-  strongroom unit merge U1 U2 --into U9 --basis '编办〔2026〕4号' --dry-run     counts what would move
-  strongroom unit merge U1 U2 --into U9 --from 2026-07-01T00:00:00 --basis '编办〔2026〕4号'
-  strongroom unit split U9 --into U3 --into U4 --case C-7=U4 --device D5=U4 --person li=U4 --basis '编办〔2026〕5号'
-  strongroom --as head unit approve 57
-  strongroom unit withdraw 57 --reason '方案调整'")]
 pub(crate) enum Unit {
-    /// Registers a unit under a profile
     Add {
-        /// Short name
         unit: UnitId,
-        /// Full name
         #[arg(long, value_name = "TEXT")]
         name: String,
-        /// Profile that governs it
         #[arg(long)]
         profile: ProfileName,
     },
-    /// Lists all units, including those that have ended
     List,
-    /// Shows a unit: its names, predecessors and successors
     Show {
-        /// Short name
         unit: UnitId,
     },
-    /// Changes a unit's full name; its short name is permanent
     Rename {
-        /// Short name
         unit: UnitId,
-        /// The new full name
         #[arg(long, value_name = "TEXT")]
         name: String,
         #[command(flatten)]
         terms: Terms,
     },
-    /// Merges units into an existing one, which takes over their people, devices, cases and powers
     Merge {
-        /// Units that end
         #[arg(required = true)]
         units: Vec<UnitId>,
-        /// The unit that takes over their powers
         #[arg(long)]
         into: UnitId,
         #[command(flatten)]
         terms: Terms,
     },
-    /// Splits a unit among successors; anything not assigned goes to the first one
     Split {
-        /// The unit that ends
         unit: UnitId,
-        /// Successor unit, the main one first (repeatable)
         #[arg(long, required = true)]
         into: Vec<UnitId>,
-        /// Assign a case to a successor other than the main one (repeatable)
         #[arg(long = "case", value_name = "CASE=UNIT", value_parser = pair::<CaseId>)]
         cases: Vec<(CaseId, UnitId)>,
-        /// Assign a device to a successor other than the main one (repeatable)
         #[arg(long = "device", value_name = "DEVICE=UNIT", value_parser = pair::<DeviceId>)]
         devices: Vec<(DeviceId, UnitId)>,
-        /// Assign a person or station to a successor other than the main one (repeatable)
         #[arg(long = "person", value_name = "NAME=UNIT", value_parser = pair::<PrincipalId>)]
         people: Vec<(PrincipalId, UnitId)>,
         #[command(flatten)]
         terms: Terms,
     },
-    /// Abolishes a unit and passes its powers to a successor
     Abolish {
-        /// The unit that ends
         unit: UnitId,
-        /// The unit that takes over its powers
         #[arg(long)]
         successor: UnitId,
         #[command(flatten)]
         terms: Terms,
     },
-    /// Lists unit changes that are waiting for approval or for their date
     Waiting,
-    /// Approves a change; it takes effect on its date, but no sooner than after 24 hours of compliance time
     Approve {
-        /// Record of the proposal, as shown by `unit waiting`
         record: u64,
     },
-    /// Withdraws a change before it takes effect
     Withdraw {
-        /// Record of the proposal
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Appoints the custodian of a unit or of one device: `strongroom unit custodian U1 wang`
     Custodian {
-        /// The unit
         unit: UnitId,
-        /// The custodian
         principal: PrincipalId,
-        /// Only for this device
         #[arg(long)]
         device: Option<DeviceId>,
-        /// Start time (default: now)
         #[arg(long, value_name = "TIME")]
         from: Option<UnixMillis>,
     },
-    /// Appoints a deputy custodian:
-    /// `strongroom unit deputy U1 li --from 2026-03-01T00:00:00 --until 2026-03-08T00:00:00`
     Deputy {
-        /// The unit
         unit: UnitId,
-        /// The deputy
         principal: PrincipalId,
-        /// Start time (default: now)
         #[arg(long, value_name = "TIME")]
         from: Option<UnixMillis>,
-        /// End time
         #[arg(long, value_parser = parse::end, value_name = "TIME")]
         until: UnixMillis,
     },
-    /// Custodian and deputies of a unit
     Keepers {
-        /// The unit
         unit: UnitId,
     },
 }
@@ -147,13 +97,10 @@ pub(crate) enum Unit {
 /// From when, on what decision, and whether it is only tried.
 #[derive(Debug, Args)]
 pub(crate) struct Terms {
-    /// Effective time (default: as soon as allowed)
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// The decision that it is based on
     #[arg(long, value_name = "TEXT")]
     basis: String,
-    /// Only count what would move
     #[arg(long)]
     dry_run: bool,
 }

@@ -27,35 +27,24 @@ use crate::station::StationFolder;
 /// How many findings of one package are printed. JSON has all.
 const FINDINGS_SHOWN: usize = 20;
 
-/// What to verify.
 #[derive(Debug, Args)]
 pub(crate) struct Verify {
-    /// Packages, receipts, files with a receipt, `.tlog-proof` files, or copied-out folders
     #[arg(required = true, value_name = "PATH")]
     paths: Vec<PathBuf>,
-    /// Folder of receipts that are not beside their files (default: `receipts` in the station's state folder)
     #[arg(long, value_name = "DIR")]
     receipts: Option<PathBuf>,
     #[command(flatten)]
     state: StationFolder,
-    /// Verification policy from an independent source, such as a publication or the stamped letter (default: the
-    /// context's). With neither, a receipt is only checked for self-consistency
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// For packages, instead of the policy: its fingerprint, from the stamped letter
     #[arg(long, value_name = "DIGITS")]
     fingerprint: Option<String>,
-    /// The package digest from the stamped letter: any other package is refused. For a disc set, give it once for
-    /// each disc
     #[arg(long, value_name = "DIGITS")]
     digest: Vec<String>,
-    /// Checkpoint from an independent source, such as a witness; anything from a different ledger is refused
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
-    /// Proof from `ledger consistency`, needed if that checkpoint has a different size (repeatable)
     #[arg(long, value_name = "FILE", requires = "checkpoint")]
     consistency: Vec<PathBuf>,
-    /// Certificate of a time-stamp authority: a package must have its time-stamp
     #[arg(long, value_name = "FILE")]
     authority_certificate: Option<PathBuf>,
 }

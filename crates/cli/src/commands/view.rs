@@ -15,20 +15,13 @@ use strongroom_terminal::shown::or_empty;
 use strongroom_terminal::{parse, signals};
 use strongroom_types::{IdempotencyKey, ItemId, RequestId, SessionId, msg, with_causes};
 
-/// What to view.
-///
-/// Examples: strongroom --as archivist view REQ-1 ITEM; under a standing view, strongroom --as unit-head view ITEM --reason 日常检查
 #[derive(Debug, Args)]
 #[command(allow_missing_positional = true)]
 pub(crate) struct View {
-    /// Such as REQ-1; omit it for a standing view, which the profile allows without a request
     request: Option<RequestId>,
-    /// The item
     item: ItemId,
-    /// Reason for viewing without a request
     #[arg(long, value_name = "TEXT", required_unless_present = "request", conflicts_with = "request")]
     reason: Option<String>,
-    /// Register field to fill in when showing the item (repeatable)
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE", requires = "request")]
     fields: Vec<(String, String)>,
 }

@@ -9,45 +9,27 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, done, ids, or_empty};
 use strongroom_types::{ItemId, PrincipalId, UnixMillis};
 
-/// What can be done with such lists.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ViewList {
-    /// Gives a list of items to a person whose standing view covers such lists; no files are handed out
-    ///
-    /// Example: strongroom --as unit-head view-list give legal --item ITEM --document 厦城案〔2026〕7号
-    /// --until 2026-04-01T00:00:00
     Give {
-        /// Who may view the items
         viewer: PrincipalId,
-        /// Item (repeatable)
         #[arg(long = "item", required = true, value_name = "ITEM")]
         items: Vec<ItemId>,
-        /// Number of the dossier
         #[arg(long, value_name = "TEXT")]
         document: String,
-        /// When the list expires
         #[arg(long, value_parser = parse::end, value_name = "TIME")]
         until: UnixMillis,
     },
-    /// Closes a list; allowed for its issuer, its viewer and legal
-    ///
-    /// Example: strongroom --as legal view-list close legal --record 57 --result 完整、规范
     Close {
-        /// The list's viewer
         viewer: PrincipalId,
-        /// Its number
         #[arg(long, value_name = "RECORD")]
         record: u64,
-        /// Result of the review
         #[arg(long, value_name = "TEXT")]
         result: String,
     },
-    /// Shows the lists by viewer, newest first
     List {
-        /// Only those of this viewer
         #[arg(long, value_name = "NAME")]
         viewer: Option<PrincipalId>,
-        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },

@@ -1,97 +1,75 @@
-//! The command line in Chinese. Its source is the English of the code; `help.txt` has the Chinese of each sentence, and of the
-//! names of values. Laid out here, because clap heads its help in English and aligns by letters, of which ours take two columns.
+//! The help of the command line, from the entries `cli-…` of the catalogues. Chinese help is laid out here, because clap
+//! heads its own in English and aligns by letters, of which Chinese ones take two columns.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 
-use clap::builder::{PossibleValue, StyledStr};
+use clap::builder::{PossibleValue, PossibleValuesParser, StyledStr};
 use clap::{Arg, Command};
+use strongroom_i18n::Lang;
 use strongroom_i18n::table::columns;
+use strongroom_types::{message::ENGLISH, msg};
 
-use super::chinese;
+use super::chinese::{self, CHINESE};
 
-const HELP: &str = include_str!("help.txt");
-
-/// What clap adds on its own, by the argument's name.
+/// The arguments that clap adds on its own.
 const OF_CLAP: [(&str, &str); 2] = [("help", "显示帮助"), ("version", "显示版本")];
 const HELP_COMMAND: &str = "显示某个命令的帮助";
 
-/// The Chinese of help, by its English.
-pub(super) struct Texts(BTreeMap<&'static str, &'static str>);
-
-impl Texts {
-    pub(super) fn read() -> Self {
-        let lines = HELP.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
-        Self(lines.map(|line| line.split_once(" => ").expect("a line of help is English => Chinese")).collect())
+/// The command with its help. Use it only to show help or a mistake: options with described values lose their types.
+pub(crate) fn described(command: Command, lang: Lang) -> Command {
+    let mut command = with_texts(command, &["cli".to_owned()], lang);
+    if lang == Lang::En {
+        return command;
     }
-
-    /// Paragraph by paragraph. Examples stay as they are, and so does what is Chinese already.
-    fn render(&self, english: &str) -> String {
-        let paragraph = |paragraph: &str| {
-            let (text, example) = split_example(paragraph);
-            let text = self.0.get(text.trim_end_matches('.')).copied().unwrap_or(text);
-            let between = if text.is_empty() || example.is_empty() { "" } else { "。" };
-            // What each of several examples does stands behind it.
-            let line = |line: &str| match explained(line) {
-                Some((command, what)) => format!("{command}{}", self.0.get(what).copied().unwrap_or(what)),
-                None => line.to_owned(),
-            };
-            let example = example.replacen("Examples", "示例", 1).replacen("Example", "示例", 1);
-            let example = example.replacen("示例: ", "示例：", 1).replacen("示例:\n", "示例：\n", 1);
-            format!("{text}{between}{}", example.split('\n').map(line).collect::<Vec<_>>().join("\n"))
-        };
-        english.split("\n\n").map(paragraph).collect::<Vec<_>>().join("\n\n")
-    }
-
-    /// The English of every line.
-    #[cfg(test)]
-    pub(super) fn english(&self) -> std::collections::BTreeSet<String> {
-        self.0.keys().map(|english| (*english).to_owned()).collect()
-    }
-
-    fn name(&self, english: &str) -> Option<&'static str> {
-        self.0.get(english).copied()
-    }
-}
-
-/// A paragraph without its example, and the example.
-pub(super) fn split_example(paragraph: &str) -> (&str, &str) {
-    let at = paragraph.find("Example").unwrap_or(paragraph.len());
-    (paragraph[..at].trim_end(), &paragraph[at..])
-}
-
-/// A line of several examples: the command with the spaces behind it, and what it does.
-pub(super) fn explained(line: &str) -> Option<(&str, &str)> {
-    let command = line.strip_prefix("  strongroom ")?;
-    let gap = line.len() - command.len() + command.find("  ")?;
-    let what = line[gap..].trim_start();
-    Some((&line[..line.len() - what.len()], what))
-}
-
-/// The command with Chinese help and Chinese names of values.
-pub(crate) fn in_chinese(mut command: Command) -> Command {
     command.build();
-    translated(command, &Texts::read())
+    in_chinese(command)
 }
 
-fn translated(command: Command, texts: &Texts) -> Command {
+/// `entries` are the ids of the command's entry and of those above it, the nearest last.
+fn with_texts(command: Command, entries: &[String], lang: Lang) -> Command {
+    let own = entries.last().expect("a command has an entry");
+    let text = |id: &str, attribute: Option<&str>| lang.catalogue().text(id, attribute).map(Cow::into_owned);
+    let inherited = |name: &str| entries.iter().rev().find_map(|id| text(id, Some(name)));
+    let argument = |arg: Arg| {
+        let help = |value: &PossibleValue| inherited(&format!("{}-{}", arg.get_id(), value.get_name()));
+        let values = arg.get_possible_values();
+        let is_described = values.iter().any(|value| help(value).is_some());
+        let values: Vec<_> = values.into_iter().map(|it| help(&it).into_iter().fold(it, PossibleValue::help)).collect();
+        let arg = inherited(arg.get_id().as_str()).into_iter().fold(arg, Arg::help);
+        if is_described { arg.value_parser(PossibleValuesParser::new(values)) } else { arg }
+    };
+    let below = |command: Command| {
+        let entries = [entries, &[format!("{own}-{}", command.get_name())]].concat();
+        with_texts(command, &entries, lang)
+    };
+    let about = text(own, None).unwrap_or_default();
+    let example = ENGLISH.text(own, Some("Example")).map(|command| lang.render(&msg!("label-example", command)));
+    let more: Vec<_> = text(own, Some("Details")).into_iter().chain(example).collect();
+    let long = (!more.is_empty()).then(|| format!("{about}\n\n{}", more.join("\n\n")));
+    let command = command.mut_args(argument).mut_subcommands(below).about(about).long_about(None);
+    let command = long.into_iter().fold(command, Command::long_about);
+    text(own, Some("Footer")).into_iter().fold(command, Command::after_help)
+}
+
+fn in_chinese(command: Command) -> Command {
     let command = command
         .subcommand_value_name("命令")
-        .mut_args(|arg| argument(arg, texts))
-        .mut_subcommands(|command| if command.get_name() == "help" { command } else { translated(command, texts) });
-    let page = page(&command, texts);
-    // For manual pages, which have a layout of their own.
-    let [about, long] =
-        [command.get_about(), command.get_long_about()].map(|text| text.map(|text| texts.render(&text.to_string())));
-    let command = about.into_iter().fold(command, Command::about);
-    long.into_iter().fold(command, Command::long_about).override_help(StyledStr::from(page))
+        .mut_args(argument)
+        .mut_subcommands(|command| if command.get_name() == "help" { command } else { in_chinese(command) });
+    let page = page(&command);
+    command.override_help(StyledStr::from(page))
 }
 
-fn argument(arg: Arg, texts: &Texts) -> Arg {
-    let own = OF_CLAP.iter().find(|(name, _)| arg.get_id() == name).map(|(_, help)| (*help).to_owned());
-    let help = own.or_else(|| arg.get_help().map(|help| texts.render(&help.to_string())));
-    let names: Vec<_> = value_names(&arg).iter().filter_map(|name| texts.name(name)).collect();
-    let arg = help.into_iter().fold(arg, Arg::help);
+fn argument(arg: Arg) -> Arg {
+    let own = OF_CLAP.iter().find(|(name, _)| arg.get_id() == name).map(|(_, help)| *help);
+    let names: Vec<_> = value_names(&arg).iter().filter_map(|name| value_name(name)).collect();
+    let arg = own.into_iter().fold(arg, Arg::help);
     if names.is_empty() { arg } else { arg.value_names(names) }
+}
+
+/// The Chinese for the name of a value, such as `FILE` or `NAME=VALUE`.
+pub(super) fn value_name(name: &str) -> Option<&'static str> {
+    CHINESE.word("names-of-values", Some(&name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_")))
 }
 
 /// Names of the values of an argument; none where it takes no value.
@@ -103,24 +81,24 @@ pub(super) fn value_names(arg: &Arg) -> Vec<String> {
     if named.is_empty() { vec![arg.get_id().as_str().to_uppercase()] } else { named }
 }
 
-fn page(command: &Command, texts: &Texts) -> String {
+fn page(command: &Command) -> String {
     let about = command.get_long_about().or_else(|| command.get_about());
-    let mut page = about.map(|about| texts.render(&about.to_string()) + "\n\n").unwrap_or_default();
+    let mut page = about.map(|about| format!("{about}\n\n")).unwrap_or_default();
     page += &format!("{}{}\n", head("用法："), usage(command));
     let about = |command: &Command| match command.get_name() {
         "help" => HELP_COMMAND.to_owned(),
-        _ => command.get_about().map(|about| texts.render(&about.to_string())).unwrap_or_default(),
+        _ => command.get_about().map(ToString::to_string).unwrap_or_default(),
     };
     let commands = command.get_subcommands().filter(|command| !command.is_hide_set());
     page += &section("命令：", commands.map(|command| (command.get_name().to_owned(), about(command))).collect());
     let shown = || command.get_arguments().filter(|arg| !arg.is_hide_set());
-    let rows = |args: Vec<&Arg>| args.into_iter().map(|arg| (form(arg), told(arg, texts))).collect();
+    let rows = |args: Vec<&Arg>| args.into_iter().map(|arg| (form(arg), told(arg))).collect();
     page += &section("参数：", rows(shown().filter(|arg| arg.is_positional()).collect()));
     let (common, own): (Vec<_>, Vec<_>) =
         shown().filter(|arg| !arg.is_positional()).partition(|arg| arg.get_help_heading().is_some());
     page += &section("选项：", rows(own));
     page += &section("通用选项：", rows(common));
-    let after = command.get_after_help().map(|after| format!("\n{}\n", texts.render(&after.to_string())));
+    let after = command.get_after_help().map(|after| format!("\n{after}\n"));
     page + &after.unwrap_or_default()
 }
 
@@ -155,13 +133,13 @@ fn form(arg: &Arg) -> String {
 }
 
 /// What an argument is for, its possible values, its default and the variable that stands in for it.
-fn told(arg: &Arg, texts: &Texts) -> String {
+fn told(arg: &Arg) -> String {
     let mut told = vec![arg.get_help().map(ToString::to_string).unwrap_or_default()];
     if arg.get_action().takes_values() {
         // What has a word is typed by it; the others by their names.
         let value = |value: &PossibleValue| match (chinese::word_for(value.get_name()), value.get_help()) {
             (word, _) if word != value.get_name() => word.to_owned(),
-            (name, Some(help)) => format!("`{name}`（{}）", texts.render(&help.to_string())),
+            (name, Some(help)) => format!("`{name}`（{help}）"),
             (name, None) => format!("`{name}`"),
         };
         let values: Vec<_> = arg.get_possible_values().iter().filter(|value| !value.is_hide_set()).map(value).collect();

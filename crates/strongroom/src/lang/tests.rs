@@ -55,47 +55,50 @@ fn the_language_is_known_before_the_command_line_is_understood() {
     }
 }
 
-/// Every paragraph of help that people can see, and every name of a value.
-fn help(command: &clap::Command) -> BTreeSet<String> {
-    let mut texts = BTreeSet::new();
-    let mut add = |text: String| {
-        let plain = |paragraph: &str| help::split_example(paragraph).0.trim_end_matches('.').to_owned();
-        texts.extend(text.split("\n\n").map(plain).filter(|text| !text.is_empty() && !is_chinese(text)));
-        texts.extend(text.lines().filter_map(help::explained).map(|(_, what)| what.to_owned()));
-    };
-    let about = [command.get_about(), command.get_long_about(), command.get_after_help()];
-    about.into_iter().flatten().for_each(|text| add(text.to_string()));
-    for arg in command.get_arguments().filter(|arg| !arg.is_hide_set()) {
-        arg.get_help().into_iter().for_each(|text| add(text.to_string()));
-        assert!(arg.get_long_help().is_none(), "{arg}: say it in one paragraph");
-        if arg.get_action().takes_values() {
-            arg.get_possible_values()
-                .iter()
-                .filter_map(|value| value.get_help())
-                .for_each(|text| add(text.to_string()));
+/// The entries and attributes that the help of a command and of those below it reads. It panics at one that is missing.
+fn help_read(command: &clap::Command, entries: &[String], lang: Lang, read: &mut BTreeSet<String>) {
+    let own = entries.last().expect("an entry");
+    assert!(lang.catalogue().text(own, None).is_some(), "{lang:?} has no {own}");
+    read.extend(["", ".Details", ".Example", ".Footer"].map(|part| format!("{own}{part}")));
+    for arg in command.get_arguments() {
+        let id = arg.get_id().as_str();
+        assert!(arg.get_help().is_none(), "{own}.{id}: help belongs in the catalogues, and not in a doc comment");
+        let find = |name: &str| {
+            let has = |entry: &&String| lang.catalogue().text(entry, Some(name)).is_some();
+            entries.iter().rev().find(has).map(|entry| format!("{entry}.{name}"))
+        };
+        read.insert(find(id).unwrap_or_else(|| panic!("{lang:?} has no {own}.{id}")));
+        read.extend(arg.get_possible_values().iter().filter_map(|value| find(&format!("{id}-{}", value.get_name()))));
+        for name in help::value_names(arg).iter().filter(|_| !arg.is_hide_set() && !command.is_hide_set()) {
+            assert!(is_chinese(name) || help::value_name(name).is_some(), "{own}.{id}: names-of-values has no {name}");
         }
-        help::value_names(arg).into_iter().for_each(&mut add);
     }
-    for command in command.get_subcommands().filter(|command| !command.is_hide_set()) {
-        texts.extend(help(command));
+    for below in command.get_subcommands() {
+        help_read(below, &[entries, &[format!("{own}-{}", below.get_name())]].concat(), lang, read);
     }
-    texts
 }
 
 fn is_chinese(text: &str) -> bool {
     text.chars().any(|letter| ('\u{4e00}'..='\u{9fff}').contains(&letter)) && !text.contains(' ')
 }
 
-fn compare(said: &BTreeSet<String>, table: &BTreeSet<String>, name: &str) {
-    let missing: Vec<_> = said.difference(table).map(String::as_str).collect();
-    assert!(missing.is_empty(), "{name} has no Chinese for:\n{}", missing.join("\n"));
-    let stale: Vec<_> = table.difference(said).map(String::as_str).collect();
-    assert!(stale.is_empty(), "{name} has Chinese for what nobody says any more:\n{}", stale.join("\n"));
-}
-
 #[test]
-fn all_help_has_its_chinese() {
-    compare(&help(&crate::arguments::Arguments::command()), &help::Texts::read().english(), "help.txt");
+fn every_command_and_option_has_its_help_in_both_languages_and_no_help_is_unused() {
+    let [english, chinese] = [(Lang::En, "en.ftl"), (Lang::Zh, "zh.ftl")].map(|(lang, file)| {
+        let (mut read, mut written, mut entry) = (BTreeSet::new(), BTreeSet::new(), "");
+        help_read(&crate::arguments::Arguments::command(), &["cli".to_owned()], lang, &mut read);
+        let source = strongroom_types::message::source(file);
+        for (name, _) in source.lines().filter_map(|line| line.split_once(" =")) {
+            let attribute = name.strip_prefix("    ").filter(|name| name.starts_with('.'));
+            entry = if name.starts_with(' ') { entry } else { name };
+            if entry == "cli" || entry.starts_with("cli-") {
+                written.insert(format!("{entry}{}", attribute.unwrap_or_default()));
+            }
+        }
+        assert_eq!(written.difference(&read).collect::<Vec<_>>(), Vec::<&String>::new(), "unused in {file}");
+        written.into_iter().filter(|name| !name.ends_with(".Example")).collect::<BTreeSet<_>>()
+    });
+    assert_eq!(english.symmetric_difference(&chinese).collect::<Vec<_>>(), Vec::<&String>::new());
 }
 
 /// Crates that show things under heads.

@@ -36,16 +36,12 @@ const FORMAT: &str = "strongroom-drill/1";
 pub(crate) struct Drill {
     #[command(flatten)]
     place: Place,
-    /// File with a recovery share (twice)
     #[arg(long = "share", value_name = "FILE", required = true)]
     shares: Vec<PathBuf>,
-    /// Read so many items, drawn at random (default: all)
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     sample: Option<u64>,
-    /// Take this state, whatever the others have: a history, or the beginning of a name below heads/
     #[arg(long, value_name = "NAME")]
     head: Option<String>,
-    /// File for the report; it must not exist
     #[arg(long, value_name = "FILE")]
     to: PathBuf,
 }

@@ -37,31 +37,22 @@ pub(in crate::commands) const METADATA: &str = "metadata";
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
-    /// Every archive that is left: folders, and buckets as https://HOST/BUCKET
     #[arg(value_name = "PLACE", required = true)]
     places: Vec<String>,
-    /// File with aws_access_key_id and aws_secret_access_key: one for all buckets, or one for each in their order
     #[arg(long, value_name = "FILE")]
     credentials: Vec<PathBuf>,
-    /// Region: one for all buckets, or one for each in their order
     #[arg(long = "region", value_name = "NAME", default_value = "us-east-1")]
     regions: Vec<String>,
-    /// Folder of backups; its newest is taken if it has more than the archives (repeatable)
     #[arg(long = "backup", value_name = "DIR")]
     backups: Vec<PathBuf>,
-    /// File with a recovery share (twice)
     #[arg(long = "share", value_name = "FILE", required = true)]
     shares: Vec<PathBuf>,
-    /// Request file of a new machine, from `strongroom node init` (repeatable)
     #[arg(long = "node", value_name = "FILE", required = true, num_args = 1..)]
     requests: Vec<PathBuf>,
-    /// Take this state, whatever the others have: a history, or the beginning of a name below heads/
     #[arg(long, value_name = "NAME")]
     head: Option<String>,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// Folder to write; it must not exist
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
     #[command(flatten)]

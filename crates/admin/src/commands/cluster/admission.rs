@@ -23,42 +23,23 @@ use strongroom_types::{NodeId, RecordSeq, msg, spoken};
 use crate::compared::Compared;
 use crate::passphrase::Passphrase;
 
-/// What can be done about machines that were proposed as nodes.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Admission {
-    /// Approves a node, after comparing the fingerprint with its administrator (role: security)
-    ///
-    /// Example: strongroom --as security cluster admission approve 812
     Approve {
-        /// Record of the proposal
         record: u64,
     },
-    /// Withdraws a node before it is approved
     Withdraw {
-        /// Record of the proposal
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Lists proposed nodes, newest first
     List,
-    /// Writes a node's admission file; run it where the CA keys are. Works offline
-    ///
-    /// The file works only after security has approved the node. Compare the fingerprint with the node's administrator,
-    /// and check the host names, which go into its server certificate.
-    ///
-    /// Example: strongroom cluster admission write n7.request --node n7 --from /media/safe/cluster
     Write {
-        /// The machine's request file
         request: PathBuf,
-        /// The node's name, as `cluster admit` printed it
         #[arg(long)]
         node: NodeId,
-        /// Folder that `strongroom cluster create` wrote
         #[arg(long, value_name = "DIR")]
         from: PathBuf,
-        /// File to write (default: NODE.admission in the current folder)
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
         #[command(flatten)]

@@ -30,31 +30,22 @@ use strongroom_types::{
 
 use crate::passphrase::Passphrase;
 
-/// What a cluster is made of.
 #[derive(Debug, Args)]
 pub(crate) struct Create {
-    /// Request files from `strongroom node init`; nodes are numbered in this order
     #[arg(required = true, value_name = "REQUEST")]
     requests: Vec<PathBuf>,
-    /// Profile of an agency (repeatable, once per agency)
     #[arg(long = "profile", required = true, value_name = "FILE")]
     profiles: Vec<PathBuf>,
-    /// Certificate request of a security officer, from `strongroom identity new` or `openssl req` (repeatable)
     #[arg(long, required = true, value_name = "FILE")]
     security: Vec<PathBuf>,
-    /// Certificate request of an operator (repeatable)
     #[arg(long, required = true, value_name = "FILE")]
     ops: Vec<PathBuf>,
-    /// Data and parity shards per chunk; with too few nodes, a narrower scheme with the same parity is used
     #[arg(long, default_value = "4+2", value_name = "K+M")]
     scheme: ErasureScheme,
-    /// Number of voters: 1, 3 or 5 (default: 3, or 1 with fewer than three nodes)
     #[arg(long, value_name = "COUNT")]
     voters: Option<usize>,
-    /// Cluster name shown in receipts and policies, such as evidence.example.org
     #[arg(long, default_value = "strongroom.local")]
     name: String,
-    /// New folder for the generated files
     #[arg(long, value_name = "DIR", default_value = "cluster")]
     to: PathBuf,
     #[command(flatten)]

@@ -64,12 +64,9 @@ const DIFFERENCES: [&str; 2] = ["name", "difference"];
 
 #[derive(Debug, Args)]
 pub(crate) struct Deploy {
-    /// Inventory file
     inventory: PathBuf,
-    /// Folder with the generated files, new for a new cluster
     #[arg(long, value_name = "DIR", default_value = "cluster")]
     to: PathBuf,
-    /// Only show the effect; change nothing
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]

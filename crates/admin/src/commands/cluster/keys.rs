@@ -26,64 +26,38 @@ use zeroize::Zeroizing;
 
 use crate::compared::{Compared, machines};
 
-/// What can be done with the keys that voters share.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Keys {
-    /// Generates new keys and writes them as recovery shares for printing; works offline
-    ///
-    /// Example: strongroom cluster keys generate --to new-shares
     #[command(name = "generate", alias = "draw")]
     Draw {
-        /// Folder to write to
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
-    /// Combines recovery shares and encrypts the keys for one voter, which imports them with
-    /// `strongroom node take-keys`; works offline
-    ///
-    /// Example: strongroom cluster keys seal share-1.txt share-3.txt --for n1.request --to next.keys
     Seal {
-        /// Files with one share each, as generated or retyped from the printout
         #[arg(required = true, value_name = "SHARE")]
         shares: Vec<PathBuf>,
-        /// The voter's request file, HOME/node.request on that node
         #[arg(long = "for", value_name = "FILE")]
         request: PathBuf,
-        /// File to write
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
         #[command(flatten)]
         compared: Compared,
     },
-    /// Proposes new keys (role: ops); security approves them
-    ///
-    /// Example: strongroom cluster keys propose next.keys --reason 定期轮换
     Propose {
-        /// File from `strongroom cluster keys seal`
         file: PathBuf,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Approves new keys once their recovery shares are in the safes (role: security); the voters then rotate
-    /// automatically
-    ///
-    /// Example: strongroom --as security cluster keys approve 57
     Approve {
-        /// Record of the proposal
         record: u64,
         #[command(flatten)]
         compared: Compared,
     },
-    /// Withdraws new keys before they are in force
     Withdraw {
-        /// Record of the proposal
         record: u64,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Shows the current key and the progress of rotations
     List,
 }
 

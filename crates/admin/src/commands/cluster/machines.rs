@@ -25,94 +25,45 @@ use super::risks::{show_plan, show_risks, without_place};
 /// Between two looks whether nodes can be stopped.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What can be done with nodes and disks.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Machine {
-    /// Moves all data off a node or disk so that it can be removed; it receives no new data. --dry-run only shows what
-    /// would move
-    ///
-    /// Example: strongroom cluster drain n3 --reason 更换机器 --dry-run
     Drain(Which),
-    /// Returns a drained node or disk to service; data that has not moved yet stays on it
     Undrain(Which),
-    /// Permanently removes a node or disk from the cluster; refused while it holds slots or is a voter
-    ///
-    /// Example: strongroom cluster remove n3 --reason 更换机器
     Remove(Which),
-    /// Declares an unreachable node or disk lost; its shards are rebuilt on the others
-    ///
-    /// This is optional: a node or disk is considered lost after 30 minutes unreachable. It may still return until its
-    /// slots have moved. --in sets a longer or shorter timeout.
-    ///
-    /// Example: strongroom cluster lost n3 --reason 主板损坏
     Lost {
         #[command(flatten)]
         which: Which,
-        /// Only if it is still unreachable after this long, such as 4h
         #[arg(long = "in", value_name = "TIME", value_parser = patience)]
         within: Option<Duration>,
     },
-    /// Plans several changes together: the data to move, the time needed, and the failures that each storage class
-    /// survives during and after them
-    ///
-    /// Nothing changes until you run `strongroom cluster apply`, which refuses the plan if the cluster has changed
-    /// since.
-    ///
-    /// Example: strongroom cluster plan --drain n3 --drain d2 --rebalance --to w51.plan
     Plan(Box<Plan>),
-    /// Applies a plan, or reports what has changed in the cluster since it was made
-    ///
-    /// Example: strongroom cluster apply w51.plan --reason 更换机柜
     Apply {
-        /// File from `strongroom cluster plan`
         plan: PathBuf,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Previews rebalancing stored footage across all disks, including new ones; `start` runs it
-    ///
-    /// New footage always goes to the emptiest disks. Stored footage moves a few slots at a time, at lower priority
-    /// than uploads, reads and repairs. Rebalancing ends when no disk is more than 5 % fuller than one that could take
-    /// its data.
     #[command(alias = "spread")]
     Rebalance {
         #[command(subcommand)]
         step: Option<Rebalance>,
     },
-    /// Shows slot moves: source, target, progress and estimated time
     Repair,
-    /// Checks whether nodes or a whole district can be stopped now without interrupting service; exits with 1 if not
-    ///
-    /// Example: strongroom cluster ok-to-stop n3
     OkToStop {
-        /// Nodes such as n3, or a district such as d1
         #[arg(required = true, value_name = "NODE|DISTRICT")]
         what: Vec<String>,
-        /// Wait up to this long until it is safe, such as 30m
         #[arg(long, value_name = "TIME", value_parser = patience)]
         wait: Option<Duration>,
     },
 }
 
-/// What can be done about the spreading of footage.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Rebalance {
-    /// Starts rebalancing, or resumes it after a pause
-    ///
-    /// Example: strongroom cluster rebalance start --reason 新增节点
     Start {
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Pauses rebalancing for up to 30 days; it resumes automatically
-    ///
-    /// Example: strongroom cluster rebalance pause --for 8h --reason 月末高峰
     Pause(Pause),
-    /// Stops rebalancing; slots that are still moving stay on their old disks
     End {
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -121,15 +72,11 @@ pub(crate) enum Rebalance {
 /// A node or one disk of it.
 #[derive(Debug, Args)]
 pub(crate) struct Which {
-    /// Such as n3
     node: NodeId,
-    /// Only this disk of the node
     #[arg(long)]
     disk: Option<DiskId>,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// Only show the effect; change nothing
     #[arg(long)]
     dry_run: bool,
 }
@@ -317,10 +264,8 @@ pub(crate) fn health(output: Output, status: &strongroom_proto::cluster::ShowSta
 /// A pause that ends by itself.
 #[derive(Debug, Args)]
 pub(crate) struct Pause {
-    /// How long to pause, such as 8h
     #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
     pub(crate) rest_ms: i64,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: String,
 }

@@ -14,29 +14,21 @@ pub(super) const COLUMNS: [&str; 5] = ["maintenance=node", "from", "until", "ann
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Maintenance {
-    /// Announces that nodes may be off for up to a week; this replaces what was announced for them
-    ///
-    /// Example: strongroom cluster maintenance announce d2 --for 4h --reason 机房停电
     Announce {
         #[command(flatten)]
         which: Which,
-        /// How long it lasts, such as 4h
         #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
         length_ms: i64,
-        /// When it begins (default: now)
         #[arg(long, value_name = "TIME", value_parser = moment)]
         from: Option<UnixMillis>,
     },
-    /// Ends or cancels the maintenance of nodes
     End(Which),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Which {
-    /// Nodes such as n3, or a district such as d1
     #[arg(required = true, value_name = "NODE|DISTRICT")]
     what: Vec<String>,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }

@@ -9,21 +9,15 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{NodeId, msg};
 
-/// What can be decided about strays.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Orphans {
-    /// Points volumes to the disks where their slots were found; two people (ops or security) each run it
     Adopt {
-        /// Exclude the slots found on this node (repeatable)
         #[arg(long, value_name = "NODE")]
         without: Vec<NodeId>,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Erases the shards of items that are not in the metadata; two people (legal or head) each run it
     Dispose {
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

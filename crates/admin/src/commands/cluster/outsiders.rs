@@ -15,61 +15,42 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{Refusal, UnixMillis, msg};
 
-/// What can be done about witnesses.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Witness {
-    /// Adds a witness to the policy, or changes its address (role: security)
     Add {
-        /// The key that `strongroom witness init` printed; confirm it with the witness's operator
         #[arg(value_name = "TEXT")]
         key: String,
-        /// Address at which the nodes reach it
         #[arg(value_name = "URL", value_parser = clap::builder::NonEmptyStringValueParser::new())]
         address: String,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Removes a witness from the policy (role: security)
     Remove {
-        /// The witness's name in cosignatures, in ASCII
         #[arg(value_name = "NAME")]
         name: String,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Lists the witnesses, how far each has cosigned, and why any is not cosigning
     List,
 }
 
-/// What can be done about time-stamps.
 #[derive(Debug, Subcommand)]
 pub(crate) enum TimeAuthority {
-    /// Sets the authority that time-stamps one checkpoint a day (role: security)
     Set {
-        /// Address at which the nodes reach it
         #[arg(value_name = "URL", value_parser = clap::builder::NonEmptyStringValueParser::new())]
         address: String,
-        /// The authority's certificate, or its root certificate
         #[arg(long, value_name = "FILE")]
         certificate: PathBuf,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Stops requesting time-stamps, and keeps the existing ones (role: security)
     Remove {
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// The authority and its time-stamps, newest first
     Show {
-        /// Maximum number of rows
         #[arg(long, default_value_t = 10, value_name = "COUNT")]
         limit: usize,
-        /// Also write each checkpoint and its time-stamp into this folder
         #[arg(long, value_name = "DIR")]
         to: Option<PathBuf>,
     },

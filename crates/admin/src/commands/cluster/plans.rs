@@ -18,31 +18,22 @@ use strongroom_types::{DiskId, DistrictName, Message, NodeId, argument, msg};
 
 use super::risks::show_plan;
 
-/// What is planned together. Each may be said again.
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
-    /// Assume that nodes join first: their district, their number, and the size of each one's disk
     #[arg(long, value_name = "DISTRICT=COUNTxSIZE", value_parser = joining)]
     add: Vec<PlannedNodes>,
-    /// New erasure scheme of a storage class, for future footage; stored footage keeps its scheme
     #[arg(long, value_name = "CLASS=SCHEME", value_parser = pair)]
     class: Vec<(String, String)>,
-    /// Return a node to service
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     undrain: Vec<String>,
-    /// Drain a node, one of its disks, or every node of a district
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     drain: Vec<String>,
-    /// Declare an unreachable node or disk lost
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     lost: Vec<String>,
-    /// Permanently remove a drained node or disk
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     remove: Vec<String>,
-    /// Rebalance stored footage across all disks
     #[arg(long = "rebalance", alias = "spread")]
     spread: bool,
-    /// File to write the plan to, for `strongroom cluster apply`
     #[arg(long, value_name = "FILE")]
     to: Option<PathBuf>,
 }

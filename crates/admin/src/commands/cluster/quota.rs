@@ -10,23 +10,15 @@ use strongroom_types::{msg, quantity::ByteSize};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Quota {
-    /// Replaces the quota of a principal or a unit; a limit that is left out follows the default (role: ops)
-    ///
-    /// Example: strongroom cluster quota set --principal station-7 --daily 500GB --stored 50TB --reason 年度计划
     Set {
-        /// Person or station; '*' for each one without a quota of their own
         #[arg(long, value_name = "NAME", required_unless_present = "unit", conflicts_with = "unit")]
         principal: Option<String>,
-        /// Unit; '*' for each one without a quota of its own
         #[arg(long, value_name = "UNIT")]
         unit: Option<String>,
-        /// Most that it may store, such as 50TB
         #[arg(long, value_name = "SIZE")]
         stored: Option<ByteSize>,
-        /// Most that it may send in a day, such as 500GB
         #[arg(long, value_name = "SIZE")]
         daily: Option<ByteSize>,
-        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

@@ -25,46 +25,26 @@ use zeroize::Zeroizing;
 
 use crate::survey::shown;
 
-/// What can be done once most voters are lost.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Restore {
-    /// Plans a restore; run it on the machine with the newest metadata. Changes nothing
-    ///
-    /// Reads the `strongroom node survey` files of all surviving machines, chooses the new voters and reports what is
-    /// missing.
-    ///
-    /// Example: strongroom cluster restore plan *.survey --reason 机房火灾 --to restore.order
     Plan(Box<Plan>),
-    /// Signs a restore plan, offline. Two people must sign, one of them a security officer
-    ///
-    /// Example: strongroom cluster restore sign restore.order
-    Sign {
-        /// File from `strongroom cluster restore plan`
-        order: PathBuf,
-    },
+    Sign { order: PathBuf },
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
-    /// Surveys of the surviving machines
     #[arg(value_name = "SURVEY")]
     surveys: Vec<PathBuf>,
-    /// Node to make a voter, such as n4 (repeatable). Default: three nodes, in different districts if possible
     #[arg(long = "voter", value_name = "NODE")]
     voters: Vec<NodeId>,
-    /// Key-encryption key file, if no surviving voter has the key
     #[arg(long, value_name = "FILE")]
     key_encryption_key: Option<PathBuf>,
-    /// Checkpoint saved elsewhere; records that it covers are reported if they are missing (repeatable)
     #[arg(long = "checkpoint", value_name = "FILE")]
     checkpoints: Vec<PathBuf>,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// File to write
     #[arg(long, value_name = "FILE")]
     to: PathBuf,
-    /// Folder of this node
     #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
     home: PathBuf,
 }

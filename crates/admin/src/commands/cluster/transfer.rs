@@ -9,12 +9,9 @@ use strongroom_types::{DiskId, NodeId, msg};
 
 #[derive(Debug, Args)]
 pub(crate) struct TransferDisk {
-    /// The disk's full id, which `node add-disk` prints for a disk of another node
     disk: DiskId,
-    /// The node that gets the disk
     #[arg(long, value_name = "NODE")]
     to: NodeId,
-    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }

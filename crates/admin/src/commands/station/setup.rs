@@ -20,18 +20,14 @@ use super::Settings;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const PLUG_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// What to set up.
 #[derive(Debug, Args)]
 pub(crate) struct Setup {
     #[command(flatten)]
     at: Settings,
-    /// Unit that the station serves; needed the first time
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Number of USB bays that the station has in all
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     bays: u8,
-    /// Folder to watch, which a vendor's dock fills (repeatable)
     #[arg(long = "folder", value_name = "DIR")]
     folders: Vec<PathBuf>,
 }

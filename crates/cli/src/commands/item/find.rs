@@ -11,72 +11,52 @@ use strongroom_types::{CaseId, DeviceId, UnitId, UnixMillis};
 
 #[derive(Debug, Args)]
 pub(crate) struct Find {
-    /// Words, their pinyin or its initials
     #[arg(value_name = "TEXT")]
     words: Vec<String>,
-    /// Only this unit (default: all units that you have access to)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Only items recorded at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Only items recorded before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
-    /// Only this device's
     #[arg(long)]
     device: Option<DeviceId>,
-    /// Only evidence of this case
     #[arg(long)]
     case: Option<CaseId>,
-    /// Words in an officer's name or certificate number
     #[arg(long, value_name = "TEXT")]
     officer: Option<String>,
-    /// Words in the party's name
     #[arg(long, value_name = "TEXT")]
     party: Option<String>,
-    /// Words in the place
     #[arg(long, value_name = "TEXT")]
     place: Option<String>,
-    /// Only those that lack labels
     #[arg(long)]
     unlabelled: bool,
-    /// Only those in quarantine
     #[arg(long)]
     quarantined: bool,
-    /// Only those that you recorded or uploaded
     #[arg(long)]
     mine: bool,
-    /// Maximum number of rows
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Count {
-    /// Only this unit (default: all units that you have access to)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Last day to count (default: today)
     #[arg(long, value_name = "TIME")]
     last_day: Option<UnixMillis>,
-    /// Number of days to count
     #[arg(long, default_value_t = 31)]
     days: u32,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Due {
-    /// Only this unit (default: all units that you have access to)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Include items that expire within this many days
     #[arg(long, default_value_t = 0, value_name = "DAYS")]
     within: u32,
-    /// Only items that this rule retains longest
     #[arg(long, value_name = "CODE")]
     rule: Option<String>,
-    /// Maximum number of rows
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
 }

@@ -12,14 +12,10 @@ use strongroom_verify::auditor::{Auditor, check_record};
 /// Which digests.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Digest {
-    /// Lists recent digests, newest first
-    #[command(after_help = "Example:\n  strongroom ledger digest list --limit 24")]
     List {
-        /// Maximum number of rows
         #[arg(long, default_value_t = 24, value_name = "COUNT")]
         limit: usize,
     },
-    /// Shows the newest digest
     Latest,
 }
 

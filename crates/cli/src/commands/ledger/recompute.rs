@@ -25,21 +25,12 @@ use strongroom_verify::receipts;
 
 use super::export::{HeadLine, RecordLine, RowsLine};
 
-/// What to recompute from.
 #[derive(Debug, Args)]
-#[command(after_help = "Example, for an auditor with an independent copy of the policy:\n  \
-                        strongroom ledger rows --to rows.jsonl\n  \
-                        strongroom ledger export --to records.jsonl\n  \
-                        strongroom ledger recompute records.jsonl --rows rows.jsonl --policy policy.tlog-policy")]
 pub(crate) struct Recompute {
-    /// Records file from `ledger export`
     #[arg(value_name = "FILE")]
     records: PathBuf,
-    /// A node's rows to compare with, from `ledger rows`
     #[arg(long, value_name = "FILE")]
     rows: Option<PathBuf>,
-    /// Verification policy from an independent source (default: the context's). With neither, the records are only
-    /// checked for self-consistency
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
 }

@@ -15,27 +15,19 @@ use strongroom_verify::receipts;
 /// Which package to make, and on what.
 #[derive(Debug, Args)]
 pub(crate) struct Make {
-    /// Such as REQ-1
     request: RequestId,
-    /// Folder to write to
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
-    /// Value for a register or form field that the records leave empty (repeatable)
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
-    /// Split it into discs, each with an image and a label: `dvd`, `dvd-dl`, `bd`, `bd-dl`, or a size such as `700MB`
     #[arg(long, value_parser = disc_bytes, value_name = "SIZE")]
     disc: Option<u64>,
-    /// Also write it as one archive; `zip-gbk` is for old programs on Chinese Windows
     #[arg(long = "archive", value_delimiter = ',', value_name = "FORMAT")]
     archives: Vec<ArchiveName>,
-    /// Omit the forms, for an office that writes them by hand
     #[arg(long)]
     no_forms: bool,
-    /// Omit the copies for viewing of what browsers do not play
     #[arg(long)]
     no_playable: bool,
-    /// Folder with the agency's own form templates
     #[arg(long, value_name = "DIR", conflicts_with = "no_forms")]
     templates: Option<PathBuf>,
 }

@@ -24,35 +24,25 @@ use strongroom_verify::package::check_folder;
 use crate::scans;
 use crate::station::StationFolder;
 
-/// What to sign for.
 #[derive(Debug, Args)]
 pub(crate) struct Sign {
-    /// The folder or disc that holds the package
     #[arg(value_name = "DIR")]
     package: PathBuf,
-    /// Who signs for the receiving office
     #[arg(long, value_name = "NAME")]
     signer: String,
-    /// The signer's private Ed25519 key; `strongroom secret key` generates one
     #[arg(long, value_name = "FILE")]
     key: PathBuf,
-    /// File to write the receipt to
     #[arg(long, value_name = "FILE")]
     to: PathBuf,
 }
 
-/// What came back.
 #[derive(Debug, Args)]
 pub(crate) struct Receive {
-    /// File from `package sign`, or the scan of the signed letter
     file: PathBuf,
-    /// The receiver's Ed25519 public key or certificate, in PEM
     #[arg(long, value_name = "FILE", required_unless_present = "digest", conflicts_with = "digest")]
     receiver_key: Option<PathBuf>,
-    /// For a scan: the package digest printed in the letter
     #[arg(long, requires = "signer", value_name = "TEXT")]
     digest: Option<Sha256Digest>,
-    /// Who signs for the receiving office
     #[arg(long, requires = "digest", conflicts_with = "receiver_key", value_name = "NAME")]
     signer: Option<String>,
     #[command(flatten)]

@@ -15,22 +15,16 @@ use crate::act::Act;
 /// Which uses to list.
 #[derive(Debug, Args)]
 pub(crate) struct Uses {
-    /// Only entries of this register, with its own columns; give its name or title, such as 查阅登记
     #[arg(long, value_name = "NAME")]
     register: Option<String>,
-    /// Only this act
     #[arg(long, value_enum)]
     act: Option<Act>,
-    /// Only footage of this unit (default: all units that you have access to)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Only at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Only before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
-    /// Maximum number of rows
     #[arg(long, default_value_t = 1000, value_name = "COUNT")]
     limit: usize,
 }

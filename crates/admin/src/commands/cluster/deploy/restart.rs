@@ -28,7 +28,6 @@ const IS_DOWN: &str = "systemctl is-active strongroom > /dev/null || echo down";
 
 #[derive(Debug, Args)]
 pub(super) struct Restarts {
-    /// Restart nodes even if uploads must pause for it, as in a cluster of three
     #[arg(long)]
     pause_uploads: bool,
 }

@@ -36,16 +36,12 @@ const NOTE_DONE: &str = r#"systemctl is-active "$2" >&2; echo "$1" | sudo -n tee
 
 #[derive(Debug, Args)]
 pub(crate) struct Upgrade {
-    /// Inventory file
     inventory: PathBuf,
-    /// Debian package to install
     package: PathBuf,
     #[command(flatten)]
     restarts: Restarts,
-    /// Also install a release that is earlier than a machine's
     #[arg(long)]
     allow_downgrade: bool,
-    /// Only show the effect; change nothing
     #[arg(long)]
     dry_run: bool,
 }
