@@ -17,6 +17,14 @@ use prost_types::{
     DescriptorProto, EnumDescriptorProto, EnumValueDescriptorProto, FileDescriptorProto, field_descriptor_proto::Label,
 };
 
+macro_rules! declared {
+    ($($_act:tt $_command:tt $package:ident $request:ident $_fields:tt;)*) => {
+        /// The requests of the calls that need no handler.
+        const DECLARED: &[&str] = &[$(concat!(".strongroom.", stringify!($package), ".v1.", stringify!($request))),*];
+    };
+}
+strongroom_declarations::calls!(declared);
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let root = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("../../proto");
     let mut files = Vec::new();
@@ -45,6 +53,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     });
     let paged = paged.collect();
     fs::write(out.join("words.rs"), descriptors.file.iter().map(words_of).collect::<String>())?;
+    fs::write(out.join("client_port.rs"), client_port(&descriptors.file))?;
     Config::new()
         .bytes(["."])
         .btree_map(["."])
@@ -53,6 +62,22 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .service_generator(Box::new(Services { keyed, paged }))
         .compile_fds(descriptors)?;
     Ok(())
+}
+
+/// A function that routes every service of the client port to one set of handlers.
+fn client_port(files: &[FileDescriptorProto]) -> String {
+    let services = files.iter().filter(|file| !file.package().starts_with("strongroom.peer.")).flat_map(|file| {
+        let module = file.package().replace('.', "::");
+        file.service.iter().map(move |it| format!("{module}::{}_server::{}", snake_case(it.name()), it.name()))
+    });
+    let (traits, added): (String, String) = services
+        .map(|name| (format!("{name} + "), format!(".add_service({name}Server::new(handlers.clone()))")))
+        .unzip();
+    format!(
+        "/// Adds every service of the client port.\n\
+         pub fn add_client_services(routes: tonic::service::Routes, handlers: &(impl {traits} Clone)) \
+         -> tonic::service::Routes {{ routes{added} }}"
+    )
 }
 
 /// Implements `Worded` for the enumerations of a file.
@@ -92,6 +117,7 @@ impl ServiceGenerator for Services {
         let (name, module) = (&service.name, snake_case(&service.name));
         let path = |method: &Method| format!("/{}.{}/{}", service.package, service.proto_name, method.proto_name);
         let (mut calls, mut handlers, mut served, mut asked) = Default::default();
+        let mut declared = String::new();
         for method in &service.methods {
             let (request, answer) = (&method.input_type, &method.output_type);
             let is_keyed = self.keyed.contains(&method.input_proto_type);
@@ -106,10 +132,15 @@ impl ServiceGenerator for Services {
                 )
                 .expect("a string grows");
             }
-            method.comments.append_with_indent(2, &mut handlers);
             method.comments.append_with_indent(2, &mut asked);
-            write_handler(&mut handlers, method);
-            write_served(&mut served, method);
+            if DECLARED.contains(&method.input_proto_type.as_str()) {
+                declared += &format!(" + crate::rpc::Serves<{request}>");
+                write_served(&mut served, method, "crate::rpc::Serves::serve(&*handlers, request)");
+            } else {
+                method.comments.append_with_indent(2, &mut handlers);
+                write_handler(&mut handlers, method);
+                write_served(&mut served, method, &format!("handlers.{}(request)", method.name));
+            }
             let (wanted, way) = match method.client_streaming {
                 true => (format!("tonic::IntoStreamingRequest<Message = {request}>"), "into_streaming_request"),
                 false => (format!("tonic::IntoRequest<{request}>"), "into_request"),
@@ -134,7 +165,7 @@ impl ServiceGenerator for Services {
 pub mod {module}_server {{
     use super::*;
     #[tonic::async_trait]
-    pub trait {name}: Send + Sync + 'static {{
+    pub trait {name}: Send + Sync + 'static{declared} {{
 {handlers}    }}
     pub struct {name}Server<T> {{ served: crate::rpc::Served, of: std::marker::PhantomData<fn() -> T> }}
     impl<T: {name}> {name}Server<T> {{
@@ -218,7 +249,7 @@ fn write_handler(code: &mut String, method: &Method) {
 }
 
 /// The entry of the server's table of methods.
-fn write_served(code: &mut String, method: &Method) {
+fn write_served(code: &mut String, method: &Method, answer: &str) {
     let (way, stream) = match (method.client_streaming, method.server_streaming) {
         (false, false) => ("unary", ""),
         (true, false) => ("client_streaming", ""),
@@ -228,8 +259,8 @@ fn write_served(code: &mut String, method: &Method) {
     writeln!(
         code,
         "                crate::rpc::{way}::<T, {}{stream}>(&handlers, |handlers, request| Box::pin(async move {{ \
-         handlers.{}(request).await }})),",
-        method.input_type, method.name
+         {answer}.await }})),",
+        method.input_type
     )
     .expect("a string grows");
 }

@@ -17,6 +17,25 @@ Each heading links to the `.proto` file, which documents every call and field. [
 TLS, retries, errors and signing.
 ";
 
+const ACTS: &str = "
+## Acts
+
+A profile can narrow these roles, and never widen them.
+
+| act | roles | meaning |
+|---|---|---|
+";
+
+const SIGNED: &str = "
+## Signed lines
+
+These calls sign fields of their request, a line for each value. A flag that is set has the value `yes`.
+[`signed_decision.rs`](../../crates/types/src/signed_decision.rs) has the lines of the other signed calls.
+
+| call | act | lines, in order (field) |
+|---|---|---|
+";
+
 /// The page, as it must be.
 #[must_use]
 pub fn page(files: &[SourceFile]) -> String {
@@ -32,7 +51,48 @@ pub fn page(files: &[SourceFile]) -> String {
                 write!(page, "\n## [{name}](../../{})\n\n{}\n\n{}\n", file.path, comment.join(" "), calls.join(", "));
         }
     }
+    page + &acts()
+}
+
+/// The table of declarations: who may ask for each act, since when, and the lines that they sign.
+fn acts() -> String {
+    macro_rules! acts {
+        ($($(#[$doc:meta])* $_number:literal $act:ident $name:literal [$($role:ident)*];)*) => {
+            [$((stringify!($act), $name, [$(stringify!($doc)),*].map(doc_text).concat(), &[$(stringify!($role)),*] as &[&str])),*]
+        };
+    }
+    macro_rules! commands {
+        ($($_number:tt $_name:tt $_module:tt $_rule:tt $_boxed:tt $_since:tt [$($act:tt)+] $_about:tt $_answer:tt
+            [$($full_disk:tt)?] [$($signed:tt)?];)*) => {
+            [$((stringify!($($act)+), stringify!($($full_disk)?), stringify!($($signed)?))),*]
+        };
+    }
+    macro_rules! signed_calls {
+        ($($name:literal $_command:tt $_package:tt $request:ident {$(
+            $_field:tt $_type:tt [$wire:ident $($_wire:tt)?] [($line:expr) $($_line:tt)?]
+        )*};)*) => { [$(($name, stringify!($request), vec![$(format!("`{}` ({})", $line, stringify!($wire))),*])),*] };
+    }
+    let commands = strongroom_declarations::commands!(commands);
+    let mut page = ACTS.to_owned();
+    for (act, name, meaning, roles) in strongroom_declarations::acts!(acts).into_iter().filter(|act| !act.3.is_empty())
+    {
+        let own = || commands.iter().filter(|command| command.0 == act);
+        let full_disk = own().any(|command| !command.1.is_empty()).then_some(" Runs on a full metadata disk.");
+        let signed = own().any(|command| !command.2.is_empty()).then_some(" Signed.");
+        let (notes, roles) = (signed.into_iter().chain(full_disk).collect::<String>(), roles.join(" "));
+        let roles = roles.replace("UnitHead", "unit-head").to_lowercase();
+        let _ = writeln!(page, "| `{name}` | {roles} |{meaning}{notes} |");
+    }
+    page += SIGNED;
+    for (name, request, lines) in strongroom_declarations::signed_calls!(signed_calls) {
+        let _ = writeln!(page, "| `{}` | `{name}` | {} |", request.trim_end_matches("Request"), lines.join(", "));
+    }
     page
+}
+
+/// The text of a `doc` attribute as `stringify!` writes it.
+fn doc_text(attribute: &str) -> &str {
+    attribute.split_once('"').and_then(|(_, rest)| rest.rsplit_once('"')).map_or("", |(text, _)| text)
 }
 
 fn call(line: &str) -> Option<String> {
@@ -58,7 +118,8 @@ mod tests {
             vec![SourceFile::new("proto/a.proto", PROTO), SourceFile::new(&format!("{INTERNAL}b.proto"), PROTO)];
         let made = page(&files);
         let listed = "\n## [AService](../../proto/a.proto)\n\nDoes things.\n\n`Show`, `Read` (streaming)\n";
-        assert_eq!(made.strip_prefix(HEAD), Some(listed));
+        assert_eq!(made.strip_prefix(HEAD), Some(&*format!("{listed}{}", acts())));
+        assert!(made.contains("| `hold.release` | legal head |"), "{made}");
         files.push(SourceFile::new(PAGE, &made));
         assert_eq!(check(&files), None);
         files[0].text = PROTO.replace("Show(", "List(");

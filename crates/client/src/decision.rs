@@ -7,13 +7,11 @@ use std::pin::Pin;
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use strongroom_net::pki::{key_hash_of_certificate, key_hash_without_certificate};
-use strongroom_proto::convert::{fixed, optional_parsed, parsed, required, stray_slots};
+use strongroom_proto::convert::{FromWire as _, fixed, optional_parsed, parsed, required, stray_slots};
 use strongroom_proto::correction::mistake::Kind;
-use strongroom_proto::loss;
 use strongroom_proto::rpc::Call;
 use strongroom_proto::{
-    admin, archive, backup, case, catalog, cluster, correction, disposal, hold, holder, identity, ledger, mandate,
-    organisation, profile, request, secret,
+    admin, backup, case, cluster, correction, disposal, holder, identity, ledger, mandate, profile, request, secret,
 };
 use strongroom_types::{
     BatchId, DecisionText, ItemId, KeyHash, MandateTerms, MistakeTerms, NodeId, PrincipalId, RecordSeq, Refusal,
@@ -100,6 +98,21 @@ macro_rules! decisions {
     };
 }
 
+macro_rules! declared_decisions {
+    ($($act:literal $_command:tt $package:ident $request:ident {$(
+        $_field:tt ($type:ty) [$wire:ident $($_wire:tt)?] [($line:expr) $($_line:tt)?]
+    )*};)*) => {
+        decisions! {$(
+            strongroom_proto::$package::$request: |asked| {
+                use strongroom_types::*;
+                DecisionText::of($act)$(.lines_of($line, &<$type>::from_wire(stringify!($wire), asked.$wire.clone())?))*
+            };
+        )*}
+    };
+}
+strongroom_declarations::signed_calls!(declared_decisions);
+
+// The calls of commands that are `signed by own_text`.
 decisions! {
     admin::RegisterPrincipalRequest: |asked| DecisionText::register_principal(
         &parsed("principal_id", &asked.principal_id)?,
@@ -124,48 +137,21 @@ decisions! {
         &parsed("principal_id", &asked.principal_id)?,
         &key_of(&asked.certificate)?,
     );
-    ledger::SetWitnessRequest: |asked| DecisionText::set_witness(&asked.key, &asked.address, &asked.reason);
     ledger::SetTimeAuthorityRequest: |asked| DecisionText::set_time_authority(
         &asked.address,
         &Sha256Digest::new(Sha256::digest(&asked.certificate).into()),
         &asked.reason,
     );
-    loss::WriteOffLossesRequest: |asked| DecisionText::write_off(
-        &asked.item_ids.iter().map(|item| fixed("item_ids", item)).collect::<Result<Vec<_>, _>>()?,
-        asked.archived_too,
-        &asked.reason,
-    );
-    archive::DiscardHistoryRequest: |asked| DecisionText::discard_history(&asked.name, &asked.history, asked.records, &asked.reason);
-    loss::ResumeDisposalRequest: |asked| DecisionText::resume_disposal(RecordSeq(asked.restore_record_seq), &asked.reason);
-    loss::TransferDiskRequest: |asked| DecisionText::transfer_disk(
-        fixed("disk_id", &asked.disk_id)?,
-        NodeId(asked.node_id),
-        &asked.reason,
-    );
     backup::AdoptStraysRequest: |asked| DecisionText::adopt_strays(&stray_slots(&asked.slots)?, &asked.reason);
-    backup::DisposeStraysRequest: |asked| DecisionText::dispose_strays(
-        &asked.item_ids.iter().map(|item| fixed("item_ids", item)).collect::<Result<Vec<_>, _>>()?,
-        &asked.reason,
-    );
     case::ArchiveCaseRequest: |asked| DecisionText::archive_case(
         &parsed("case_id", &asked.case_id)?,
         UnixMillis(asked.date_unix_ms),
         (!asked.permanent).then_some(asked.term_months),
     );
-    catalog::ReleaseQuarantineRequest: |asked| {
-        DecisionText::release_quarantine(fixed("item_id", &asked.item_id)?, &asked.reason)
-    };
     correction::ProposeCorrectionRequest: |asked| {
         let kind = required("mistake", asked.mistake.clone().and_then(|mistake| mistake.kind))?;
         DecisionText::propose_correction(&mistake_terms(kind)?, &asked.reason)
     };
-    correction::ApproveCorrectionRequest: |asked| {
-        DecisionText::approve_correction(parsed("correction_id", &asked.correction_id)?)
-    };
-    disposal::ExecuteDisposalRequest: |asked| {
-        DecisionText::execute_disposal(parsed("disposal_id", &asked.disposal_id)?, &people(&asked.supervisors)?)
-    };
-    disposal::SignDisposalRequest: |asked| DecisionText::sign_disposal(parsed("disposal_id", &asked.disposal_id)?);
     disposal::CloseLostRequest: |asked| match &asked.lost {
         Some(disposal::close_lost_request::Lost::DiskId(disk)) => {
             DecisionText::lose_disk(fixed("disk_id", disk)?, &asked.reason)
@@ -191,24 +177,16 @@ decisions! {
         DecisionText::order_copies("holder.erase", &asked.holder_id, &digests(&asked.copies)?, &asked.reason)
     };
     holder::CloseHolderRequest: |asked| DecisionText::close_holder(&asked.holder_id, &asked.reason);
-    hold::ReleaseHoldRequest: |asked| DecisionText::release_hold(&parsed("hold_id", &asked.hold_id)?, &asked.reason);
     identity::SetConsolesRequest: |asked| DecisionText::set_consoles(
         &asked.rp_id,
         asked.consoles.iter().map(|console| (console.origin.as_str(), console.principal_id.as_str())),
     );
-    identity::OpenLoginRequest: |asked| DecisionText::open_login(&fixed("token_sha256", &asked.token_sha256)?);
     identity::InvitePasskeyRequest: |asked| DecisionText::invite_passkey(
         &parsed("principal_id", &asked.principal_id)?,
         &Sha256Digest::new(Sha256::digest(&asked.code).into()),
     );
     identity::OfferPasskeyRequest: |asked| {
         DecisionText::offer_passkey(&parsed("principal_id", &asked.principal_id)?, &asked.public_key, &asked.credential_id)
-    };
-    identity::RegisterPasskeyRequest: |asked| {
-        DecisionText::register_passkey(&parsed("principal_id", &asked.principal_id)?, &fixed("key_hash", &asked.key_hash)?)
-    };
-    identity::ConfirmPasskeyRequest: |asked| {
-        DecisionText::confirm_passkey(&parsed("principal_id", &asked.principal_id)?, &fixed("key_hash", &asked.key_hash)?)
     };
     mandate::AppointDeputyRequest: |asked| mandate_terms(
         None,
@@ -217,9 +195,6 @@ decisions! {
         (asked.from_unix_ms, asked.until_unix_ms),
         &asked.document,
     )?;
-    mandate::ConfirmAppointmentRequest: |asked| {
-        DecisionText::confirm_mandate(&parsed("holder", &asked.holder)?, RecordSeq(asked.mandate_record_seq))
-    };
     mandate::DelegateRightRequest: |asked| mandate_terms(
         Some(parsed("role", &asked.role)?),
         &asked.holder,
@@ -227,22 +202,7 @@ decisions! {
         (asked.from_unix_ms, asked.until_unix_ms),
         &asked.document,
     )?;
-    organisation::ApproveUnitChangeRequest: |asked| DecisionText::approve_unit_change(RecordSeq(asked.proposal_record_seq));
     profile::ProposeProfileRequest: |asked| DecisionText::propose_profile(&asked.toml);
-    profile::ApproveProfileRequest: |asked| {
-        DecisionText::approve_profile(&parsed("name", &asked.name)?, RecordSeq(asked.proposal_record_seq))
-    };
-    request::AttestPaperRequest: |asked| {
-        DecisionText::attest_paper(parsed("request_id", &asked.request_id)?, RecordSeq(asked.paper_record_seq))
-    };
-    request::EnterOralApprovalRequest: |asked| DecisionText::enter_oral(
-        parsed("request_id", &asked.request_id)?,
-        &parsed("approver", &asked.approver)?,
-        &parsed("witness", &asked.witness)?,
-        UnixMillis(asked.said_at_unix_ms),
-        &asked.reason,
-    );
-    request::ConfirmOralApprovalRequest: |asked| DecisionText::confirm_oral(parsed("request_id", &asked.request_id)?);
     secret::CloseRemovalRequest: |asked| DecisionText::close_removal(parsed("removal_id", &asked.removal_id)?);
 }
 

@@ -31,6 +31,7 @@ use strongroom_proto::request::{
     RejectRequestRequest, RejectRequestResponse, Request as WireRequest, ShowRequestRequest, ShowRequestResponse,
     SubmitRequestRequest, SubmitRequestResponse,
 };
+use strongroom_proto::rpc::{Call, Serves};
 use strongroom_proto::status::from_refusal;
 use strongroom_types::{Clock, ClusterId, Message, Reason, RecordSeq, Refusal, UnixMillis};
 use tempfile::TempDir;
@@ -528,24 +529,17 @@ impl RequestService for Fake {
         Err(refuse(Reason::NoSuchAct))
     }
 
-    async fn give_view_list(
-        &self,
-        _: Request<request::GiveViewListRequest>,
-    ) -> Result<Response<request::GiveViewListResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
-    }
-
-    async fn close_view_list(
-        &self,
-        _: Request<request::CloseViewListRequest>,
-    ) -> Result<Response<request::CloseViewListResponse>, Status> {
-        Err(refuse(Reason::NoSuchAct))
-    }
-
     async fn list_view_lists(
         &self,
         _: Request<request::ListViewListsRequest>,
     ) -> Result<Response<request::ListViewListsResponse>, Status> {
+        Err(refuse(Reason::NoSuchAct))
+    }
+}
+
+#[tonic::async_trait]
+impl<Q: Call> Serves<Q> for Fake {
+    async fn serve(&self, _: Request<Q>) -> Result<Response<Q::Answer>, Status> {
         Err(refuse(Reason::NoSuchAct))
     }
 }

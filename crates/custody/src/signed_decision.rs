@@ -9,7 +9,7 @@ use strongroom_types::{
 
 use crate::{
     base::cluster::{CLUSTER, newest_first},
-    command::Command,
+    command::{self, Command},
     disposal::{
         self,
         erasure::Keeper,
@@ -25,134 +25,148 @@ use crate::{
     request::{REQUESTS, mandate::MandateKind},
 };
 
-/// The text that the decider signs for this command; none for a command that needs no signature.
-pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<DecisionText>, RowError> {
-    Ok(Some(match command {
-        Command::ApproveRequest(approve) => {
-            // No such request, so there is nothing to sign: the command is refused with `NOT_FOUND`.
-            let Some(row) = REQUESTS.read(rows, &newest_first(approve.request.0))? else { return Ok(None) };
-            let requester = row.requester.as_str();
-            DecisionText::approve_request(approve.request, requester, row.act.name(), row.items, &row.fields)
+/// A command whose caller signs.
+trait Signed {
+    /// None if this form of the command needs no signature, or is refused in any case.
+    fn text(&self, rows: &(impl Rows + ?Sized)) -> Result<Option<DecisionText>, RowError>;
+}
+
+macro_rules! asked {
+    ($($_number:tt $name:ident $_module:tt $_rule:tt $_boxed:tt $_since:tt $_act:tt $_about:tt $_answer:tt $_disk:tt [$($signed:tt)?];)*) => {
+        /// The text that the decider signs for this command; none for a command that needs no signature.
+        pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<DecisionText>, RowError> {
+            match command {$(Command::$name(_says) => asked!(@text _says rows $($signed)?),)*}
         }
-        Command::AttestPaper(attest) => DecisionText::attest_paper(attest.request, attest.paper),
-        Command::EnterOral(oral) => {
-            DecisionText::enter_oral(oral.request, &oral.approver, &oral.witness, oral.said_at, &oral.reason)
-        }
-        Command::ConfirmOral(confirm) => DecisionText::confirm_oral(confirm.request),
-        Command::ReleaseHold(release) => DecisionText::release_hold(&release.hold, &release.reason),
-        Command::ProposeCorrection(propose) => {
-            DecisionText::propose_correction(&terms_of(&propose.mistake), &propose.reason)
-        }
-        Command::ApproveCorrection(approve) => DecisionText::approve_correction(approve.correction),
-        Command::ApproveDisposal(approve) => {
-            let row = disposal::DISPOSALS.read(rows, &newest_first(approve.batch.0))?;
-            if let Some(assent) = row.as_ref().and_then(disposal::series::assent) {
-                return Ok(Some(assent));
-            }
-            let items = disposal::items(rows, approve.batch)?;
-            DecisionText::approve_disposal(approve.batch, items.iter().map(|(item, row)| (*item, row.basis.as_str())))
-        }
-        Command::ExecuteDisposal(execute) => DecisionText::execute_disposal(execute.batch, &execute.supervisors),
-        Command::SignDisposal(sign) => DecisionText::sign_disposal(sign.batch),
-        Command::ProposeProfile(propose) => DecisionText::propose_profile(&propose.toml),
-        Command::ApproveProfile(approve) => DecisionText::approve_profile(&approve.profile, approve.proposal),
-        Command::RegisterPrincipal(new) => {
-            DecisionText::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref())
-        }
-        Command::RegisterPeople(list) => DecisionText::register_people(list.people.iter().map(|(new, number)| {
-            (DecisionText::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref()), number.as_str())
-        })),
-        Command::RotatePrincipal(rotate) => DecisionText::rotate_principal(&rotate.principal, &rotate.key),
-        Command::SetConsoles(set) => DecisionText::set_consoles(
-            &set.rp_id,
-            set.consoles.iter().map(|one| (one.origin.as_str(), one.principal.as_str())),
-        ),
-        Command::OpenLogin(open) => DecisionText::open_login(&open.token),
-        Command::InvitePasskey(invite) => DecisionText::invite_passkey(&invite.person, &invite.code),
-        Command::OfferPasskey(offer) => {
-            DecisionText::offer_passkey(&offer.person, &offer.public_key, &offer.credential)
-        }
-        Command::RegisterPasskey(register) => DecisionText::register_passkey(&register.person, &register.key),
-        Command::ConfirmPasskey(confirm) => DecisionText::confirm_passkey(&confirm.person, &confirm.key),
-        Command::GiveMandate(give) => DecisionText::give_mandate(&MandateTerms {
-            is_appointment: give.kind == MandateKind::Appointment,
-            holder: &give.holder,
-            role: give.role,
-            acts: give.scope.acts.iter().map(|act| act.name()).collect(),
-            unit: give.scope.unit.as_ref(),
-            profile: give.scope.profile.as_ref(),
-            from: give.from,
-            until: give.until,
-            document: &give.document,
-        }),
-        Command::ConfirmMandate(confirm) => DecisionText::confirm_mandate(&confirm.holder, confirm.mandate),
-        Command::ApproveUnitChange(approve) => DecisionText::approve_unit_change(approve.proposal),
-        Command::ApproveVoter(approve) => {
-            let row = VOTER_CHANGES.read(rows, &newest_first(approve.change.0))?;
-            let Some(VoterChangeRow { old, new, wanted, .. }) = row else { return Ok(None) };
-            match wanted.is_empty() {
-                true => DecisionText::approve_voter(approve.change, old, new),
-                false => DecisionText::approve_voters(approve.change, &wanted),
+    };
+    (@text $says:ident $rows:ident $signed:tt) => { $says.text($rows) };
+    (@text $says:ident $rows:ident) => { Ok(None) };
+}
+strongroom_declarations::commands!(asked);
+
+macro_rules! texts {
+    ($($name:ident: |$says:ident $(, $rows:ident)?| $text:expr;)*) => {$(
+        impl Signed for command::$name {
+            fn text(&self, _rows: &(impl Rows + ?Sized)) -> Result<Option<DecisionText>, RowError> {
+                let $says = self;
+                $(let $rows = _rows;)?
+                Ok(Some($text))
             }
         }
-        Command::ApproveKeys(approve) => {
-            let Some(row) = ROTATIONS.read(rows, &newest_first(approve.rotation.0))? else { return Ok(None) };
-            DecisionText::approve_keys(row.seq, &row.keys.fingerprint())
+    )*};
+}
+
+macro_rules! declared_texts {
+    ($($act:literal $name:ident $_package:tt $_request:tt {$($field:ident $_type:tt $_wire:tt [($line:expr) $($_line:tt)?])*};)*) => {
+        texts! { $($name: |says| DecisionText::of($act)$(.lines_of($line, &says.$field))*;)* }
+    };
+}
+strongroom_declarations::signed_calls!(declared_texts);
+
+// The commands that are `signed by own_text`.
+texts! {
+    ApproveRequest: |approve, rows| {
+        // No such request, so there is nothing to sign: the command is refused with `NOT_FOUND`.
+        let Some(row) = REQUESTS.read(rows, &newest_first(approve.request.0))? else { return Ok(None) };
+        let requester = row.requester.as_str();
+        DecisionText::approve_request(approve.request, requester, row.act.name(), row.items, &row.fields)
+    };
+    ProposeCorrection: |propose| {
+        DecisionText::propose_correction(&terms_of(&propose.mistake), &propose.reason)
+    };
+    ApproveDisposal: |approve, rows| {
+        let row = disposal::DISPOSALS.read(rows, &newest_first(approve.batch.0))?;
+        if let Some(assent) = row.as_ref().and_then(disposal::series::assent) {
+            return Ok(Some(assent));
         }
-        Command::ApproveNode(approve) => {
-            let Some(row) = ADMISSIONS.read(rows, &newest_first(approve.admission.0))? else { return Ok(None) };
-            DecisionText::approve_node(approve.admission, row.node, &row.request)
+        let items = disposal::items(rows, approve.batch)?;
+        DecisionText::approve_disposal(approve.batch, items.iter().map(|(item, row)| (*item, row.basis.as_str())))
+    };
+    ProposeProfile: |propose| DecisionText::propose_profile(&propose.toml);
+    RegisterPrincipal: |new| {
+        DecisionText::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref())
+    };
+    RegisterPeople: |list| DecisionText::register_people(list.people.iter().map(|(new, number)| {
+        (DecisionText::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref()), number.as_str())
+    }));
+    RotatePrincipal: |rotate| DecisionText::rotate_principal(&rotate.principal, &rotate.key);
+    SetConsoles: |set| DecisionText::set_consoles(
+        &set.rp_id,
+        set.consoles.iter().map(|one| (one.origin.as_str(), one.principal.as_str())),
+    );
+    InvitePasskey: |invite| DecisionText::invite_passkey(&invite.person, &invite.code);
+    OfferPasskey: |offer| {
+        DecisionText::offer_passkey(&offer.person, &offer.public_key, &offer.credential)
+    };
+    GiveMandate: |give| DecisionText::give_mandate(&MandateTerms {
+        is_appointment: give.kind == MandateKind::Appointment,
+        holder: &give.holder,
+        role: give.role,
+        acts: give.scope.acts.iter().map(|act| act.name()).collect(),
+        unit: give.scope.unit.as_ref(),
+        profile: give.scope.profile.as_ref(),
+        from: give.from,
+        until: give.until,
+        document: &give.document,
+    });
+    ApproveVoter: |approve, rows| {
+        let row = VOTER_CHANGES.read(rows, &newest_first(approve.change.0))?;
+        let Some(VoterChangeRow { old, new, wanted, .. }) = row else { return Ok(None) };
+        match wanted.is_empty() {
+            true => DecisionText::approve_voter(approve.change, old, new),
+            false => DecisionText::approve_voters(approve.change, &wanted),
         }
-        Command::StepRemoval(step) if step.step == RemovalStep::Approve => {
+    };
+    ApproveKeys: |approve, rows| {
+        let Some(row) = ROTATIONS.read(rows, &newest_first(approve.rotation.0))? else { return Ok(None) };
+        DecisionText::approve_keys(row.seq, &row.keys.fingerprint())
+    };
+    ApproveNode: |approve, rows| {
+        let Some(row) = ADMISSIONS.read(rows, &newest_first(approve.admission.0))? else { return Ok(None) };
+        DecisionText::approve_node(approve.admission, row.node, &row.request)
+    };
+    StepRemoval: |step, rows| match step.step {
+        RemovalStep::Approve => {
             let Some(Receiver { statement, key }) = receiver_of(rows, step.removal)? else { return Ok(None) };
             DecisionText::approve_removal(step.removal, &statement, &key)
         }
-        Command::StepRemoval(step) if step.step == RemovalStep::Close => DecisionText::close_removal(step.removal),
-        Command::ExecuteRemoval(execute) => {
-            let Some(Receiver { statement, key }) = receiver_of(rows, execute.removal)? else { return Ok(None) };
-            DecisionText::execute_removal(execute.removal, &statement, &key, &execute.supervisors)
-        }
-        Command::CloseLost(lost) => match lost.keeper {
-            Keeper::Disk(disk) => DecisionText::lose_disk(disk, &lost.reason),
-            Keeper::Replica(node) => DecisionText::lose_replica(node, &lost.reason),
-        },
-        Command::OrderCopies(order) if order.verb != Verb::Resend => {
-            DecisionText::order_copies(order.verb.act().name(), &order.holder.to_string(), &order.copies, &order.reason)
-        }
-        Command::CloseHolder(close) => DecisionText::close_holder(&close.holder.to_string(), &close.reason),
-        Command::ReplacePerson(said) => {
-            let removal = removal::numbered(rows, said.matter)?;
-            let matter = removal.map_or_else(|| said.matter.to_string(), |row| row.id.to_string());
-            DecisionText::replace_person(&matter, &said.person, &said.successor, &said.reason)
-        }
-        Command::WriteOff(loss) => DecisionText::write_off(&loss.items, loss.archived_too, &loss.reason),
-        Command::DiscardHistory(told) => {
-            DecisionText::discard_history(&told.archive, &told.history, told.records, &told.reason)
-        }
-        Command::ResumeDisposal(resume) => DecisionText::resume_disposal(resume.restore, &resume.reason),
-        Command::TransferDisk(transfer) => DecisionText::transfer_disk(transfer.disk, transfer.to, &transfer.reason),
-        Command::AdoptOrphans(adopt) => DecisionText::adopt_strays(&adopt.slots, &adopt.reason),
-        Command::DisposeOrphans(dispose) => DecisionText::dispose_strays(&dispose.items, &dispose.reason),
-        Command::ApproveArchive(approve) => {
-            let Ok(found) = crate::archive::Register::read(rows)?.take_proposal(approve.proposal) else {
-                return Ok(None);
-            };
-            DecisionText::approve_archive(found.seq, &found.said.name, found.said.settings.as_ref())
-        }
-        Command::SetWitness(set) => DecisionText::set_witness(&set.key, &set.url, &set.reason),
-        Command::SetTimeAuthority(set) => {
-            let certificate =
-                strongroom_types::Sha256Digest::new(crate::base::check::sha256(set.certificate.as_bytes()));
-            DecisionText::set_time_authority(&set.url, &certificate, &set.reason)
-        }
-        Command::ArchiveCase(archive) => {
-            // Without a term it is refused, signed or not.
-            let Some(term) = archive.term else { return Ok(None) };
-            DecisionText::archive_case(&archive.case, archive.date, months_of(term))
-        }
-        Command::ReleaseQuarantine(release) => DecisionText::release_quarantine(release.item, &release.reason),
-        _ => return Ok(None),
-    }))
+        RemovalStep::Close => DecisionText::close_removal(step.removal),
+        RemovalStep::Withdraw(_) | RemovalStep::FileSignature(_) | RemovalStep::DestroyCopy(..) => return Ok(None),
+    };
+    ExecuteRemoval: |execute, rows| {
+        let Some(Receiver { statement, key }) = receiver_of(rows, execute.removal)? else { return Ok(None) };
+        DecisionText::execute_removal(execute.removal, &statement, &key, &execute.supervisors)
+    };
+    CloseLost: |lost| match lost.keeper {
+        Keeper::Disk(disk) => DecisionText::lose_disk(disk, &lost.reason),
+        Keeper::Replica(node) => DecisionText::lose_replica(node, &lost.reason),
+    };
+    OrderCopies: |order| match order.verb {
+        Verb::Resend => return Ok(None),
+        verb => DecisionText::order_copies(verb.act().name(), &order.holder.to_string(), &order.copies, &order.reason),
+    };
+    CloseHolder: |close| DecisionText::close_holder(&close.holder.to_string(), &close.reason);
+    ReplacePerson: |said, rows| {
+        let removal = removal::numbered(rows, said.matter)?;
+        let matter = removal.map_or_else(|| said.matter.to_string(), |row| row.id.to_string());
+        DecisionText::replace_person(&matter, &said.person, &said.successor, &said.reason)
+    };
+    AdoptOrphans: |adopt| DecisionText::adopt_strays(&adopt.slots, &adopt.reason);
+    ApproveArchive: |approve, rows| {
+        let Ok(found) = crate::archive::Register::read(rows)?.take_proposal(approve.proposal) else {
+            return Ok(None);
+        };
+        DecisionText::approve_archive(found.seq, &found.said.name, found.said.settings.as_ref())
+    };
+    SetTimeAuthority: |set| {
+        let certificate =
+            strongroom_types::Sha256Digest::new(crate::base::check::sha256(set.certificate.as_bytes()));
+        DecisionText::set_time_authority(&set.url, &certificate, &set.reason)
+    };
+    ArchiveCase: |archive| {
+        // Without a term it is refused, signed or not.
+        let Some(term) = archive.term else { return Ok(None) };
+        DecisionText::archive_case(&archive.case, archive.date, months_of(term))
+    };
 }
 
 fn terms_of(mistake: &Mistake) -> MistakeTerms {

@@ -2,7 +2,7 @@
 //! The signature itself is over the text of the assent, which stays as it is: `--output json` shows that text, and so
 //! does `t` at the prompt.
 
-use strongroom_types::{ItemId, Joint, Message, UnixMillis, msg};
+use strongroom_types::{ItemId, Joint, Message, ToMessage as _, UnixMillis, message::ENGLISH, msg};
 
 /// The lines of an assent.
 struct Lines<'a>(Vec<(&'a str, &'a str)>);
@@ -18,6 +18,17 @@ impl<'a> Lines<'a> {
 
     fn time(&self, name: &str) -> Message {
         self.one(name).parse().map_or_else(|_| Message::text(self.one(name)), |ms| Message::Time(UnixMillis(ms)))
+    }
+
+    /// The entry `signs-ACT` of the catalogues with this suffix, if there is one. Its arguments are the lines.
+    fn entry(&self, act: &str, suffix: &str) -> Option<Message> {
+        let id = format!("signs-{}{suffix}", act.replace('.', "-"));
+        let arguments = ENGLISH.arguments(&id)?.into_iter().map(|name| {
+            let count = name.strip_suffix("-count").map(|name| self.all(name).len().to_message());
+            (name.to_owned().into(), count.unwrap_or_else(|| Message::text(self.one(name))))
+        });
+        let arguments = arguments.collect();
+        Some(Message::phrase(id, arguments))
     }
 
     fn items(&self) -> Message {
@@ -59,21 +70,11 @@ pub fn told(text: &str) -> Vec<Message> {
             }
             tell(msg!("sign-approval-revocable", request));
         }
-        "request.attest-paper" => {
-            tell(msg!("sign-attest-paper", record = one("record"), request = one("request")));
-            tell(msg!("sign-paper-becomes-approval"));
-        }
         "request.enter-oral" => {
             let (approver, witness, at) = (one("approver"), one("witness"), lines.time("said-at"));
             tell(msg!("sign-enter-oral-approval", approver, request = one("request"), time = at, witness));
             reason(&mut tell);
             tell(msg!("sign-oral-approval-needs-confirmation"));
-        }
-        "request.confirm-oral" => tell(msg!("sign-confirm-oral-approval", request = one("request"))),
-        "hold.release" => {
-            tell(msg!("sign-release-hold", hold = one("hold")));
-            reason(&mut tell);
-            tell(msg!("sign-hold-release-allows-disposal"));
         }
         "correction.propose" => {
             let (case, item, record, date) = (one("case"), one("item"), one("record"), lines.time("date"));
@@ -87,11 +88,6 @@ pub fn told(text: &str) -> Vec<Message> {
                 _ => msg!("sign-propose-dropping-retention-basis", record, item),
             });
             reason(&mut tell);
-        }
-        "profile.propose" => tell(msg!("sign-propose-profile", sha256 = one("sha256"))),
-        "correction.approve" => {
-            tell(msg!("sign-approve-correction", correction = one("correction")));
-            tell(msg!("sign-correction-waiting-period"));
         }
         "disposal.approve" if !one("batches").is_empty() => {
             let (batches, count, units) = (one("batches"), one("items"), lines.all("unit").join(" "));
@@ -117,10 +113,6 @@ pub fn told(text: &str) -> Vec<Message> {
             let (disk, replica) = (one("disk"), one("replica"));
             tell(msg!("sign-declare-unerased-lost", disk, replica));
             reason(&mut tell);
-        }
-        "profile.approve" => {
-            tell(msg!("sign-approve-profile-version", profile = one("profile"), record = one("record")));
-            tell(msg!("sign-profile-waiting-period"));
         }
         "principal.register" if lines.all("principal").len() > 1 || !one("card").is_empty() => {
             tell(msg!("sign-register-people", count = lines.all("principal").len()));
@@ -149,7 +141,6 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-set-passkey-domain", rp_id = one("rp-id")));
             lines.all("console").iter().for_each(|console| tell(msg!("sign-allow-console", console)));
         }
-        "passkey.invite" => tell(msg!("sign-invite-passkey", principal = one("principal"))),
         "passkey.register" => {
             let check = one("public-key").get(..20).unwrap_or_default();
             tell(msg!("sign-register-passkey", principal = one("principal"), check_code = check));
@@ -182,25 +173,12 @@ pub fn told(text: &str) -> Vec<Message> {
                 tell(msg!("sign-mandate-document", document = one("document")));
             }
         }
-        "mandate.confirm" => tell(msg!("sign-confirm-appointment", holder = one("holder"), record = one("record"))),
-        "unit.approve" => {
-            tell(msg!("sign-approve-unit-change", record = one("record")));
-            tell(msg!("sign-unit-change-withdrawable"));
-        }
         "voter.approve" => tell(match lines.all("voter").join(" ") {
             none if none.is_empty() => {
                 msg!("sign-approve-voter-replacement", new_voter = one("new"), old_voter = one("old"))
             }
             voters => msg!("sign-approve-voter-set", voters),
         }),
-        "keys.approve" => {
-            tell(msg!("sign-approve-key-rotation", fingerprint = one("fingerprint")));
-            tell(msg!("sign-only-new-recovery-shares"));
-        }
-        "node.approve" => {
-            tell(msg!("sign-approve-node-admission", node = one("node")));
-            tell(msg!("sign-node-fingerprint", fingerprint = one("fingerprint")));
-        }
         "cluster.restore" => {
             tell(msg!("sign-restore-cluster", source = one("from"), count = one("records")));
             if one("missing") != "0" {
@@ -232,10 +210,6 @@ pub fn told(text: &str) -> Vec<Message> {
             });
             reason(&mut tell);
         }
-        "archive.discard" => {
-            tell(msg!("sign-archive-discard", archive = one("archive"), history = one("history")));
-            reason(&mut tell);
-        }
         "loss.write-off" => {
             tell(msg!("sign-loss-write-off", count = lines.all("lost").len()));
             if !one("archived-too").is_empty() {
@@ -243,45 +217,6 @@ pub fn told(text: &str) -> Vec<Message> {
             }
             reason(&mut tell);
         }
-        "disposal.resume" => {
-            tell(msg!("sign-disposal-resume", record = one("restore")));
-            reason(&mut tell);
-        }
-        "disposal.replace" => {
-            tell(msg!(
-                "sign-replace-person",
-                matter = one("matter"),
-                person = one("person"),
-                successor = one("successor")
-            ));
-            reason(&mut tell);
-        }
-        "holder.release" => {
-            tell(msg!("sign-copies-release", holder = one("holder"), count = lines.all("copy").len()));
-            reason(&mut tell);
-        }
-        "holder.erase" => {
-            tell(msg!("sign-copies-erase", holder = one("holder"), count = lines.all("copy").len()));
-            reason(&mut tell);
-        }
-        "holder.close" => {
-            tell(msg!("sign-holder-close", holder = one("holder")));
-            reason(&mut tell);
-        }
-        "disk.transfer" => {
-            tell(msg!("sign-disk-transfer", disk = one("disk"), node = one("node")));
-            reason(&mut tell);
-        }
-        "stray.adopt" => {
-            tell(msg!("sign-found-slots-adopt", count = lines.all("slot").len()));
-            reason(&mut tell);
-        }
-        "stray.dispose" => {
-            tell(msg!("sign-orphaned-shards-erase", count = lines.all("stray").len()));
-            reason(&mut tell);
-            tell(msg!("sign-orphan-erasure-irreversible"));
-        }
-        "secret.approve" => tell(msg!("sign-classified-removal-approve", removal = one("removal"))),
         "secret.execute" => {
             tell(msg!("sign-classified-removal-execute", removal = one("removal")));
             supervisors(&mut tell);
@@ -297,11 +232,14 @@ pub fn told(text: &str) -> Vec<Message> {
             }
             tell(msg!("sign-case-archive-consequences"));
         }
-        "quarantine.release" => {
-            tell(msg!("sign-quarantine-release", item = one("item")));
-            reason(&mut tell);
+        act if let Some(sentence) = lines.entry(act, "") => {
+            tell(sentence);
+            if !lines.all("reason").is_empty() {
+                reason(&mut tell);
+            }
+            lines.entry(act, "-follows").into_iter().for_each(&mut tell);
         }
-        // What a newer client may sign is told line by line.
+        // The text of a newer client is shown line by line.
         _ => lines.0.iter().for_each(|(name, value)| {
             tell(msg!("sign-unrecognized-statement-field", field = Message::term(name), text = value))
         }),
@@ -334,10 +272,30 @@ mod tests {
             zh(&assent),
             "您将批准 张某 的申请 REQ-1：查阅 1 份资料；事由：办理行政诉讼案件；批准后可以撤销：`strongroom request revoke REQ-1`"
         );
-        let gone = DecisionText::execute_disposal(
-            BatchId(7),
-            &["李某".parse().expect("a name"), "王某".parse().expect("a name")],
-        );
+        let gone = ["李某", "王某"]
+            .into_iter()
+            .fold(DecisionText::of("disposal.execute").lines_of("batch", &BatchId(7)), |text, name| {
+                text.lines_of("supervisor", &name.to_owned())
+            });
         assert_eq!(zh(&gone), "您将执行销毁 DSP-7；监销人：李某；监销人：王某；执行后资料不能恢复");
+    }
+
+    #[test]
+    fn every_signed_text_is_explained_by_its_own_lines() {
+        let golden = include_str!("../../custody/tests/golden/signed.txt");
+        for line in golden.lines() {
+            let text = line.split_once(": ").expect("a name and a text").1.replace(" | ", "\n");
+            let lines = Lines(text.lines().filter_map(|line| line.split_once(' ')).collect());
+            let act = lines.one("act");
+            for entry in ["", "-follows"].into_iter().filter_map(|suffix| lines.entry(act, suffix)) {
+                let id = entry.id().expect("an entry");
+                let is_line = |name: &&str| name.ends_with("-count") || !lines.all(name).is_empty();
+                assert!(ENGLISH.arguments(id).expect("an entry").iter().all(is_line), "{id} names no line of {line}");
+                assert_eq!(Lang::Zh.catalogue().arguments(id), ENGLISH.arguments(id), "{id}");
+            }
+            // A browser shows its own page for these two.
+            let is_raw = told(&text).iter().any(|it| it.id() == Some("sign-unrecognized-statement-field"));
+            assert_eq!(is_raw, ["login.open", "passkey.offer"].contains(&act), "add signs-… for {act}");
+        }
     }
 }

@@ -80,7 +80,9 @@ fn catalogue(language: &str) -> BTreeMap<String, Names> {
     let entries = fluent_syntax::parser::parse(source.as_str()).map_err(|(_, errors)| errors).expect("Fluent").body;
     let sentence = |entry: &Entry<&str>| match entry {
         // These are looked up by a name, and have tests of their own.
-        Entry::Message(message) if ["cli", "head", "codes"].contains(&message.id.name.split('-').next()?) => None,
+        Entry::Message(message) if ["cli", "head", "codes", "signs"].contains(&message.id.name.split('-').next()?) => {
+            None
+        }
         Entry::Message(message) => Some((message.id.name.to_owned(), variables(message.value.as_ref()?))),
         _ => None,
     };

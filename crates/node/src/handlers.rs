@@ -43,28 +43,7 @@ mod witnesses;
 use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
-use strongroom_proto::archive::archive_service_server::ArchiveServiceServer;
-use strongroom_proto::holder::holder_service_server::HolderServiceServer;
-use strongroom_proto::identity::identity_service_server::IdentityServiceServer;
-use strongroom_proto::package::package_service_server::PackageServiceServer;
-use strongroom_proto::{
-    COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER,
-    access::access_service_server::AccessServiceServer, activity::activity_service_server::ActivityServiceServer,
-    admin::admin_service_server::AdminServiceServer, backup::backup_service_server::BackupServiceServer,
-    case::case_service_server::CaseServiceServer, catalog::catalog_service_server::CatalogServiceServer,
-    cluster::cluster_service_server::ClusterServiceServer,
-    correction::correction_service_server::CorrectionServiceServer, device::device_service_server::DeviceServiceServer,
-    disposal::disposal_service_server::DisposalServiceServer, hold::hold_service_server::HoldServiceServer,
-    ingest::ingest_service_server::IngestServiceServer, inspection::inspection_service_server::InspectionServiceServer,
-    ledger::ledger_service_server::LedgerServiceServer, mandate::mandate_service_server::MandateServiceServer,
-    organisation::organisation_service_server::OrganisationServiceServer,
-    profile::profile_service_server::ProfileServiceServer, report::report_service_server::ReportServiceServer,
-    request::request_service_server::RequestServiceServer, secret::secret_service_server::SecretServiceServer,
-};
-use strongroom_proto::{
-    inbox::inbox_service_server::InboxServiceServer, loss::loss_service_server::LossServiceServer,
-    search::search_service_server::SearchServiceServer, station::station_service_server::StationServiceServer,
-};
+use strongroom_proto::{COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services};
 use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::limits;
 use tonic::service::Routes;
@@ -79,37 +58,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
         .register_encoded_file_descriptor_set(COMMENTED_DESCRIPTORS)
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
         .build_v1()?;
-    let router: Router = Routes::new(health)
-        .add_service(reflection)
-        .add_service(IngestServiceServer::new(edge.clone()))
-        .add_service(CatalogServiceServer::new(edge.clone()))
-        .add_service(SearchServiceServer::new(edge.clone()))
-        .add_service(InboxServiceServer::new(edge.clone()))
-        .add_service(LossServiceServer::new(edge.clone()))
-        .add_service(HoldServiceServer::new(edge.clone()))
-        .add_service(CaseServiceServer::new(edge.clone()))
-        .add_service(CorrectionServiceServer::new(edge.clone()))
-        .add_service(RequestServiceServer::new(edge.clone()))
-        .add_service(MandateServiceServer::new(edge.clone()))
-        .add_service(DisposalServiceServer::new(edge.clone()))
-        .add_service(SecretServiceServer::new(edge.clone()))
-        .add_service(InspectionServiceServer::new(edge.clone()))
-        .add_service(ReportServiceServer::new(edge.clone()))
-        .add_service(AccessServiceServer::new(edge.clone()))
-        .add_service(PackageServiceServer::new(edge.clone()))
-        .add_service(AdminServiceServer::new(edge.clone()))
-        .add_service(IdentityServiceServer::new(edge.clone()))
-        .add_service(DeviceServiceServer::new(edge.clone()))
-        .add_service(StationServiceServer::new(edge.clone()))
-        .add_service(HolderServiceServer::new(edge.clone()))
-        .add_service(ActivityServiceServer::new(edge.clone()))
-        .add_service(ProfileServiceServer::new(edge.clone()))
-        .add_service(OrganisationServiceServer::new(edge.clone()))
-        .add_service(ArchiveServiceServer::new(edge.clone()))
-        .add_service(BackupServiceServer::new(edge.clone()))
-        .add_service(LedgerServiceServer::new(edge.clone()))
-        .add_service(ClusterServiceServer::new(edge.clone()))
-        .into_axum_router();
+    let router: Router = add_client_services(Routes::new(health).add_service(reflection), &edge).into_axum_router();
     let node = Arc::clone(&edge.node);
     let router = router.layer(middleware::from_fn_with_state(edge, unknown::guard));
     let router = router.layer(middleware::map_response(move |response| {

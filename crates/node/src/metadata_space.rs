@@ -167,33 +167,8 @@ fn needed(actor: &Actor, command: &Command) -> u64 {
         return limits::METADATA_ROOM_FOR_UPLOADS;
     }
     let is_upload = matches!(act, Act::ResumeUpload(_) | Act::CommitProgress(_) | Act::Seal(_));
-    // Commands that free space or revoke rights, and the logins and changes of nodes and quotas that operators need.
-    let always = matches!(
-        act,
-        Act::ProposeDisposal(_)
-            | Act::ProposeSeries(_)
-            | Act::SetQuota(_)
-            | Act::ApproveDisposal(_)
-            | Act::ExecuteDisposal(_)
-            | Act::SignDisposal(_)
-            | Act::CloseLost(_)
-            | Act::ReplacePerson(_)
-            | Act::ProposeVoter(_)
-            | Act::ApproveVoter(_)
-            | Act::ProposeNode(_)
-            | Act::ApproveNode(_)
-            | Act::RevokePrincipal(_)
-            | Act::OpenLogin(_)
-            | Act::CloseLogin(_)
-            | Act::RevokePasskey(_)
-            | Act::DisownDecision(_)
-            | Act::RevokeRequest(_)
-            | Act::RevokeMandate(_)
-            | Act::PlaceHold(_)
-            | Act::EndSession(_)
-    );
     match actor {
-        Actor::Client(_) if !always => limits::METADATA_ROOM_FOR_ACTS,
+        Actor::Client(_) if !act.runs_on_full_disk() => limits::METADATA_ROOM_FOR_ACTS,
         Actor::Node(_) if is_upload => limits::METADATA_ROOM_FOR_ACTS,
         Actor::Client(_) | Actor::Node(_) => 0,
     }

@@ -8,10 +8,51 @@ use strongroom_types::{
 
 use crate::backup;
 
+/// A value that a field of the type `Wire` carries. The table of declarations reads its fields in this way.
+pub trait FromWire<Wire>: Sized {
+    fn from_wire(field: &str, wire: Wire) -> Result<Self, Refusal>;
+}
+
+impl<T> FromWire<T> for T {
+    fn from_wire(_: &str, wire: T) -> Result<T, Refusal> {
+        Ok(wire)
+    }
+}
+
+/// Each type travels alone, in a list, or as an option in the field type after `or`.
+macro_rules! from_wire {
+    ($($wire:ty, or $optional:ty: $($type:ident),+ => |$field:pat_param, $sent:ident| $one:expr, $maybe:expr;)*) => {$($(
+        impl FromWire<$wire> for strongroom_types::$type {
+            fn from_wire($field: &str, $sent: $wire) -> Result<Self, Refusal> {
+                $one
+            }
+        }
+
+        impl FromWire<$optional> for Option<strongroom_types::$type> {
+            fn from_wire($field: &str, $sent: $optional) -> Result<Self, Refusal> {
+                $maybe
+            }
+        }
+
+        impl FromWire<Vec<$wire>> for Vec<strongroom_types::$type> {
+            fn from_wire(field: &str, all: Vec<$wire>) -> Result<Self, Refusal> {
+                all.into_iter().map(|one| FromWire::from_wire(field, one)).collect()
+            }
+        }
+    )+)*};
+}
+
+from_wire! {
+    String, or String: ActivityId, BatchId, CaseId, CorrectionId, DeviceId, HoldId, MediaType, PrincipalId, ProfileName,
+        RemovalId, RequestId, Role, UnitId => |field, text| parsed(field, &text), optional_parsed(field, &text);
+    Bytes, or Bytes: DiskId, ItemId, KeyHash, Sha256Digest
+        => |field, bytes| fixed(field, &bytes), optional_fixed(field, &bytes);
+    i64, or Option<i64>: UnixMillis => |field, unix_ms| instant(field, unix_ms), optional_instant(field, unix_ms);
+    u64, or Option<u64>: NodeId => |_, number| Ok(Self(number)), Ok(number.map(NodeId));
+    u64, or Option<u64>: RecordSeq => |_, number| Ok(Self(number)), Ok(number.map(strongroom_types::RecordSeq));
+}
+
 /// Reads a fixed-length value (an id or a digest) from a `bytes` field.
-///
-/// # Errors
-/// A refusal naming `field` where the length is wrong.
 pub fn fixed<'a, T>(field: &str, bytes: &'a Bytes) -> Result<T, Refusal>
 where
     T: TryFrom<&'a [u8]>,
@@ -21,9 +62,6 @@ where
 }
 
 /// Like [`fixed`], with empty meaning absent.
-///
-/// # Errors
-/// A refusal naming `field` where the length is wrong.
 pub fn optional_fixed<'a, T>(field: &str, bytes: &'a Bytes) -> Result<Option<T>, Refusal>
 where
     T: TryFrom<&'a [u8]>,
@@ -33,9 +71,6 @@ where
 }
 
 /// Reads a name or a numbered id from a text field.
-///
-/// # Errors
-/// A refusal naming `field` where the text is not one.
 pub fn parsed<T>(field: &str, text: &str) -> Result<T, Refusal>
 where
     T: std::str::FromStr,
@@ -45,9 +80,6 @@ where
 }
 
 /// Like [`parsed`], with empty meaning absent.
-///
-/// # Errors
-/// A refusal naming `field` where the text is not one.
 pub fn optional_parsed<T>(field: &str, text: &str) -> Result<Option<T>, Refusal>
 where
     T: std::str::FromStr,
@@ -57,17 +89,11 @@ where
 }
 
 /// Reads a required message field.
-///
-/// # Errors
-/// A refusal naming `field` where it is absent.
 pub fn required<T>(field: &str, value: Option<T>) -> Result<T, Refusal> {
     value.ok_or_else(|| Refusal::invalid(msg!("wire-field-missing", field)))
 }
 
 /// Reads one of a few names.
-///
-/// # Errors
-/// A refusal naming `field` and the names.
 pub fn one_of<T>(field: &str, text: &str, from_name: fn(&str) -> Option<T>, names: &[&str]) -> Result<T, Refusal> {
     from_name(text).ok_or_else(|| {
         Refusal::invalid(msg!(
@@ -80,17 +106,11 @@ pub fn one_of<T>(field: &str, text: &str, from_name: fn(&str) -> Option<T>, name
 }
 
 /// Like [`instant`], with absence staying absence.
-///
-/// # Errors
-/// A refusal naming `field` where it is outside.
 pub fn optional_instant(field: &str, unix_ms: Option<i64>) -> Result<Option<UnixMillis>, Refusal> {
     unix_ms.map(|unix_ms| instant(field, unix_ms)).transpose()
 }
 
 /// Reads an instant; years 1900 to 9999 are taken.
-///
-/// # Errors
-/// A refusal naming `field` where it is outside.
 pub fn instant(field: &str, unix_ms: i64) -> Result<UnixMillis, Refusal> {
     if (-2_208_988_800_000..=253_402_300_799_999).contains(&unix_ms) {
         Ok(UnixMillis(unix_ms))
@@ -100,9 +120,6 @@ pub fn instant(field: &str, unix_ms: i64) -> Result<UnixMillis, Refusal> {
 }
 
 /// Stray slots as the rules take them.
-///
-/// # Errors
-/// `INVALID_ARGUMENT`, naming the field.
 pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<OrphanSlot>, Refusal> {
     let one = |told: &backup::StraySlot| {
         Ok(OrphanSlot {

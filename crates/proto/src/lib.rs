@@ -15,8 +15,10 @@ pub mod typed;
 mod generated {
     include!(concat!(env!("OUT_DIR"), "/packages.rs"));
     include!(concat!(env!("OUT_DIR"), "/words.rs"));
+    include!(concat!(env!("OUT_DIR"), "/client_port.rs"));
 }
 
+pub use generated::add_client_services;
 use generated::strongroom;
 
 /// Footage, under a grant.

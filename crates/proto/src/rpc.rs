@@ -45,6 +45,12 @@ pub trait Call: Message + Default + 'static {
     }
 }
 
+/// Answers a call that the table of declarations describes. Its service's trait has no method for it.
+#[tonic::async_trait]
+pub trait Serves<Q: Call> {
+    async fn serve(&self, request: Request<Q>) -> Result<Response<Q::Answer>, Status>;
+}
+
 /// A request that is answered with a page of a list.
 pub trait Paged: Call + Clone {
     /// A row of the list.

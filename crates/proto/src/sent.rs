@@ -100,7 +100,7 @@ macro_rules! into_wire {
 
 into_wire! {
     String: ours::ActivityId, ours::BatchId, ours::CaseId, ours::CorrectionId, ours::DeviceId, ours::DrawId, ours::HoldId,
-        ours::PrincipalId, ours::ProfileName, ours::RemovalId, ours::RequestId, ours::Role, ours::UnitId
+        ours::MediaType,        ours::PrincipalId, ours::ProfileName, ours::RemovalId, ours::RequestId, ours::Role, ours::UnitId
         => |name| name.to_string();
     Bytes: ours::DiskId, ours::ItemDigest, ours::ItemId, ours::KeyHash, ours::SessionId, ours::Sha256Digest
         => |id| Bytes::copy_from_slice(id.as_bytes());

@@ -39,7 +39,9 @@ pub struct DecisionText {
 }
 
 impl DecisionText {
-    const fn of(act: &'static str) -> Self {
+    /// The text of an act, so far without lines.
+    #[must_use]
+    pub const fn of(act: &'static str) -> Self {
         Self { act, lines: Vec::new() }
     }
 
@@ -50,6 +52,12 @@ impl DecisionText {
 
     fn about_all<T: Display>(self, name: &'static str, values: impl IntoIterator<Item = T>) -> Self {
         values.into_iter().fold(self, |assent, value| assent.about(name, value))
+    }
+
+    /// Adds the lines of a declared field.
+    #[must_use]
+    pub fn lines_of(self, name: &'static str, field: &impl SignedField) -> Self {
+        self.about_all(name, field.values())
     }
 
     /// Name of the act, such as `disposal.approve`.
@@ -104,41 +112,6 @@ impl DecisionText {
             .about_all("field", fields)
     }
 
-    /// Attests to having seen a form.
-    #[must_use]
-    pub fn attest_paper(request: RequestId, paper: RecordSeq) -> Self {
-        Self::of("request.attest-paper").about("request", request).about("record", paper.0)
-    }
-
-    /// Enters what an approver said.
-    #[must_use]
-    pub fn enter_oral(
-        request: RequestId,
-        approver: &PrincipalId,
-        witness: &PrincipalId,
-        said_at: UnixMillis,
-        reason: &str,
-    ) -> Self {
-        Self::of("request.enter-oral")
-            .about("request", request)
-            .about("approver", approver)
-            .about("witness", witness)
-            .about("said-at", said_at.0)
-            .about("reason", reason)
-    }
-
-    /// Confirms an oral approval.
-    #[must_use]
-    pub fn confirm_oral(request: RequestId) -> Self {
-        Self::of("request.confirm-oral").about("request", request)
-    }
-
-    /// Takes one of the two steps that release a hold.
-    #[must_use]
-    pub fn release_hold(hold: &HoldId, reason: &str) -> Self {
-        Self::of("hold.release").about("hold", hold).about("reason", reason)
-    }
-
     /// Proposes to correct a mistake.
     #[must_use]
     pub fn propose_correction(terms: &MistakeTerms, reason: &str) -> Self {
@@ -156,11 +129,6 @@ impl DecisionText {
             .about_all("months", terms.archive.map(|(_, months)| term(months)))
             .about_all("outage", terms.outages.iter().map(outage))
             .about("reason", reason)
-    }
-
-    #[must_use]
-    pub fn approve_correction(correction: CorrectionId) -> Self {
-        Self::of("correction.approve").about("correction", correction)
     }
 
     /// Approves the disposal of these items, each with its basis, in the order of their ids.
@@ -200,28 +168,10 @@ impl DecisionText {
         Sha256Digest::new(Sha256::new().chain_update(before).chain_update(lines).finalize().into())
     }
 
-    /// Executes a disposal under these supervisors.
-    #[must_use]
-    pub fn execute_disposal(batch: BatchId, supervisors: &[PrincipalId]) -> Self {
-        Self::of("disposal.execute").about("batch", batch).about_all("supervisor", supervisors)
-    }
-
-    /// Signs that a batch is gone.
-    #[must_use]
-    pub fn sign_disposal(batch: BatchId) -> Self {
-        Self::of("disposal.sign").about("batch", batch)
-    }
-
     /// Proposes the profile with this text, by what `sha256sum` prints for its file.
     #[must_use]
     pub fn propose_profile(toml: &str) -> Self {
         Self::of("profile.propose").about("sha256", hex::encode(Sha256::digest(toml)))
-    }
-
-    /// Approves a profile's version.
-    #[must_use]
-    pub fn approve_profile(profile: &ProfileName, proposal: RecordSeq) -> Self {
-        Self::of("profile.approve").about("profile", profile).about("record", proposal.0)
     }
 
     #[must_use]
@@ -256,12 +206,6 @@ impl DecisionText {
         Self::of("console.set").about("rp-id", rp_id).about_all("console", consoles)
     }
 
-    /// Logs in, with the token that has this digest. The passkey itself signs at which console.
-    #[must_use]
-    pub fn open_login(token: &Sha256Digest) -> Self {
-        Self::of("login.open").about("token", token)
-    }
-
     /// Lets a person offer a passkey, with the code that has this digest.
     #[must_use]
     pub fn invite_passkey(person: &PrincipalId, code: &Sha256Digest) -> Self {
@@ -277,18 +221,6 @@ impl DecisionText {
             .about("credential", hex::encode(credential))
     }
 
-    /// Registers a passkey that a person has offered.
-    #[must_use]
-    pub fn register_passkey(person: &PrincipalId, key: &KeyHash) -> Self {
-        Self::of("passkey.register").about("public-key", key).about("principal", person)
-    }
-
-    /// Confirms, as the second person, that a passkey is this person's.
-    #[must_use]
-    pub fn confirm_passkey(person: &PrincipalId, key: &KeyHash) -> Self {
-        Self::of("passkey.confirm").about("public-key", key).about("principal", person)
-    }
-
     #[must_use]
     pub fn give_mandate(terms: &MandateTerms<'_>) -> Self {
         Self::of(if terms.is_appointment { "mandate.appoint" } else { "mandate.delegate" })
@@ -300,17 +232,6 @@ impl DecisionText {
             .about("from", terms.from.map_or_else(|| "now".to_owned(), |from| from.0.to_string()))
             .about("until", terms.until.0)
             .about("document", terms.document)
-    }
-
-    /// Confirms an appointment.
-    #[must_use]
-    pub fn confirm_mandate(holder: &PrincipalId, mandate: RecordSeq) -> Self {
-        Self::of("mandate.confirm").about("holder", holder).about("record", mandate.0)
-    }
-
-    #[must_use]
-    pub fn approve_unit_change(proposal: RecordSeq) -> Self {
-        Self::of("unit.approve").about("record", proposal.0)
     }
 
     /// Approves that one node votes in place of another.
@@ -353,12 +274,6 @@ impl DecisionText {
             .about("reason", terms.reason)
     }
 
-    /// Adds a witness at this address; removes it where that is empty.
-    #[must_use]
-    pub fn set_witness(key: &str, address: &str, reason: &str) -> Self {
-        Self::of("witness.set").about("witness", key).about("address", address).about("reason", reason)
-    }
-
     /// Approves a proposed archive, or without settings its removal.
     #[must_use]
     pub fn approve_archive(proposal: RecordSeq, name: &str, settings: Option<&crate::ArchiveSettings>) -> Self {
@@ -374,16 +289,6 @@ impl DecisionText {
             .about_all("bucket-retention-ms", settings.bucket_retention_ms.as_slice())
     }
 
-    /// Lets the cluster delete another history's metadata from an archive, as far as it has so many records.
-    #[must_use]
-    pub fn discard_history(archive: &str, history: &str, records: u64, reason: &str) -> Self {
-        Self::of("archive.discard")
-            .about("archive", archive)
-            .about("history", history)
-            .about("records", records)
-            .about("reason", reason)
-    }
-
     /// Names the time-stamp authority, by its address and the digest of its certificate; none where the address is empty.
     #[must_use]
     pub fn set_time_authority(address: &str, certificate: &Sha256Digest, reason: &str) -> Self {
@@ -394,27 +299,6 @@ impl DecisionText {
     #[must_use]
     pub fn adopt_strays(slots: &[OrphanSlot], reason: &str) -> Self {
         Self::of("stray.adopt").about_all("slot", slots).about("reason", reason)
-    }
-
-    /// Has the shards of these items erased, which the metadata does not know since a restore.
-    #[must_use]
-    pub fn dispose_strays(items: &[ItemId], reason: &str) -> Self {
-        Self::of("stray.dispose").about_all("stray", items).about("reason", reason)
-    }
-
-    /// Writes off the loss of these items.
-    #[must_use]
-    pub fn write_off(items: &[ItemId], archived_too: bool, reason: &str) -> Self {
-        Self::of("loss.write-off")
-            .about_all("lost", items)
-            .about_all("archived-too", archived_too.then_some("yes").as_slice())
-            .about("reason", reason)
-    }
-
-    /// Confirms that holds, cases and revocations are entered again after this restore.
-    #[must_use]
-    pub fn resume_disposal(restore: RecordSeq, reason: &str) -> Self {
-        Self::of("disposal.resume").about("restore", restore).about("reason", reason)
     }
 
     /// Has a holder send or erase copies. `act` is `holder.release` or `holder.erase`.
@@ -434,12 +318,6 @@ impl DecisionText {
     pub fn replace_person(matter: &str, person: &PrincipalId, successor: &PrincipalId, reason: &str) -> Self {
         let about = Self::of("disposal.replace").about("matter", matter);
         about.about("person", person).about("successor", successor).about("reason", reason)
-    }
-
-    /// Gives a disk of a lost node to another node.
-    #[must_use]
-    pub fn transfer_disk(disk: DiskId, to: NodeId, reason: &str) -> Self {
-        Self::of("disk.transfer").about("disk", disk).about("node", to).about("reason", reason)
     }
 
     /// Approves a removal to a classified carrier: what its receiver signs, and the key that they sign with.
@@ -490,15 +368,34 @@ impl DecisionText {
         let months = months.map_or_else(|| "permanent".to_owned(), |months| months.to_string());
         Self::of("case.archive").about("case", case).about("date", date.0).about("months", months)
     }
-
-    /// Takes one of the two steps that release an item from quarantine.
-    #[must_use]
-    pub fn release_quarantine(item: ItemId, reason: &str) -> Self {
-        Self::of("quarantine.release").about("item", item).about("reason", reason)
-    }
 }
 
-/// With what a cluster begins anew.
+/// A field that the table of declarations can have signed.
+pub trait SignedField {
+    /// The value of each of its lines.
+    fn values(&self) -> Vec<String>;
+}
+
+macro_rules! signed_fields {
+    ($($($type:ty),+ => |$field:ident| $values:expr;)*) => {$($(
+        impl SignedField for $type {
+            fn values(&self) -> Vec<String> {
+                let $field = self;
+                $values.into_iter().map(|value| value.to_string()).collect()
+            }
+        }
+    )+)*};
+}
+
+signed_fields! {
+    String, u32, u64, BatchId, CaseId, CorrectionId, DiskId, HoldId, ItemId, KeyHash, NodeId, PrincipalId, ProfileName,
+        RequestId, Sha256Digest, UnitId => |field| [field];
+    RecordSeq, UnixMillis => |field| [field.0];
+    Vec<ItemId>, Vec<PrincipalId> => |field| field;
+    bool => |field| field.then_some("yes");
+}
+
+/// The terms of a restore.
 #[derive(Clone, Debug)]
 pub struct RestoreTerms<'a> {
     /// The node whose state it is.
@@ -566,7 +463,7 @@ mod tests {
 
     #[test]
     fn an_assent_is_plain_text_of_one_line_for_each_value() {
-        let assent = DecisionText::release_hold(&"复议-7".parse().expect("a name"), "案件\n已结\r");
+        let assent = DecisionText::of("hold.release").about("hold", "复议-7").about("reason", "案件\n已结\r");
         let key = "k-1".parse().expect("a key");
         assert_eq!(
             assent.text(ClusterId::new([0xc1; 16]), &key, UnixMillis(7)),

@@ -18,6 +18,7 @@ enum Layer {
 
 /// The table of ARCHITECTURE.md.
 const LAYERS: &[(&str, Layer)] = &[
+    ("strongroom-declarations", Layer::At(0)),
     ("strongroom-derive", Layer::At(0)),
     ("strongroom-types", Layer::At(1)),
     ("strongroom-profile", Layer::At(2)),

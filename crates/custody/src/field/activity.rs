@@ -31,8 +31,7 @@ use crate::{
     },
     field::{
         activity::row::{
-            ActivityRow, AddPhase, AttachItem, CorrectActivity, Corrected, Correction, Document, ItemTimesRow, Moment,
-            MomentValue, Officer, OpenActivity, Phase, SetMoment,
+            ActivityRow, Corrected, Correction, Document, ItemTimesRow, Moment, MomentValue, Officer, Phase,
         },
         deadline::{self, Standing},
         delay,
@@ -49,6 +48,8 @@ use crate::{
     },
     rulebook::in_force::{newest_profile, profile_of, rule_of},
 };
+
+pub use row::{AddPhase, AttachItem, CorrectActivity, OpenActivity, SetMoment};
 
 pub const ACTIVITIES: Table<ActivityId, ActivityRow> = Table::new(49, "activities");
 

@@ -40,9 +40,7 @@ use crate::{
     field::{
         activity,
         device::row::{
-            Accessory, AnswerOffer, Collected, ConfirmFault, CorrectEntry, DeviceCustodyRow, DeviceEntry, Interval,
-            Offer, OfferDevice, OpenFault, Place, ReportFault, ReportLoss, RestoreDevice, SealDevice, SendToRepair,
-            Tie, Way, What,
+            Accessory, Collected, DeviceCustodyRow, DeviceEntry, Interval, Offer, OpenFault, Place, Tie, Way, What,
         },
         keeper, notice,
     },
@@ -52,6 +50,11 @@ use crate::{
         equipment::{DEVICES, DeviceRow},
     },
     rulebook::in_force,
+};
+
+pub use row::{
+    AnswerOffer, ConfirmFault, CorrectEntry, OfferDevice, ReportFault, ReportLoss, RestoreDevice, SealDevice,
+    SendToRepair,
 };
 
 /// Where each device is.

@@ -796,6 +796,9 @@ fn act_of(command: &Command) -> Act {
             RemovalStep::Close => Act::DisposalSign,
         },
         Command::ExecuteRemoval(_) => Act::SecretExecute,
+        // A declared call has no second place: it stands under its act in the table.
+        #[allow(unreachable_patterns)]
+        declared => declared.act(),
     }
 }
 
@@ -833,125 +836,14 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::ProposeDisposal(propose) | Command::ProposeSeries(ProposeSeries { batch: propose, .. }) => {
             propose.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item).collect()
         }
-        Command::ApproveDisposal(_)
-        | Command::WithdrawDisposal(_)
-        | Command::ExecuteDisposal(_)
-        | Command::SignDisposal(_)
-        | Command::NoteErasure(_)
-        | Command::AttestKeys(_)
-        | Command::CloseLost(_)
-        | Command::SweepDisposed(_)
-        | Command::ReleaseSlots(_)
-        | Command::NoteCertificate(_)
-        | Command::ProposeKeys(_)
-        | Command::ApproveKeys(_)
-        | Command::WithdrawKeys(_)
-        | Command::StepKeys(_)
-        | Command::NoteAuthorities(_)
-        | Command::ChangeMachine(_)
-        | Command::ApplyPlan(_)
-        | Command::NoteLoss(_)
-        | Command::ResumeDisposal(_)
-        | Command::NoteErasedAgain(_)
-        | Command::TransferDisk(_)
-        | Command::RestoreCluster(_)
-        | Command::ReturnNode(_)
-        | Command::ApproveRequest(_)
-        | Command::RejectRequest(_)
-        | Command::EndSession(_)
-        | Command::RegisterPrincipal(_)
-        | Command::RegisterPeople(_)
-        | Command::RotatePrincipal(_)
-        | Command::RevokePrincipal(_)
-        | Command::AddUnit(_)
-        | Command::AddDevice(_)
-        | Command::Tick(_)
-        | Command::ExpireUploads(_)
-        | Command::CreateCluster(_)
-        | Command::OpenCase(_)
-        | Command::CloseCase(_)
-        | Command::ArchiveCase(_)
-        | Command::ReopenCase(_)
-        | Command::RenumberCase(_)
-        | Command::ReleaseHold(_)
-        | Command::ApproveCorrection(_)
-        | Command::WithdrawCorrection(_)
-        | Command::AdvanceClock(_)
-        | Command::BeginBackup(_)
-        | Command::FinishBackup(_)
-        | Command::ForgetFolder(_)
-        | Command::SetWitness(_)
-        | Command::ProposeArchive(_)
-        | Command::ApproveArchive(_)
-        | Command::WithdrawArchive(_)
-        | Command::VerifyArchive(_)
-        | Command::DiscardHistory(_)
-        | Command::RecordDrill(_)
-        | Command::QuarantineErased(_)
-        | Command::CarryOutSeries(_)
-        | Command::SetQuota(_)
-        | Command::ReportCopies(_)
-        | Command::OrderCopies(_)
-        | Command::CloseHolder(_)
-        | Command::ReplacePerson(_)
-        | Command::NoteRoom(_)
-        | Command::NoteArchive(_)
-        | Command::NoteWitness(_)
-        | Command::SetTimeAuthority(_)
-        | Command::StampCheckpoint(_)
-        | Command::NoteOrphans(_)
-        | Command::AdoptOrphans(_)
-        | Command::AnnounceMaintenance(_)
-        | Command::SteerScrub(_) => Vec::new(),
-        Command::OfferDevice(_)
-        | Command::AnswerOffer(_)
-        | Command::ReportLoss(_)
-        | Command::ReportFault(_)
-        | Command::ConfirmFault(_)
-        | Command::SendToRepair(_)
-        | Command::RestoreDevice(_)
-        | Command::DockDevice(_)
-        | Command::NumberDevice(_)
-        | Command::FinishDocking(_)
-        | Command::ReportStation(_)
-        | Command::CorrectEntry(_)
-        | Command::ClearPerson(_)
-        | Command::NameKeeper(_)
-        | Command::OpenActivity(_)
-        | Command::AddPhase(_)
-        | Command::SetMoment(_)
-        | Command::CorrectActivity(_)
-        | Command::TriggerActivity(_)
-        | Command::AnswerDelay(_)
-        | Command::LabelActivity(_)
-        | Command::AcknowledgeNotice(_) => Vec::new(),
         Command::AttachItem(attach) => vec![attach.item],
         Command::RecordInterruption(record) => {
             record.statement.into_iter().chain(record.voice_note.map(|note| note.item)).collect()
         }
         Command::RecordExemption(exempt) => exempt.work_record.into_iter().collect(),
         Command::FileStatement(file) => vec![file.item],
-        Command::ProposeProfile(_) | Command::ApproveProfile(_) | Command::WithdrawProfile(_) => Vec::new(),
-        Command::GiveMandate(_)
-        | Command::ConfirmMandate(_)
-        | Command::RevokeMandate(_)
-        | Command::WithdrawRequest(_)
-        | Command::RevokeRequest(_)
-        | Command::AttestPaper(_)
-        | Command::EnterOral(_)
-        | Command::ConfirmOral(_)
-        | Command::CloseList(_) => Vec::new(),
         Command::FilePaper(file) => vec![file.form],
         Command::GiveList(give) => give.items.clone(),
-        Command::ProposeUnitChange(_) | Command::ApproveUnitChange(_) | Command::WithdrawUnitChange(_) => Vec::new(),
-        Command::AskHelp(_) | Command::CloseHelp(_) => Vec::new(),
-        Command::OfferCase(_) | Command::AnswerCase(_) => Vec::new(),
-        Command::SetConsoles(_) | Command::OpenLogin(_) | Command::CloseLogin(_) => Vec::new(),
-        Command::InvitePasskey(_) | Command::OfferPasskey(_) | Command::RegisterPasskey(_) => Vec::new(),
-        Command::ConfirmPasskey(_) | Command::RevokePasskey(_) | Command::DisownDecision(_) => Vec::new(),
-        Command::LeavePrincipal(_) | Command::StayPrincipal(_) => Vec::new(),
-        Command::RecordDraw(_) | Command::CommitDraw(_) | Command::RevealDraw(_) => Vec::new(),
-        Command::OpenPackage(_) | Command::RecordPackage(_) | Command::ReceivePackage(_) => Vec::new(),
         Command::EnterConsequence(enter) => match enter.about {
             About::Item(item) => vec![item],
             About::Activity(_) => Vec::new(),
@@ -959,10 +851,8 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::TargetInspection(target) => target.items.clone(),
         Command::RecordResult(result) => vec![result.item],
         Command::AnswerRectification(answer) => vec![answer.item],
-        Command::ProposeVoter(_) | Command::ApproveVoter(_) | Command::WithdrawVoter(_) => Vec::new(),
-        Command::ProposeNode(_) | Command::ApproveNode(_) | Command::WithdrawNode(_) => Vec::new(),
         Command::ProposeRemoval(propose) => propose.items.iter().take(limits::REMOVAL_ITEMS_MAX).copied().collect(),
-        Command::SealDevice(_) | Command::StepRemoval(_) | Command::ExecuteRemoval(_) => Vec::new(),
+        _ => Vec::new(),
     }
 }
 

@@ -35,6 +35,8 @@ mod removals;
 mod requests;
 mod retained;
 mod roles;
+#[path = "../../../types/tests/sample/mod.rs"]
+mod sample;
 mod samples;
 mod searches;
 mod series;

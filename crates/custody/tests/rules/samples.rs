@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::sample::Sample;
 use strongroom_custody::{
     Command, archive,
     base::clock::Reading,
@@ -110,7 +111,7 @@ pub(crate) const NO_DRAW: DrawId = DrawId(999);
 pub(crate) const PROPOSED: &str = "name = \"new\"\nagency = \"新局\"\n[floor]\nunspecified = true\n";
 
 /// Commands that people and stations send.
-pub(crate) fn of_clients() -> Vec<Command> {
+pub(crate) fn written_out() -> Vec<Command> {
     let begin =
         |under| Command::BeginSession(BeginSession { session: session(9), under, registered: Default::default() });
     vec![
@@ -877,185 +878,23 @@ pub(crate) fn of_nodes() -> Vec<Command> {
     ]
 }
 
-/// Number that a command is stored under.
-pub(crate) const fn number(command: &Command) -> u16 {
-    match command {
-        Command::OpenUpload(_) => 0,
-        Command::ResumeUpload(_) => 1,
-        Command::CommitProgress(_) => 2,
-        Command::Seal(_) => 3,
-        Command::SealOriginal(_) => 4,
-        Command::LabelItem(_) => 5,
-        Command::SubmitRequest(_) => 6,
-        Command::ApproveRequest(_) => 7,
-        Command::RejectRequest(_) => 8,
-        Command::BeginSession(_) => 9,
-        Command::EndSession(_) => 10,
-        Command::RegisterPrincipal(_) => 11,
-        Command::RotatePrincipal(_) => 12,
-        Command::RevokePrincipal(_) => 13,
-        Command::AddUnit(_) => 14,
-        Command::AddDevice(_) => 15,
-        Command::Tick(_) => 16,
-        Command::NoteRefusal(_) => 17,
-        Command::ExpireUploads(_) => 18,
-        Command::CreateCluster(_) => 20,
-        Command::ExtendItem(_) => 21,
-        Command::TriggerItem(_) => 22,
-        Command::RestrictItem(_) => 23,
-        Command::ClassifyItem(_) => 24,
-        Command::CorrectItem(_) => 420,
-        Command::NumberDevice(_) => 430,
-        Command::ClearDevice(_) => 431,
-        Command::FinishDocking(_) => 432,
-        Command::ReportStation(_) => 433,
-        Command::ReleaseQuarantine(_) => 25,
-        Command::OpenCase(_) => 26,
-        Command::BindCase(_) => 27,
-        Command::CloseCase(_) => 28,
-        Command::ArchiveCase(_) => 29,
-        Command::ReopenCase(_) => 30,
-        Command::PlaceHold(_) => 31,
-        Command::ReleaseHold(_) => 32,
-        Command::ProposeCorrection(_) => 33,
-        Command::ApproveCorrection(_) => 34,
-        Command::WithdrawCorrection(_) => 35,
-        Command::AdvanceClock(_) => 86,
-        Command::OfferDevice(_) => 46,
-        Command::AnswerOffer(_) => 47,
-        Command::ReportLoss(_) => 48,
-        Command::ReportFault(_) => 49,
-        Command::ConfirmFault(_) => 50,
-        Command::SendToRepair(_) => 51,
-        Command::RestoreDevice(_) => 52,
-        Command::DockDevice(_) => 53,
-        Command::CorrectEntry(_) => 54,
-        Command::ClearPerson(_) => 55,
-        Command::NameKeeper(_) => 56,
-        Command::OpenActivity(_) => 57,
-        Command::AddPhase(_) => 58,
-        Command::SetMoment(_) => 59,
-        Command::CorrectActivity(_) => 60,
-        Command::AttachItem(_) => 61,
-        Command::RecordInterruption(_) => 62,
-        Command::RecordExemption(_) => 63,
-        Command::FileStatement(_) => 64,
-        Command::AcknowledgeNotice(_) => 65,
-        Command::ProposeDisposal(_) => 71,
-        Command::ApproveDisposal(_) => 72,
-        Command::WithdrawDisposal(_) => 73,
-        Command::ExecuteDisposal(_) => 74,
-        Command::SignDisposal(_) => 75,
-        Command::NoteErasure(_) => 76,
-        Command::AttestKeys(_) => 77,
-        Command::CloseLost(_) => 78,
-        Command::SweepDisposed(_) => 79,
-        Command::ProposeProfile(_) => 41,
-        Command::ApproveProfile(_) => 42,
-        Command::WithdrawProfile(_) => 43,
-        Command::GiveMandate(_) => 120,
-        Command::ConfirmMandate(_) => 121,
-        Command::RevokeMandate(_) => 122,
-        Command::WithdrawRequest(_) => 123,
-        Command::RevokeRequest(_) => 124,
-        Command::FilePaper(_) => 125,
-        Command::AttestPaper(_) => 126,
-        Command::EnterOral(_) => 127,
-        Command::ConfirmOral(_) => 128,
-        Command::GiveList(_) => 129,
-        Command::CloseList(_) => 130,
-        Command::ProposeUnitChange(_) => 110,
-        Command::ApproveUnitChange(_) => 111,
-        Command::WithdrawUnitChange(_) => 112,
-        Command::OfferCase(_) => 113,
-        Command::AnswerCase(_) => 114,
-        Command::LeavePrincipal(_) => 115,
-        Command::StayPrincipal(_) => 116,
-        Command::RecordDraw(_) => 131,
-        Command::CommitDraw(_) => 132,
-        Command::RevealDraw(_) => 133,
-        Command::TargetInspection(_) => 134,
-        Command::RecordResult(_) => 145,
-        Command::AnswerRectification(_) => 146,
-        Command::ProposeVoter(_) => 150,
-        Command::ApproveVoter(_) => 151,
-        Command::WithdrawVoter(_) => 152,
-        Command::ProposeKeys(_) => 230,
-        Command::ApproveKeys(_) => 231,
-        Command::WithdrawKeys(_) => 232,
-        Command::StepKeys(_) => 233,
-        Command::NoteAuthorities(_) => 234,
-        Command::ProposeNode(_) => 200,
-        Command::ApproveNode(_) => 201,
-        Command::WithdrawNode(_) => 202,
-        Command::TriggerActivity(_) => 170,
-        Command::AnswerDelay(_) => 171,
-        Command::LabelActivity(_) => 172,
-        Command::RenumberCase(_) => 180,
-        Command::OpenPackage(_) => 340,
-        Command::RecordPackage(_) => 341,
-        Command::ReceivePackage(_) => 342,
-        Command::EnterConsequence(_) => 181,
-        Command::SteerScrub(_) => 190,
-        Command::BeginBackup(_) => 240,
-        Command::FinishBackup(_) => 241,
-        Command::ForgetFolder(_) => 242,
-        Command::SetWitness(_) => 400,
-        Command::ProposeArchive(_) => 440,
-        Command::ApproveArchive(_) => 441,
-        Command::WithdrawArchive(_) => 442,
-        Command::VerifyArchive(_) => 443,
-        Command::NoteArchive(_) => 444,
-        Command::DiscardHistory(_) => 445,
-        Command::RecordDrill(_) => 446,
-        Command::QuarantineErased(_) => 471,
-        Command::WithdrawItem(_) => 474,
-        Command::AnnounceMaintenance(_) => 472,
-        Command::RegisterPeople(_) => 473,
-        Command::ProposeSeries(_) => 450,
-        Command::CarryOutSeries(_) => 451,
-        Command::SetQuota(_) => 452,
-        Command::ReportCopies(_) => 460,
-        Command::OrderCopies(_) => 461,
-        Command::CloseHolder(_) => 462,
-        Command::ReplacePerson(_) => 463,
-        Command::NoteRoom(_) => 453,
-        Command::NoteWitness(_) => 401,
-        Command::SetTimeAuthority(_) => 402,
-        Command::StampCheckpoint(_) => 403,
-        Command::NoteSm3(_) => 404,
-        Command::NoteLoss(_) => 410,
-        Command::RecoverChunks(_) => 411,
-        Command::ReencodeChunks(_) => 470,
-        Command::WriteOff(_) => 413,
-        Command::ResumeDisposal(_) => 415,
-        Command::NoteErasedAgain(_) => 416,
-        Command::TransferDisk(_) => 417,
-        Command::NoteOrphans(_) => 243,
-        Command::AdoptOrphans(_) => 244,
-        Command::DisposeOrphans(_) => 245,
-        Command::ReleaseSlots(_) => 195,
-        Command::NoteCertificate(_) => 207,
-        Command::ChangeMachine(_) => 196,
-        Command::ApplyPlan(_) => 223,
-        Command::RestoreCluster(_) => 215,
-        Command::ReturnNode(_) => 216,
-        Command::SetConsoles(_) => 300,
-        Command::OpenLogin(_) => 301,
-        Command::CloseLogin(_) => 302,
-        Command::AskHelp(_) => 331,
-        Command::CloseHelp(_) => 332,
-        Command::InvitePasskey(_) => 303,
-        Command::OfferPasskey(_) => 304,
-        Command::RegisterPasskey(_) => 305,
-        Command::RevokePasskey(_) => 306,
-        Command::ConfirmPasskey(_) => 308,
-        Command::DisownDecision(_) => 307,
-        Command::SealDevice(_) => 140,
-        Command::ProposeRemoval(_) => 141,
-        Command::StepRemoval(_) => 142,
-        Command::ExecuteRemoval(_) => 143,
+/// The number that a command is stored under.
+pub(crate) fn number(command: &Command) -> u16 {
+    let bytes = strongroom_types::rows::encode(command);
+    let mut decoder = minicbor::Decoder::new(&bytes);
+    decoder.array().and_then(|_| decoder.u16()).expect("a command begins with its number")
+}
+
+/// The commands of callers: those written out here, and one made from each other declared call.
+pub(crate) fn of_clients() -> Vec<Command> {
+    macro_rules! declared {
+        ($($_act:tt $name:ident $_package:tt $_request:tt {$($field:ident $_wire:tt)*};)*) => {
+            [$(Command::from(strongroom_custody::command::$name { $($field: Sample::sample()),* })),*]
+        };
     }
+    let written: Vec<_> = [written_out(), of_secrets()].concat().iter().map(number).collect();
+    let others = strongroom_declarations::calls!(declared).into_iter().filter(|it| !written.contains(&number(it)));
+    written_out().into_iter().chain(others).collect()
 }
 
 fn stray() -> OrphanSlot {
@@ -1068,39 +907,8 @@ fn there_is_a_sample_of_every_command() {
     let mut numbers: Vec<_> = of_clients().iter().chain(&of_secrets()).chain(&of_nodes()).map(number).collect();
     numbers.sort_unstable();
     numbers.dedup();
-    let gone = 19;
-    let kept = (0..=35).filter(|number| *number != gone);
-    assert_eq!(
-        numbers,
-        kept.chain(41..=43)
-            .chain(46..=65)
-            .chain(71..=79)
-            .chain([86])
-            .chain(110..=116)
-            .chain(120..=134)
-            .chain(140..=143)
-            .chain(145..=146)
-            .chain(150..=152)
-            .chain(170..=172)
-            .chain(180..=181)
-            .chain([190])
-            .chain(195..=196)
-            .chain(200..=202)
-            .chain([207])
-            .chain(215..=216)
-            .chain([223])
-            .chain(230..=234)
-            .chain(240..=245)
-            .chain(300..=308)
-            .chain(331..=332)
-            .chain(340..=342)
-            .chain(400..=404)
-            .chain([410, 411, 413, 415, 416, 417, 420])
-            .chain(430..=433)
-            .chain(440..=446)
-            .chain(450..=453)
-            .chain(460..=463)
-            .chain(470..=474)
-            .collect::<Vec<_>>()
-    );
+    let mut declared = Command::NUMBERS.to_vec();
+    declared.sort_unstable();
+    assert_eq!(numbers, declared);
+    assert!(!declared.contains(&19), "a number is never reused");
 }

@@ -20,12 +20,25 @@ use crate::{
     holds, samples,
 };
 
+/// Other programs make these texts too, so none may change.
+#[test]
+fn the_signed_texts_are_as_they_always_were() {
+    let rows = &Cluster::with_items().rows;
+    let line = |command: Command| {
+        let text = asked(rows, &command).expect("reads")?.text(ClusterId::new([1; 16]), &id("k"), START);
+        let lines: Vec<_> = text.lines().skip_while(|line| !line.starts_with("act ")).collect();
+        Some((samples::number(&command).to_string(), lines.join(" | ")))
+    };
+    let commands = samples::of_clients().into_iter().chain(samples::of_secrets());
+    crate::golden::check("signed", commands.filter_map(line).collect());
+}
+
 /// What ends retention or opens footage, or says who may: all of it and nothing else is signed.
 #[test]
 fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
     let rows = &Cluster::with_items().rows;
     let mut acts = BTreeSet::new();
-    for command in samples::of_clients().into_iter().chain(samples::of_secrets()) {
+    for command in samples::written_out().into_iter().chain(samples::of_secrets()) {
         let Some(assent) = asked(rows, &command).expect("reads") else { continue };
         acts.insert(assent.act());
     }

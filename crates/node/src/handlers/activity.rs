@@ -17,8 +17,8 @@ use strongroom_custody::{
         gaps::Gap,
         interruption::{INTERRUPTIONS, RecordInterruption, VoiceNote},
         late::{self, Late},
-        long_term::{self, TriggerActivity},
-        notice::{self, AcknowledgeNotice, NOTICES},
+        long_term::{self},
+        notice::{self, NOTICES},
         report::{self, ActivityReport, Preservation},
         statement::{FileStatement, StatementOf},
     },
@@ -29,13 +29,13 @@ use strongroom_custody::{
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     activity::{
-        AcknowledgeNoticeRequest, ActivityReport as WireReport, AddPhaseRequest, AnswerDelayRequest, AttachItemRequest,
-        CorrectActivityRequest, Document as WireDocument, FileStatementRequest, ListActivitiesRequest,
-        ListActivitiesResponse, ListExemptionsRequest, ListExemptionsResponse, ListInterruptionsRequest,
-        ListInterruptionsResponse, ListLateRequest, ListLateResponse, ListNoticesRequest, ListNoticesResponse,
-        ListVisitsRequest, ListVisitsResponse, Notice, Officer as WireOfficer, OpenActivityRequest, ProposedVisit,
-        RecordExemptionRequest, RecordInterruptionRequest, SetMomentRequest, ShowActivityRequest, ShowActivityResponse,
-        TriggerActivityRequest, activity_service_server::ActivityService,
+        ActivityReport as WireReport, AddPhaseRequest, AnswerDelayRequest, AttachItemRequest, CorrectActivityRequest,
+        Document as WireDocument, FileStatementRequest, ListActivitiesRequest, ListActivitiesResponse,
+        ListExemptionsRequest, ListExemptionsResponse, ListInterruptionsRequest, ListInterruptionsResponse,
+        ListLateRequest, ListLateResponse, ListNoticesRequest, ListNoticesResponse, ListVisitsRequest,
+        ListVisitsResponse, Notice, Officer as WireOfficer, OpenActivityRequest, ProposedVisit, RecordExemptionRequest,
+        RecordInterruptionRequest, SetMomentRequest, ShowActivityRequest, ShowActivityResponse,
+        activity_service_server::ActivityService,
     },
     convert,
 };
@@ -82,16 +82,6 @@ service! { ActivityService, caller, asked;
         activity: activity_id(&asked.activity_id)?,
         delay: RecordSeq(asked.number),
         refused: asked.refuse.then_some(asked.reason),
-    };
-    trigger_activity(TriggerActivityRequest) records TriggerActivity {
-        activity: activity_id(&asked.activity_id)?,
-        code: asked.code,
-        basis: asked.basis,
-    };
-    acknowledge_notice(AcknowledgeNoticeRequest) records AcknowledgeNotice {
-        unit: convert::parsed("unit_id", &asked.unit_id)?,
-        notice: RecordSeq(asked.number),
-        opinion: asked.opinion,
     };
     show_activity(ShowActivityRequest) => caller.look(Act::ActivityShow, activity_id(&asked.activity_id)?, show).await?;
     list_activities(ListActivitiesRequest) => caller.look(Act::ActivityShow, asked, list).await?;

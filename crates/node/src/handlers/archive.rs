@@ -5,10 +5,9 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use strongroom_archive::{layout, targets};
 use strongroom_custody::{
     archive::{
-        self, ApproveArchive, ArchiveRow, Proposal, ProposeArchive, Register, VerifyArchive, WithdrawArchive,
+        self, ArchiveRow, Proposal, ProposeArchive, Register,
         copies::{COPIES, PACKS, QUEUE},
         drills::RecordDrill,
-        forks::DiscardHistory,
     },
     base::step::Stop,
     item::loss,
@@ -19,9 +18,8 @@ use strongroom_ledger::tree;
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     archive::{
-        ApproveArchiveRequest, Archive, ArchiveProposal, DiscardHistoryRequest, Fork, ListArchivesRequest,
-        ListArchivesResponse, ProposeArchiveRequest, RecordDrillRequest, Verification, VerifyArchiveRequest,
-        WithdrawArchiveRequest, archive_service_server::ArchiveService,
+        Archive, ArchiveProposal, Fork, ListArchivesRequest, ListArchivesResponse, ProposeArchiveRequest,
+        RecordDrillRequest, Verification, archive_service_server::ArchiveService,
     },
     catalog::ArchivedCopy,
     convert, typed,
@@ -50,16 +48,7 @@ service! { ArchiveService, caller, asked;
         let tried = command.settings.as_ref().is_some_and(|settings| settings.is_for(caller.edge.node.id));
         Response { record_seq: caller.record(Box::new(command)).await?, tried }
     };
-    discard_history(DiscardHistoryRequest) records DiscardHistory {
-        archive: asked.name,
-        history: asked.history,
-        records: asked.records,
-        reason: asked.reason,
-    };
     record_drill(RecordDrillRequest) records drilled(&caller, asked).await?;
-    approve_archive(ApproveArchiveRequest) records ApproveArchive { proposal: RecordSeq(asked.proposal_record_seq) };
-    withdraw_archive(WithdrawArchiveRequest) records WithdrawArchive { proposal: RecordSeq(asked.proposal_record_seq) };
-    verify_archive(VerifyArchiveRequest) records VerifyArchive { name: asked.name };
     list_archives(ListArchivesRequest) => caller.look(Act::ClusterStatus, asked, list).await?;
 }
 

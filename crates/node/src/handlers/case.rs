@@ -9,11 +9,10 @@ use strongroom_custody::{
     item,
     keeping::{
         case::{
-            self, ArchiveCase, ArchiveRow, BindCase, CASE_ITEMS, CASES, CaseRow, CaseState, CloseCase, OpenCase,
-            Outcome, ReopenCase, Term,
-            number::{FormerNumber, RenumberCase},
+            self, ArchiveCase, ArchiveRow, BindCase, CASE_ITEMS, CASES, CaseRow, CaseState, CloseCase, Outcome, Term,
+            number::FormerNumber,
         },
-        transfer::{self, AnswerCase, CASE_OFFERS, OfferCase, Receipt, TransferRow, TransferState},
+        transfer::{self, AnswerCase, CASE_OFFERS, Receipt, TransferRow, TransferState},
     },
     registers::access::within_unit,
 };
@@ -24,8 +23,8 @@ use strongroom_proto::{
         AnswerCaseRequest, Archive as WireArchive, ArchiveCaseRequest, BindCaseRequest, Binding, Case,
         CaseState as WireState, CloseCaseRequest, FormerNumber as WireFormer, ListCaseItemsRequest,
         ListCaseItemsResponse, ListCasesRequest, ListCasesResponse, ListTransfersRequest, ListTransfersResponse,
-        OfferCaseRequest, OpenCaseRequest, Outcome as WireOutcome, RenumberCaseRequest, ReopenCaseRequest,
-        ShowCaseRequest, ShowCaseResponse, Transfer, TransferStep, case_service_server::CaseService,
+        Outcome as WireOutcome, ShowCaseRequest, ShowCaseResponse, Transfer, TransferStep,
+        case_service_server::CaseService,
     },
     convert,
 };
@@ -39,11 +38,6 @@ use super::{
 use crate::edge::ReadContext;
 
 service! { CaseService, caller, asked;
-    open_case(OpenCaseRequest) records OpenCase {
-        case: case_id(&asked.case_id)?,
-        unit: convert::parsed("unit_id", &asked.unit_id)?,
-        title: asked.title,
-    };
     bind_case(BindCaseRequest) => {
         let items = items(&asked.item_ids)?;
         let record_seq = caller.record(BindCase { case: case_id(&asked.case_id)?, items: items.clone() }).await?;
@@ -59,18 +53,6 @@ service! { CaseService, caller, asked;
         case: case_id(&asked.case_id)?,
         date: convert::instant("date_unix_ms", asked.date_unix_ms)?,
         term: term(asked.term_months, asked.permanent)?,
-    };
-    reopen_case(ReopenCaseRequest) records ReopenCase { case: case_id(&asked.case_id)?, reason: asked.reason };
-    renumber_case(RenumberCaseRequest) records RenumberCase {
-        case: case_id(&asked.case_id)?,
-        number: convert::parsed("number", &asked.number)?,
-        reason: asked.reason,
-    };
-    offer_case(OfferCaseRequest) records OfferCase {
-        case: case_id(&asked.case_id)?,
-        to: convert::parsed("to_unit_id", &asked.to_unit_id)?,
-        reason: asked.reason,
-        document: asked.document,
     };
     answer_case(AnswerCaseRequest) records AnswerCase {
         case: case_id(&asked.case_id)?,

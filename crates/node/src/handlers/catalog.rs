@@ -8,10 +8,7 @@ use strongroom_custody::{
     base::{cluster::newest_first, step::Stop},
     disposal::{self, removal},
     field::{long_term, naming::Names},
-    ingest::{
-        label::{LabelActivity, LabelItem},
-        quarantine::{self, ReleaseQuarantine},
-    },
+    ingest::quarantine::{self, ReleaseQuarantine},
     item::{
         self, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RECORDS_BY_ITEM,
         index::{self, ITEMS_BY_DEVICE, ITEMS_BY_TIME, Period, Recorded},
@@ -19,29 +16,26 @@ use strongroom_custody::{
         tombstone::{self, RemovedItem, Tombstone},
     },
     keeping::{
-        self, Class, ClassifyItem, ExtendItem, RestrictItem, RestrictionKind, TriggerItem,
+        self, Class, ClassifyItem, RestrictItem, RestrictionKind, TriggerItem,
         retention::{self, KeepReason, Keeper, Keepers},
         shared::{self, ACTIVITY_ITEMS},
         transfer::{reaches_item, within_item},
-        withdrawal::{self, WithdrawItem},
+        withdrawal::{self},
     },
     registers::equipment::DEVICES,
 };
-use strongroom_custody::{field::unassigned, ingest::statement::CorrectItem, item::Statement};
+use strongroom_custody::{field::unassigned, item::Statement};
 use strongroom_profile::act::Act;
 use strongroom_proto::typed;
+use strongroom_proto::{catalog::ItemStatement, ingest::MediaFacts as WireFacts};
 use strongroom_proto::{
     catalog::{
-        ClassifyItemRequest, ExplainItemRequest, ExplainItemResponse, ExtendItemRequest, Item, LabelActivityRequest,
-        LabelItemRequest, ListItemRecordsRequest, ListItemRecordsResponse, ListItemsRequest, ListItemsResponse, Prompt,
-        ReleaseQuarantineRequest, Removed, RestrictItemRequest, RetentionReason, ShowItemRequest, ShowItemResponse,
-        TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest, catalog_service_server::CatalogService,
+        ClassifyItemRequest, ExplainItemRequest, ExplainItemResponse, Item, ListItemRecordsRequest,
+        ListItemRecordsResponse, ListItemsRequest, ListItemsResponse, Prompt, ReleaseQuarantineRequest, Removed,
+        RestrictItemRequest, RetentionReason, ShowItemRequest, ShowItemResponse, TriggerItemRequest,
+        UnrestrictItemRequest, catalog_service_server::CatalogService,
     },
     convert,
-};
-use strongroom_proto::{
-    catalog::{CorrectItemRequest, ItemStatement},
-    ingest::MediaFacts as WireFacts,
 };
 use strongroom_types::media_facts::MediaFacts;
 use strongroom_types::{
@@ -71,21 +65,6 @@ service! { CatalogService, caller, asked;
         let id = item_id(&asked.item_id)?;
         caller.look(Reading::of_item(Act::ItemRecords, id), id, history).await?
     };
-    label_item(LabelItemRequest) records LabelItem {
-        item: item_id(&asked.item_id)?,
-        name: asked.name,
-        value: asked.value,
-    };
-    label_activity(LabelActivityRequest) records LabelActivity {
-        activity: convert::parsed("activity_id", &asked.activity_id)?,
-        name: asked.name,
-        value: asked.value,
-    };
-    extend_item(ExtendItemRequest) records ExtendItem {
-        item: item_id(&asked.item_id)?,
-        until: convert::instant("until_unix_ms", asked.until_unix_ms)?,
-        reason: asked.reason,
-    };
     trigger_item(TriggerItemRequest) => {
         let (item, whole_activity) = (item_id(&asked.item_id)?, !asked.only_this);
         let command = TriggerItem { item, code: asked.code, basis: asked.basis, whole_activity };
@@ -107,18 +86,10 @@ service! { CatalogService, caller, asked;
         kind: None,
         reason: asked.reason,
     };
-    withdraw_item(WithdrawItemRequest) records WithdrawItem { item: item_id(&asked.item_id)?, reason: asked.reason };
     classify_item(ClassifyItemRequest) records ClassifyItem {
         item: item_id(&asked.item_id)?,
         class: convert::one_of("class", &asked.class, Class::from_name, &Class::ALL.map(Class::name))?,
         basis: asked.basis,
-    };
-    correct_item(CorrectItemRequest) records CorrectItem {
-        item: item_id(&asked.item_id)?,
-        start: convert::optional_instant("recorded_start_unix_ms", asked.recorded_start_unix_ms)?,
-        end: convert::optional_instant("recorded_end_unix_ms", asked.recorded_end_unix_ms)?,
-        media_type: convert::optional_parsed("media_type", &asked.media_type)?,
-        reason: asked.reason,
     };
     release_quarantine(ReleaseQuarantineRequest) => {
         let item = item_id(&asked.item_id)?;

@@ -12,14 +12,12 @@ use strongroom_custody::{
     },
     keeping::outage::{OUTAGE_CORRECTION, OUTAGES, OutageRow},
     organisation::{
-        admission::{ADMISSIONS, AdmissionRow, ApproveNode, Candidate, ProposeNode, WithdrawNode},
+        admission::{ADMISSIONS, AdmissionRow, ApproveNode, Candidate, ProposeNode},
         maintenance::{AnnounceMaintenance, MAINTENANCES},
-        rotation::{ApproveKeys, WithdrawKeys},
-        scrub::{self, SteerScrub},
-        voters::{self, ApproveVoter, ProposeVoter, VOTER_CHANGES, VoterChangeRow, VotersNow, WithdrawVoter},
+        scrub::{self},
+        voters::{self, ApproveVoter, ProposeVoter, VOTER_CHANGES, VoterChangeRow, VotersNow},
     },
     registers::access,
-    tick::AdvanceClock,
 };
 use strongroom_engine::{
     NodeRequest,
@@ -30,17 +28,16 @@ use strongroom_ledger::{Policy, tree};
 use strongroom_metastore::MetastoreMetrics;
 use strongroom_profile::act::Act;
 use strongroom_proto::cluster::{
-    Admission, AdvanceClockRequest, ApplyPlanRequest, ApproveNodeRequest, ApproveVoterRequest, BadShard,
-    ChangeMachineRequest, DiskStatus, ListAdmissionsRequest, ListAdmissionsResponse, ListScrubsRequest,
-    ListScrubsResponse, ListVoterChangesRequest, ListVoterChangesResponse, NodeStatus, Outage, PlanMachineRequest,
-    PlanStopRequest, PlanVoterRequest, PlanVoterResponse, ProposeNodeRequest, ProposeVoterRequest, Scrub,
-    ShowClockRequest, ShowClockResponse, ShowRepairRequest, ShowStatusRequest, ShowStatusResponse, SteerScrubRequest,
-    VolumeStatus, VoterChange, WithdrawNodeRequest, WithdrawVoterRequest, cluster_service_server::ClusterService,
+    Admission, ApplyPlanRequest, ApproveNodeRequest, ApproveVoterRequest, BadShard, ChangeMachineRequest, DiskStatus,
+    ListAdmissionsRequest, ListAdmissionsResponse, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest,
+    ListVoterChangesResponse, NodeStatus, Outage, PlanMachineRequest, PlanStopRequest, PlanVoterRequest,
+    PlanVoterResponse, ProposeNodeRequest, ProposeVoterRequest, Scrub, ShowClockRequest, ShowClockResponse,
+    ShowRepairRequest, ShowStatusRequest, ShowStatusResponse, VolumeStatus, VoterChange,
+    cluster_service_server::ClusterService,
 };
 use strongroom_proto::cluster::{
-    AnnounceMaintenanceRequest, ApproveKeysRequest, ListQuotasRequest, ListSamplesRequest, Maintenance,
-    ProposeKeysRequest, Reencoding, SetQuotaRequest, ShowKeysRequest, ShowViewRequest, ShowViewResponse,
-    WithdrawKeysRequest,
+    AnnounceMaintenanceRequest, ListQuotasRequest, ListSamplesRequest, Maintenance, ProposeKeysRequest, Reencoding,
+    SetQuotaRequest, ShowKeysRequest, ShowViewRequest, ShowViewResponse,
 };
 use strongroom_proto::typed;
 use strongroom_topology::{
@@ -87,16 +84,7 @@ service! { ClusterService, caller, asked;
         refuse_unready(&caller, change).await?;
         Box::new(ApproveVoter { change, now: VotersNow::default() })
     };
-    withdraw_voter(WithdrawVoterRequest) records WithdrawVoter {
-        change: RecordSeq(asked.proposal_record_seq),
-        reason: asked.reason,
-    };
     propose_keys(ProposeKeysRequest) records keys::proposed(asked)?;
-    approve_keys(ApproveKeysRequest) records ApproveKeys { rotation: RecordSeq(asked.proposal_record_seq) };
-    withdraw_keys(WithdrawKeysRequest) records WithdrawKeys {
-        rotation: RecordSeq(asked.proposal_record_seq),
-        reason: asked.reason,
-    };
     show_keys(ShowKeysRequest) => caller.look(Act::ClusterStatus, asked, |look, _| keys::shown(look)).await?;
     change_machine(ChangeMachineRequest) records machines::asked(&caller, asked)?;
     apply_plan(ApplyPlanRequest) records machines::asked_plan(&caller, asked)?;
@@ -122,7 +110,6 @@ service! { ClusterService, caller, asked;
     list_quotas(ListQuotasRequest) => caller.look(Act::ClusterStatus, asked, quota::list).await?;
     list_voter_changes(ListVoterChangesRequest) => caller.look(Act::ClusterStatus, asked, voter_changes).await?;
     list_scrubs(ListScrubsRequest) => caller.look(Act::ClusterStatus, asked, shown_scrubs).await?;
-    steer_scrub(SteerScrubRequest) records SteerScrub { rest_ms: asked.rest_ms, reason: asked.reason };
     propose_node(ProposeNodeRequest) records Box::new(ProposeNode {
         request: asked.request.to_vec().into(),
         candidate: Candidate::default(),
@@ -132,15 +119,10 @@ service! { ClusterService, caller, asked;
         admission: RecordSeq(asked.proposal_record_seq),
         candidate: Candidate::default(),
     });
-    withdraw_node(WithdrawNodeRequest) records WithdrawNode {
-        admission: RecordSeq(asked.proposal_record_seq),
-        reason: asked.reason,
-    };
     list_admissions(ListAdmissionsRequest) => caller.look(Act::ClusterStatus, asked, admissions).await?;
     show_status(ShowStatusRequest) => caller.look(Act::ClusterStatus, asked, status).await?;
     show_view(ShowViewRequest) => view(&caller, asked).await?;
     show_clock(ShowClockRequest) => caller.look(Act::ClockShow, asked, shown_clock).await?;
-    advance_clock(AdvanceClockRequest) records AdvanceClock { by_ms: asked.advance_ms, reason: asked.reason };
 }
 
 async fn plan(caller: Caller, asked: PlanVoterRequest) -> Result<PlanVoterResponse, Stop> {

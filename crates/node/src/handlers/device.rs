@@ -5,16 +5,13 @@ use strongroom_custody::{
     audit::provision,
     base::step::Stop,
     field::{
-        clearance::{self, CLEARANCES, ClearPerson},
+        clearance::{self, CLEARANCES},
         device::{
             self as register, DEVICE_ENTRIES,
             numbers::{self, NumberDevice},
-            row::{
-                self, AnswerOffer, AtStation, ConfirmFault, CorrectEntry, DeviceCustodyRow, DockDevice, Docking,
-                OfferDevice, Place, ReportFault, ReportLoss, RestoreDevice, SendToRepair, Way, What,
-            },
+            row::{self, AnswerOffer, AtStation, DeviceCustodyRow, DockDevice, Docking, OfferDevice, Place, Way, What},
         },
-        keeper::{KEEPERS, KeeperTerm, NameKeeper},
+        keeper::{KEEPERS, KeeperTerm},
     },
     registers::{
         access::{PRINCIPALS, within_unit},
@@ -25,13 +22,12 @@ use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     device::{
-        AnswerOfferRequest, ClearPersonRequest, ConfirmFaultRequest, CorrectEntryRequest, DeviceEntry, DeviceState,
-        DockDeviceRequest, HandOverDeviceRequest, IssueDeviceRequest, KeeperTerm as WireTerm, ListDeviceStatesRequest,
-        ListDeviceStatesResponse, ListEntriesRequest, ListEntriesResponse, ListKeepersRequest, ListKeepersResponse,
-        ListProvisionsRequest, ListProvisionsResponse, ListTiesRequest, ListTiesResponse, ListUncollectedRequest,
-        ListUncollectedResponse, NameKeeperRequest, NumberDeviceRequest, Provision as WireProvision,
-        ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest,
-        ShowDeviceRequest, ShowDeviceResponse, Tie as WireTie, device_service_server::DeviceService,
+        AnswerOfferRequest, DeviceEntry, DeviceState, DockDeviceRequest, HandOverDeviceRequest, IssueDeviceRequest,
+        KeeperTerm as WireTerm, ListDeviceStatesRequest, ListDeviceStatesResponse, ListEntriesRequest,
+        ListEntriesResponse, ListKeepersRequest, ListKeepersResponse, ListProvisionsRequest, ListProvisionsResponse,
+        ListTiesRequest, ListTiesResponse, ListUncollectedRequest, ListUncollectedResponse, NumberDeviceRequest,
+        Provision as WireProvision, ReturnDeviceRequest, ShowDeviceRequest, ShowDeviceResponse, Tie as WireTie,
+        device_service_server::DeviceService,
     },
 };
 use strongroom_types::{DeviceId, PrincipalId, Refusal, UnitId, UnixMillis, msg, rows::Key};
@@ -72,28 +68,6 @@ service! { DeviceService, caller, asked;
         device: device_id(&asked.device_id)?,
         declined: asked.declined.then_some(asked.reason),
     };
-    report_loss(ReportLossRequest) records ReportLoss {
-        device: device_id(&asked.device_id)?,
-        noticed_at: convert::instant("noticed_unix_ms", asked.noticed_unix_ms)?,
-        circumstances: asked.circumstances,
-    };
-    report_fault(ReportFaultRequest) records ReportFault {
-        device: device_id(&asked.device_id)?,
-        found_at: convert::instant("found_unix_ms", asked.found_unix_ms)?,
-        fault: asked.fault,
-        reported_to: asked.reported_to,
-    };
-    confirm_fault(ConfirmFaultRequest) records ConfirmFault { device: device_id(&asked.device_id)? };
-    send_to_repair(SendToRepairRequest) records SendToRepair {
-        device: device_id(&asked.device_id)?,
-        repairer: asked.repairer,
-        un_ingested: asked.un_ingested,
-        explanation: asked.explanation,
-    };
-    restore_device(RestoreDeviceRequest) records RestoreDevice {
-        device: device_id(&asked.device_id)?,
-        note: asked.note,
-    };
     dock_device(DockDeviceRequest) records DockDevice {
         device: device_id(&asked.device_id)?,
         docking: Docking {
@@ -115,23 +89,6 @@ service! { DeviceService, caller, asked;
     number_device(NumberDeviceRequest) records NumberDevice {
         device: device_id(&asked.device_id)?,
         numbers: asked.numbers.iter().map(|number| convert::parsed("numbers", number)).collect::<Result<_, _>>()?,
-    };
-    correct_entry(CorrectEntryRequest) records CorrectEntry {
-        device: device_id(&asked.device_id)?,
-        entry: asked.entry,
-        field: asked.field,
-        value: asked.value,
-        reason: asked.reason,
-    };
-    clear_person(ClearPersonRequest) records ClearPerson {
-        person: convert::parsed("principal_id", &asked.principal_id)?,
-    };
-    name_keeper(NameKeeperRequest) records NameKeeper {
-        unit: convert::parsed("unit_id", &asked.unit_id)?,
-        device: convert::optional_parsed("device_id", &asked.device_id)?,
-        principal: convert::parsed("principal_id", &asked.principal_id)?,
-        from: convert::optional_instant("from_unix_ms", asked.from_unix_ms)?,
-        until: convert::optional_instant("until_unix_ms", asked.until_unix_ms)?,
     };
     show_device(ShowDeviceRequest) => caller.look(Act::DeviceLedger, device_id(&asked.device_id)?, show).await?;
     list_entries(ListEntriesRequest) => caller.look(Act::DeviceLedger, asked, entries).await?;

@@ -5,8 +5,7 @@ use sha2::{Digest as _, Sha256};
 use strongroom_custody::{
     base::{check::every, clock, step::Stop},
     organisation::{
-        disown::DisownDecision,
-        enrolment::{self, ConfirmPasskey, InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
+        enrolment::{self, InvitePasskey, OfferPasskey},
         place,
     },
     registers::{
@@ -23,15 +22,14 @@ use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     identity::{
-        self as wire, CloseLoginRequest, ConfirmPasskeyRequest, DisownAssentRequest, InvitePasskeyRequest,
-        ListAssentsRequest, ListAssentsResponse, ListPasskeysRequest, ListPasskeysResponse, ListPeopleRequest,
-        ListPeopleResponse, OfferPasskeyRequest, OpenLoginRequest, PlanSigningRequest, PlanSigningResponse,
-        RegisterPasskeyRequest, RevokePasskeyRequest, SetConsolesRequest, ShowConsolesRequest, ShowConsolesResponse,
-        ShowInvitationRequest, ShowInvitationResponse, WhoAmIRequest, WhoAmIResponse,
+        self as wire, CloseLoginRequest, InvitePasskeyRequest, ListAssentsRequest, ListAssentsResponse,
+        ListPasskeysRequest, ListPasskeysResponse, ListPeopleRequest, ListPeopleResponse, OfferPasskeyRequest,
+        OpenLoginRequest, PlanSigningRequest, PlanSigningResponse, SetConsolesRequest, ShowConsolesRequest,
+        ShowConsolesResponse, ShowInvitationRequest, ShowInvitationResponse, WhoAmIRequest, WhoAmIResponse,
         identity_service_server::IdentityService,
     },
 };
-use strongroom_types::{KeyHash, Message, PrincipalId, RecordSeq, Refusal, Role, Sha256Digest, msg, rows::Rows};
+use strongroom_types::{KeyHash, Message, PrincipalId, Refusal, Role, Sha256Digest, msg, rows::Rows};
 
 use super::{
     page::Page,
@@ -74,26 +72,10 @@ service! { IdentityService, caller, asked;
         };
         Response { record_seq: caller.signing_with(&asked.public_key).record_for_stranger(command.into()).await? }
     };
-    register_passkey(RegisterPasskeyRequest) records RegisterPasskey {
-        person: person(&asked.principal_id)?,
-        key: convert::fixed("key_hash", &asked.key_hash)?,
-    };
-    confirm_passkey(ConfirmPasskeyRequest) records ConfirmPasskey {
-        person: person(&asked.principal_id)?,
-        key: convert::fixed("key_hash", &asked.key_hash)?,
-    };
-    revoke_passkey(RevokePasskeyRequest) records RevokePasskey {
-        key: convert::fixed("key_hash", &asked.key_hash)?,
-        reason: asked.reason,
-    };
     list_passkeys(ListPasskeysRequest) => {
         caller.look(Act::PasskeyList, convert::optional_parsed("principal_id", &asked.principal_id)?, passkeys).await?
     };
     list_assents(ListAssentsRequest) => caller.look(Act::AssentList, asked, assents).await?;
-    disown_assent(DisownAssentRequest) records DisownDecision {
-        assent: RecordSeq(asked.assent_record_seq),
-        reason: asked.reason,
-    };
 }
 
 fn who(look: &ReadContext<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {

@@ -5,16 +5,10 @@ mod watch;
 use strongroom_custody::{
     base::step::Stop,
     inbox::{self, Entry},
-    organisation::help::{AskHelp, CloseHelp},
 };
 use strongroom_profile::{act::Act, inbox::Kind};
-use strongroom_proto::convert;
-use strongroom_proto::inbox::{
-    AskHelpRequest, CloseHelpRequest, InboxEntry, ListInboxRequest, ListInboxResponse,
-    inbox_service_server::InboxService,
-};
+use strongroom_proto::inbox::{InboxEntry, ListInboxRequest, ListInboxResponse, inbox_service_server::InboxService};
 use strongroom_proto::typed;
-use strongroom_types::RecordSeq;
 
 use super::{
     service::service,
@@ -27,12 +21,6 @@ const TEXT_CHARS_MAX: usize = 120;
 
 service! { InboxService, caller, asked;
     list_inbox(ListInboxRequest) => caller.look(Act::InboxList, asked, list).await?;
-    ask_help(AskHelpRequest) records AskHelp { to: convert::parsed("to", &asked.to)?, text: asked.text, page: asked.page };
-    close_help(CloseHelpRequest) records CloseHelp {
-        from: convert::parsed("from", &asked.from)?,
-        note: RecordSeq(asked.note_record_seq),
-        answer: asked.answer,
-    };
 }
 
 fn list(look: &ReadContext<'_>, _: ListInboxRequest) -> Result<ListInboxResponse, Stop> {

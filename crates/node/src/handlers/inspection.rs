@@ -8,7 +8,7 @@ use strongroom_custody::{
         self, AnswerRectification, InspectionOf, RecordResult, ResultRow,
         consequence::{About, EnterConsequence},
         draw::{
-            self, DRAWS, RecordDraw, TARGETS, TargetInspection,
+            self, DRAWS, RecordDraw, TARGETS,
             row::{DrawRow, DrawState, TargetRow, VoterRow},
         },
     },
@@ -25,7 +25,7 @@ use strongroom_proto::{
         FetchDrawProofRequest, FetchDrawProofResponse, HeadResult, InspectionHead, InspectionRef, ListDrawsRequest,
         ListDrawsResponse, ListTargetsRequest, ListTargetsResponse, PreviewDrawRequest, PreviewDrawResponse,
         RecordDrawRequest, RecordDrawResponse, RecordResultRequest, Rectification, ResultEntry, SheetLine,
-        ShowDrawRequest, ShowDrawResponse, ShowSheetRequest, ShowSheetResponse, Target, TargetItemsRequest,
+        ShowDrawRequest, ShowDrawResponse, ShowSheetRequest, ShowSheetResponse, Target,
         enter_consequence_request::About as WireAbout, inspection_service_server::InspectionService,
     },
 };
@@ -35,7 +35,7 @@ use super::{
     hold,
     page::Page,
     service::service,
-    wire::{item_ids, items, text},
+    wire::{item_ids, text},
 };
 use crate::edge::{Caller, ReadContext, unexpected};
 
@@ -45,11 +45,6 @@ service! { InspectionService, caller, asked;
     show_draw(ShowDrawRequest) => caller.look(Act::DrawShow, draw_id(&asked.draw_id)?, show).await?;
     list_draws(ListDrawsRequest) => caller.look(Act::DrawList, asked, list).await?;
     fetch_draw_proof(FetchDrawProofRequest) => caller.look(Act::DrawShow, draw_id(&asked.draw_id)?, proven).await?;
-    target_items(TargetItemsRequest) records TargetInspection {
-        items: items(&asked.item_ids)?,
-        complaint: asked.complaint,
-        reason: asked.reason,
-    };
     list_targets(ListTargetsRequest) => caller.look(Act::DrawList, asked, targets).await?;
     record_result(RecordResultRequest) records Box::new(result(asked)?);
     answer_rectification(AnswerRectificationRequest) records AnswerRectification {

@@ -12,7 +12,6 @@ use strongroom_custody::{
     keeping::{self, case, hold, retention::Keepers, transfer::within_item},
     loss::WriteOff,
     organisation::{
-        after_restore::ResumeDisposal,
         disk_transfer::TransferDisk,
         erased::{Proof, QuarantineErased},
     },
@@ -23,13 +22,13 @@ use strongroom_proto::{
     convert,
     loss::{
         ByteRange, ListLossesRequest, ListLossesResponse, Loss, OfficeSignature, QuarantineErasedRequest,
-        ResumeDisposalRequest, ShowFreezeRequest, ShowFreezeResponse, TransferDiskRequest, WriteOffLossesRequest,
+        ShowFreezeRequest, ShowFreezeResponse, TransferDiskRequest, WriteOffLossesRequest,
         loss_service_server::LossService,
     },
 };
 use strongroom_topology::read;
 use strongroom_types::{
-    CaseId, HoldId, ItemId, Message, NodeId, RecordSeq, Refusal, UnitId, msg,
+    CaseId, HoldId, ItemId, Message, NodeId, Refusal, UnitId, msg,
     rows::{RowError, Rows},
 };
 
@@ -60,10 +59,6 @@ service! { LossService, caller, asked;
         }
     };
     show_freeze(ShowFreezeRequest) => caller.look(Act::LossList, asked, frozen).await?;
-    resume_disposal(ResumeDisposalRequest) records ResumeDisposal {
-        restore: RecordSeq(asked.restore_record_seq),
-        reason: asked.reason,
-    };
     transfer_disk(TransferDiskRequest) => {
         let (disk, to) = (convert::fixed("disk_id", &asked.disk_id)?, NodeId(asked.node_id));
         let record_seq = caller.record(Box::new(TransferDisk { disk, to, reason: asked.reason, impossible: None })).await?;

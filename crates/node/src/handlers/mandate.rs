@@ -2,20 +2,17 @@
 
 use strongroom_custody::{
     base::step::Stop,
-    request::mandate::{
-        ConfirmMandate, GiveMandate, MANDATES, Mandate, MandateKind, MandateScope, MandatesRow, RevokeMandate,
-    },
+    request::mandate::{GiveMandate, MANDATES, Mandate, MandateKind, MandateScope, MandatesRow},
 };
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_proto::{
     convert,
     mandate::{
-        AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest,
-        ListMandatesResponse, Mandate as WireMandate, RevokeMandateRequest, Scope,
-        mandate_service_server::MandateService,
+        AppointDeputyRequest, DelegateRightRequest, ListMandatesRequest, ListMandatesResponse, Mandate as WireMandate,
+        Scope, mandate_service_server::MandateService,
     },
 };
-use strongroom_types::{PrincipalId, RecordSeq, Refusal, Role, UnixMillis};
+use strongroom_types::{PrincipalId, Refusal, Role, UnixMillis};
 
 use super::{page::Page, service::service, wire::text};
 use crate::edge::ReadContext;
@@ -38,15 +35,6 @@ service! { MandateService, caller, asked;
         from: convert::optional_instant("from_unix_ms", asked.from_unix_ms)?,
         until: convert::instant("until_unix_ms", asked.until_unix_ms)?,
         document: asked.document,
-    };
-    confirm_appointment(ConfirmAppointmentRequest) records ConfirmMandate {
-        holder: convert::parsed("holder", &asked.holder)?,
-        mandate: RecordSeq(asked.mandate_record_seq),
-    };
-    revoke_mandate(RevokeMandateRequest) records RevokeMandate {
-        holder: convert::parsed("holder", &asked.holder)?,
-        mandate: RecordSeq(asked.mandate_record_seq),
-        reason: asked.reason,
     };
     list_mandates(ListMandatesRequest) => caller.look(Act::MandateList, asked, list).await?;
 }

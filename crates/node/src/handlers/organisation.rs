@@ -8,11 +8,8 @@ use strongroom_custody::{
         notice::{self, NoticeRow},
     },
     organisation::{
-        leave::{self, LeavePrincipal, StayPrincipal, Tasks},
-        unit_change::{
-            self, ApproveUnitChange, Moved, ProposeUnitChange, Share, Subject, UnitChange, UnitChangeRow,
-            WithdrawUnitChange,
-        },
+        leave::{self, LeavePrincipal, Tasks},
+        unit_change::{self, Moved, ProposeUnitChange, Share, Subject, UnitChange, UnitChangeRow},
     },
     registers::access::{self, LEAVES},
     request::mandate::Mandate,
@@ -22,14 +19,13 @@ use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     organisation::{
-        Abolish, ApproveUnitChangeRequest, LeavePrincipalRequest, ListTasksRequest, ListTasksResponse,
-        ListUnitChangesRequest, ListUnitChangesResponse, Merge, Moved as WireMoved, PlanUnitChangeRequest,
-        PlanUnitChangeResponse, ProposeUnitChangeRequest, Rename, Share as WireShare, Split, StayPrincipalRequest,
-        Task, UnitChange as WireChange, WaitingUnitChange, WithdrawUnitChangeRequest, moved::What,
+        Abolish, ListTasksRequest, ListTasksResponse, ListUnitChangesRequest, ListUnitChangesResponse, Merge,
+        Moved as WireMoved, PlanUnitChangeRequest, PlanUnitChangeResponse, ProposeUnitChangeRequest, Rename,
+        Share as WireShare, Split, Task, UnitChange as WireChange, WaitingUnitChange, moved::What,
         organisation_service_server::OrganisationService, unit_change::Change as WireKind,
     },
 };
-use strongroom_types::{DeviceId, PrincipalId, RecordSeq, Refusal, Role, UnitId, msg};
+use strongroom_types::{DeviceId, PrincipalId, Refusal, Role, UnitId, msg};
 
 use super::{
     service::service,
@@ -43,25 +39,8 @@ service! { OrganisationService, caller, asked;
         from: convert::optional_instant("from_unix_ms", asked.from_unix_ms)?,
         basis: asked.basis,
     });
-    approve_unit_change(ApproveUnitChangeRequest) records ApproveUnitChange {
-        proposal: RecordSeq(asked.proposal_record_seq),
-    };
-    withdraw_unit_change(WithdrawUnitChangeRequest) records WithdrawUnitChange {
-        proposal: RecordSeq(asked.proposal_record_seq),
-        reason: asked.reason,
-    };
     plan_unit_change(PlanUnitChangeRequest) => caller.look(Act::UnitPlan, change_of(asked.change)?, plan).await?;
     list_unit_changes(ListUnitChangesRequest) => caller.look(Act::UnitList, asked, changes).await?;
-    leave_principal(LeavePrincipalRequest) records LeavePrincipal {
-        person: convert::parsed("principal_id", &asked.principal_id)?,
-        on: convert::optional_instant("on_unix_ms", asked.on_unix_ms)?,
-        to: convert::parsed("to_principal_id", &asked.to_principal_id)?,
-        reason: asked.reason,
-    };
-    stay_principal(StayPrincipalRequest) records StayPrincipal {
-        person: convert::parsed("principal_id", &asked.principal_id)?,
-        reason: asked.reason,
-    };
     list_tasks(ListTasksRequest) => {
         // Everybody who works here may read their own tasks.
         let act = if asked.principal_id.is_empty() { Act::UnitList } else { Act::PrincipalTasks };

@@ -3,9 +3,7 @@
 use strongroom_custody::{
     base::{check::every, step::Stop},
     item::ITEMS,
-    organisation::proposal::{
-        self, ApproveProfile, Effects, PROPOSALS, Preview, ProposalRow, ProposeProfile, WithdrawProfile,
-    },
+    organisation::proposal::{self, ApproveProfile, Effects, PROPOSALS, Preview, ProposalRow, ProposeProfile},
     registers::access::whole_agency,
 };
 use strongroom_engine::{Snapshot, catalog::broken};
@@ -16,7 +14,7 @@ use strongroom_proto::{
     profile::{
         ApproveProfileRequest, ListProposalsRequest, ListProposalsResponse, PreviewProfileRequest,
         PreviewProfileResponse, Proposal, ProposeProfileRequest, ProposeProfileResponse, UnitEffects,
-        WithdrawProfileRequest, profile_service_server::ProfileService,
+        profile_service_server::ProfileService,
     },
 };
 use strongroom_types::{Message, ProfileName, RecordSeq, Refusal, ToMessage, UnitId, limits, msg, rows::Rows};
@@ -30,10 +28,6 @@ service! { ProfileService, caller, asked;
         let (profile, proposal) = (name(&asked.name)?, RecordSeq(asked.proposal_record_seq));
         caller.record(ApproveProfile { profile: profile.clone(), proposal }).await?;
         Response { proposal: Some(waiting(&caller, &profile).await?) }
-    };
-    withdraw_profile(WithdrawProfileRequest) records WithdrawProfile {
-        profile: name(&asked.name)?,
-        reason: asked.reason,
     };
     preview_profile(PreviewProfileRequest) => {
         let profile = caller.look(Act::ProfilePreview, asked, proposed).await?;

@@ -13,7 +13,7 @@ use strongroom_custody::{
         SubmitRequest, WithdrawRequest,
         approval::{ApprovalRow, AttestPaper, ConfirmOral, EnterOral, FilePaper},
         people, register,
-        viewlist::{CloseList, GiveList, VIEW_LISTS, ViewListRow},
+        viewlist::{VIEW_LISTS, ViewListRow},
     },
 };
 use strongroom_profile::{act::Act, acts::RequestAct};
@@ -21,11 +21,10 @@ use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     request::{
-        Act as WireAct, Approval, ApproveRequestRequest, AttestPaperRequest, CloseViewListRequest,
-        ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest, GiveViewListRequest,
-        ListRequestsRequest, ListRequestsResponse, ListViewListsRequest, ListViewListsResponse, Paper,
-        RejectRequestRequest, Request, RequestState as WireState, RevokeRequestRequest, ShowRequestRequest,
-        ShowRequestResponse, Step, SubmitRequestRequest, ViewList, WithdrawRequestRequest,
+        Act as WireAct, Approval, ApproveRequestRequest, AttestPaperRequest, ConfirmOralApprovalRequest,
+        EnterOralApprovalRequest, FilePaperRequest, ListRequestsRequest, ListRequestsResponse, ListViewListsRequest,
+        ListViewListsResponse, Paper, RejectRequestRequest, Request, RequestState as WireState, RevokeRequestRequest,
+        ShowRequestRequest, ShowRequestResponse, Step, SubmitRequestRequest, ViewList, WithdrawRequestRequest,
         request_service_server::RequestService,
     },
 };
@@ -87,17 +86,6 @@ service! { RequestService, caller, asked;
     };
     confirm_oral_approval(ConfirmOralApprovalRequest) => Response {
         request: decide(&caller, ConfirmOral { request: request_id(&asked.request_id)? }).await?,
-    };
-    give_view_list(GiveViewListRequest) records GiveList {
-        viewer: convert::parsed("viewer", &asked.viewer)?,
-        items: items(&asked.item_ids)?,
-        document: asked.document,
-        until: convert::instant("until_unix_ms", asked.until_unix_ms)?,
-    };
-    close_view_list(CloseViewListRequest) records CloseList {
-        viewer: convert::parsed("viewer", &asked.viewer)?,
-        list: RecordSeq(asked.list_record_seq),
-        result: asked.result,
     };
     list_view_lists(ListViewListsRequest) => caller.look(Act::ListShow, asked, view_lists).await?;
     show_request(ShowRequestRequest) => caller.look(Act::RequestShow, request_id(&asked.request_id)?, show).await?;

@@ -15,7 +15,6 @@ use strongroom_custody::{
             RemovalRow, RemovalState, RemovalStep, StepRemoval,
         },
     },
-    field::device::row::SealDevice,
     item::ITEMS,
     keeping::sees_restricted,
     registers::access::role_refused,
@@ -29,8 +28,8 @@ use strongroom_proto::{
         self as wire, ApproveRemovalRequest, CloseRemovalRequest, DestroyCopyRequest, ExecuteRemovalRequest,
         FetchRemovalCertificateRequest, FetchRemovalCertificateResponse, FileSignatureRequest, ListRemovalsRequest,
         ListRemovalsResponse, PlanRemovalRequest, PlanRemovalResponse, PlannedRemoval, ProposeRemovalRequest, Removal,
-        RemovalItem, RemovalPart, RemovalVerdict, SealDeviceRequest, SecretCopy, ShowRemovalRequest,
-        ShowRemovalResponse, WithdrawRemovalRequest, secret_service_server::SecretService,
+        RemovalItem, RemovalPart, RemovalVerdict, SecretCopy, ShowRemovalRequest, ShowRemovalResponse,
+        WithdrawRemovalRequest, secret_service_server::SecretService,
     },
 };
 use strongroom_types::{ItemId, Message, Refusal, RemovalId, Role, limits, msg};
@@ -47,13 +46,6 @@ use crate::edge::{Caller, ReadContext, unexpected};
 const SEE_FORM: [Role; 6] = [Role::Custodian, Role::Legal, Role::Archivist, Role::Approver, Role::Head, Role::Secrecy];
 
 service! { SecretService, caller, asked;
-    seal_device(SealDeviceRequest) records SealDevice {
-        device: convert::parsed("device_id", &asked.device_id)?,
-        envelope: asked.envelope,
-        found_by: convert::parsed("found_by", &asked.found_by)?,
-        reason: asked.reason,
-        activity: convert::optional_parsed("activity_id", &asked.activity_id)?,
-    };
     plan_removal(PlanRemovalRequest) => caller.look(Act::SecretPropose, few(&asked.item_ids)?, plan).await?;
     propose_removal(ProposeRemovalRequest) => Response {
         removal: decide(&caller, Box::new(proposal(asked)?)).await?,

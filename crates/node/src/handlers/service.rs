@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! service! { CaseService, caller, asked;
-//!     reopen_case(ReopenCaseRequest) records ReopenCase { case: case_id(&asked.case_id)?, reason: asked.reason };
+//!     close_case(CloseCaseRequest) records CloseCase { outcome: outcome(asked.outcome())?, … };
 //!     show_case(ShowCaseRequest) => caller.look(Act::CaseShow, case_id(&asked.case_id)?, show).await?;
 //! }
 //! ```
@@ -11,6 +11,18 @@
 //! followed by the answer of any other call, whose type is `Response`. Both are ordinary expressions: `?` ends the call
 //! with a refusal, `caller` and `asked` are the caller and the request. `caller` commits everything under the request's
 //! idempotency key.
+//!
+//! A call whose fields are just those of a command needs no line here: the table of declarations has it.
+
+use strongroom_custody::command;
+use strongroom_proto::{
+    self as wire,
+    convert::FromWire,
+    rpc::{Call, Serves},
+};
+use tonic::{Request, Response, Status};
+
+use crate::edge::Edge;
 
 /// Implements a service for [`Edge`](crate::edge::Edge). Streaming calls come last, in braces, as ordinary trait items.
 macro_rules! service {
@@ -37,3 +49,23 @@ macro_rules! service {
     (@=> $caller:ident, $answer:expr) => { $answer };
 }
 pub(super) use service;
+
+macro_rules! declared_calls {
+    ($($_act:tt $command:ident $package:ident $request:ident {$($field:ident [$wire:ident $($_wire:tt)?])*};)*) => {$(
+        #[tonic::async_trait]
+        impl Serves<wire::$package::$request> for Edge {
+            async fn serve(
+                &self,
+                request: Request<wire::$package::$request>,
+            ) -> Result<Response<<wire::$package::$request as Call>::Answer>, Status> {
+                type Answer = <wire::$package::$request as Call>::Answer;
+                self.answer(request, |caller, asked| async move {
+                    let command = command::$command { $($field: FromWire::from_wire(stringify!($wire), asked.$wire)?),* };
+                    Ok(Answer { record_seq: caller.record(command).await? })
+                })
+                .await
+            }
+        }
+    )*};
+}
+strongroom_declarations::calls!(declared_calls);

@@ -3,12 +3,7 @@
 use strongroom_custody::{
     base::{rules::Rules, step::Stop},
     field::{
-        device::{
-            self,
-            docking::{ClearDevice, FinishDocking},
-            numbers,
-            row::Place,
-        },
+        device::{self, numbers, row::Place},
         station::{self, Concern, ReportStation, StationRow},
     },
     registers::{access::within_unit, equipment::DEVICES, unit},
@@ -18,9 +13,9 @@ use strongroom_profile::{act::Act, equipment::DeviceType};
 use strongroom_proto::{
     convert,
     station::{
-        BayTrouble, ClearDeviceRequest, FinishDockingRequest, ListRosterRequest, ListRosterResponse,
-        ListStationsRequest, ListStationsResponse, ListUndockedRequest, ListUndockedResponse, ReportStationRequest,
-        RosterDevice, Station, StationReport, UndockedCamera, station_service_server::StationService,
+        BayTrouble, ListRosterRequest, ListRosterResponse, ListStationsRequest, ListStationsResponse,
+        ListUndockedRequest, ListUndockedResponse, ReportStationRequest, RosterDevice, Station, StationReport,
+        UndockedCamera, station_service_server::StationService,
     },
     typed,
 };
@@ -29,24 +24,12 @@ use strongroom_types::{Refusal, UnitId};
 use super::{
     page::Page,
     service::service,
-    wire::{items, text, texts},
+    wire::{text, texts},
 };
 use crate::edge::ReadContext;
 
 service! { StationService, caller, asked;
     list_roster(ListRosterRequest) => caller.look(Act::StationRoster, asked, roster).await?;
-    clear_device(ClearDeviceRequest) records ClearDevice {
-        device: convert::parsed("device_id", &asked.device_id)?,
-        docking: asked.docking_id,
-        items: items(&asked.item_ids)?,
-    };
-    finish_docking(FinishDockingRequest) records FinishDocking {
-        device: convert::parsed("device_id", &asked.device_id)?,
-        docking: asked.docking_id,
-        docked_at: convert::instant("station_time_unix_ms", asked.station_time_unix_ms)?,
-        un_ingested: asked.un_ingested,
-        deleted: asked.deleted,
-    };
     report_station(ReportStationRequest) => {
         caller.submit(Box::new(report(convert::required("report", asked.report)?)?)).await?;
         Response {}

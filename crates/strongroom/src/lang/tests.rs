@@ -137,7 +137,7 @@ const ENUMS: &[(&str, &str)] = &[
     ("types", "role.rs"),
     ("types", "media_type.rs"),
     ("topology", "row.rs"),
-    ("profile", "act.rs"),
+    ("declarations", "table.rs"),
     ("profile", "equipment.rs"),
     ("profile", "figures.rs"),
     ("custody", "audit/figures.rs"),

@@ -442,7 +442,10 @@ fn a_node_decides_nothing_in_anybodys_name(stage: &Stage) {
     let release = |reason: &str| ReleaseHold { hold: "H1".parse().expect("a name"), reason: reason.to_owned() };
     let signature = |own: &CertificateFiles, spki: &[u8], reason: &str, key: &IdempotencyKey| {
         let at = TlsTime::system().now();
-        let text = DecisionText::release_hold(&release(reason).hold, reason).text(cluster_id, key, at);
+        let text = DecisionText::of("hold.release")
+            .lines_of("hold", &release(reason).hold)
+            .lines_of("reason", &reason.to_owned())
+            .text(cluster_id, key, at);
         let value = own.sign(text.as_bytes()).expect("signs");
         Signature { public_key: spki.to_vec().into(), value: value.into(), at, passkey: None }
     };

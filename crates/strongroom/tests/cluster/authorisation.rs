@@ -12,6 +12,8 @@ mod matrix;
 mod peers;
 mod people;
 mod replays;
+#[path = "../../../types/tests/sample/mod.rs"]
+mod sample;
 mod wire;
 mod world;
 

@@ -3,10 +3,12 @@
 use std::{
     borrow::Cow,
     cell::Cell,
+    collections::BTreeSet,
     sync::{LazyLock, OnceLock},
 };
 
 use fluent_bundle::{FluentArgs, FluentResource, FluentValue, concurrent::FluentBundle};
+use fluent_syntax::ast::{Expression, InlineExpression, PatternElement};
 
 use super::{Joint, Message, Phrase, version_1};
 use crate::{Role, UnixMillis};
@@ -70,6 +72,19 @@ impl Catalogue {
             Cow::Borrowed(text) => Some(text),
             Cow::Owned(_) => None,
         }
+    }
+
+    /// The names of the arguments that the sentence of an entry inserts.
+    #[must_use]
+    pub fn arguments(&self, id: &str) -> Option<BTreeSet<&str>> {
+        let elements = self.0.get_message(id)?.value()?.elements.iter();
+        let names = elements.filter_map(|element| match element {
+            PatternElement::Placeable {
+                expression: Expression::Inline(InlineExpression::VariableReference { id }),
+            } => Some(id.name),
+            PatternElement::Placeable { .. } | PatternElement::TextElement { .. } => None,
+        });
+        Some(names.collect())
     }
 
     /// None if the id is unknown, or if the sentence needs an argument that the phrase lacks.

@@ -14,7 +14,7 @@ use crate::{
     },
     field::device::{
         append, enter, facts, finding_fact, history, looked, own,
-        row::{ClockOffset, DockDevice, Place, What},
+        row::{ClockOffset, Place, What},
         write, wrong_place,
     },
     item::{refuse_quarantined, sealed},
@@ -22,6 +22,8 @@ use crate::{
     registers::{access::within_unit, decision::Decision},
     rulebook::in_force,
 };
+
+pub use super::row::DockDevice;
 
 /// A larger clock offset is a finding. No profile sets this value yet.
 const CLOCK_OFFSET_MS_MAX: u64 = 60_000;

@@ -7,7 +7,6 @@ use bytes::Bytes;
 use prost::Message;
 use prost_types::FileDescriptorSet;
 use strongroom_profile::act::Act;
-use strongroom_proto::DESCRIPTORS;
 use strongroom_proto::access::{BeginCopyOutRequest, BeginViewRequest, EndSessionRequest, ReadRequest};
 use strongroom_proto::admin::{
     AddDeviceRequest, AddUnitRequest, Device, ListDevicesRequest, ListPrincipalsRequest, ListProfilesRequest,
@@ -18,16 +17,12 @@ use strongroom_proto::backup::{
     AdoptStraysRequest, DisposeStraysRequest, FinishBackupRequest, ForgetFolderRequest, ListFoldersRequest,
     ListStraysRequest, TakeBackupRequest,
 };
-use strongroom_proto::catalog::{
-    ExplainItemRequest, LabelActivityRequest, LabelItemRequest, ListItemRecordsRequest, ListItemsRequest,
-    ShowItemRequest,
-};
+use strongroom_proto::catalog::{ExplainItemRequest, ListItemRecordsRequest, ListItemsRequest, ShowItemRequest};
 use strongroom_proto::cluster::{
-    AdvanceClockRequest, ApplyPlanRequest, ApproveKeysRequest, ApproveNodeRequest, ApproveVoterRequest,
-    ChangeMachineRequest, ListAdmissionsRequest, ListSamplesRequest, ListScrubsRequest, ListVoterChangesRequest,
-    PlanMachineRequest, PlanStopRequest, PlanVoterRequest, ProposeKeysRequest, ProposeNodeRequest, ProposeVoterRequest,
-    ShowClockRequest, ShowKeysRequest, ShowRepairRequest, ShowStatusRequest, SteerScrubRequest, WithdrawKeysRequest,
-    WithdrawNodeRequest, WithdrawVoterRequest,
+    AdvanceClockRequest, ApplyPlanRequest, ApproveNodeRequest, ApproveVoterRequest, ChangeMachineRequest,
+    ListAdmissionsRequest, ListSamplesRequest, ListScrubsRequest, ListVoterChangesRequest, PlanMachineRequest,
+    PlanStopRequest, PlanVoterRequest, ProposeKeysRequest, ProposeNodeRequest, ProposeVoterRequest, ShowClockRequest,
+    ShowKeysRequest, ShowRepairRequest, ShowStatusRequest, SteerScrubRequest,
 };
 use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
@@ -36,7 +31,7 @@ use strongroom_proto::disposal::{
     SignDisposalRequest, WithdrawDisposalRequest,
 };
 use strongroom_proto::holder;
-use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, ListInboxRequest};
+use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::ingest::{
     FetchReceiptRequest, IngestOriginalRequest, OpenUploadRequest, OriginalDescription, SealRequest, UploadHeader,
     UploadRequest, upload_request,
@@ -44,7 +39,7 @@ use strongroom_proto::ingest::{
 use strongroom_proto::inspection::{
     AnswerRectificationRequest, DrawQuery, EnterConsequenceRequest, FetchDrawProofRequest, InspectionRef,
     ListDrawsRequest, ListTargetsRequest, PreviewDrawRequest, RecordDrawRequest, RecordResultRequest, ShowDrawRequest,
-    ShowSheetRequest, TargetItemsRequest, enter_consequence_request::About,
+    ShowSheetRequest, enter_consequence_request::About,
 };
 use strongroom_proto::ledger::{
     FetchCheckpointRequest, FetchPolicyRequest, ListDigestsRequest, ListRecordsRequest, ListRetainedRequest,
@@ -57,22 +52,23 @@ use strongroom_proto::package::{
     RecordPackageRequest,
 };
 use strongroom_proto::profile::{
-    ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, ProposeProfileRequest, WithdrawProfileRequest,
+    ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, ProposeProfileRequest,
 };
 use strongroom_proto::report::{ListFiguresRequest, ListTrailRequest, ListUsesRequest, list_trail_request};
 use strongroom_proto::request::{
-    Act as RequestAct, ApproveRequestRequest, AttestPaperRequest, CloseViewListRequest, ConfirmOralApprovalRequest,
-    EnterOralApprovalRequest, FilePaperRequest, GiveViewListRequest, ListRequestsRequest, ListViewListsRequest,
-    RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
+    Act as RequestAct, ApproveRequestRequest, AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest,
+    FilePaperRequest, ListRequestsRequest, ListViewListsRequest, RejectRequestRequest, RevokeRequestRequest,
+    ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
 };
 use strongroom_proto::search::{
     CountItemsRequest, ListDueRequest, ListLookAlikesRequest, ListUploadsRequest, SearchItemsRequest,
 };
+use strongroom_proto::{DESCRIPTORS, request, rpc};
 use strongroom_proto::{activity, device, mandate, secret, station};
 use tonic::Status;
 use tonic::transport::Channel;
 
-use crate::authorisation::{identity, kept, wire::call};
+use crate::authorisation::{identity, kept, sample::Sample, wire::call};
 
 type Make = Box<dyn Fn(Channel, &str) -> Answered + Send + Sync>;
 type Answered = Pin<Box<dyn Future<Output = Result<(), Status>> + Send>>;
@@ -148,18 +144,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.catalog.v1.CatalogService/ExplainItem", Act::ItemExplain, |_| ExplainItemRequest {
             item_id: NOTHING,
         }),
-        row("/strongroom.catalog.v1.CatalogService/LabelItem", Act::ItemLabel, |key| LabelItemRequest {
-            idempotency_key: key,
-            item_id: NOTHING,
-            name: "place".to_owned(),
-            value: "gate".to_owned(),
-        }),
-        row("/strongroom.catalog.v1.CatalogService/LabelActivity", Act::ItemLabel, |key| LabelActivityRequest {
-            idempotency_key: key,
-            activity_id: NO_ACTIVITY.to_owned(),
-            name: "place".to_owned(),
-            value: "gate".to_owned(),
-        }),
         row("/strongroom.catalog.v1.CatalogService/ListItemRecords", Act::ItemRecords, |_| ListItemRecordsRequest {
             item_id: NOTHING,
         }),
@@ -187,17 +171,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.search.v1.SearchService/ListUploads", Act::ItemList, |_| ListUploadsRequest::default()),
         row("/strongroom.search.v1.SearchService/ListLookAlikes", Act::CaseList, |_| ListLookAlikesRequest {}),
         row("/strongroom.inbox.v1.InboxService/ListInbox", Act::InboxList, |_| ListInboxRequest {}),
-        row("/strongroom.inbox.v1.InboxService/AskHelp", Act::HelpAsk, |key| AskHelpRequest {
-            idempotency_key: key,
-            to: "nobody".to_owned(),
-            text: "please".to_owned(),
-            page: String::new(),
-        }),
-        row("/strongroom.inbox.v1.InboxService/CloseHelp", Act::HelpClose, |key| CloseHelpRequest {
-            idempotency_key: key,
-            from: "nobody".to_owned(),
-            ..Default::default()
-        }),
         row("/strongroom.report.v1.ReportService/ListUses", Act::RegisterShow, |_| ListUsesRequest::default()),
         row("/strongroom.report.v1.ReportService/ListFigures", Act::FiguresShow, |_| ListFiguresRequest {
             from_unix_ms: 0,
@@ -245,19 +218,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.request.v1.RequestService/ConfirmOralApproval", Act::OralConfirm, |key| {
             ConfirmOralApprovalRequest { idempotency_key: key, request_id: NO_REQUEST.to_owned() }
         }),
-        row("/strongroom.request.v1.RequestService/GiveViewList", Act::ListGive, |key| GiveViewListRequest {
-            idempotency_key: key,
-            viewer: "nobody".to_owned(),
-            item_ids: vec![NOTHING],
-            document: "a test".to_owned(),
-            until_unix_ms: 0,
-        }),
-        row("/strongroom.request.v1.RequestService/CloseViewList", Act::ListClose, |key| CloseViewListRequest {
-            idempotency_key: key,
-            viewer: "nobody".to_owned(),
-            list_record_seq: 1,
-            result: "a test".to_owned(),
-        }),
         row("/strongroom.request.v1.RequestService/ListViewLists", Act::ListShow, |_| ListViewListsRequest::default()),
         row("/strongroom.mandate.v1.MandateService/AppointDeputy", Act::MandateAppoint, |key| {
             mandate::AppointDeputyRequest {
@@ -267,27 +227,12 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
                 ..Default::default()
             }
         }),
-        row("/strongroom.mandate.v1.MandateService/ConfirmAppointment", Act::MandateConfirm, |key| {
-            mandate::ConfirmAppointmentRequest {
-                idempotency_key: key,
-                holder: "nobody".to_owned(),
-                mandate_record_seq: 1,
-            }
-        }),
         row("/strongroom.mandate.v1.MandateService/DelegateRight", Act::MandateDelegate, |key| {
             mandate::DelegateRightRequest {
                 idempotency_key: key,
                 holder: "nobody".to_owned(),
                 role: "head".to_owned(),
                 ..Default::default()
-            }
-        }),
-        row("/strongroom.mandate.v1.MandateService/RevokeMandate", Act::MandateRevoke, |key| {
-            mandate::RevokeMandateRequest {
-                idempotency_key: key,
-                holder: "nobody".to_owned(),
-                mandate_record_seq: 1,
-                reason: "a test".to_owned(),
             }
         }),
         row("/strongroom.mandate.v1.MandateService/ListMandates", Act::MandateList, |_| {
@@ -393,14 +338,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.disposal.v1.DisposalService/ListDisposals", Act::DisposalList, |_| {
             ListDisposalsRequest::default()
         }),
-        row("/strongroom.secret.v1.SecretService/SealDevice", Act::SecretSealDevice, |key| secret::SealDeviceRequest {
-            idempotency_key: key,
-            device_id: NO_DEVICE.to_owned(),
-            envelope: "MF-1".to_owned(),
-            found_by: "recorder".to_owned(),
-            reason: "a test".to_owned(),
-            activity_id: String::new(),
-        }),
         row("/strongroom.secret.v1.SecretService/PlanRemoval", Act::SecretPropose, |_| secret::PlanRemovalRequest {
             item_ids: vec![NOTHING],
         }),
@@ -477,14 +414,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.inspection.v1.InspectionService/ListDraws", Act::DrawList, |_| ListDrawsRequest::default()),
         row("/strongroom.inspection.v1.InspectionService/FetchDrawProof", Act::DrawShow, |_| FetchDrawProofRequest {
             draw_id: NO_DRAW.to_owned(),
-        }),
-        row("/strongroom.inspection.v1.InspectionService/TargetItems", Act::InspectionTarget, |key| {
-            TargetItemsRequest {
-                idempotency_key: key,
-                item_ids: vec![NOTHING],
-                complaint: "7".to_owned(),
-                reason: "a test".to_owned(),
-            }
         }),
         row("/strongroom.inspection.v1.InspectionService/RecordResult", Act::InspectionResult, |key| {
             RecordResultRequest {
@@ -638,37 +567,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             device_id: NO_DEVICE.to_owned(),
             ..Default::default()
         }),
-        row("/strongroom.device.v1.DeviceService/ReportLoss", Act::DeviceReportLoss, |key| device::ReportLossRequest {
-            idempotency_key: key,
-            device_id: NO_DEVICE.to_owned(),
-            circumstances: "a test".to_owned(),
-            ..Default::default()
-        }),
-        row("/strongroom.device.v1.DeviceService/ReportFault", Act::DeviceReportFault, |key| {
-            device::ReportFaultRequest {
-                idempotency_key: key,
-                device_id: NO_DEVICE.to_owned(),
-                fault: "a test".to_owned(),
-                reported_to: "head".to_owned(),
-                ..Default::default()
-            }
-        }),
-        row("/strongroom.device.v1.DeviceService/ConfirmFault", Act::DeviceConfirmFault, |key| {
-            device::ConfirmFaultRequest { idempotency_key: key, device_id: NO_DEVICE.to_owned() }
-        }),
-        row("/strongroom.device.v1.DeviceService/SendToRepair", Act::DeviceRepair, |key| device::SendToRepairRequest {
-            idempotency_key: key,
-            device_id: NO_DEVICE.to_owned(),
-            repairer: "a test".to_owned(),
-            ..Default::default()
-        }),
-        row("/strongroom.device.v1.DeviceService/RestoreDevice", Act::DeviceRestore, |key| {
-            device::RestoreDeviceRequest {
-                idempotency_key: key,
-                device_id: NO_DEVICE.to_owned(),
-                note: "a test".to_owned(),
-            }
-        }),
         row("/strongroom.device.v1.DeviceService/DockDevice", Act::DeviceDock, |key| device::DockDeviceRequest {
             idempotency_key: key,
             device_id: NO_DEVICE.to_owned(),
@@ -679,18 +577,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             idempotency_key: key,
             device_id: NO_DEVICE.to_owned(),
             ..Default::default()
-        }),
-        row("/strongroom.station.v1.StationService/ClearDevice", Act::DeviceClear, |key| station::ClearDeviceRequest {
-            idempotency_key: key,
-            device_id: NO_DEVICE.to_owned(),
-            ..Default::default()
-        }),
-        row("/strongroom.station.v1.StationService/FinishDocking", Act::DeviceFinishDocking, |key| {
-            station::FinishDockingRequest {
-                idempotency_key: key,
-                device_id: NO_DEVICE.to_owned(),
-                ..Default::default()
-            }
         }),
         row("/strongroom.station.v1.StationService/ListRoster", Act::StationRoster, |_| station::ListRosterRequest {
             unit_id: "U1".to_owned(),
@@ -717,25 +603,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             Act::ActivityShow,
             |_| activity::ListVisitsRequest {},
         ),
-        row("/strongroom.device.v1.DeviceService/CorrectEntry", Act::DeviceCorrect, |key| {
-            device::CorrectEntryRequest {
-                idempotency_key: key,
-                device_id: NO_DEVICE.to_owned(),
-                field: "content".to_owned(),
-                value: "x".to_owned(),
-                reason: "a test".to_owned(),
-                ..Default::default()
-            }
-        }),
-        row("/strongroom.device.v1.DeviceService/ClearPerson", Act::DeviceClearance, |key| {
-            device::ClearPersonRequest { idempotency_key: key, principal_id: "nobody".to_owned() }
-        }),
-        row("/strongroom.device.v1.DeviceService/NameKeeper", Act::KeeperName, |key| device::NameKeeperRequest {
-            idempotency_key: key,
-            unit_id: "U-none".to_owned(),
-            principal_id: "custodian".to_owned(),
-            ..Default::default()
-        }),
         row("/strongroom.device.v1.DeviceService/ShowDevice", Act::DeviceLedger, |_| device::ShowDeviceRequest {
             device_id: NO_DEVICE.to_owned(),
         }),
@@ -789,14 +656,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
                 ..Default::default()
             }
         }),
-        row("/strongroom.activity.v1.ActivityService/TriggerActivity", Act::ActivityTrigger, |key| {
-            activity::TriggerActivityRequest {
-                idempotency_key: key,
-                activity_id: NO_ACTIVITY.to_owned(),
-                code: "t2".to_owned(),
-                basis: "a test".to_owned(),
-            }
-        }),
         row("/strongroom.activity.v1.ActivityService/CorrectActivity", Act::ActivityCorrect, |key| {
             activity::CorrectActivityRequest {
                 idempotency_key: key,
@@ -842,14 +701,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
                 ..Default::default()
             }
         }),
-        row("/strongroom.activity.v1.ActivityService/AcknowledgeNotice", Act::NoticeAcknowledge, |key| {
-            activity::AcknowledgeNoticeRequest {
-                idempotency_key: key,
-                unit_id: "U1".to_owned(),
-                number: 999_999,
-                ..Default::default()
-            }
-        }),
         row("/strongroom.activity.v1.ActivityService/ShowActivity", Act::ActivityShow, |_| {
             activity::ShowActivityRequest { activity_id: NO_ACTIVITY.to_owned() }
         }),
@@ -877,9 +728,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             name: "dev".to_owned(),
             proposal_record_seq: 0,
         }),
-        row("/strongroom.profile.v1.ProfileService/WithdrawProfile", Act::ProfileWithdraw, |key| {
-            WithdrawProfileRequest { idempotency_key: key, name: "dev".to_owned(), reason: "none".to_owned() }
-        }),
         row("/strongroom.profile.v1.ProfileService/PreviewProfile", Act::ProfilePreview, |_| PreviewProfileRequest {
             toml: "no profile".to_owned(),
         }),
@@ -900,18 +748,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         }),
         row("/strongroom.archive.v1.ArchiveService/ProposeArchive", Act::ArchivePropose, |key| {
             strongroom_proto::archive::ProposeArchiveRequest { idempotency_key: key, ..Default::default() }
-        }),
-        row("/strongroom.archive.v1.ArchiveService/ApproveArchive", Act::ArchiveApprove, |key| {
-            strongroom_proto::archive::ApproveArchiveRequest { idempotency_key: key, ..Default::default() }
-        }),
-        row("/strongroom.archive.v1.ArchiveService/WithdrawArchive", Act::ArchiveWithdraw, |key| {
-            strongroom_proto::archive::WithdrawArchiveRequest { idempotency_key: key, ..Default::default() }
-        }),
-        row("/strongroom.archive.v1.ArchiveService/VerifyArchive", Act::ArchiveVerify, |key| {
-            strongroom_proto::archive::VerifyArchiveRequest { idempotency_key: key, ..Default::default() }
-        }),
-        row("/strongroom.archive.v1.ArchiveService/DiscardHistory", Act::ArchiveDiscard, |key| {
-            strongroom_proto::archive::DiscardHistoryRequest { idempotency_key: key, ..Default::default() }
         }),
         row("/strongroom.archive.v1.ArchiveService/RecordDrill", Act::ArchiveDrill, |key| {
             strongroom_proto::archive::RecordDrillRequest {
@@ -983,26 +819,12 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             idempotency_key: key,
             proposal_record_seq: 0,
         }),
-        row("/strongroom.cluster.v1.ClusterService/WithdrawNode", Act::NodeWithdraw, |key| WithdrawNodeRequest {
-            idempotency_key: key,
-            proposal_record_seq: 0,
-            reason: "a test".to_owned(),
-        }),
         row("/strongroom.cluster.v1.ClusterService/ShowKeys", Act::ClusterStatus, |_| ShowKeysRequest {}),
         row("/strongroom.cluster.v1.ClusterService/ProposeKeys", Act::KeysPropose, |key| ProposeKeysRequest {
             idempotency_key: key,
             key_id: vec![1; 8].into(),
             log_key: vec![2; 32].into(),
             reason: String::new(),
-        }),
-        row("/strongroom.cluster.v1.ClusterService/ApproveKeys", Act::KeysApprove, |key| ApproveKeysRequest {
-            idempotency_key: key,
-            proposal_record_seq: 0,
-        }),
-        row("/strongroom.cluster.v1.ClusterService/WithdrawKeys", Act::KeysWithdraw, |key| WithdrawKeysRequest {
-            idempotency_key: key,
-            proposal_record_seq: 0,
-            reason: "a test".to_owned(),
         }),
         row("/strongroom.cluster.v1.ClusterService/ProposeVoter", Act::VoterPropose, |key| ProposeVoterRequest {
             idempotency_key: key,
@@ -1014,11 +836,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.cluster.v1.ClusterService/ApproveVoter", Act::VoterApprove, |key| ApproveVoterRequest {
             idempotency_key: key,
             proposal_record_seq: 0,
-        }),
-        row("/strongroom.cluster.v1.ClusterService/WithdrawVoter", Act::VoterWithdraw, |key| WithdrawVoterRequest {
-            idempotency_key: key,
-            proposal_record_seq: 0,
-            reason: "a test".to_owned(),
         }),
         row("/strongroom.cluster.v1.ClusterService/ListScrubs", Act::ClusterStatus, |_| ListScrubsRequest {}),
         row("/strongroom.cluster.v1.ClusterService/ListSamples", Act::ClusterStatus, |_| ListSamplesRequest {
@@ -1074,10 +891,6 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             idempotency_key: key,
             ..Default::default()
         }),
-        row("/strongroom.loss.v1.LossService/ResumeDisposal", Act::DisposalResume, |key| loss::ResumeDisposalRequest {
-            idempotency_key: key,
-            ..Default::default()
-        }),
         row("/strongroom.loss.v1.LossService/TransferDisk", Act::DiskTransfer, |key| loss::TransferDiskRequest {
             idempotency_key: key,
             disk_id: vec![7; 16].into(),
@@ -1091,7 +904,23 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             reason: "a test".to_owned(),
         }),
     ];
-    rows.into_iter().chain(kept::rows()).chain(identity::rows()).collect()
+    let mut rows: Vec<_> = rows.into_iter().chain(kept::rows()).chain(identity::rows()).collect();
+    let others: Vec<_> = declared().into_iter().filter(|call| rows.iter().all(|row| row.path != call.path)).collect();
+    rows.extend(others);
+    rows
+}
+
+/// A row for each call in the table of declarations.
+fn declared() -> Vec<Call> {
+    macro_rules! rows {
+        ($($act:ident $name:ident $package:ident $request:ident {$($field:ident [$wire:ident $($_wire:tt)?])*};)*) => {
+            vec![$(row(<strongroom_proto::$package::$request as rpc::Call>::PATH, Act::$act, |key| {
+                let command = strongroom_custody::command::$name { $($field: Sample::sample()),* };
+                request!(strongroom_proto::$package::$request { idempotency_key: key, $($wire: command.$field),* })
+            })),*]
+        };
+    }
+    strongroom_declarations::calls!(rows)
 }
 
 /// An original of a unit as a station would announce it.

@@ -5,12 +5,10 @@ use strongroom_profile::act::Act;
 use strongroom_proto::admin::ShowUnitRequest;
 use strongroom_proto::case::{
     AnswerCaseRequest, ArchiveCaseRequest, BindCaseRequest, CloseCaseRequest, ListCaseItemsRequest, ListCasesRequest,
-    ListTransfersRequest, OfferCaseRequest, OpenCaseRequest, Outcome, RenumberCaseRequest, ReopenCaseRequest,
-    ShowCaseRequest,
+    ListTransfersRequest, Outcome, ShowCaseRequest,
 };
 use strongroom_proto::catalog::{
-    ClassifyItemRequest, CorrectItemRequest, ExtendItemRequest, ReleaseQuarantineRequest, RestrictItemRequest,
-    TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
+    ClassifyItemRequest, ReleaseQuarantineRequest, RestrictItemRequest, TriggerItemRequest, UnrestrictItemRequest,
 };
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, ListCorrectionsRequest, Mark, Mistake, PlanOutagesRequest, ProposeCorrectionRequest,
@@ -21,8 +19,7 @@ use strongroom_proto::hold::{
 };
 use strongroom_proto::organisation::unit_change::Change;
 use strongroom_proto::organisation::{
-    Abolish, ApproveUnitChangeRequest, LeavePrincipalRequest, ListTasksRequest, ListUnitChangesRequest,
-    PlanUnitChangeRequest, ProposeUnitChangeRequest, StayPrincipalRequest, UnitChange, WithdrawUnitChangeRequest,
+    Abolish, ListTasksRequest, ListUnitChangesRequest, PlanUnitChangeRequest, ProposeUnitChangeRequest, UnitChange,
 };
 
 use crate::authorisation::calls::{Call, NOTHING, row};
@@ -43,12 +40,6 @@ fn why() -> String {
 
 fn of_items() -> Vec<Call> {
     vec![
-        row("/strongroom.catalog.v1.CatalogService/ExtendItem", Act::ItemExtend, |key| ExtendItemRequest {
-            idempotency_key: key,
-            item_id: NOTHING,
-            until_unix_ms: 1_900_000_000_000,
-            reason: why(),
-        }),
         row("/strongroom.catalog.v1.CatalogService/TriggerItem", Act::ItemTrigger, |key| TriggerItemRequest {
             idempotency_key: key,
             item_id: NOTHING,
@@ -67,22 +58,11 @@ fn of_items() -> Vec<Call> {
             item_id: NOTHING,
             reason: why(),
         }),
-        row("/strongroom.catalog.v1.CatalogService/WithdrawItem", Act::ItemWithdraw, |key| WithdrawItemRequest {
-            idempotency_key: key,
-            item_id: NOTHING,
-            reason: why(),
-        }),
         row("/strongroom.catalog.v1.CatalogService/ClassifyItem", Act::ItemClassify, |key| ClassifyItemRequest {
             idempotency_key: key,
             item_id: NOTHING,
             class: "trade-secret".to_owned(),
             basis: why(),
-        }),
-        row("/strongroom.catalog.v1.CatalogService/CorrectItem", Act::ItemCorrect, |key| CorrectItemRequest {
-            idempotency_key: key,
-            item_id: NOTHING,
-            reason: why(),
-            ..Default::default()
         }),
         row("/strongroom.catalog.v1.CatalogService/ReleaseQuarantine", Act::QuarantineRelease, |key| {
             ReleaseQuarantineRequest { idempotency_key: key, item_id: NOTHING, reason: why() }
@@ -93,13 +73,6 @@ fn of_items() -> Vec<Call> {
 fn of_cases() -> Vec<Call> {
     let case = || NO_CASE.to_owned();
     vec![
-        // The first of each role opens it, the others find it there.
-        row("/strongroom.case.v1.CaseService/OpenCase", Act::CaseOpen, |key| OpenCaseRequest {
-            idempotency_key: key,
-            case_id: "a case".to_owned(),
-            unit_id: "U1".to_owned(),
-            title: why(),
-        }),
         row("/strongroom.case.v1.CaseService/BindCase", Act::CaseBind, move |key| BindCaseRequest {
             idempotency_key: key,
             case_id: case(),
@@ -118,30 +91,12 @@ fn of_cases() -> Vec<Call> {
             term_months: 12,
             permanent: false,
         }),
-        row("/strongroom.case.v1.CaseService/ReopenCase", Act::CaseReopen, move |key| ReopenCaseRequest {
-            idempotency_key: key,
-            case_id: case(),
-            reason: why(),
-        }),
-        row("/strongroom.case.v1.CaseService/RenumberCase", Act::CaseRenumber, move |key| RenumberCaseRequest {
-            idempotency_key: key,
-            case_id: case(),
-            number: "another case".to_owned(),
-            reason: why(),
-        }),
         row("/strongroom.case.v1.CaseService/ShowCase", Act::CaseShow, move |_| ShowCaseRequest { case_id: case() }),
         row("/strongroom.case.v1.CaseService/ListCases", Act::CaseList, |_| ListCasesRequest::default()),
         row("/strongroom.case.v1.CaseService/ListCaseItems", Act::CaseShow, move |_| ListCaseItemsRequest {
             case_id: case(),
             page_size: 0,
             page_token: Bytes::new(),
-        }),
-        row("/strongroom.case.v1.CaseService/OfferCase", Act::CaseOffer, move |key| OfferCaseRequest {
-            idempotency_key: key,
-            case_id: case(),
-            to_unit_id: "U1".to_owned(),
-            reason: why(),
-            document: String::new(),
         }),
         row("/strongroom.case.v1.CaseService/AnswerCase", Act::CaseAccept, move |key| AnswerCaseRequest {
             idempotency_key: key,
@@ -216,29 +171,11 @@ fn of_units() -> Vec<Call> {
         row("/strongroom.organisation.v1.OrganisationService/ProposeUnitChange", Act::UnitPropose, move |key| {
             ProposeUnitChangeRequest { idempotency_key: key, change: change(), from_unix_ms: None, basis: why() }
         }),
-        row("/strongroom.organisation.v1.OrganisationService/ApproveUnitChange", Act::UnitApprove, |key| {
-            ApproveUnitChangeRequest { idempotency_key: key, proposal_record_seq: 0 }
-        }),
-        row("/strongroom.organisation.v1.OrganisationService/WithdrawUnitChange", Act::UnitWithdraw, |key| {
-            WithdrawUnitChangeRequest { idempotency_key: key, proposal_record_seq: 0, reason: why() }
-        }),
         row("/strongroom.organisation.v1.OrganisationService/PlanUnitChange", Act::UnitPlan, move |_| {
             PlanUnitChangeRequest { change: change() }
         }),
         row("/strongroom.organisation.v1.OrganisationService/ListUnitChanges", Act::UnitList, |_| {
             ListUnitChangesRequest {}
-        }),
-        row("/strongroom.organisation.v1.OrganisationService/LeavePrincipal", Act::PrincipalLeave, |key| {
-            LeavePrincipalRequest {
-                idempotency_key: key,
-                principal_id: "nobody".to_owned(),
-                on_unix_ms: None,
-                to_principal_id: "legal".to_owned(),
-                reason: why(),
-            }
-        }),
-        row("/strongroom.organisation.v1.OrganisationService/StayPrincipal", Act::PrincipalLeave, |key| {
-            StayPrincipalRequest { idempotency_key: key, principal_id: "nobody".to_owned(), reason: why() }
         }),
         row("/strongroom.organisation.v1.OrganisationService/ListTasks", Act::PrincipalTasks, |_| ListTasksRequest {
             principal_id: "nobody".to_owned(),

@@ -56,7 +56,7 @@ impl Call for Disputed {
 
 impl Signable for Disputed {
     fn assent_by<'a>(&'a self, _: &'a Client) -> BoxFuture<'a, Result<DecisionText, ClientError>> {
-        Box::pin(async { Ok(DecisionText::dispose_strays(&[], &invitation_code())) })
+        Box::pin(async { Ok(DecisionText::of("stray.dispose").lines_of("reason", &invitation_code())) })
     }
 }
 
