@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use strongroom_client::Failure;
-use strongroom_client::file_name::check_name;
+use strongroom_files::file_name::check_name;
 use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, Authority, AuthorityKind, PrivateKeyPem};
 use strongroom_types::msg;
@@ -45,7 +45,7 @@ pub fn write_new(
     certificate_pem: &str,
     key_pem: &PrivateKeyPem,
 ) -> Result<PathBuf, Failure> {
-    check_name(name)?;
+    check_name(name).map_err(Failure::usage)?;
     let (certificate, key) = (folder.join(format!("{name}.pem")), folder.join(format!("{name}.key")));
     if key.exists() {
         return Err(

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use strongroom_client::card::unix_millis;
-use strongroom_client::{Client, Failure, IngestOptions, Original, ReceiptPlace, Station, file_name};
+use strongroom_card::unix_millis;
+use strongroom_client::{Client, Failure, IngestOptions, Original, ReceiptPlace, Station};
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_files::file_name;
 use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::request::ShowRequestRequest;
 use strongroom_terminal::session::Globals;

@@ -185,7 +185,7 @@ impl Context {
         }
         file.endpoints = endpoints;
         let text = toml::to_string(&file).expect("what was read has a TOML form");
-        crate::file::replace(path, text.as_bytes())
+        strongroom_files::file::replace(path, text.as_bytes())
             .map_err(|source| ContextError::Write { path: path.to_owned(), source })
     }
 

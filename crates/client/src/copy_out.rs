@@ -35,8 +35,8 @@ use tokio::sync::mpsc;
 
 use crate::call::{Client, new_key};
 use crate::error::{ClientError, ExitKind};
-use crate::file;
 use part::{Part, Wanted};
+use strongroom_files::file;
 
 pub(crate) use paper::act_name;
 

@@ -11,7 +11,8 @@ use bytes::Bytes;
 use strongroom_proto::holder::{HeldCopy, ListOwnCopiesRequest, RegisteredCopy, ReportCopiesRequest};
 use strongroom_types::{Reason, limits};
 
-use crate::{Client, ClientError, file};
+use crate::{Client, ClientError};
+use strongroom_files::file;
 
 /// In the folder of the copies.
 pub const STORE_FILE: &str = "store";

@@ -105,7 +105,7 @@ pub struct IngestOptions {
     /// The BLAKE3 that an earlier reading gave. A file that has another now has changed, and is not sealed.
     pub expected: Option<ItemDigest>,
     /// The key under which the file rests.
-    pub key: Option<crate::at_rest::Key>,
+    pub key: Option<strongroom_files::at_rest::Key>,
 }
 
 impl IngestOptions {

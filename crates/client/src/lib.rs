@@ -20,8 +20,6 @@ mod disposal;
 mod gateways;
 mod login;
 
-pub mod card;
-pub mod file_name;
 pub mod reading;
 
 pub mod backup;
@@ -29,9 +27,6 @@ pub mod copy_out;
 pub mod delete;
 pub mod holder;
 pub mod ingest;
-
-pub mod at_rest;
-pub mod file;
 
 #[cfg(test)]
 mod testing;

@@ -173,7 +173,7 @@ impl<'a> Film<'a> {
         let file = folder.join(self.name(work, &plan, part));
         // One that is there may be of a run whose upload broke off.
         if !file.exists() || digest_of(reporter, &file)? != digest_of(reporter, draft.path())? {
-            strongroom_client::file::put_new(draft, &file).map_err(Failure::file("write", &file))?;
+            strongroom_files::file::put_new(draft, &file).map_err(Failure::file("write", &file))?;
         }
         let (original, remark) = (hex::encode(&self.item.item_id), if had_errors { " (with errors)" } else { "" });
         // Filters can be longer than a record may be.

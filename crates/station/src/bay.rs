@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use strongroom_client::card::FoundFile;
+use strongroom_card::FoundFile;
 use strongroom_types::Message;
 use strongroom_types::station::Trouble;
 
@@ -72,7 +72,7 @@ fn dock(service: &Arc<Service>, bay: String, card: Card, progress: Shared) {
         return refuse(if card.is_present() { Trouble::Foreign } else { Trouble::Unplugged }, Message::none());
     }
     if let Some((_, why)) = plan.unread.first().filter(|_| card.is_present()) {
-        lock(&progress).note(Trouble::Unreadable, why.message().clone());
+        lock(&progress).note(Trouble::Unreadable, why.clone());
     }
     let clears = plan.model.is_some_and(|model| service.config.clear.contains(&model.name));
     let files = plan.files.into_iter().map(|file| (file, None)).collect();

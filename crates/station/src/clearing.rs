@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use strongroom_client::file::{self, FileState};
+use strongroom_files::file::{self, FileState};
 use strongroom_types::{ItemDigest, ItemId};
 
 use crate::link::Confirmed;

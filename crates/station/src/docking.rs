@@ -13,7 +13,7 @@ use std::path::Path;
 use std::sync::{Arc, MutexGuard};
 use std::time::Instant;
 
-use strongroom_client::file::FileState;
+use strongroom_files::file::FileState;
 use strongroom_types::station::Trouble;
 use strongroom_types::{ItemDigest, ItemId, Message, UnixMillis, msg};
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use strongroom_client::card;
-use strongroom_client::file::FileState;
+use strongroom_card as card;
+use strongroom_files::file::FileState;
 use strongroom_types::media_facts::Finding;
 use strongroom_types::station::Trouble;
 use strongroom_types::{ItemDigest, Message, msg};
@@ -126,7 +126,7 @@ impl Watch<'_> {
             false
         });
         let unread = found.unread.iter().find(|(path, _)| !self.is_ignored(path));
-        troubles.extend(unread.map(|(_, why)| (Trouble::Unreadable, why.message().clone())));
+        troubles.extend(unread.map(|(_, why)| (Trouble::Unreadable, why.clone())));
         listed
     }
 

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use minicbor::bytes::ByteVec;
-use strongroom_client::file;
+use strongroom_files::file;
 use strongroom_types::media_facts::MediaFacts;
 use strongroom_types::{DeviceId, ItemDigest, ItemId, MediaType, UnixMillis, named, rows};
 

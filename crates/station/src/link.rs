@@ -9,7 +9,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use strongroom_client::{Client, ClientError, Failure, ReceiptFacts, file};
+use strongroom_client::{Client, ClientError, Failure, ReceiptFacts};
+use strongroom_files::file;
 use strongroom_proto::device::DockDeviceRequest;
 use strongroom_proto::holder::LookUpBytesRequest;
 use strongroom_proto::ingest::FetchReceiptRequest;

@@ -15,7 +15,8 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
-use strongroom_client::{Failure, file};
+use strongroom_client::Failure;
+use strongroom_files::file;
 use strongroom_types::{UnixMillis, msg};
 
 use crate::card::{self, DONE, Note, SOCKET};

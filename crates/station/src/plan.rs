@@ -5,10 +5,11 @@ use std::ffi::OsString;
 use std::fs::{File, Metadata};
 use std::path::{Path, PathBuf};
 
-use strongroom_client::Failure;
-use strongroom_client::at_rest::Key;
-use strongroom_client::card::{self, Found, FoundFile, Why};
+use strongroom_card::{self as card, Found, FoundFile, Why};
+
+use strongroom_files::at_rest::Key;
 use strongroom_media::{Described, Typed};
+use strongroom_types::Message;
 use strongroom_types::media_facts::Finding;
 
 use crate::model::{Model, Named};
@@ -52,7 +53,7 @@ pub struct Plan<'a> {
     /// Whether it has recordings, and they are not a camera's.
     pub is_foreign: bool,
     pub skipped: BTreeMap<Why, Vec<PathBuf>>,
-    pub unread: Vec<(PathBuf, Failure)>,
+    pub unread: Vec<(PathBuf, Message)>,
 }
 
 /// A card is of the model that names most of its recordings, and more than half. So a private stick stays private even

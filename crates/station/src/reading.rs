@@ -5,9 +5,9 @@ use std::io::{self, Read as _, Write as _};
 use std::path::Path;
 
 use rustix::fs::{Advice, Mode, OFlags, fadvise};
-use strongroom_client::at_rest::Key;
-use strongroom_client::card::{self, FoundFile};
-use strongroom_client::file::FileState;
+use strongroom_card::{self as card, FoundFile};
+use strongroom_files::at_rest::Key;
+use strongroom_files::file::FileState;
 use strongroom_types::{ItemDigest, rows};
 
 use crate::journal::Id;

@@ -5,7 +5,8 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use strongroom_client::{Failure, file};
+use strongroom_client::Failure;
+use strongroom_files::file;
 use strongroom_i18n::Lang;
 use strongroom_proto::station::{BayTrouble, ReportStationRequest, StationReport};
 use strongroom_types::msg;

@@ -11,8 +11,8 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use strongroom_client::at_rest::{self, Key};
-use strongroom_client::file;
+use strongroom_files::at_rest::{self, Key};
+use strongroom_files::file;
 use strongroom_types::station::Trouble;
 use strongroom_types::{ItemDigest, ItemId, Message, UnixMillis};
 use tokio::sync::Notify;

@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use strongroom_client::card::unix_millis;
+use strongroom_card::unix_millis;
 use strongroom_types::UnixMillis;
 
 /// Now.

@@ -23,6 +23,8 @@ const LAYERS: &[(&str, Layer)] = &[
     ("strongroom-types", Layer::At(1)),
     ("strongroom-profile", Layer::At(2)),
     ("strongroom-media", Layer::At(2)),
+    ("strongroom-files", Layer::At(2)),
+    ("strongroom-card", Layer::At(3)),
     ("strongroom-proto", Layer::At(3)),
     ("strongroom-codec", Layer::At(3)),
     ("strongroom-ledger", Layer::At(3)),

@@ -10,8 +10,8 @@ use strongroom_bootstrap::clock::{self, now};
 use strongroom_bootstrap::home::read_request;
 use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
-use strongroom_client::file_name::check_name;
 use strongroom_engine::Genesis;
+use strongroom_files::file_name::check_name;
 use strongroom_i18n::text_file;
 use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, Renewal, SERVER_DAYS, Validity,
@@ -217,7 +217,7 @@ fn asked(globals: &Globals, request: &Path, compared: &Compared) -> Result<Asked
     let asked = pki::asked(&pem)?;
     let stem = || request.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let name = asked.name.unwrap_or_else(stem);
-    check_name(&name)?;
+    check_name(&name).map_err(Failure::usage)?;
     let output = globals.output();
     output.warn(output.lang.pair(output.lang.word("person"), &name));
     let question = output.render(&msg!("confirm-person-fingerprint"));

@@ -90,6 +90,6 @@ fn write(key: &KeyEncryptionKey, to: &Path) -> Result<(), Failure> {
     let mut text = Zeroizing::new(hex::encode(key.expose()));
     text.push('\n');
     draft.write_all(text.as_bytes()).map_err(Failure::file("write", to))?;
-    let written = strongroom_client::file::put_new(draft, to).map_err(Failure::file("write", to));
+    let written = strongroom_files::file::put_new(draft, to).map_err(Failure::file("write", to));
     written.map_err(|failure| failure.hint(msg!("hint-name-another-key-file")))
 }

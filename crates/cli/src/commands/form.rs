@@ -159,7 +159,7 @@ fn write(output: Output, folder: &Path, files: &[(String, Vec<u8>)]) -> Result<(
     for (path, bytes) in files.iter().filter(|(path, _)| !path.exists()) {
         let written = tempfile::NamedTempFile::new_in(folder).and_then(|mut file| {
             file.write_all(bytes)?;
-            strongroom_client::file::put_new(file, path)
+            strongroom_files::file::put_new(file, path)
         });
         written.map_err(Failure::file("write", path))?;
     }

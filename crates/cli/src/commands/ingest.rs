@@ -14,12 +14,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt as _;
 use indicatif::ProgressBar;
-use strongroom_client::card::{self, Found, FoundFile};
+use strongroom_card::{self as card, Found, FoundFile};
 use strongroom_client::{
     Client, ClientSettings, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace,
-    VerifyReceipt, file_name,
+    VerifyReceipt,
 };
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_files::file_name;
 use strongroom_i18n::text_file;
 use strongroom_i18n::units::short_size;
 use strongroom_media::{Described, Typed};
@@ -94,7 +95,8 @@ impl Ingest {
     async fn original(&self, found: &FoundFile, companion_of: Option<ItemId>) -> Result<Original, Failure> {
         let typed = Typed { start: self.recorded_start, end: self.recorded_end, media_type: self.media_type };
         let (file, FoundFile { path, within, .. }) = (found.path.as_path(), found.clone());
-        let read = tokio::task::spawn_blocking(move || card::describe(&path, &within, &typed)).await;
+        let read =
+            tokio::task::spawn_blocking(move || card::describe(&path, &within, &typed).map_err(Failure::failed)).await;
         let Described { start, end, media_type, mut facts } =
             read.map_err(|_| Failure::failed(msg!("file-thread-died")))??;
         facts.companion_of = companion_of;
@@ -129,7 +131,7 @@ impl Run<'_> {
     /// Several at once; answers in the order in which they were found.
     async fn all(&self, found: Found, output: Output) -> Vec<Outcome> {
         let (count, size_bytes) = (found.files.len() + found.unread.len(), found.size_bytes);
-        let unread = found.unread.into_iter().map(|(file, failure)| Outcome { file, ended: Err(failure) });
+        let unread = found.unread.into_iter().map(|(file, why)| Outcome { file, ended: Err(Failure::failed(why)) });
         let mut outcomes: Vec<_> = (found.files.len()..).zip(unread).collect();
         let tell = |outcome: &Outcome| {
             if let (Err(failure), true) = (&outcome.ended, count > 1) {

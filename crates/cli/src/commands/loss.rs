@@ -11,8 +11,10 @@ use std::{
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use strongroom_client::{Client, IngestOptions, Original, ReceiptPlace, Station, card, failure::Failure, file_name};
+use strongroom_card as card;
+use strongroom_client::{Client, IngestOptions, Original, ReceiptPlace, Station, failure::Failure};
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_files::file_name;
 use strongroom_i18n::json;
 use strongroom_package::FileDigests;
 use strongroom_proto::{
@@ -187,7 +189,7 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
         .chain(found.skipped.remove(&card::Why::Other).unwrap_or_default())
         .collect();
     let (mut recovered, mut failures) =
-        (Vec::new(), Vec::from_iter(found.unread.into_iter().map(|(_, failure)| failure)));
+        (Vec::new(), Vec::from_iter(found.unread.into_iter().map(|(_, why)| Failure::failed(why))));
     let bar = output.counter("files", files.len() as u64);
     for file in &files {
         let outcome = async {

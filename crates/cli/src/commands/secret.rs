@@ -297,7 +297,7 @@ impl Copies {
 fn draw_key(globals: &Globals, name: &str, to: &Path) -> Result<(), Failure> {
     let key = StatementKey::create()?;
     fs::create_dir_all(to).map_err(Failure::file("create", to))?;
-    strongroom_client::file_name::check_name(name)?;
+    strongroom_files::file_name::check_name(name).map_err(Failure::usage)?;
     let (private, public) = (to.join(format!("{name}.key")), to.join(format!("{name}.pub")));
     if private.exists() {
         return Err(Failure::failed(msg!("path-already-exists", path = private.display()))

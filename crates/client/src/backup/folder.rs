@@ -18,7 +18,7 @@ use strongroom_proto::backup::BackupHead;
 use strongroom_types::{ClusterId, UnixMillis};
 
 use super::BackupError;
-use crate::file;
+use strongroom_files::file;
 
 const MARKER: &str = "strongroom-backups";
 const DRAFT: &str = "unfinished";

@@ -9,7 +9,7 @@ use strongroom_types::{RecordSeq, RequestId, SessionId};
 
 use super::{CopyOutError, Fetch, GrantedBy, State, wanted, wrong_answer};
 use crate::call::Client;
-use crate::file;
+use strongroom_files::file;
 
 /// A folder that one request is handed out into. It is locked, and remembers its session until [`Self::finish`].
 #[derive(Debug)]

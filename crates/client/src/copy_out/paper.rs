@@ -7,7 +7,7 @@ use strongroom_proto::request::{Act, Request};
 use strongroom_types::{RecordSeq, RemovalId, SessionId, UnixMillis};
 
 use super::{CopiedItem, CopyOutError};
-use crate::file;
+use strongroom_files::file;
 
 pub(super) const REQUEST_FILE: &str = "request.json";
 pub(super) const SUMS_FILE: &str = "SHA256SUMS";

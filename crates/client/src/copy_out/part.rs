@@ -10,7 +10,7 @@ use rustix::fs::Advice;
 use strongroom_types::{ItemDigest, ItemId, Message, Sha256Digest, msg};
 use tokio::sync::mpsc;
 
-use crate::file;
+use strongroom_files::file;
 
 const READ_BYTES: usize = 1 << 20;
 /// Pieces that are written and not yet hashed.

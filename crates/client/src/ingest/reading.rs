@@ -17,8 +17,8 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::wire::Outgoing;
 use super::{IngestOptions, ReceiptFacts};
-use crate::at_rest::Key;
-use crate::file::{self, FileState};
+use strongroom_files::at_rest::Key;
+use strongroom_files::file::{self, FileState};
 
 /// The first piece of a stream.
 const PIECE_BYTES_MIN: u64 = 64 << 10;
@@ -134,7 +134,7 @@ impl Reader {
 
     /// Whether its samples are all of it.
     pub(super) const fn is_sampled_whole(&self) -> bool {
-        self.size_bytes() <= crate::card::SAMPLED_BYTES
+        self.size_bytes() <= strongroom_card::SAMPLED_BYTES
     }
 
     /// Whether it lies on a camera's card.
@@ -142,9 +142,9 @@ impl Reader {
         self.is_on_card
     }
 
-    /// Its [`sample`](crate::card::sample). Blocks.
+    /// Its [`sample`](strongroom_card::sample). Blocks.
     pub(super) fn sample(&self) -> io::Result<[u8; 32]> {
-        crate::card::sample(&self.core().file, self.look.size_bytes)
+        strongroom_card::sample(&self.core().file, self.look.size_bytes)
     }
 
     pub(super) fn hashed_bytes(&self) -> u64 {

@@ -11,7 +11,7 @@ use strongroom_types::{ItemDigest, ItemId};
 
 use super::station::Station;
 use super::{IngestError, ReceiptPlace};
-use crate::file;
+use strongroom_files::file;
 
 const ENDING: &str = ".receipt";
 /// Digits of the digest in a name: with so many no two receipts of a folder are taken for one another.

@@ -22,7 +22,7 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::{IngestError, Original};
 use crate::call::new_key;
-use crate::file::{self, FileState};
+use strongroom_files::file::{self, FileState};
 
 /// A station's folder, and which originals it has in hand. What reads and writes the folder blocks.
 #[derive(Debug)]

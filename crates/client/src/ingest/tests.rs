@@ -4,8 +4,8 @@ use tokio::{sync::mpsc, time::Instant};
 
 use super::stream::ACCEPT_MAX;
 use super::*;
-use crate::file;
 use crate::testing::{CLUSTER, MIB, NOW, Running, Silent, TIMEOUT, footage, verify};
+use strongroom_files::file;
 
 fn original() -> Original {
     Original {

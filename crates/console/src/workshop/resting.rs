@@ -11,9 +11,9 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use strongroom_client::at_rest::{self, Key};
 use strongroom_client::copy_out::outgoing::Outgoing;
-use strongroom_client::file;
+use strongroom_files::at_rest::{self, Key};
+use strongroom_files::file;
 use strongroom_proto::holder::HeldCopy;
 
 /// Names what the limits of a package's items were when it was begun.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use strongroom_card as card;
 use strongroom_client::report::Reporter;
-use strongroom_client::{
-    Client, ClientError, Failure, IngestOptions, Original, Station, VerifyReceipt, card, file_name,
-};
+use strongroom_client::{Client, ClientError, Failure, IngestOptions, Original, Station, VerifyReceipt};
+use strongroom_files::file_name;
 use strongroom_media::Typed;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert;
@@ -41,7 +41,7 @@ impl Made {
         let (recorded_start, recorded_end) =
             part.map_or((start, end), |(from, to)| (from.after(start), to.after(start)));
         let (file_name, file_name_bytes) = file_name::of(file);
-        let read = card::describe(file, &file_name, &Typed::default())?;
+        let read = card::describe(file, &file_name, &Typed::default()).map_err(Failure::failed)?;
         let length_source = if recorded_end > recorded_start {
             if part.is_some() { Source::Content } else { Source::Original }
         } else {

@@ -5,9 +5,10 @@ use std::fs::{self, File};
 use std::io;
 use std::time::{Duration, Instant};
 
-use strongroom_client::at_rest::Key;
-use strongroom_client::file::FileState;
-use strongroom_client::{Failure, file_name};
+use strongroom_client::Failure;
+use strongroom_files::at_rest::Key;
+use strongroom_files::file::FileState;
+use strongroom_files::file_name;
 use strongroom_types::media_facts::Finding;
 use strongroom_types::station::Trouble;
 use strongroom_types::{ItemDigest, ItemId, Message};

@@ -4,8 +4,8 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use strongroom_card::Why;
 use strongroom_client::Failure;
-use strongroom_client::card::Why;
 use strongroom_station::config::{Config, USUAL_PATH};
 use strongroom_station::model;
 use strongroom_station::plan::{self, Planned};
@@ -39,7 +39,8 @@ pub(super) fn run(card: &Path, config: Option<PathBuf>, output: Output) -> Resul
             msg!("station-models-tried", models = Joint::Comma.of(models.iter().map(|model| model.name.as_str())));
         return Err(Failure::failed(Joint::Semicolon.of([cause, tried])).hint(remedy));
     }
-    let (mut files, mut unread) = (Vec::new(), plan.unread.into_iter().map(|(_, why)| why).collect::<Vec<_>>());
+    let (mut files, mut unread) =
+        (Vec::new(), plan.unread.into_iter().map(|(_, why)| Failure::failed(why)).collect::<Vec<_>>());
     for file in &plan.files {
         match told(file) {
             Ok(told) => files.push(told),

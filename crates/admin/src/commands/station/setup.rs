@@ -8,7 +8,8 @@ use std::{fs, io};
 
 use clap::Args;
 use serde_json::json;
-use strongroom_client::{Failure, file};
+use strongroom_client::Failure;
+use strongroom_files::file;
 use strongroom_i18n::text_file;
 use strongroom_station::config::Config;
 use strongroom_station::{usb, wall};

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use serde_json::json;
-use strongroom_client::{Client, Failure, file};
+use strongroom_client::{Client, Failure};
+use strongroom_files::file;
 use strongroom_proto::convert;
 use strongroom_proto::disposal::{Disposal, DisposalState, FetchCertificateRequest, ShowDisposalRequest};
 use strongroom_terminal::session::Globals;

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use strongroom_client::card::{FoundFile, Why};
-use strongroom_client::{Failure, IngestedItem, SealedAs, file_name};
+use strongroom_card::{FoundFile, Why};
+use strongroom_client::{Failure, IngestedItem, SealedAs};
+use strongroom_files::file_name;
 use strongroom_i18n::units::short_size;
 use strongroom_terminal::output::Output;
 use strongroom_types::msg;

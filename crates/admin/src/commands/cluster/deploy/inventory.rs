@@ -7,8 +7,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, de::Error as _};
 use strongroom_client::Failure;
-use strongroom_client::file_name::check_name;
 use strongroom_custody::organisation::register::AddDevice;
+use strongroom_files::file_name::check_name;
 use strongroom_i18n::text_file;
 use strongroom_net::pki;
 use strongroom_profile::equipment::DeviceType;
@@ -114,7 +114,7 @@ impl Inventory {
             node.disks.clone_from(&inventory.disks);
         }
         inventory.mistake().map_or(Ok(()), |detail| Err(wrong(detail)))?;
-        inventory.names().try_for_each(check_name)?;
+        inventory.names().try_for_each(check_name).map_err(Failure::usage)?;
         Ok(inventory)
     }
 

@@ -7,8 +7,6 @@ use bytes::Bytes;
 use encoding_rs::GB18030;
 use strongroom_types::{Message, msg};
 
-use crate::Failure;
-
 /// A file's name for people, and its bytes where that is not all of them.
 pub fn of(file: &Path) -> (String, Option<Bytes>) {
     let name = file.file_name().unwrap_or(file.as_os_str()).as_bytes();
@@ -41,9 +39,9 @@ fn readable(name: &[u8]) -> String {
 }
 
 /// Refuses what cannot be the name of a file here.
-pub fn check_name(name: &str) -> Result<(), Failure> {
+pub fn check_name(name: &str) -> Result<(), Message> {
     if name.is_empty() || name.contains(['/', '\0']) || name.starts_with('.') {
-        return Err(Failure::usage(msg!("file-name-invalid", name = Message::quoted(name))));
+        return Err(msg!("file-name-invalid", name = Message::quoted(name)));
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
-//! What there is to ingest: the files that were named, and the recordings and their companions in folders.
+//! Finds the files to ingest: those that were named, and the recordings and their companions in folders.
 //!
-//! Footage is taken as it comes, empty files too: that a recording was begun is worth knowing. What is left out is listed.
+//! Footage is taken as it comes, empty files too: that a recording was begun is worth knowing. Skipped files are listed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
@@ -9,16 +9,13 @@ use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use strongroom_files::{at_rest::Key, file, file_name};
 use strongroom_media::{Content, Described, EarlierChapters, Entry, Kind, Typed};
-use strongroom_types::UnixMillis;
-use strongroom_types::msg;
-
-use crate::at_rest::Key;
-use crate::{Failure, file, file_name};
+use strongroom_types::{Message, UnixMillis, msg};
 
 /// Pieces of an original by which it is known again, and their bytes together. One that has no more is read whole.
 const SAMPLES: u64 = 16;
-pub(crate) const SAMPLED_BYTES: u64 = 1 << 20;
+pub const SAMPLED_BYTES: u64 = 1 << 20;
 
 /// Files to ingest, in order.
 #[derive(Debug, Default)]
@@ -28,7 +25,7 @@ pub struct Found {
     pub size_bytes: u64,
     pub skipped: BTreeMap<Why, Vec<PathBuf>>,
     /// Folders that could not be read to the end. What was seen of them is among the files.
-    pub unread: Vec<(PathBuf, Failure)>,
+    pub unread: Vec<(PathBuf, Message)>,
 }
 
 #[derive(Clone, Debug)]
@@ -146,7 +143,7 @@ pub fn look_at(paths: &[PathBuf], proofs: Option<&str>, wanted: &mut dyn FnMut(&
                 Err(error) if is_bin && error.kind() == io::ErrorKind::PermissionDenied => {
                     found.skipped.entry(Why::System).or_default().push(path)
                 }
-                Err(error) => found.unread.push((path.clone(), Failure::file("read", &path)(error))),
+                Err(error) => found.unread.push((path.clone(), unreadable(&path, &error))),
             }
             inside.sort_unstable_by(|a, b| b.cmp(a));
             let folder = if folder.is_some() || is_bin { within + "/" } else { String::new() };
@@ -226,9 +223,13 @@ fn is_receipt(path: &Path) -> bool {
 ///
 /// # Errors
 /// Where the file cannot be opened. One that fails later has unknown facts.
-pub fn describe(path: &Path, within: &str, typed: &Typed) -> Result<Described, Failure> {
+pub fn describe(path: &Path, within: &str, typed: &Typed) -> Result<Described, Message> {
     let read = |file: File| Ok(describe_copy((&file, None), &file.metadata()?, (path, within), None, typed));
-    File::open(path).and_then(read).map_err(Failure::file("read", path))
+    File::open(path).and_then(read).map_err(|error| unreadable(path, &error))
+}
+
+fn unreadable(path: &Path, error: &io::Error) -> Message {
+    msg!("file-operation-failed", action = Message::term("read"), path = path.display(), error)
 }
 
 /// The facts of a file by its own `metadata` and the content of its `copy`. Earlier chapters are looked for beside `path`,

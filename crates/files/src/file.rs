@@ -105,7 +105,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
 
 /// A file's bytes, or none if there is no such file. The file is synced first: the process that put it there may have
 /// ended between its rename and its sync. Anything done because of the file must not outlive it.
-pub(crate) fn read_durable(path: &Path) -> io::Result<Option<Vec<u8>>> {
+pub fn read_durable(path: &Path) -> io::Result<Option<Vec<u8>>> {
     let mut file = match File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -120,7 +120,7 @@ pub(crate) fn read_durable(path: &Path) -> io::Result<Option<Vec<u8>>> {
 }
 
 /// `path` with something behind its name.
-pub(crate) fn beside(path: &Path, suffix: &str) -> PathBuf {
+pub fn beside(path: &Path, suffix: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(suffix);
     PathBuf::from(name)
@@ -157,12 +157,12 @@ impl FileState {
 }
 
 /// Whether a file lies on what a camera writes: a memory card, or a disc. Those are evidence, and are emptied afterwards.
-pub(crate) fn is_on_card(metadata: &Metadata) -> bool {
+pub fn is_on_card(metadata: &Metadata) -> bool {
     mount_of(metadata).is_some_and(|(kind, _)| CARDS.contains(&kind.as_str()))
 }
 
 /// The kind of a file's file system, and its options.
-pub(crate) fn mount_of(metadata: &Metadata) -> Option<(String, String)> {
+pub fn mount_of(metadata: &Metadata) -> Option<(String, String)> {
     let mounts = fs::read_to_string("/proc/self/mountinfo").ok()?;
     let mut words = kind_of_mount(&mounts, metadata.dev())?.split(' ').map(str::to_owned);
     words.next().zip(words.nth(1))
