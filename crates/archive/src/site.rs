@@ -16,6 +16,7 @@ use strongroom_custody::{
     keeping::retention::Keepers,
 };
 use strongroom_engine::{Snapshot, StoredChunk, catalog::broken, last_source::LastSource};
+pub(crate) use strongroom_types::time::DAY_MS;
 use strongroom_types::{
     ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows},
@@ -27,8 +28,6 @@ use crate::{
     run::Host,
     targets::{Target, trouble},
 };
-
-pub(crate) const DAY_MS: i64 = 24 * 3600 * 1000;
 
 pub(crate) struct Site {
     pub(crate) host: Arc<Host>,

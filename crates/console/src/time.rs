@@ -2,13 +2,12 @@
 
 use jiff::{Timestamp, civil::DateTime};
 use maud::{Markup, html};
+pub(crate) use strongroom_types::time::DAY_MS;
 use strongroom_types::{CHINA, UnixMillis};
 
 use crate::reply::Stop;
 use crate::visit::Visit;
 use crate::words::t;
-
-pub(crate) const DAY_MS: i64 = 86_400_000;
 
 /// 今天 17:30, 昨天 16:42, 12-15 09:05 or 2025-12-15 09:05; in full on hover and in print. Nothing for 0.
 pub(crate) fn at(v: &Visit, ms: i64) -> Markup {

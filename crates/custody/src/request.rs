@@ -38,6 +38,7 @@ use strongroom_types::{
     Cite, ItemId, Joint, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, RequestId, Role, UnitId,
     UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
+    time::DAY_MS,
 };
 
 use crate::{
@@ -116,8 +117,6 @@ pub struct RevokeRequest {
     #[n(1)]
     pub reason: String,
 }
-
-const DAY_MS: i64 = 24 * 3600 * 1000;
 
 /// Most ends that one tick records; the next tick goes on.
 const PER_TICK: usize = 16;

@@ -15,6 +15,7 @@ use std::ops::Bound;
 use strongroom_types::{
     CaseId, DeviceId, ItemId, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{Key, RowError, Rows, encode},
+    time::{CHINA_MS, DAY_MS},
 };
 
 use self::{
@@ -34,8 +35,6 @@ use crate::{
     },
 };
 
-const DAY_MS: i64 = 24 * 3600 * 1000;
-const CHINA_MS: i64 = 8 * 3600 * 1000;
 /// Fewer digits of an id would be met by chance.
 const ID_DIGITS_MIN: usize = 8;
 

@@ -17,14 +17,13 @@ use strongroom_proto::device::{AnswerOfferRequest, IssueDeviceRequest};
 use strongroom_proto::hold::{PlaceHoldRequest, Scope};
 use strongroom_proto::ingest::{IngestOriginalRequest, OriginalDescription};
 use strongroom_proto::request::{Act, SubmitRequestRequest};
-use strongroom_types::{RequestId, Role, ToMessage as _, UnixMillis, msg, with_causes};
+use strongroom_types::{RequestId, Role, ToMessage as _, UnixMillis, msg, time::HOUR_MS, with_causes};
 
 use super::create::UNIT;
 use super::folder::DevFolder;
 use super::footage::{self, SMALL_SECONDS};
 use crate::station::{self, StationFolder};
 
-const HOUR_MS: i64 = 3_600_000;
 const CLIP_MS: i64 = 1000 * SMALL_SECONDS;
 /// Officers with their recorders.
 const OFFICERS: [(&str, &str); 3] = [("韩立群", "DSJ-0409"), ("马骁", "DSJ-0417"), ("陆明慧", "DSJ-0422")];

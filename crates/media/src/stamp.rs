@@ -1,10 +1,8 @@
 //! Times as cameras write them: mostly without a zone, and often wrongly called UTC.
 
 use jiff::civil::DateTime;
+pub(crate) use strongroom_types::time::{CHINA_MS, DAY_MS};
 use strongroom_types::{CHINA, UnixMillis};
-
-pub(crate) const CHINA_MS: i64 = 8 * 3600 * 1000;
-pub(crate) const DAY_MS: i64 = 24 * 3600 * 1000;
 
 /// A time in the content of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -19,7 +19,7 @@ use rcgen::{
     PKCS_ECDSA_P256_SHA256, PublicKeyData, SerialNumber, SubjectPublicKeyInfo,
 };
 use sha2::{Digest, Sha256};
-use strongroom_types::{ClusterId, KeyHash, Message, NodeId, ToMessage, UnixMillis};
+use strongroom_types::{ClusterId, KeyHash, Message, NodeId, ToMessage, UnixMillis, time::DAY_MS};
 use zeroize::Zeroizing;
 
 pub use certificate::{
@@ -35,7 +35,6 @@ pub use statement::{StatementKey, statement_key_of};
 pub const AUTHORITY_DAYS: u32 = 20 * 365 + 5;
 /// A new certificate is good from this long before its issue, for machines whose clocks are behind.
 const BACKDATED_MS: i64 = 10 * 60 * 1000;
-const DAY_MS: i64 = 24 * 3600 * 1000;
 /// The last second of the year 9999, the end of X.509's calendar.
 const CALENDAR_END: UnixMillis = UnixMillis(253_402_300_799_000);
 

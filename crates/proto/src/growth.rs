@@ -1,8 +1,8 @@
 //! How fast the disks fill, from samples of the cluster.
 
 use crate::cluster::Sample;
+use strongroom_types::time::DAY_MS;
 
-const DAY_MS: i64 = 24 * 3600 * 1000;
 /// Growth is measured over the last quarter, and over a week at least.
 const DAYS: std::ops::RangeInclusive<i64> = 7..=90;
 

@@ -5,12 +5,11 @@ use std::str::FromStr;
 
 use regex_lite::Regex;
 use serde::Deserialize;
-use strongroom_types::{Joint, Message, UnixMillis, msg};
+use strongroom_types::{Joint, Message, UnixMillis, msg, time::DAY_MS};
 
 use crate::config::Parsed;
 
 const GROUPS: [&str; 6] = ["device", "date", "time", "end", "counter", "mark"];
-const DAY_MS: i64 = 24 * 3600 * 1000;
 
 /// How one make names its files.
 #[derive(Clone, Debug, Deserialize)]

@@ -2,9 +2,8 @@
 
 use minicbor::{Decode, Encode};
 
-use crate::{NodeId, Refusal, limits, msg};
+use crate::{NodeId, Refusal, limits, msg, time::DAY_MS};
 
-const DAY_MS: i64 = 24 * 3600 * 1000;
 const NAME_BYTES_MAX: usize = 32;
 const PLACE_BYTES_MAX: usize = 512;
 /// Each head brings about twenty objects, and all of them are listed before any is deleted.

@@ -11,6 +11,12 @@ pub use typed::TypedTime;
 
 /// Beijing time, without daylight saving: China has had one offset since 1991.
 pub const CHINA: tz::Offset = tz::offset(8);
+/// The same offset in milliseconds.
+pub const CHINA_MS: i64 = 8 * HOUR_MS;
+
+pub const MINUTE_MS: i64 = 60 * 1000;
+pub const HOUR_MS: i64 = 60 * MINUTE_MS;
+pub const DAY_MS: i64 = 24 * HOUR_MS;
 
 /// Milliseconds since 1970-01-01T00:00:00Z.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -159,7 +165,6 @@ mod tests {
     /// Scality #2613: a year is no 365 days.
     #[test]
     fn g5_for_every_date_of_a_century_no_floor_is_short_by_a_second_or_over_by_more_than_a_day() {
-        const DAY_MS: i64 = 86_400_000;
         // 2000-01-01T00:00 in Beijing, and the days since then of the first of each month.
         let origin = at("2000-01-01T00:00:00").0;
         let mut firsts = Vec::new();

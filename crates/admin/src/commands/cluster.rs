@@ -32,7 +32,7 @@ use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{DiskId, Joint, Message, NodeId, RecordSeq, limits, msg};
+use strongroom_types::{DiskId, Joint, Message, NodeId, RecordSeq, limits, msg, time::DAY_MS};
 
 use admission::Admission;
 use machines::{Machine, Pause, health};
@@ -132,7 +132,6 @@ pub(crate) enum Voter {
     List,
 }
 
-const DAY_MS: i64 = 24 * 3600 * 1000;
 /// After this, the status is shown without the end of the repair.
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -7,18 +7,12 @@ use strongroom_profile::{
     Profile,
     parts::{self, Field, Start},
 };
-use strongroom_types::{RecordSeq, UnixMillis};
+use strongroom_types::{
+    RecordSeq, UnixMillis,
+    time::{CHINA_MS, DAY_MS, HOUR_MS, MINUTE_MS},
+};
 
 use crate::field::activity::row::{ActivityRow, Moment};
-
-const MINUTE_MS: i64 = 60 * 1000;
-
-const HOUR_MS: i64 = 60 * MINUTE_MS;
-
-const DAY_MS: i64 = 24 * HOUR_MS;
-
-/// Beijing time minus UTC.
-const CHINA_MS: i64 = 8 * HOUR_MS;
 
 /// Deadlines that a profile sets.
 #[derive(Clone, Debug, PartialEq, Eq)]

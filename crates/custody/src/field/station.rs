@@ -10,6 +10,7 @@ use strongroom_types::{
     DeviceId, Joint, Message, PrincipalId, Refusal, UnitId, UnixMillis, limits, msg, named,
     rows::{RowError, Rows, Table},
     station::{CLOCK_OFFSET_MS_MAX, ROOM_HOURS_MIN, TROUBLES_MAX, Trouble},
+    time::HOUR_MS,
 };
 
 use crate::{
@@ -26,7 +27,6 @@ use crate::{
 /// The newest report of each station.
 pub const STATIONS: Table<PrincipalId, StationRow> = Table::new(133, "stations");
 
-const HOUR_MS: i64 = 3600 * 1000;
 const SILENCE_WITH_BACKLOG_MS: i64 = HOUR_MS / 2;
 const SILENCE_MS: i64 = 24 * HOUR_MS;
 const BACKLOG_MS: i64 = 4 * HOUR_MS;

@@ -9,6 +9,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, ToMessage, UnitId, UnixMillis, msg,
     rows::{Key, RowError, Rows, Table},
+    time::{CHINA_MS, DAY_MS},
 };
 
 use crate::{
@@ -41,8 +42,6 @@ const DAILY_BYTES_MIN: u64 = 100 << 30;
 const DAILY_BYTES_LEAST: u64 = 64 << 20;
 /// From this share of a quota on, its holder is a concern.
 const WARN_PERCENT: u128 = 80;
-const DAY_MS: i64 = 24 * 3600 * 1000;
-const BEIJING_MS: i64 = 8 * 3600 * 1000;
 
 /// Whose quota it is. Without a name, it is that of each one who has none.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -356,5 +355,5 @@ fn change(
 }
 
 const fn day_of(at: UnixMillis) -> i64 {
-    at.plus_ms(BEIJING_MS).0.div_euclid(DAY_MS)
+    at.plus_ms(CHINA_MS).0.div_euclid(DAY_MS)
 }

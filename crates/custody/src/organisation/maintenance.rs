@@ -8,6 +8,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{
     NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
+    time::DAY_MS,
 };
 
 use crate::{
@@ -22,7 +23,6 @@ use crate::{
 /// The newest announcement for each node.
 pub const MAINTENANCES: Table<NodeId, MaintenanceRow> = Table::new(223, "maintenances");
 
-const DAY_MS: i64 = 24 * 3600 * 1000;
 const LENGTH_MS_MAX: i64 = 7 * DAY_MS;
 const AHEAD_MS_MAX: i64 = 90 * DAY_MS;
 

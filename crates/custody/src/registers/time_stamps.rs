@@ -7,6 +7,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{
     Message, Reason, RecordSeq, Refusal, UnixMillis, msg,
     rows::{Key, RowError, Rows, Table},
+    time::HOUR_MS,
 };
 
 use crate::{
@@ -24,7 +25,6 @@ const AUTHORITY: Table<(), TimeAuthority> = Table::new(141, "time_authority");
 const STAMPS: Table<u64, StampRow> = Table::new(142, "time_stamps");
 
 const CERTIFICATE_BYTES_MAX: usize = 16 << 10;
-const HOUR_MS: i64 = 3600 * 1000;
 
 /// Who gives time-stamps.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

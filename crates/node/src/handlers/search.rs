@@ -25,7 +25,7 @@ use strongroom_proto::{
         SearchItemsRequest, SearchItemsResponse, UnfinishedUpload, search_service_server::SearchService,
     },
 };
-use strongroom_types::{Refusal, Role, UnitId, limits, msg, rows::Key};
+use strongroom_types::{Refusal, Role, UnitId, limits, msg, rows::Key, time::DAY_MS};
 
 use super::{
     catalog::item_message,
@@ -34,8 +34,6 @@ use super::{
     wire::{text, texts},
 };
 use crate::edge::ReadContext;
-
-const DAY_MS: i64 = 24 * 3600 * 1000;
 
 service! { SearchService, caller, asked;
     search_items(SearchItemsRequest) => caller.look(Act::ItemList, asked, find).await?;

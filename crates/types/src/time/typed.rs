@@ -11,10 +11,8 @@ use jiff::civil::{Date, Weekday};
 
 use super::{TimeError, UnixMillis};
 use crate::text;
+use crate::time::{CHINA_MS, DAY_MS, HOUR_MS};
 
-const HOUR_MS: i64 = 3_600_000;
-const DAY_MS: i64 = 24 * HOUR_MS;
-const BEIJING_MS: i64 = 8 * HOUR_MS;
 /// No time is longer.
 const CHARS_MAX: usize = 80;
 const NUMERALS: &str = "〇一二三四五六七八九";
@@ -102,7 +100,7 @@ impl Cursor<'_> {
         if !self.0.trim().is_empty() {
             return Err(Flaw::Unknown);
         }
-        Ok(TypedTime::Instant(midnight(date)?.plus_ms(clock_ms + BEIJING_MS - zone_ms)))
+        Ok(TypedTime::Instant(midnight(date)?.plus_ms(clock_ms + CHINA_MS - zone_ms)))
     }
 
     fn month(&mut self) -> Option<(i64, i64)> {
@@ -233,7 +231,7 @@ impl Cursor<'_> {
                 return Ok(0);
             }
             self.take(&["北京时间", "(北京时间)"]);
-            return Ok(BEIJING_MS);
+            return Ok(CHINA_MS);
         };
         let read = self.attempt(Self::with_colons).or_else(|| self.attempt(Self::without_colons));
         // In a roster, `01:30+1` is on the next day.

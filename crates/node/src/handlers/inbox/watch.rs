@@ -11,12 +11,11 @@ use strongroom_ledger::tree;
 use strongroom_profile::inbox::Kind;
 use strongroom_proto::cluster::ShowStatusRequest;
 use strongroom_proto::typed;
-use strongroom_types::{ErrorKind, PrincipalId, RecordSeq, Role, UnixMillis, limits};
+use strongroom_types::{ErrorKind, PrincipalId, RecordSeq, Role, UnixMillis, limits, time::DAY_MS};
 
 use super::super::{cluster, record};
 use crate::edge::ReadContext;
 
-const DAY_MS: i64 = 24 * 3600 * 1000;
 /// This many refusals of one person within a day are reported.
 const REFUSALS_MIN: usize = 5;
 /// The number of newest records that are scanned.
