@@ -20,6 +20,11 @@ fn each_command_that_is_new_since_the_test_began_has_an_event() {
     play("play.py", &["--check-commands"]);
 }
 
+#[test]
+fn every_reading_command_shows_every_state_in_each_form_and_language() {
+    play("readings.py", &[]);
+}
+
 macro_rules! papers_and_figures_are_true_under {
     ($($name:ident)*) => {
         mod papers_and_figures_are_true_under {$(
