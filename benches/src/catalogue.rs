@@ -9,14 +9,16 @@ mod make;
 mod pages;
 mod searches;
 
-use std::fs;
-use std::path::Path;
-use std::time::{Duration, Instant};
+use std::{
+    fs,
+    path::Path,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Context as _, Result, ensure};
 use strongroom_client::{Client, Context};
 use strongroom_custody::Actor;
-use strongroom_engine::Envelope;
+use strongroom_machine::Envelope;
 use strongroom_proto::{case::ListCaseItemsRequest, catalog::ListItemsRequest};
 use strongroom_testkit::{Cluster, Random, Shape};
 use strongroom_types::{KeyHash, limits};

@@ -6,8 +6,10 @@
 //! name of the station. Every voter decides, writes and records each of them as any other; the originals are empty, so
 //! no disk holds anything of them.
 
-use std::path::Path;
-use std::time::{Duration, Instant, SystemTime};
+use std::{
+    path::Path,
+    time::{Duration, Instant, SystemTime},
+};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use minicbor::bytes::ByteVec;
@@ -17,17 +19,19 @@ use strongroom_custody::{
     ingest::upload::{OpenUpload, SealOriginal},
     item::{Description, UploadEnd, manifest::ManifestStep},
 };
-use strongroom_engine::{Command, Envelope, Outcome};
+use strongroom_machine::{Command, Envelope, Outcome};
 use strongroom_net::{
     channel::Channels,
     pki::key_hash_of_certificate,
     tls::{self, CertificateFiles, TlsTime, TrustedAuthority},
     tuning::NetTuning,
 };
-use strongroom_proto::case::{BindCaseRequest, OpenCaseRequest};
-use strongroom_proto::catalog::ExplainItemRequest;
-use strongroom_proto::hold::{PlaceHoldRequest, Scope};
-use strongroom_proto::peer::{ProposeRequest, meta_service_client::MetaServiceClient};
+use strongroom_proto::{
+    case::{BindCaseRequest, OpenCaseRequest},
+    catalog::ExplainItemRequest,
+    hold::{PlaceHoldRequest, Scope},
+    peer::{ProposeRequest, meta_service_client::MetaServiceClient},
+};
 use strongroom_testkit::{Cluster, Shape};
 use strongroom_types::{CaseId, HoldId, ItemDigest, ItemId, KeyHash, NodeId, Sha256Digest, UnixMillis, limits};
 use tokio::task::JoinSet;

@@ -3,12 +3,14 @@
 //! Each item is a command that the product's own state machine decides and records. What is saved is the log, the other
 //! replicas, looking for ids in the database that cannot be there, and sorting its tables more than once.
 
-use std::fs;
-use std::ops::Bound;
-use std::path::{Path, PathBuf};
-use std::sync::mpsc::sync_channel;
-use std::thread;
-use std::time::Instant;
+use std::{
+    fs,
+    ops::Bound,
+    path::{Path, PathBuf},
+    sync::mpsc::sync_channel,
+    thread,
+    time::Instant,
+};
 
 use anyhow::{Context, Result, bail};
 use strongroom_custody::{
@@ -17,7 +19,7 @@ use strongroom_custody::{
     organisation::register::{AddDevice, AddUnit},
     tick::AdvanceClock,
 };
-use strongroom_engine::{Envelope, Machine};
+use strongroom_machine::{Envelope, Machine};
 use strongroom_metastore::load::Load;
 use strongroom_profile::equipment::DeviceType;
 use strongroom_testkit::{Cluster, Random};

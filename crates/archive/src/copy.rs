@@ -15,7 +15,8 @@ use strongroom_custody::{
     },
     keeping::retention::Keepers,
 };
-use strongroom_engine::{StoredChunk, last_source};
+use strongroom_engine::last_source;
+use strongroom_machine::StoredChunk;
 use strongroom_types::{ItemId, limits, rows::Rows};
 use tokio::{task::JoinSet, time::Instant};
 

@@ -9,10 +9,10 @@ use strongroom_custody::{
     base::cluster::CLUSTER,
     item::{self, ITEM_KEYS},
 };
-use strongroom_engine::{
-    catalog::{broken, refusal_of},
+use strongroom_engine::last_source;
+use strongroom_machine::{
+    error::{broken, refusal_of},
     key_ring::KeyRing,
-    last_source,
 };
 use strongroom_types::{ItemId, Message, RecordSeq, Refusal, limits, rows::Rows};
 

@@ -23,8 +23,8 @@ use strongroom_custody::archive::{
     Register,
     copies::{Extent, PackId, PackRow},
 };
-use strongroom_engine::{StoredChunk, catalog::broken};
 use strongroom_ledger::tree;
+use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_types::{ArchiveSettings, ClusterId, Message, RecordSeq, Refusal, limits, msg, rows::Rows};
 
 use crate::{

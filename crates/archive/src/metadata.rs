@@ -25,11 +25,9 @@ use strongroom_custody::{
     ingest::upload,
     item::{self, ITEM_KEYS},
 };
-use strongroom_engine::{
-    Snapshot,
-    catalog::{broken, refusal_of},
-};
+use strongroom_engine::Snapshot;
 use strongroom_ledger::tree;
+use strongroom_machine::error::{broken, refusal_of};
 use strongroom_types::{ItemId, RecordSeq, UnixMillis, limits, msg, rows::Rows};
 use tokio::{sync::mpsc, time::Instant};
 use zeroize::Zeroizing;

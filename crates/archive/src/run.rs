@@ -13,7 +13,8 @@ use async_trait::async_trait;
 use futures::future::BoxFuture;
 use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::archive::{ArchiveRow, Register, Work};
-use strongroom_engine::{Catalog, Engine, Genesis, StoredChunk, System, last_source::LastSource};
+use strongroom_engine::{Catalog, Engine, System, last_source::LastSource};
+use strongroom_machine::{Genesis, StoredChunk};
 use strongroom_types::{ArchiveSettings, Message, NodeId, Reason, RecordSeq, Refusal, limits};
 use tokio::{
     sync::{Mutex, Semaphore},

@@ -15,8 +15,8 @@ use strongroom_custody::{
     item::ITEMS,
     keeping::retention::Keepers,
 };
-use strongroom_engine::{Snapshot, StoredChunk, catalog::broken, last_source::LastSource};
-pub(crate) use strongroom_types::time::DAY_MS;
+use strongroom_engine::{Snapshot, last_source::LastSource};
+use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_types::{
     ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows},
@@ -28,6 +28,8 @@ use crate::{
     run::Host,
     targets::{Target, trouble},
 };
+
+pub(crate) use strongroom_types::time::DAY_MS;
 
 pub(crate) struct Site {
     pub(crate) host: Arc<Host>,

@@ -11,7 +11,8 @@ use strongroom_custody::archive::{
     copies::{PACKS, PackRow},
     notes::Note,
 };
-use strongroom_engine::{last_source, policies};
+use strongroom_engine::last_source;
+use strongroom_machine::policies;
 use strongroom_types::{Reason, UnixMillis, rows::Key};
 use tokio::time::Instant;
 

@@ -3,6 +3,7 @@
 use std::sync::{Arc, PoisonError, RwLock};
 
 use strongroom_custody::Actor;
+use strongroom_machine::{Answer, error::broken};
 use strongroom_topology::{self as topology, ClassName, DurabilityPolicy, VolumeRow, read};
 use strongroom_types::{
     DiskId, DistrictName, NodeId, Reason, Refusal, limits, msg,
@@ -10,9 +11,8 @@ use strongroom_types::{
 };
 
 use crate::{
-    catalog::{Catalog, broken},
+    catalog::Catalog,
     health::{Avoided, Health},
-    machine::Answer,
 };
 
 /// A volume, with the facts that decide which of its shards must be durable.

@@ -3,9 +3,8 @@
 use async_trait::async_trait;
 use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::Actor;
-use strongroom_types::{ItemId, Refusal, SessionId, UploadEpoch, argument, msg, rows::Rows};
-
-use crate::machine::{Answer, Command, Idempotency};
+use strongroom_machine::{Answer, Command, Idempotency};
+use strongroom_types::{ItemId, Refusal, SessionId, UploadEpoch, rows::Rows};
 
 /// A command with its caller and its idempotency key.
 #[derive(Clone, Debug)]
@@ -82,19 +81,4 @@ pub trait Catalog: Send + Sync {
 
     /// Waits up to `wait_ms` for a published checkpoint that covers `size` records. Returns false on timeout.
     async fn checkpoint_covers(&self, size: u64, wait_ms: u64) -> bool;
-}
-
-/// Converts a `Stop` for the caller. A storage error becomes `INTERNAL`.
-#[must_use]
-pub fn refusal_of(stop: strongroom_custody::base::step::Stop) -> Refusal {
-    match stop {
-        strongroom_custody::base::step::Stop::Refused(refusal) => refusal,
-        strongroom_custody::base::step::Stop::Rows(error) => broken(&error),
-    }
-}
-
-/// Wraps an error as an `INTERNAL` refusal.
-#[must_use]
-pub fn broken(error: &dyn std::error::Error) -> Refusal {
-    Refusal::new(strongroom_types::Reason::Internal, "", argument!(error), msg!("hint-operator-check-node-log"))
 }

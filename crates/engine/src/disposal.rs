@@ -13,6 +13,10 @@ use strongroom_custody::{
     },
 };
 use strongroom_ledger::{TreeHead, tree};
+use strongroom_machine::{
+    error::{broken, refusal_of},
+    machine::CHECKPOINT,
+};
 use strongroom_package::{
     FactsError, Records,
     certificate::{
@@ -26,11 +30,7 @@ use strongroom_types::{
     BatchId, ClusterId, DiskId, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, TreeHash, limits, msg, rows::Rows,
 };
 
-use crate::{
-    catalog::{broken, refusal_of},
-    machine::CHECKPOINT,
-    receipt::{CustodyRecords, done, evidence, missing, prove},
-};
+use crate::receipt::{CustodyRecords, done, evidence, missing, prove};
 
 /// The proof of an erase order for a disk that has verified `newest`. None while no cosigned checkpoint covers the
 /// order, or while this replica's newest checkpoint is older than the disk's.

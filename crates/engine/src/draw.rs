@@ -4,6 +4,7 @@ use strongroom_custody::{
     Fact, Record,
     inspection::draw::{self, CommitDraw, row::DrawState},
 };
+use strongroom_machine::error::{broken, refusal_of};
 use strongroom_package::{
     FactsError, Records,
     draw::{Draw, DrawFacts, DrawStep, RecordedDraw},
@@ -15,7 +16,6 @@ use strongroom_types::{
 };
 
 use crate::{
-    catalog::{broken, refusal_of},
     disposal::signed,
     receipt::{CustodyRecords, done, missing, prove},
 };

@@ -10,11 +10,15 @@ use strongroom_custody::{
         restore,
     },
 };
+use strongroom_machine::StoredChunk;
 use strongroom_shardstore::{GetError, ShardAddress};
 use strongroom_topology::{Slot, moves};
 use strongroom_types::{ItemId, Refusal, ShardIndex, UploadEpoch, VolumeId};
 
-use crate::{Engine, StoredChunk, gather::GET_DEADLINE};
+use crate::{
+    Engine,
+    gather::{Addressed, GET_DEADLINE},
+};
 
 impl Engine {
     /// Asks the disks why a chunk is unreadable, and quarantines its item if they erased it. Returns true in that case.

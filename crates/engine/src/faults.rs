@@ -9,13 +9,14 @@ use std::{
 };
 
 use strongroom_custody::Actor;
+use strongroom_machine::StoredChunk;
 use strongroom_shardstore::ShardAddress;
 use strongroom_topology::{Command, FaultKind, ShardFault, faults};
 use strongroom_types::{DiskId, NodeId, Reason, Refusal, ShardIndex};
 use tokio::sync::Notify;
 use tracing::warn;
 
-use crate::{gather::StoredChunk, system::Engine};
+use crate::{gather::Addressed, system::Engine};
 
 /// Limit on remembered bad shards, reported or not. At the limit the list is cleared once all are reported, because the
 /// catalog has them.

@@ -5,31 +5,23 @@
 //! decides which shards are right: other combinations are tried, and the wrong shard is identified. A bad shard is
 //! reported and skipped.
 
-use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
+use std::{convert::Infallible, time::Duration};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream::FuturesUnordered};
 use strongroom_codec::{
-    chunker::chunk_bytes,
     erasure::{self, DecodeError, Decoded},
     seal::GcmTag,
 };
-use strongroom_custody::{
-    ingest::upload,
-    item::manifest::{ChunkEntry, ManifestRun},
-};
+use strongroom_machine::StoredChunk;
 use strongroom_shardstore::{GetError, PutShard, ShardAddress, ShardHeader, VerifiedShard};
-use strongroom_topology::{FaultKind, VolumeRow, faults, read};
-use strongroom_types::{
-    ChunkIndex, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UploadEpoch, msg,
-    rows::{RowError, Rows},
-};
+use strongroom_topology::FaultKind;
+use strongroom_types::{Reason, Refusal, ShardIndex, msg};
 use tracing::warn;
 
 use crate::{
     faults::BadShard,
     read::Opening,
-    repaired,
     system::{Engine, off_the_runtime},
 };
 
@@ -40,97 +32,17 @@ const HEDGE_IN_REPAIR_AFTER: Duration = Duration::from_secs(1);
 /// Timeout for fetching one shard.
 pub(crate) const GET_DEADLINE: Duration = Duration::from_secs(5);
 
-/// A volume, with a snapshot of the repair state of one item's shards in it.
-pub(crate) struct InVolume {
-    pub(crate) volume: Arc<VolumeRow>,
-    /// Slots whose shards wait for repair, by chunk.
-    bad: BTreeMap<ChunkIndex, Vec<ShardIndex>>,
-    repairs_before: u64,
-}
-
-impl InVolume {
-    pub(crate) fn read(rows: &dyn Rows, volume: VolumeRow, item: ItemId) -> Result<Self, RowError> {
-        let bad = read::bad_slots_of(rows, volume.id, item)?;
-        Ok(Self { volume: Arc::new(volume), bad, repairs_before: repaired::count(rows)? })
-    }
-}
-
-/// A chunk as the manifest names it, and the volume that holds its shards.
-#[derive(Clone, Debug)]
-pub struct StoredChunk {
-    pub item: ItemId,
-    pub index: ChunkIndex,
-    /// The stream that wrote it.
-    pub upload_epoch: UploadEpoch,
-    /// The volume's placement epoch when it was written.
-    pub placement_epoch: PlacementEpoch,
-    /// The digests of its ciphertext (its name) and of its plaintext.
-    pub entry: ChunkEntry,
-    /// Its length, which encryption does not change.
-    pub plain_bytes: usize,
-    /// Slots whose shards are queued for repair: not durable at commit, or found bad since.
-    pub bad: Vec<ShardIndex>,
-    /// The cluster's count of finished repairs when this was read from the rows.
-    pub repairs_before: u64,
-    /// The volume as it is now.
-    pub volume: Arc<VolumeRow>,
-}
-
-impl StoredChunk {
-    /// The chunk at `index`. None if it lies outside the run, or outside an original of `size_bytes`.
-    pub(crate) fn of(
-        item: ItemId,
-        index: ChunkIndex,
-        run: &ManifestRun,
-        InVolume { volume, bad, repairs_before }: &InVolume,
-        size_bytes: u64,
-    ) -> Option<Self> {
-        let position = usize::try_from(index.0.checked_sub(run.first.0)?).ok()?;
-        Some(Self {
-            item,
-            index,
-            upload_epoch: run.epoch,
-            placement_epoch: run.placement_epoch,
-            entry: *run.chunks.get(position)?,
-            plain_bytes: chunk_bytes(size_bytes, index)?,
-            bad: bad.get(&index).cloned().unwrap_or_default(),
-            repairs_before: *repairs_before,
-            volume: Arc::clone(volume),
-        })
-    }
-
-    /// One chunk of a sealed item or open upload. None if the item is gone or the chunk is in another volume.
-    pub fn one_of(
-        rows: &dyn Rows,
-        volume: &Arc<VolumeRow>,
-        item: ItemId,
-        index: ChunkIndex,
-    ) -> Result<Option<Self>, RowError> {
-        let Some(size_bytes) = upload::stored_bytes(rows, item)? else { return Ok(None) };
-        let Some(run) = upload::run_of(rows, item, index)?.filter(|run| run.volume == volume.id) else {
-            return Ok(None);
-        };
-        let bad = BTreeMap::from([(index, faults::bad_slots(rows, volume, item, index)?)]);
-        let holder = InVolume { volume: Arc::clone(volume), bad, repairs_before: repaired::count(rows)? };
-        Ok(Self::of(item, index, &run, &holder, size_bytes))
-    }
-
-    /// The chunks that a sealed item or open upload has in a volume, in order. Empty if the item is gone.
-    pub fn all_of(rows: &dyn Rows, volume: &VolumeRow, item: ItemId) -> Result<Vec<Self>, RowError> {
-        let Some(size_bytes) = upload::stored_bytes(rows, item)? else { return Ok(Vec::new()) };
-        let holder = InVolume::read(rows, volume.clone(), item)?;
-        let steps = upload::manifest(rows, item)?;
-        let runs = steps.iter().flat_map(|step| &step.runs).filter(|run| run.volume == volume.id);
-        let chunks = runs.flat_map(|run| {
-            let indices = (run.first.0..).take(run.chunks.len()).map(ChunkIndex);
-            indices.filter_map(|index| Self::of(item, index, run, &holder, size_bytes)).collect::<Vec<_>>()
-        });
-        Ok(chunks.collect())
-    }
-
+/// A chunk as the disks know it.
+pub trait Addressed {
     /// The address of this chunk's shard in a slot.
-    #[must_use]
-    pub fn address(&self, slot: ShardIndex) -> ShardAddress {
+    fn address(&self, slot: ShardIndex) -> ShardAddress;
+
+    /// Whether a shard header names this chunk and has the right payload length.
+    fn is_claimed_by(&self, header: &ShardHeader) -> bool;
+}
+
+impl Addressed for StoredChunk {
+    fn address(&self, slot: ShardIndex) -> ShardAddress {
         ShardAddress {
             item: self.item,
             index: self.index,
@@ -141,36 +53,37 @@ impl StoredChunk {
         }
     }
 
-    /// Whether a shard header names this chunk and has the right payload length.
-    #[must_use]
-    pub fn is_claimed_by(&self, header: &ShardHeader) -> bool {
+    fn is_claimed_by(&self, header: &ShardHeader) -> bool {
         let shard_bytes = self.volume.scheme.shard_bytes(self.plain_bytes);
         header.chunk == self.entry.name && usize::try_from(header.payload_bytes) == Ok(shard_bytes)
     }
+}
 
-    /// Decodes and decrypts the chunk. None unless the pieces are k correct shards.
-    async fn open(&self, opening: &Opening, pieces: Pieces) -> Option<Bytes> {
-        let (scheme, plain_bytes) = (self.volume.scheme, self.plain_bytes);
-        let opening = opening.clone();
-        off_the_runtime(plain_bytes, move || {
-            let (sealed, tag) = erasure::decode_agreed(scheme, &pieces, plain_bytes)?;
-            opening.open(sealed, &tag).ok()
-        })
-        .await
-    }
+/// Decodes and decrypts a chunk. None unless the pieces are k correct shards.
+async fn open(chunk: &StoredChunk, opening: &Opening, pieces: Pieces) -> Option<Bytes> {
+    let (scheme, plain_bytes) = (chunk.volume.scheme, chunk.plain_bytes);
+    let opening = opening.clone();
+    off_the_runtime(plain_bytes, move || {
+        let (sealed, tag) = erasure::decode_agreed(scheme, &pieces, plain_bytes)?;
+        opening.open(sealed, &tag).ok()
+    })
+    .await
+}
 
-    /// Rebuilds the shard of a slot. None unless the pieces are k correct shards.
-    async fn remake(&self, slot: ShardIndex, pieces: Pieces) -> Option<(Bytes, GcmTag)> {
-        let (scheme, plain_bytes, name) = (self.volume.scheme, self.plain_bytes, self.entry.name);
-        off_the_runtime(plain_bytes, move || erasure::remake_agreed(scheme, &pieces, plain_bytes, &name, slot)).await
-    }
+/// Rebuilds the shard of a slot. None unless the pieces are k correct shards.
+async fn remake(chunk: &StoredChunk, slot: ShardIndex, pieces: Pieces) -> Option<(Bytes, GcmTag)> {
+    let (scheme, plain_bytes, name) = (chunk.volume.scheme, chunk.plain_bytes, chunk.entry.name);
+    off_the_runtime(plain_bytes, move || erasure::remake_agreed(scheme, &pieces, plain_bytes, &name, slot)).await
+}
 
-    /// Decodes the encrypted chunk and verifies it against its name.
-    pub(crate) async fn decode(&self, shards: &[(ShardIndex, VerifiedShard)]) -> Result<Decoded, DecodeError> {
-        let (scheme, plain_bytes, name) = (self.volume.scheme, self.plain_bytes, self.entry.name);
-        let pieces = pieces_of(shards);
-        off_the_runtime(plain_bytes, move || erasure::decode_verified(scheme, pieces, plain_bytes, &name)).await
-    }
+/// Decodes the encrypted chunk and verifies it against its name.
+pub(crate) async fn decode(
+    chunk: &StoredChunk,
+    shards: &[(ShardIndex, VerifiedShard)],
+) -> Result<Decoded, DecodeError> {
+    let (scheme, plain_bytes, name) = (chunk.volume.scheme, chunk.plain_bytes, chunk.entry.name);
+    let pieces = pieces_of(shards);
+    off_the_runtime(plain_bytes, move || erasure::decode_verified(scheme, pieces, plain_bytes, &name)).await
 }
 
 /// Why a slot gave no shard.
@@ -204,7 +117,7 @@ impl Engine {
     /// `SHARDS_MISSING` if too few good shards are reachable.
     pub async fn rebuild(&self, chunk: &StoredChunk, slot: ShardIndex) -> Result<PutShard, Refusal> {
         let (scheme, sealed_bytes) = (chunk.volume.scheme, chunk.plain_bytes);
-        let (payload, tag) = match self.gather(chunk, Some(slot), |pieces| chunk.remake(slot, pieces)).await? {
+        let (payload, tag) = match self.gather(chunk, Some(slot), |pieces| remake(chunk, slot, pieces)).await? {
             Gathered::Ready(made) => made,
             Gathered::Named(Decoded { sealed, tag, .. }) => (
                 off_the_runtime(sealed_bytes, move || erasure::encode_shard(scheme, &sealed.freeze(), slot)).await,
@@ -238,7 +151,7 @@ impl Engine {
 
     /// The chunk for a reader who has its key.
     pub(crate) async fn gather_open(&self, chunk: &StoredChunk, opening: &Opening) -> Result<Gathered<Bytes>, Refusal> {
-        self.gather(chunk, None, |pieces| chunk.open(opening, pieces)).await
+        self.gather(chunk, None, |pieces| open(chunk, opening, pieces)).await
     }
 
     /// Collects good shards until they decode: k at first, and more if one is slow or bad or if they disagree. Skips
@@ -275,7 +188,7 @@ impl Engine {
         if let Some(wanted) = at_once(pieces_of(&good)).await {
             return Ok(Gathered::Ready(wanted));
         }
-        let error = match chunk.decode(&good).await {
+        let error = match decode(chunk, &good).await {
             Ok(decoded) => return Ok(self.named(chunk, decoded)),
             Err(error) if good.len() < needed => return Err(unreadable(chunk, good.len(), &error)),
             Err(error) => error,
@@ -291,7 +204,7 @@ impl Engine {
         if good.len() == found {
             return Err(unreadable(chunk, found, &error));
         }
-        let decoded = chunk.decode(&good).await.map_err(|error| unreadable(chunk, good.len(), &error))?;
+        let decoded = decode(chunk, &good).await.map_err(|error| unreadable(chunk, good.len(), &error))?;
         Ok(self.named(chunk, decoded))
     }
 

@@ -26,10 +26,16 @@ use strongroom_custody::{
     },
     registers::access::within_unit,
 };
+use strongroom_machine::{
+    Answer, Command, Idempotency, Outcome,
+    error::{broken, refusal_of},
+    machine::remembered,
+};
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ChunkDigest, ChunkIndex, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, SubtreeValue,
-    UnixMillis, UploadEpoch, limits, msg, rows::encode,
+    UnixMillis, UploadEpoch, limits, msg,
+    rows::{RowError, encode},
 };
 use tokio::{
     sync::oneshot,
@@ -38,15 +44,13 @@ use tokio::{
 };
 
 use crate::{
-    catalog::{Asked, Snapshot, broken, refusal_of},
+    catalog::{Asked, Snapshot},
     loss,
-    machine::{Answer, Command, Idempotency, Outcome, remembered},
     permits::Caller,
     place::{ChunkId, Placed},
     system::{Engine, off_the_runtime},
     turns::Turn,
 };
-use strongroom_types::rows::RowError;
 
 /// The sender's description of an original, given before its bytes.
 #[derive(Clone, Debug)]

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use strongroom_codec::seal::{self, ChunkPosition, ItemKey, SealedChunk};
+use strongroom_machine::StoredChunk;
 use strongroom_types::{ItemId, RecordSeq, Refusal, rows::Rows};
 
-use crate::{Engine, StoredChunk, loss::Source, read::Original};
+use crate::{Engine, loss::Source, read::Original};
 
 #[async_trait]
 pub trait LastSource: Send + Sync {

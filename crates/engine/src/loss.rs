@@ -23,6 +23,7 @@ use strongroom_custody::{
     loss::{ITEMS_MAX, NoteLoss, RecoverChunks},
     organisation::orphans::ORPHAN_SLOTS,
 };
+use strongroom_machine::{StoredChunk, error::broken, loss::has_nothing_to_keep};
 use strongroom_topology::{self as topology, CloseReason, VolumeRow, losses, moves, read};
 use strongroom_types::{
     ChunkIndex, ItemId, Message, Reason, Refusal, ShardIndex, VolumeId, limits, msg,
@@ -32,9 +33,8 @@ use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::{
-    catalog::broken,
     faults::BadShard,
-    gather::{Lack, StoredChunk},
+    gather::{self, Lack},
     ingest::run_of,
     place::ChunkId,
     read::Original,
@@ -249,7 +249,7 @@ impl Engine {
                 }
             }
         }
-        if chunk.decode(&good).await.is_ok() {
+        if gather::decode(&chunk, &good).await.is_ok() {
             return Ok(Probe::Readable(bad));
         }
         let is_open = may_be_elsewhere || (silent > 0 && good.len() + silent >= needed);
@@ -434,33 +434,6 @@ pub fn recoverable(rows: &dyn Rows) -> Result<Vec<(ItemId, ItemId)>, RowError> {
         }
     }
     Ok(found)
-}
-
-/// Whether a volume with a lost slot may be abandoned. Every sealed chunk in it must be written off, and the volume
-/// must either hold such a chunk or be unreadable anyway.
-pub(crate) fn has_nothing_to_keep(rows: &dyn Rows, id: VolumeId) -> Result<bool, RowError> {
-    let Some(volume) = read::volume(rows, id)? else { return Ok(false) };
-    let alive = moves::alive_slots(rows, &volume)?.len();
-    let is_unreadable = alive < volume.scheme.data();
-    let (mut has_loss, mut after) = (false, None);
-    while let Some(item) = manifest::in_volume(rows, id, after, 1)?.pop() {
-        after = Some(item);
-        let is_given_up = match LOSSES.read(rows, &item)? {
-            Some(row) => {
-                has_loss = true;
-                let chunks = StoredChunk::all_of(rows, &volume, item)?;
-                row.is_written_off() && chunks.iter().all(|chunk| row.chunks.contains(chunk.index))
-            }
-            None if ITEMS.read(rows, &item)?.is_some() => false,
-            // An open upload is checked at its seal.
-            None => is_unreadable || upload::stored_bytes(rows, item)?.is_none(),
-        };
-        if !is_given_up {
-            return Ok(false);
-        }
-    }
-    let awaits_adoption = !ORPHAN_SLOTS.scan(rows, &id, None, 1)?.is_empty();
-    Ok(alive < volume.slots.len() && (has_loss || is_unreadable) && !awaits_adoption)
 }
 
 /// Whether an upload has chunks in a volume that has too few slots left.

@@ -9,11 +9,15 @@ use strongroom_codec::{
 };
 use strongroom_custody::{Actor, ingest::upload, item::ITEM_KEYS, request::session};
 use strongroom_ledger::{CosignerKey, LogKey, tree};
+use strongroom_machine::{
+    Answer, Command, Envelope, Idempotency, Machine,
+    error::{broken, refusal_of},
+    machine::CHECKPOINT,
+};
 use strongroom_types::{ItemId, NodeId, Refusal, SessionId, UploadEpoch, msg, rows::MemoryRows};
 
 use crate::{
-    catalog::{Catalog, Snapshot, broken, refusal_of},
-    machine::{Answer, CHECKPOINT, Command, Envelope, Idempotency, Machine},
+    catalog::{Catalog, Snapshot},
     system::System,
 };
 
@@ -44,7 +48,8 @@ impl MemoryCatalog {
     /// Switches to the newest rules version, as if every node had reported it.
     pub fn raise_rules(&self) {
         let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
-        crate::rules::set(&mut *rows, crate::rules::NEWEST).expect("rows in memory can be read");
+        strongroom_machine::rules::set(&mut *rows, strongroom_machine::rules::NEWEST)
+            .expect("rows in memory can be read");
     }
 
     /// The key of an item or upload, as a voter has it.

@@ -22,6 +22,7 @@ use std::{
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use strongroom_custody::{Actor, item::manifest, organisation::restore};
+use strongroom_machine::{StoredChunk, error::broken, machine::machine_time};
 use strongroom_shardstore::{DiskKeeper, GetError, ListError, PutError, PutShard, ShardAddress};
 use strongroom_topology::{
     Command, FaultKind, MoveCause, MoveRow, Slot, SlotMove, VolumeRow, moves, read, rebalance, unreachable,
@@ -33,9 +34,7 @@ use strongroom_types::{
 use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{
-    catalog::broken,
-    gather::{GET_DEADLINE, StoredChunk},
-    machine::machine_time,
+    gather::{Addressed, GET_DEADLINE},
     repair::{Busy, give_way},
     system::Engine,
 };

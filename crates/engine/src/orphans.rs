@@ -8,6 +8,7 @@ use strongroom_custody::{
     item::manifest,
     organisation::orphans::{self, NoteOrphans, ORPHANS_MAX},
 };
+use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_shardstore::{DiskKeeper, GetError, ShardAddress};
 use strongroom_topology::read;
 use strongroom_types::{
@@ -16,8 +17,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    catalog::broken,
-    gather::{GET_DEADLINE, StoredChunk},
+    gather::{Addressed, GET_DEADLINE},
     system::Engine,
 };
 

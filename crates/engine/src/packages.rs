@@ -1,30 +1,40 @@
 //! The proofs in a package. They are identical on every request, because their checkpoint is kept
 //! (`docs/dev/design/applications.md`).
 
-use strongroom_custody::{Actor, Record, item::RECORDS_BY_ITEM, request::package};
+use std::time::Duration;
+
+use strongroom_custody::{
+    Actor, Record,
+    item::RECORDS_BY_ITEM,
+    registers::witnesses::{self, Standing},
+    request::package,
+};
 use strongroom_ledger::tree;
+use strongroom_machine::{
+    Command,
+    error::{broken, refusal_of},
+    machine::CheckpointRow,
+    packages::{checkpoint, pending},
+    policies,
+    witnesses::WITNESSED,
+};
 use strongroom_package::bag::{self, BagProof, History, HistoryRecord};
-use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Reason, RecordSeq, Refusal, RequestId, msg,
-    rows::{Key, RowError, Rows, Table},
+    ItemId, RecordSeq, Refusal, RequestId, msg,
+    rows::{Key, Rows},
 };
 
 use crate::{
     bag_records,
-    catalog::{broken, refusal_of},
-    machine::{Answer, CheckpointRow, Command, Outcome},
-    policies,
     receipt::{self, RECEIPT_WAIT_MS},
     system::Engine,
-    witnesses,
 };
-
-/// For each record of a package, the checkpoint under which it is proved.
-const KEPT_CHECKPOINTS: Table<RecordSeq, CheckpointRow> = Table::new(194, "kept_checkpoints");
 
 /// Records of a history in one answer. Each may name a thousand items.
 const HISTORY_PAGE: usize = 64;
+
+const WITNESS_TIMEOUT: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub struct ItemProofs {
@@ -51,14 +61,20 @@ impl Engine {
         self.wait_for_witnesses(seq.0 + 1).await;
         self.catalog.submit(Actor::Node(self.node), Command::KeepCheckpoint(seq), None).await.map(|_| ())
     }
-}
 
-/// The checkpoint that is kept for a record.
-///
-/// # Errors
-/// `RECEIPT_PENDING` if none is kept, or `INTERNAL`.
-pub fn checkpoint(rows: &dyn Rows, seq: RecordSeq) -> Result<CheckpointRow, Refusal> {
-    KEPT_CHECKPOINTS.read(rows, &seq).map_err(|error| broken(&error))?.ok_or_else(|| pending(seq))
+    /// Waits briefly until witnesses have cosigned `size` records, unless they are all known not to cosign.
+    pub async fn wait_for_witnesses(&self, size: u64) {
+        let is_expected = || {
+            let rows = self.catalog.read_here().ok()?;
+            let listed = witnesses::all(&*rows).ok()?;
+            let answers = listed.values().any(|row| matches!(row.standing, Standing::New | Standing::Cosigns));
+            Some(answers && WITNESSED.read(&*rows, &()).ok()?.is_none_or(|row| row.size < size))
+        };
+        let start = tokio::time::Instant::now();
+        while is_expected() == Some(true) && start.elapsed() < WITNESS_TIMEOUT {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
 }
 
 /// The proof of a package's record.
@@ -98,20 +114,6 @@ pub fn item_proofs(
     })
 }
 
-/// Applies [`Command::KeepCheckpoint`]. A checkpoint that is already kept is never replaced.
-pub(crate) fn keep(rows: &mut dyn Rows, seq: RecordSeq) -> Result<Outcome, RowError> {
-    if let Some(kept) = KEPT_CHECKPOINTS.read(rows, &seq)? {
-        return Ok(Outcome::Done(Answer::Checkpoint(kept.size)));
-    }
-    let record = tree::record(rows, seq)?.and_then(|stored| receipt::done(&stored.record).ok());
-    if !record.is_some_and(|record| matches!(record.act, Act::PackageOpen | Act::PackageRecord)) {
-        return Ok(Outcome::Refused(Refusal::not_found(msg!("the-package", package = seq))));
-    }
-    let Some(best) = witnesses::best_checkpoint(rows, seq.0 + 1)? else { return Ok(Outcome::Refused(pending(seq))) };
-    KEPT_CHECKPOINTS.write(rows, &seq, &best);
-    Ok(Outcome::Done(Answer::Checkpoint(best.size)))
-}
-
 fn history_record(
     rows: &dyn Rows,
     request: RequestId,
@@ -131,9 +133,4 @@ fn history_record(
         return Ok(masked);
     }
     Ok(masked.showing(&stored.record, &stored.salt, bag_records::says(&record)))
-}
-
-fn pending(seq: RecordSeq) -> Refusal {
-    let message = msg!("package-record-not-cosigned", record = seq);
-    Refusal::new(Reason::ReceiptPending, "C3", message, msg!("hint-ask-again-shortly"))
 }

@@ -18,9 +18,16 @@ use strongroom_codec::{
 use strongroom_custody::{
     self as custody, Actor,
     ingest::upload,
-    item::manifest::ManifestRun,
-    item::{ItemRow, manifest::ManifestStep},
+    item::{
+        ItemRow,
+        manifest::{ManifestRun, ManifestStep},
+    },
     request::session::{self, BeginSession, EndSession, Under},
+};
+use strongroom_machine::{
+    Answer, Idempotency, StoredChunk,
+    chunk::InVolume,
+    error::{broken, refusal_of},
 };
 use strongroom_topology::read;
 use strongroom_types::{
@@ -30,10 +37,8 @@ use strongroom_types::{
 use tokio::task::JoinSet;
 
 use crate::{
-    catalog::{broken, refusal_of},
-    gather::{Gathered, InVolume, StoredChunk},
+    gather::Gathered,
     ingest::unexpected,
-    machine::{Answer, Idempotency},
     system::{Engine, off_the_runtime},
 };
 

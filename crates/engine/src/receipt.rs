@@ -1,7 +1,12 @@
 //! Receipts 入库回执: the record of a seal, its place in the tree, and a checkpoint that the voters cosigned.
 
 use strongroom_custody::{self as custody, Fact, Record, Value};
-use strongroom_ledger::{Policy, PolicyFingerprint, SignedCheckpoint, TlogProof, tree};
+use strongroom_ledger::{Policy, PolicyFingerprint};
+use strongroom_machine::{
+    error::{broken, refusal_of},
+    machine::{CHECKPOINT, CheckpointRow},
+    policies::{self, evidence_under},
+};
 use strongroom_package::{
     Evidence, FactsError, Proof, Provable, Receipt, RecordFacts, Records, SealFacts, VoterChangeFacts,
 };
@@ -10,12 +15,7 @@ use strongroom_types::{
     ClusterId, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, msg, rows::Rows,
 };
 
-use crate::{
-    catalog::{Snapshot, broken, refusal_of},
-    machine::{CHECKPOINT, CheckpointRow},
-    policies,
-    system::Engine,
-};
+use crate::{catalog::Snapshot, system::Engine};
 
 /// How long a caller of seal waits for the checkpoint before it is told to retry.
 pub(crate) const RECEIPT_WAIT_MS: u64 = 10_000;
@@ -153,31 +153,6 @@ where
 pub fn evidence(rows: &dyn Rows, seq: RecordSeq, size: u64, note: &[u8]) -> Result<Evidence, Refusal> {
     let (_, policy) = policies::of_checkpoint(rows, size).map_err(|error| broken(&error))?;
     evidence_under(rows, seq, size, note, policy.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)
-}
-
-/// As [`evidence`], for a caller that knows the checkpoint's policy.
-pub(crate) fn evidence_under(
-    rows: &dyn Rows,
-    seq: RecordSeq,
-    size: u64,
-    note: &[u8],
-    policy: Policy,
-) -> Result<Evidence, Refusal> {
-    let stored = tree::record(rows, seq)
-        .map_err(|error| broken(&error))?
-        .ok_or_else(|| Refusal::not_found(msg!("the-ledger-record", record = seq)))?;
-    let leaf = tree::leaf(rows, seq)
-        .map_err(|error| broken(&error))?
-        .ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
-    let inclusion = tree::inclusion_proof(rows, seq, size).map_err(|error| broken(&error))?;
-    let signed = SignedCheckpoint::parse_canonical(note).map_err(|error| broken(&error))?;
-    Ok(Evidence {
-        record: stored.record,
-        salt: stored.salt,
-        proof: TlogProof::with_leaf(&leaf, inclusion, signed),
-        leaf,
-        policy,
-    })
 }
 
 /// Decodes a record, and rejects the record of a refusal.

@@ -4,19 +4,22 @@
 //! The order is that of an upload: shards durable, then the manifest. The old shards stay for as long as a backup may
 //! name them, because restored metadata would not know the new ones.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
 use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::{
     Actor, Command,
-    base::clock,
     item::{
         ITEMS, loss,
         manifest::{self, ManifestRun, ManifestStep},
     },
-    registers::backups,
     relocation::{self, ReencodeChunks},
+};
+use strongroom_machine::{
+    StoredChunk,
+    error::broken,
+    reencoding::{is_better, is_due, waits},
 };
 use strongroom_topology::{
     self as topology, VolumeRow, moves,
@@ -24,21 +27,18 @@ use strongroom_topology::{
     read,
 };
 use strongroom_types::{
-    DiskId, ItemId, Message, Reason, Refusal, UnixMillis, VolumeId, limits, msg,
+    DiskId, ItemId, Refusal, UnixMillis, VolumeId, limits,
     rows::{RowError, Rows},
 };
 use tokio::time::Instant;
 
 use crate::{
-    Engine, StoredChunk,
-    catalog::broken,
+    Engine,
     ingest::run_of,
     place::ChunkId,
     repair::{Busy, give_way},
 };
 
-/// Old shards stay at least this long: for reads in flight, and for a restore from a lagging node.
-pub const KEPT_MS: i64 = 24 * 3600 * 1000;
 /// Searching a growing volume takes at most 1/`SEARCH_PARTS` of the time.
 const SEARCH_PARTS: u32 = 100;
 /// Chunks that an idle node works on at once.
@@ -192,53 +192,6 @@ impl Engine {
     }
 }
 
-/// Whether manifests, moves and backups let a volume go to this stage.
-pub(crate) fn is_due(rows: &dyn Rows, volume: VolumeId, next: Stage) -> Result<bool, RowError> {
-    Ok(match (next, narrow::of_volume(rows, volume)?.map(|row| row.stage)) {
-        (Stage::Leaving, _) => true,
-        (Stage::Retired(_), _) => {
-            manifest::in_volume(rows, volume, None, 1)?.is_empty()
-                && moves::of_volume(rows, volume)?.is_none()
-                && moves::old_places(rows, volume)?.is_empty()
-        }
-        (Stage::Released, Some(Stage::Retired(at))) => {
-            let has_only_newer = |folder: &backups::FolderRow| {
-                !folder.holds_older
-                    && folder.complete.is_some_and(|newest| newest.at.since_ms(at) > folder.said.keep_ms)
-            };
-            clock::read(rows)?.wall.since_ms(at) >= KEPT_MS && backups::folders(rows)?.iter().all(has_only_newer)
- && narrow::is_releasable(rows, volume)?
- // The old shards may be the last ones of a lost item.
- && loss::open(rows, 1)?.is_empty()
-        }
-        (Stage::Released, Some(Stage::Leaving | Stage::Released) | None) => false,
-    })
-}
-
-/// Refuses a command that would re-encode chunks of a volume that is not being emptied, or into one that is no better.
-pub(crate) fn hindrance(rows: &dyn Rows, told: &ReencodeChunks) -> Result<Option<Refusal>, RowError> {
-    let from = read::volume(rows, told.from)?.map(Arc::new);
-    let (Some(from), Some(_)) = (from, narrow::of_volume(rows, told.from)?) else { return Ok(Some(waits())) };
-    for run in told.step.runs.iter().take(limits::PROGRESS_CHUNKS) {
-        if let Some(chunk) = StoredChunk::one_of(rows, &from, told.item, run.first)?
-            && !is_better(rows, &chunk, run.volume)?
-        {
-            return Ok(Some(waits()));
-        }
-    }
-    Ok(None)
-}
-
-/// Whether the chunk would not be narrow in `to`, and `to` has at least as much redundancy as the chunk's scheme.
-fn is_better(rows: &dyn Rows, chunk: &StoredChunk, to: VolumeId) -> Result<bool, RowError> {
-    let (Some(to), Some(class)) = (read::volume(rows, to)?, read::class(rows, &chunk.volume.class)?) else {
-        return Ok(false);
-    };
-    Ok(narrow::of_volume(rows, to.id)?.is_none()
-        && !narrow::is_narrow(&class, &to, chunk.plain_bytes)
-        && moves::spares(rows, to.id)? >= Some(chunk.volume.scheme.parity()))
-}
-
 /// An item's chunks in a volume that can be re-encoded. An upload must first be sealed, and a lost chunk recovered.
 fn movable(rows: &dyn Rows, volume: VolumeId, item: ItemId) -> Result<Vec<StoredChunk>, RowError> {
     let (Some(volume), Some(_)) = (read::volume(rows, volume)?, ITEMS.read(rows, &item)?) else {
@@ -247,8 +200,4 @@ fn movable(rows: &dyn Rows, volume: VolumeId, item: ItemId) -> Result<Vec<Stored
     let (mut chunks, lost) = (StoredChunk::all_of(rows, &volume, item)?, loss::LOSSES.read(rows, &item)?);
     chunks.retain(|chunk| lost.as_ref().is_none_or(|lost| !lost.chunks.contains(chunk.index)));
     Ok(chunks)
-}
-
-fn waits() -> Refusal {
-    Refusal::new(Reason::PromiseUnmet, "", msg!("reencoding-waits"), Message::none())
 }

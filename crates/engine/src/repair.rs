@@ -16,7 +16,8 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use strongroom_custody::{Actor, item::ITEMS, keeping::retention::Keepers};
+use strongroom_custody::{Actor, item::ITEMS, keeping::retention::Keepers, loss::NoteLoss};
+use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_shardstore::{DiskKeeper, PutError, ShardHeader, crc32c};
 use strongroom_topology::{
     Command, FaultKind, Hindrance, RepairOutcome, RepairReport, RepairRow, TriedShard,
@@ -31,12 +32,10 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use crate::{
-    catalog::broken,
-    gather::StoredChunk,
+    gather::Addressed,
     loss::{self, Probe},
     system::Engine,
 };
-use strongroom_custody::loss::NoteLoss;
 
 /// Shards per round. Their outcomes are committed together.
 const CHOSEN_MAX: usize = 128;

@@ -21,10 +21,13 @@ use strongroom_custody::{
     base::clock,
     disposal::erasure,
     ingest::upload,
-    item::loss::{LOSSES, RECOVERED},
-    item::{manifest, tombstone},
+    item::{
+        loss::{LOSSES, RECOVERED},
+        manifest, tombstone,
+    },
     organisation::scrub::{self, ScrubOrders},
 };
+use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_shardstore::{Corruption, DiskKeeper, DiskStat, GetError, ShardAddress};
 use strongroom_topology::{
     Command, FaultKind, ScrubCounts, ScrubPlace, ScrubReport, ScrubRow, VolumeRow, moves, read, scrubs,
@@ -38,9 +41,8 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::{
-    catalog::broken,
     faults::BadShard,
-    gather::StoredChunk,
+    gather::Addressed,
     repair::{Busy, give_way},
     system::Engine,
 };

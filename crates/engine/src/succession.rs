@@ -4,16 +4,16 @@
 
 use strongroom_custody::organisation::voters;
 use strongroom_ledger::{
-    Leaf, Policy, PolicyFingerprint, ProofError, Salt, TlogProof, leaf::LeafError, policy::PolicyError, tree,
+    ConsistencyProof, Leaf, Policy, PolicyFingerprint, ProofError, Salt, TlogProof, leaf::LeafError,
+    policy::PolicyError, tree,
 };
-use strongroom_package::{Evidence, EvidenceError};
-use strongroom_shardstore::restore::restored;
-use strongroom_types::{RecordSeq, Refusal, msg, rows::Rows};
-
-use crate::{
-    catalog::broken,
+use strongroom_machine::{
+    error::broken,
     policies::{self, PolicyChangeRow},
 };
+use strongroom_package::{Evidence, EvidenceError};
+use strongroom_shardstore::{VoterChangeProof, restore::restored};
+use strongroom_types::{RecordSeq, Refusal, msg, rows::Rows};
 
 /// A replacement of a voter, not yet verified.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -127,4 +127,32 @@ pub fn follow(first: Policy, shown: Vec<Succession>) -> Result<Policy, Successio
         policy = next;
     }
     Ok(policy)
+}
+
+/// The proof that leads a disk from the policy `pinned` to the next one. The disk has verified `newest` records. None
+/// if there is no later policy.
+pub fn next_for_disk(
+    rows: &dyn Rows,
+    pinned: PolicyFingerprint,
+    newest: u64,
+) -> Result<Option<VoterChangeProof>, Refusal> {
+    for step in policies::changes(rows).map_err(|error| broken(&error))? {
+        let Some(settled) = &step.settled else { continue };
+        if policies::parsed(&step.before).map_err(|error| broken(&error))?.fingerprint() != pinned {
+            continue;
+        }
+        // The same policy can recur. A disk that has verified records beyond this step has already followed it.
+        if step.restored != Some(true) && settled.size < newest {
+            continue;
+        }
+        let Evidence { record, salt, leaf, proof, policy: _ } = policies::evidence_of(rows, &step, settled)?;
+        let consistency = if step.restored == Some(true) && newest > step.seq.0 {
+            // The disk has verified records that this ledger lacks, so no consistency proof exists.
+            ConsistencyProof { old_size: newest, new_size: settled.size, hashes: Vec::new() }
+        } else {
+            tree::consistency_proof(rows, newest, settled.size).map_err(|error| broken(&error))?
+        };
+        return Ok(Some(VoterChangeProof { record, salt, leaf, proof, next: step.after, consistency }));
+    }
+    Ok(None)
 }

@@ -39,15 +39,16 @@ use strongroom_custody::{
     tick::AdvanceClock,
 };
 use strongroom_engine::{
-    Answer, Command, Envelope, Genesis, Machine, NodeRequest, Outcome,
     disposal::{certificate, permit_proof},
-    machine::CHECKPOINT,
-    policies, readings,
     receipt::{CustodyRecords, evidence},
-    removal::{certificate as removal_certificate, copies as copies_of},
+    removal::certificate as removal_certificate,
     succession::{self, Succession, SuccessionError},
 };
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy, TreeHead, tree};
+use strongroom_machine::{
+    Answer, Command, Envelope, Genesis, Machine, NodeRequest, Outcome, machine::CHECKPOINT, policies, readings,
+    removal::copies as copies_of,
+};
 use strongroom_package::{Certificate, Receipt, RemovalCertificate, Trust, verify_receipt};
 use strongroom_shardstore::{
     Disk, DiskConfig, DiskMarker, ExpectedMarker, PermitError, PutError, PutShard, ShardAddress, StoreSettings,
@@ -838,7 +839,7 @@ async fn c3_a_voter_is_replaced_and_disks_receipts_and_the_clock_go_on() {
     };
     let error = disk.admit(&permit(&world, &disk)).expect_err("of voters that it does not know");
     assert!(matches!(error, PermitError::NotProved(_)), "{error:?}");
-    let change = policies::next_for_disk(&world.rows, disk.policy().expect("pinned"), 0).expect("reads");
+    let change = succession::next_for_disk(&world.rows, disk.policy().expect("pinned"), 0).expect("reads");
     let change = change.expect("one replacement");
     let forged = VoterChangeProof { next: first.to_string(), ..change.clone() };
     assert!(matches!(disk.succeed(&forged), Err(PermitError::NoVoterChange { .. })));
@@ -846,7 +847,7 @@ async fn c3_a_voter_is_replaced_and_disks_receipts_and_the_clock_go_on() {
     assert!(matches!(disk.succeed(&forged), Err(PermitError::OtherRecord { .. })));
     disk.succeed(&change).expect("its own voters cosigned it");
     assert!(disk.succeed(&change).is_err(), "it is no step from the voters of now");
-    assert_eq!(policies::next_for_disk(&world.rows, disk.policy().expect("pinned"), 0), Ok(None));
+    assert_eq!(succession::next_for_disk(&world.rows, disk.policy().expect("pinned"), 0), Ok(None));
     disk.shutdown().await;
     drop(disk);
     let config = DiskConfig { path, capacity_bytes: None };

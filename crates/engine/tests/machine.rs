@@ -48,15 +48,14 @@ use strongroom_custody::{
     rulebook::in_force::PROFILES,
     tick::{AdvanceClock, Tick},
 };
-use strongroom_engine::{
+use strongroom_engine::receipt::{CustodyRecords, evidence};
+use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy, TreeHead, tree};
+use strongroom_machine::{
     Answer, Command, Envelope, Genesis, Idempotency, Machine, NodeRequest, Outcome,
     genesis::Extension,
     machine::{CHECKPOINT, remembered},
-    readings,
-    receipt::{CustodyRecords, evidence},
-    registrations, rules,
+    readings, registrations, rules,
 };
-use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy, TreeHead, tree};
 use strongroom_package::{DrawProof, Evidence, draw::Draw};
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_topology::{self as topology, ClassRow, DurabilityPolicy, NodeState, Registration};

@@ -21,8 +21,8 @@ use strongroom_custody::{
     Context, Record,
     base::{context::Signed, rules},
 };
-use strongroom_engine::machine::{self, Envelope, Machine};
 use strongroom_ledger::tree;
+use strongroom_machine::{Envelope, Machine, machine};
 use strongroom_types::{
     Message, RecordSeq, Refusal,
     message::{english_renderings, version_1},

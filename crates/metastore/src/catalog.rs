@@ -23,14 +23,15 @@ use strongroom_custody::{
     item::{ITEM_KEYS, sm3},
     request::session,
 };
-use strongroom_engine::{
-    Answer, Asked, Catalog, Command, Envelope, Idempotency, Machine, Outcome, Snapshot, System,
-    catalog::{broken, refusal_of},
+use strongroom_engine::{Asked, Catalog, Snapshot, System};
+use strongroom_ledger::{Cosignature, CosignerKey, LogKey, SignedCheckpoint, TreeHead, tree};
+use strongroom_machine::{
+    Answer, Command, Envelope, Idempotency, Machine, Outcome,
+    error::{broken, refusal_of},
     key_ring::{self, KeyRing},
     machine::CHECKPOINT,
     policies,
 };
-use strongroom_ledger::{Cosignature, CosignerKey, LogKey, SignedCheckpoint, TreeHead, tree};
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
@@ -258,7 +259,7 @@ impl RaftCatalog {
         let count = |rows: &dyn Rows| policies::count(rows).map_err(|error| broken(&error));
         let changes = {
             let rows = self.read().await?;
-            strongroom_engine::restore::people(&*rows).map_err(|refusal| backup::not_given(refusal.message))?;
+            strongroom_machine::restore::people(&*rows).map_err(|refusal| backup::not_given(refusal.message))?;
             count(&*rows)?
         };
         let taken =
@@ -577,8 +578,8 @@ impl RaftCatalog {
     /// Commits commands in one entry, in order, and returns the answer to each.
     async fn commit<const N: usize>(&self, asked: [Asked; N]) -> Result<[Result<Answer, Refusal>; N], Refusal> {
         if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.rules_version()).max() {
-            let version = strongroom_engine::rules::version(&*self.read().await?).map_err(|error| broken(&error))?;
-            strongroom_engine::rules::refuse_newer(version, needed)?;
+            let version = strongroom_machine::rules::version(&*self.read().await?).map_err(|error| broken(&error))?;
+            strongroom_machine::rules::refuse_newer(version, needed)?;
         }
         // Only clients' commands are refused when the wait times out. A tick may depend on a node's own commands, which
         // create the cluster and bring voters back.

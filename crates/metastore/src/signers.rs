@@ -4,11 +4,9 @@
 use std::sync::Arc;
 
 use minicbor::bytes::ByteVec;
-use strongroom_engine::{
-    Genesis, policies,
-    succession::{self, Succession},
-};
+use strongroom_engine::succession::{self, Succession};
 use strongroom_ledger::{Policy, VerifierKey, policy::PolicyError, tree};
+use strongroom_machine::{Genesis, policies};
 use strongroom_types::{
     ItemDigest, NodeId, TreeHash, msg,
     rows::{Rows, encode},

@@ -95,7 +95,7 @@ fn certificates(config: &Config, now: UnixMillis, checked: &mut Checked) {
 }
 
 /// Checks that the keys and disks belong to this node in this cluster.
-fn identity(config: &Config, genesis: &strongroom_engine::Genesis, checked: &mut Checked) {
+fn identity(config: &Config, genesis: &strongroom_machine::Genesis, checked: &mut Checked) {
     let mut note = |outcome: anyhow::Result<()>| {
         if let Err(error) = outcome {
             checked.problems.push(msg!("as-given", message = Message::prose(format_args!("{error:#}"))));

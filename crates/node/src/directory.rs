@@ -8,7 +8,7 @@ use std::{
 };
 
 use strongroom_custody::organisation::restore;
-use strongroom_engine::{Genesis, policies};
+use strongroom_machine::{Genesis, policies};
 use strongroom_metastore::{ChannelError, PeerChannels};
 use strongroom_net::{channel::Channels, pki::peer_name};
 use strongroom_topology::{DiskRow, DiskState, NodeRow, NodeState, Registration, read};
@@ -152,7 +152,7 @@ mod tests {
         let directory = Directory::new(&genesis(3), Vec::new());
         let mut rows = MemoryRows::default();
         for (command, _) in genesis(3).commands() {
-            if let strongroom_engine::Command::Topology(command) = command {
+            if let strongroom_machine::Command::Topology(command) = command {
                 strongroom_topology::apply(&mut rows, &command).expect("reads").expect("applied");
             }
             directory.refresh(&rows).expect("reads");
@@ -176,7 +176,7 @@ mod tests {
         let mut rows = MemoryRows::default();
         assert!(!directory.refresh(&rows).expect("reads"), "no rows change nothing");
         for command in genesis(3).commands().into_iter().map(|(command, _)| command) {
-            if let strongroom_engine::Command::Topology(command) = command {
+            if let strongroom_machine::Command::Topology(command) = command {
                 strongroom_topology::apply(&mut rows, &command).expect("reads").expect("applied");
             }
         }

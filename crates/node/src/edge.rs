@@ -6,12 +6,12 @@ use std::{net::IpAddr, sync::Arc};
 use futures::future::BoxFuture;
 use prost::Message as _;
 use sha2::{Digest, Sha256};
-use strongroom_custody::base::names;
 use strongroom_custody::{
     self as custody, Actor,
     base::{
         clock,
         context::{Asserted, Signature, Signed},
+        names,
         step::Stop,
     },
     registers::{
@@ -20,9 +20,10 @@ use strongroom_custody::{
         login, passkey,
     },
 };
-use strongroom_engine::{
-    Answer, Catalog, Engine, Idempotency, Snapshot,
-    catalog::{broken, refusal_of},
+use strongroom_engine::{Catalog, Engine, Snapshot};
+use strongroom_machine::{
+    Answer, Idempotency,
+    error::{broken, refusal_of},
 };
 use strongroom_net::listen::{PeerIdentity, identity_of};
 use strongroom_profile::act::Act;
@@ -344,7 +345,7 @@ impl Caller {
         idempotency.request = CommandDigest::new(digest.finalize().into());
         self.idempotency = Some(idempotency.clone());
         let tried = self.look(command.act(), (), |look, ()| {
-            if let Some(outcome) = strongroom_engine::machine::remembered(look.rows, &self.actor(), &idempotency)? {
+            if let Some(outcome) = strongroom_machine::machine::remembered(look.rows, &self.actor(), &idempotency)? {
                 return Ok(outcome.into_result().err());
             }
             let signed = self.assent.clone().map(|signature| Signed { key: idempotency.key, signature });

@@ -3,13 +3,9 @@
 //! claim. Without this, the two could form a quorum and still refuse each other.
 
 use strongroom_custody::organisation::restore::{self, RestorePlan};
-use strongroom_engine::{
-    Genesis,
-    catalog::broken,
-    policies,
-    succession::{self, Succession},
-};
+use strongroom_engine::succession::{self, Succession};
 use strongroom_ledger::{Policy, VerifierKey};
+use strongroom_machine::{Genesis, error::broken, policies};
 use strongroom_proto::{
     convert,
     peer::{IntroduceRequest, ProvedVoterChange},

@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::Context;
 use strongroom_codec::wrap::KeyEncryptionKey;
-use strongroom_engine::key_ring::KeyRing;
+use strongroom_machine::key_ring::KeyRing;
 use strongroom_net::pki::{self, PkiError};
 use strongroom_types::msg;
 use zeroize::Zeroizing;

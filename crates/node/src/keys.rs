@@ -7,9 +7,10 @@ use std::{
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use strongroom_custody::base::clock::Reading;
-use strongroom_engine::{System, readings};
+use strongroom_engine::System;
 use strongroom_i18n::text_file;
 use strongroom_ledger::VerifierKey;
+use strongroom_machine::readings;
 use strongroom_types::{NodeId, ToMessage};
 use zeroize::Zeroizing;
 
@@ -69,8 +70,8 @@ impl ClockKey {
 
 #[cfg(test)]
 mod tests {
-    use strongroom_engine::readings::{ReadingError, verify};
     use strongroom_ledger::CosignerKey;
+    use strongroom_machine::readings::{ReadingError, verify};
 
     use super::*;
 

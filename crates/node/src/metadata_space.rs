@@ -22,7 +22,8 @@ use anyhow::{Context, bail};
 use async_trait::async_trait;
 use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::{Actor, Command as Act};
-use strongroom_engine::{Answer, Asked, Catalog, Command, Idempotency, Snapshot};
+use strongroom_engine::{Asked, Catalog, Snapshot};
+use strongroom_machine::{Answer, Command, Idempotency};
 use strongroom_shardstore::{allocate, space};
 use strongroom_types::{ItemId, NodeId, Reason, Refusal, SessionId, UploadEpoch, limits, msg};
 

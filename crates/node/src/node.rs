@@ -5,7 +5,6 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use crate::remote_shards::{RemoteShards, ShardDeadlines};
 use bytes::Bytes;
 use strongroom_custody::{
     base::clock,
@@ -14,7 +13,8 @@ use strongroom_custody::{
         voters::{self, VoterChangeRow},
     },
 };
-use strongroom_engine::{Catalog, Engine, Genesis, Shards, System};
+use strongroom_engine::{Catalog, Engine, Shards, System};
+use strongroom_machine::Genesis;
 use strongroom_metastore::{Metastore, RaftRole, catalog::RaftCatalog};
 use strongroom_net::{channel::Channels, tls::CertificateFiles};
 use strongroom_proto::peer::{
@@ -39,6 +39,7 @@ use crate::{
     measured::MeasuredShards,
     metadata_space::{MetadataSpace, VotersSpace},
     ready::Ready,
+    remote_shards::{RemoteShards, ShardDeadlines},
     renewal::Renewing,
     samples::Samples,
 };
@@ -236,7 +237,7 @@ impl Node {
     /// Updates this node's agreed time from the voters' recent readings.
     pub(crate) fn follow_clocks(&self) {
         let voters: Vec<_> = self.directory.nodes().iter().filter(|row| row.voter).map(|row| row.id).collect();
-        let passed = strongroom_engine::machine::machine_time(&*self.metastore.view().rows()).unwrap_or_default();
+        let passed = strongroom_machine::machine::machine_time(&*self.metastore.view().rows()).unwrap_or_default();
         self.clock.hear(self.id, (Some(self.clock.machine_wall().0), None), self.boottime_ms());
         self.clock.follow(&voters, passed);
     }

@@ -20,8 +20,8 @@ use strongroom_custody::{
     item::ITEM_KEYS,
     organisation::restore::{self as rules, RestoreOrder, RestorePlan},
 };
-use strongroom_engine::{Machine, Outcome, key_ring::KeyRing, machine::CHECKPOINT, policies, restore};
 use strongroom_ledger::{Policy, SignedCheckpoint, TreeHead, VerifierKey, tree};
+use strongroom_machine::{Machine, Outcome, key_ring::KeyRing, machine::CHECKPOINT, policies, restore};
 use strongroom_metastore::{
     MetastoreConfig, OpenError, StoreError,
     catalog::MachineApplier,

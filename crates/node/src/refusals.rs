@@ -194,7 +194,7 @@ pub(crate) async fn record(
 }
 
 async fn commit(catalog: &dyn Catalog, node: NodeId, note: NoteRefusal) {
-    let command = strongroom_engine::Command::from(strongroom_custody::Command::NoteRefusal(note));
+    let command = strongroom_machine::Command::from(strongroom_custody::Command::NoteRefusal(note));
     while let Err(refusal) = catalog.submit(Actor::Node(node), command.clone(), None).await {
         if refusal.reason.kind() != ErrorKind::TryAgain {
             tracing::error!(error = %refusal, "refusal not recorded");

@@ -5,8 +5,9 @@ use std::path::Path;
 
 use anyhow::Context;
 use strongroom_custody::{self as custody, Actor, base::clock, organisation::certificates::NoteCertificate};
-use strongroom_engine::{Catalog, catalog::broken};
+use strongroom_engine::Catalog;
 use strongroom_i18n::text_file;
+use strongroom_machine::error::broken;
 use strongroom_net::pki::{self, Renewal};
 use strongroom_types::{NodeId, Reason, Refusal, UnixMillis, argument, msg};
 

@@ -3,7 +3,8 @@
 
 use strongroom_codec::wrap;
 use strongroom_custody::organisation::rotation::KeyStep;
-use strongroom_engine::{Catalog, catalog::broken, key_ring::not_here, rotation};
+use strongroom_engine::Catalog;
+use strongroom_machine::{error::broken, key_ring::not_here, rotation};
 use strongroom_proto::peer::{FetchKeyRequest, FetchKeyResponse};
 use strongroom_types::{Message, NodeId, Reason, Refusal, msg, rows::encode};
 

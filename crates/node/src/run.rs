@@ -12,9 +12,10 @@ use futures::{
     future::{BoxFuture, LocalBoxFuture},
 };
 use strongroom_custody::organisation::restore::RestoreOrder;
-use strongroom_engine::{Catalog, Engine, Genesis, Shards, policies, rules};
+use strongroom_engine::{Catalog, Engine, Shards};
 use strongroom_i18n::text_file;
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, Policy, VerifierKey};
+use strongroom_machine::{Genesis, policies, rules};
 use strongroom_metastore::{
     FormatError, Metastore, MetastoreConfig,
     catalog::{MachineApplier, RaftCatalog, VoterSecrets},
@@ -44,16 +45,15 @@ use crate::{
     edge::Edge,
     handlers,
     heartbeats::Heartbeats,
-    jobs,
-    jobs::{IncomingMoves, Jobs},
+    jobs::{self, IncomingMoves, Jobs},
     key_files,
     keys::{ClockKey, read_secret},
     measured::MeasuredShards,
     metadata_space::{Door, MetadataSpace, VotersSpace},
     metrics,
     node::{History, Node, Settled},
-    offline, peer, refusals,
-    refusals::Refusals,
+    offline, peer,
+    refusals::{self, Refusals},
     renewal::Renewing,
     samples::Samples,
 };
@@ -470,7 +470,7 @@ pub(crate) fn check_log_key(
 /// The machines that the cluster was restored onto, if this is one of them.
 fn new_machines(config: &Config, genesis: &Genesis) -> anyhow::Result<Vec<NodeRow>> {
     let Some(RestoreOrder { plan, .. }) = read_restore_order(config)? else { return Ok(Vec::new()) };
-    let new = strongroom_engine::restore::registrations_of(&genesis.create.cluster.origin, &plan.machines)?;
+    let new = strongroom_machine::restore::registrations_of(&genesis.create.cluster.origin, &plan.machines)?;
     Ok(new.iter().map(|node| row_of(node, plan.voters.contains(&node.id))).collect())
 }
 

@@ -5,12 +5,12 @@
 
 use std::sync::Arc;
 
-use strongroom_engine::{
+use strongroom_ledger::{SignedCheckpoint, TlogProof, tiles, tree};
+use strongroom_machine::{
     machine::CHECKPOINT,
     policies,
     witnesses::{self, WITNESSED},
 };
-use strongroom_ledger::{SignedCheckpoint, TlogProof, tiles, tree};
 use strongroom_net::web::{self, Asked, Reply};
 use strongroom_types::{RecordSeq, rows::Rows};
 use tokio::net::TcpListener;

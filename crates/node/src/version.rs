@@ -4,7 +4,7 @@
 
 use std::sync::OnceLock;
 
-use strongroom_engine::rules;
+use strongroom_machine::rules;
 use strongroom_metastore::DATA_VERSION;
 use strongroom_proto::cluster::NodeStatus;
 

@@ -17,7 +17,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_engine::Genesis;
+use strongroom_machine::Genesis;
 use strongroom_proto::peer::PingResponse;
 use strongroom_types::NodeId;
 

@@ -13,13 +13,13 @@ use strongroom_custody::{
         WithdrawKeys,
     },
 };
-use strongroom_engine::{
+use strongroom_engine::succession;
+use strongroom_ledger::LogKey;
+use strongroom_machine::{
     key_ring::{self, KeyRing},
     policies,
     rotation::{self, BATCH_ITEMS},
-    succession,
 };
-use strongroom_ledger::LogKey;
 use strongroom_types::{ItemId, NodeId, Reason, RecordSeq, Role, rows::encode};
 
 use super::{Command, World, item, open, recorded};

@@ -20,10 +20,13 @@ use strongroom_custody::{
     request::{ApproveRequest, SubmitRequest, session::Under},
 };
 use strongroom_engine::{
-    Answer, Catalog, Command, Engine, Genesis, Idempotency, Shards, System, health::Health, ingest::Announced,
-    ingest::Sealed, memory::MemoryCatalog,
+    Catalog, Engine, Shards, System,
+    health::Health,
+    ingest::{Announced, Sealed},
+    memory::MemoryCatalog,
 };
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy};
+use strongroom_machine::{Answer, Command, Genesis, Idempotency};
 use strongroom_profile::{acts::RequestAct, equipment::DeviceType};
 use strongroom_shardstore::{MemoryShards, ShardStore};
 use strongroom_topology::{ClassRow, DurabilityPolicy, Registration};

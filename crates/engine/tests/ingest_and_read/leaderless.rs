@@ -9,11 +9,14 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::{self as custody, Actor};
-use strongroom_engine::{Answer, Catalog, Command, Idempotency, Snapshot, ingest::Announced, memory::MemoryCatalog};
+use strongroom_engine::{Catalog, Snapshot, ingest::Announced, memory::MemoryCatalog};
+use strongroom_machine::{Answer, Command, Idempotency};
 use strongroom_types::{ItemId, Message, NodeId, Reason, Refusal, Role, SessionId, UploadEpoch, limits::CHUNK_BYTES};
 
-use crate::cluster::{Cluster, client, description};
-use crate::footage;
+use crate::{
+    cluster::{Cluster, client, description},
+    footage,
+};
 
 /// Counts what is committed, and may have no leader for the first progress of an upload.
 struct Watched {

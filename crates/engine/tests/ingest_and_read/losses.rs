@@ -18,13 +18,14 @@ use strongroom_custody::{
     },
 };
 use strongroom_engine::{
-    StoredChunk,
     catalog::Catalog as _,
+    gather::Addressed,
     ingest::{Announced, Offered},
     loss::{Stored, recoverable},
     repair::Repairer,
     scrub::Scrubber,
 };
+use strongroom_machine::StoredChunk;
 use strongroom_shardstore::{DiskKeeper, MemoryFault, ShardStore as _};
 use strongroom_topology::{self as topology, faults, losses, moves, read};
 use strongroom_types::{ChunkIndex, ItemId, NodeId, Reason, Refusal, Role, ShardIndex, limits::CHUNK_BYTES};

@@ -20,8 +20,9 @@ use strongroom_custody::{
     request::session::Under,
     tick::AdvanceClock,
 };
-use strongroom_engine::{Catalog, Idempotency, ingest::Announced, receipt::CustodyRecords};
+use strongroom_engine::{Catalog, ingest::Announced, receipt::CustodyRecords};
 use strongroom_ledger::tree;
+use strongroom_machine::Idempotency;
 use strongroom_package::verify_receipt;
 use strongroom_shardstore::{MemoryFault, ShardAddress};
 use strongroom_topology::read;

@@ -10,10 +10,12 @@ use strongroom_custody::{
     organisation::machines::{ChangeMachine, MachineChange},
 };
 use strongroom_engine::{
-    Catalog, Engine, StoredChunk,
+    Catalog, Engine,
+    gather::Addressed,
     ingest::{Announced, UploadStream},
     moves::{MoveError, Progress, Workplace},
 };
+use strongroom_machine::StoredChunk;
 use strongroom_shardstore::{DiskKeeper, MemoryFault};
 use strongroom_topology::{DurabilityPolicy, MoveRow, NodeReturn, PlanMoves, VolumeRow, moves, read};
 use strongroom_types::{Clock as _, ItemId, NodeId, Reason, Role, ShardIndex, limits::CHUNK_BYTES};

@@ -11,9 +11,10 @@ use strongroom_custody::{
 };
 use strongroom_engine::{
     Catalog as _, Engine, last_source,
-    reencoding::{KEPT_MS, Searched, Worker},
+    reencoding::{Searched, Worker},
 };
 use strongroom_ledger::tree;
+use strongroom_machine::reencoding::KEPT_MS;
 use strongroom_shardstore::MemoryFault;
 use strongroom_topology::{
     self as topology, losses, moves,

@@ -6,8 +6,9 @@ use strongroom_custody::{
     Actor, Command as Custody, Record, ingest::upload::ExpireUploads, organisation::scrub::SteerScrub,
     tick::AdvanceClock,
 };
-use strongroom_engine::{StoredChunk, repair::Repairer, scrub::Scrubber};
+use strongroom_engine::{gather::Addressed, repair::Repairer, scrub::Scrubber};
 use strongroom_ledger::tree;
+use strongroom_machine::StoredChunk;
 use strongroom_profile::act::Act;
 use strongroom_shardstore::{DiskKeeper, MemoryFault, PutShard, ShardAddress, ShardStore};
 use strongroom_topology::{

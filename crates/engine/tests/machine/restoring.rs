@@ -12,7 +12,8 @@ use strongroom_custody::{
         login::{LOGINS, LoginRow},
     },
 };
-use strongroom_engine::{policies, restore, succession};
+use strongroom_engine::succession;
+use strongroom_machine::{policies, restore};
 use strongroom_package::{Receipt, Trust, verify_receipt};
 
 use super::*;

@@ -8,8 +8,9 @@ use strongroom_custody::{
         witnesses::{self, NoteWitness, SetWitness, Standing},
     },
 };
-use strongroom_engine::{policies, succession, witnesses::best_checkpoint};
+use strongroom_engine::succession;
 use strongroom_ledger::SignedCheckpoint;
+use strongroom_machine::{policies, witnesses::best_checkpoint};
 
 use super::*;
 

@@ -7,7 +7,7 @@ use strongroom_custody::{
     base::{clock, cluster::CLUSTER, context::Signature},
     signed_decision,
 };
-use strongroom_engine::{Command, Idempotency};
+use strongroom_machine::{Command, Idempotency};
 use strongroom_types::{CommandDigest, KeyHash, Role, UnixMillis, rows::Rows};
 
 /// SubjectPublicKeyInfo of an Ed25519 key before the key's own bytes (RFC 8410).

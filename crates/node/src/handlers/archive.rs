@@ -13,8 +13,8 @@ use strongroom_custody::{
     item::loss,
     registers::{access, freeze},
 };
-use strongroom_engine::policies;
 use strongroom_ledger::tree;
+use strongroom_machine::policies;
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     archive::{

@@ -10,7 +10,8 @@ use strongroom_custody::{
     organisation::orphans::{self, AdoptOrphans, DisposeOrphans},
     registers::backups::{self, BACKUP_FOLDERS, BeginBackup, FinishBackup, FolderRow, ForgetFolder},
 };
-use strongroom_engine::{Catalog, policies};
+use strongroom_engine::Catalog;
+use strongroom_machine::policies;
 use strongroom_metastore::backup::not_given;
 use strongroom_profile::act::Act;
 use strongroom_proto::{

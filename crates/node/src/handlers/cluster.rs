@@ -14,32 +14,31 @@ use strongroom_custody::{
     organisation::{
         admission::{ADMISSIONS, AdmissionRow, ApproveNode, Candidate, ProposeNode},
         maintenance::{AnnounceMaintenance, MAINTENANCES},
-        scrub::{self},
+        scrub,
         voters::{self, ApproveVoter, ProposeVoter, VOTER_CHANGES, VoterChangeRow, VotersNow},
     },
     registers::access,
 };
-use strongroom_engine::{
+use strongroom_ledger::{Policy, tree};
+use strongroom_machine::{
     NodeRequest,
     machine::{self, CHECKPOINT},
     policies, rules,
 };
-use strongroom_ledger::{Policy, tree};
 use strongroom_metastore::MetastoreMetrics;
 use strongroom_profile::act::Act;
-use strongroom_proto::cluster::{
-    Admission, ApplyPlanRequest, ApproveNodeRequest, ApproveVoterRequest, BadShard, ChangeMachineRequest, DiskStatus,
-    ListAdmissionsRequest, ListAdmissionsResponse, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest,
-    ListVoterChangesResponse, NodeStatus, Outage, PlanMachineRequest, PlanStopRequest, PlanVoterRequest,
-    PlanVoterResponse, ProposeNodeRequest, ProposeVoterRequest, Scrub, ShowClockRequest, ShowClockResponse,
-    ShowRepairRequest, ShowStatusRequest, ShowStatusResponse, VolumeStatus, VoterChange,
-    cluster_service_server::ClusterService,
+use strongroom_proto::{
+    cluster::{
+        Admission, AnnounceMaintenanceRequest, ApplyPlanRequest, ApproveNodeRequest, ApproveVoterRequest, BadShard,
+        ChangeMachineRequest, DiskStatus, ListAdmissionsRequest, ListAdmissionsResponse, ListQuotasRequest,
+        ListSamplesRequest, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest, ListVoterChangesResponse,
+        Maintenance, NodeStatus, Outage, PlanMachineRequest, PlanStopRequest, PlanVoterRequest, PlanVoterResponse,
+        ProposeKeysRequest, ProposeNodeRequest, ProposeVoterRequest, Reencoding, Scrub, SetQuotaRequest,
+        ShowClockRequest, ShowClockResponse, ShowKeysRequest, ShowRepairRequest, ShowStatusRequest, ShowStatusResponse,
+        ShowViewRequest, ShowViewResponse, VolumeStatus, VoterChange, cluster_service_server::ClusterService,
+    },
+    typed,
 };
-use strongroom_proto::cluster::{
-    AnnounceMaintenanceRequest, ListQuotasRequest, ListSamplesRequest, Maintenance, ProposeKeysRequest, Reencoding,
-    SetQuotaRequest, ShowKeysRequest, ShowViewRequest, ShowViewResponse,
-};
-use strongroom_proto::typed;
 use strongroom_topology::{
     DiskState, Hindrance, NodeRow, NodeState, RepairRow, ScrubCounts, ScrubPlace, ScrubRow, VolumeRow, VolumeState,
     faults, narrow, read, scrubs, voters as topology_voters,

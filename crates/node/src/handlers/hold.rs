@@ -16,9 +16,9 @@ use strongroom_custody::{
     },
     registers::access::PrincipalRow,
 };
-use strongroom_engine::{Snapshot, catalog::broken};
+use strongroom_engine::Snapshot;
+use strongroom_machine::error::broken;
 use strongroom_profile::act::Act;
-use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     hold::{
@@ -26,6 +26,7 @@ use strongroom_proto::{
         PreviewHoldRequest, PreviewHoldResponse, Query, ReleaseHoldRequest, ReleaseHoldResponse, RemovedItem, Scope,
         ShowHoldRequest, ShowHoldResponse, Step, hold_service_server::HoldService,
     },
+    typed,
 };
 use strongroom_types::{
     HoldId, ItemId, RecordSeq, Refusal, RemovalId, limits,

@@ -5,19 +5,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use minicbor::bytes::ByteVec;
-use strongroom_custody::base::rules::Rules;
 use strongroom_custody::{
-    base::step::Stop,
+    base::{rules::Rules, step::Stop},
     item::{self, Description, DeviceProof, derived::Derivation},
     keeping::{self, transfer::within_item},
     registers::access::within_unit,
 };
 use strongroom_engine::{
-    Idempotency,
-    ingest::{Announced, Sealed, UploadStream},
+    Snapshot,
+    ingest::{Announced, Offered, Sealed, UploadStream},
+    loss::Stored,
 };
-use strongroom_engine::{Snapshot, catalog::broken};
-use strongroom_engine::{ingest::Offered, loss::Stored};
+use strongroom_machine::{Idempotency, error::broken};
 use strongroom_profile::{act::Act, derived::Method};
 use strongroom_proto::{
     convert,
@@ -28,8 +27,7 @@ use strongroom_proto::{
         upload_response::Part,
     },
 };
-use strongroom_types::media_facts::Finding;
-use strongroom_types::{ItemId, Reason, Refusal, limits, msg};
+use strongroom_types::{ItemId, Reason, Refusal, limits, media_facts::Finding, msg};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};

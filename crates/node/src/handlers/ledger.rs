@@ -8,13 +8,13 @@ use strongroom_custody::{
     base::step::Stop,
     registers::{time_stamps::SetTimeAuthority, witnesses::SetWitness},
 };
-use strongroom_engine::{
-    machine::{CHECKPOINT, CheckpointRow},
-    policies,
-};
 use strongroom_ledger::{
     Leaf, SignedCheckpoint, TlogProof,
     tree::{self, TreeError},
+};
+use strongroom_machine::{
+    machine::{CHECKPOINT, CheckpointRow},
+    policies,
 };
 use strongroom_profile::act::Act;
 use strongroom_proto::{

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use strongroom_custody::disposal::erasure::{self, Keeper};
 use strongroom_custody::{
     base::{clock, step::Stop},
+    disposal::erasure::{self, Keeper},
     item::manifest,
     keeping::jump,
     organisation::{
@@ -14,9 +14,8 @@ use strongroom_custody::{
         plans::{ApplyPlan, PlannedChange, PlannedClass},
     },
 };
-use strongroom_engine::machine;
 use strongroom_i18n::units::length_text;
-use strongroom_proto::typed;
+use strongroom_machine::machine;
 use strongroom_proto::{
     cluster::{
         ApplyPlanRequest, AwayMachine, ChangeMachineRequest, ClassRisk, MovingSlot, PlanMachineRequest,
@@ -24,15 +23,15 @@ use strongroom_proto::{
     },
     convert,
     peer::{PingDisk, PingResponse},
+    typed,
 };
 use strongroom_topology::{
-    DiskSpace, MoveCause, MoveRow, NodeRow, NodeState, Part, PlanMoves, Registration, UnreachableRow,
+    DiskSpace, MoveCause, MoveRow, NodeRow, NodeState, Part, PlanMoves, Registration, ScrubPlace, UnreachableRow,
     moves::{self, Waiting},
     read,
     rebalance::{self, Ahead},
-    unreachable,
+    scrubs, unreachable,
 };
-use strongroom_topology::{ScrubPlace, scrubs};
 use strongroom_types::{
     DiskId, KeyHash, Message, NodeId, Reason, Refusal, UnixMillis, limits, msg,
     rows::{Overlay, RowError, Rows},

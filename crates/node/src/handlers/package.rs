@@ -8,7 +8,7 @@ use strongroom_custody::{
     field::activity,
     item::{self, ItemRow, sm3},
     keeping::case::{self, CASE_ITEMS},
-    registers::time_stamps,
+    registers::{time_stamps, unit::UNITS},
     request::{
         self,
         package::{
@@ -17,9 +17,10 @@ use strongroom_custody::{
         },
         session,
     },
+    rulebook::in_force,
 };
-use strongroom_custody::{registers::unit::UNITS, rulebook::in_force};
-use strongroom_engine::{packages, policies};
+use strongroom_engine::packages;
+use strongroom_machine::policies;
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
@@ -29,8 +30,9 @@ use strongroom_proto::{
         ReceivePackageRequest, ReceiverReceipt, RecordPackageRequest, package_service_server::PackageService,
     },
 };
-use strongroom_types::limits;
-use strongroom_types::{CaseId, ItemId, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, msg, rows::Rows};
+use strongroom_types::{
+    CaseId, ItemId, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, limits, msg, rows::Rows,
+};
 
 use super::{
     access,
@@ -164,7 +166,7 @@ fn opened(look: &ReadContext<'_>, session: SessionId) -> Result<OpenPackageRespo
         item::sealed(look.rows, *id)?;
     }
     let row = package::plan(look.rows, request.id)?;
-    let checkpoint = packages::checkpoint(look.rows, row.seq)?;
+    let checkpoint = strongroom_machine::packages::checkpoint(look.rows, row.seq)?;
     let (_, policy) = policies::of_checkpoint(look.rows, checkpoint.size)?;
     let (time_authority_url, time_authority_certificate) =
         time_stamps::authority(look.rows)?.map(|authority| (authority.url, authority.certificate)).unwrap_or_default();

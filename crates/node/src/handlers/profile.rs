@@ -6,9 +6,9 @@ use strongroom_custody::{
     organisation::proposal::{self, ApproveProfile, Effects, PROPOSALS, Preview, ProposalRow, ProposeProfile},
     registers::access::whole_agency,
 };
-use strongroom_engine::{Snapshot, catalog::broken};
+use strongroom_engine::Snapshot;
+use strongroom_machine::error::broken;
 use strongroom_profile::{Profile, act::Act};
-use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     profile::{
@@ -16,6 +16,7 @@ use strongroom_proto::{
         PreviewProfileResponse, Proposal, ProposeProfileRequest, ProposeProfileResponse, UnitEffects,
         profile_service_server::ProfileService,
     },
+    typed,
 };
 use strongroom_types::{Message, ProfileName, RecordSeq, Refusal, ToMessage, UnitId, limits, msg, rows::Rows};
 

@@ -1,7 +1,7 @@
 //! The figures that operators see over time.
 
 use strongroom_custody::base::{clock, step::Stop};
-use strongroom_engine::machine::CHECKPOINT;
+use strongroom_machine::machine::CHECKPOINT;
 use strongroom_proto::{
     cluster::{ListSamplesRequest, ListSamplesResponse, Sample},
     peer::PingDisk,

@@ -19,9 +19,7 @@ use strongroom_custody::{
     keeping::sees_restricted,
     registers::access::role_refused,
 };
-use strongroom_engine::removal as copies_of;
 use strongroom_profile::act::Act;
-use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     secret::{
@@ -31,6 +29,7 @@ use strongroom_proto::{
         RemovalItem, RemovalPart, RemovalVerdict, SecretCopy, ShowRemovalRequest, ShowRemovalResponse,
         WithdrawRemovalRequest, secret_service_server::SecretService,
     },
+    typed,
 };
 use strongroom_types::{ItemId, Message, Refusal, RemovalId, Role, limits, msg};
 
@@ -173,7 +172,7 @@ fn show(look: &ReadContext<'_>, id: RemovalId) -> Result<ShowRemovalResponse, St
     let listed = removal::copies(rows, id)?;
     let mut copies: Vec<_> = (0..).zip(&listed).map(|(position, copy)| copy_message(position, copy)).collect();
     if row.is_open() {
-        copies.extend(copies_of::copies(rows, id)?.into_iter().map(|at| found(&at)));
+        copies.extend(strongroom_machine::removal::copies(rows, id)?.into_iter().map(|at| found(&at)));
     }
     let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
     let statement = removal::statement_of(rows, cluster, &row)?.to_bytes();
@@ -193,7 +192,7 @@ fn certificate(look: &ReadContext<'_>, id: RemovalId) -> Result<FetchRemovalCert
     if !sees_restricted(&look.principal) {
         return Err(role_refused(&look.principal, msg!("to-read-removal-certificate"), &SEE_FORM, "B10").into());
     }
-    Ok(FetchRemovalCertificateResponse { certificate: copies_of::certificate(look.rows, id)?.into() })
+    Ok(FetchRemovalCertificateResponse { certificate: strongroom_engine::removal::certificate(look.rows, id)?.into() })
 }
 
 fn list(look: &ReadContext<'_>, asked: ListRemovalsRequest) -> Result<ListRemovalsResponse, Stop> {

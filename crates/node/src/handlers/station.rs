@@ -58,7 +58,7 @@ fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRoster
     within_unit(&look.principal, &unit)?;
     // A station makes this call first. Refusing it makes the station keep its footage until the cluster's rules version
     // accepts the station's commands.
-    strongroom_engine::rules::refuse_newer(Rules::read(look.rows)?.0, 4)?;
+    strongroom_machine::rules::refuse_newer(Rules::read(look.rows)?.0, 4)?;
     let unit = unit::current(look.rows, &unit)?.id;
     let formers = unit::formers(look.rows, &unit)?;
     let page = Page::of(asked.page_size, &asked.page_token);

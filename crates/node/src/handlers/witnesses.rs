@@ -7,11 +7,13 @@ use strongroom_custody::{
         witnesses::{self, Standing, WitnessRow},
     },
 };
-use strongroom_engine::witnesses::COSIGNED;
-use strongroom_proto::ledger::{
-    ListTimeStampsRequest, ListTimeStampsResponse, ListWitnessesRequest, ListWitnessesResponse, TimeStamp, Witness,
+use strongroom_machine::witnesses::COSIGNED;
+use strongroom_proto::{
+    ledger::{
+        ListTimeStampsRequest, ListTimeStampsResponse, ListWitnessesRequest, ListWitnessesResponse, TimeStamp, Witness,
+    },
+    typed,
 };
-use strongroom_proto::typed;
 use strongroom_types::{Message, RecordSeq, msg, rows::RowError};
 
 use crate::edge::ReadContext;

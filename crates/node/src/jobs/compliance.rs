@@ -8,8 +8,9 @@ use std::{
 use bytes::Bytes;
 use minicbor::bytes::ByteVec;
 use strongroom_custody::Actor;
-use strongroom_engine::{Catalog, Command, readings};
+use strongroom_engine::Catalog;
 use strongroom_ledger::VerifierKey;
+use strongroom_machine::{Command, readings};
 use strongroom_topology::NodeRow;
 
 use crate::node::Node;

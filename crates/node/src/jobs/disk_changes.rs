@@ -12,8 +12,9 @@ use std::{
 };
 
 use strongroom_custody::Actor;
-use strongroom_engine::{Catalog, Command, catalog::broken};
+use strongroom_engine::Catalog;
 use strongroom_ledger::Policy;
+use strongroom_machine::{Command, error::broken};
 use strongroom_shardstore::{DiskConfig, StoreSettings};
 use strongroom_topology::{Registration, read};
 use strongroom_types::{DiskId, ErrorKind, Refusal};

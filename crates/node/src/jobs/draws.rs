@@ -15,7 +15,8 @@ use strongroom_custody::{
         sample,
     },
 };
-use strongroom_engine::{Catalog, catalog::broken, machine::CHECKPOINT};
+use strongroom_engine::Catalog;
+use strongroom_machine::{error::broken, machine::CHECKPOINT};
 use strongroom_types::{DrawShare, ErrorKind, Refusal, rows::RowError};
 
 use crate::{draw_shares::ShareError, node::Node};

@@ -7,25 +7,22 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use strongroom_custody::disposal::erasure::NoteErasedAgain;
 use strongroom_custody::{
     Actor,
-    disposal::erasure::{self, EraseOrderRow, NoteErasure, SweepDisposed},
+    disposal::erasure::{self, EraseOrderRow, NoteErasedAgain, NoteErasure, SweepDisposed},
     item::tombstone::UNSWEPT,
     organisation::register::NoteRefusal,
 };
-use strongroom_engine::policies;
-use strongroom_engine::{Catalog, catalog::broken, disposal::permit_proof};
+use strongroom_engine::{Catalog, disposal::permit_proof};
+use strongroom_machine::{error::broken, policies};
 use strongroom_profile::act::Act;
-use strongroom_shardstore::{DiskKeeper, DiskStat, DiskState, Erasure, PermitError};
-use strongroom_shardstore::{GetError, ShardAddress};
+use strongroom_shardstore::{DiskKeeper, DiskStat, DiskState, Erasure, GetError, PermitError, ShardAddress};
 use strongroom_topology::scrubs;
-use strongroom_types::UnixMillis;
 use strongroom_types::{
-    ChunkIndex, EraseTarget, ItemId, PlacementEpoch, ShardIndex, UploadEpoch, VolumeId,
+    ChunkIndex, DiskId, EraseTarget, ErrorKind, ItemId, PlacementEpoch, RecordSeq, Refusal, ShardIndex, UnixMillis,
+    UploadEpoch, VolumeId, limits, msg,
     rows::{RowError, Rows},
 };
-use strongroom_types::{DiskId, ErrorKind, RecordSeq, Refusal, limits, msg};
 
 use super::{
     each_disk,

@@ -128,7 +128,7 @@ fn archives(node: &Node, named: &mut Vec<String>) -> Result<(), Stop> {
     for gone in named.iter().filter(|name| register.archives.iter().all(|row| row.name != **name)) {
         metrics::archive(gone, [0; 4]);
     }
-    let (rotated, times) = (strongroom_engine::policies::last_rotation(&*rows)?, [now, node.known_wall(&*rows)?]);
+    let (rotated, times) = (strongroom_machine::policies::last_rotation(&*rows)?, [now, node.known_wall(&*rows)?]);
     for row in &register.archives {
         let age_ms = now.since_ms(row.head.map_or(row.waiting_since, |head| head.at)).max(0);
         let [lag, age] = [row.lag_ms(now), age_ms].map(|ms| ms.unsigned_abs() / 1000);

@@ -7,10 +7,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use strongroom_engine::{
-    machine::machine_time,
-    moves::{MoveError, Progress, Workplace},
-};
+use strongroom_engine::moves::{MoveError, Progress, Workplace};
+use strongroom_machine::machine::machine_time;
 use strongroom_proto::peer::PingMove;
 use strongroom_shardstore::DiskKeeper;
 use strongroom_topology::{MoveCause, moves, rebalance};

@@ -3,7 +3,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use strongroom_engine::{registrations, rules};
+use strongroom_machine::{registrations, rules};
 use strongroom_proto::{peer::JoinRequest, status};
 use strongroom_topology::{Registration, read};
 use strongroom_types::{

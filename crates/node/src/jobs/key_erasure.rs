@@ -25,7 +25,8 @@ use strongroom_custody::{
         rotation::{self, RotationState},
     },
 };
-use strongroom_engine::{Catalog, catalog::refusal_of};
+use strongroom_engine::Catalog;
+use strongroom_machine::error::refusal_of;
 use strongroom_net::pki;
 use strongroom_types::{BatchId, limits, rows::Rows};
 

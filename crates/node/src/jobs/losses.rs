@@ -10,10 +10,10 @@ use strongroom_custody::{
     Actor,
     organisation::{orphans, scrub},
 };
-use strongroom_engine::{
-    catalog::{Catalog as _, broken},
-    loss,
-    machine::Command,
+use strongroom_engine::{catalog::Catalog as _, loss};
+use strongroom_machine::{
+    Command,
+    error::broken,
     rules::{self, Awaited},
 };
 use strongroom_topology::{losses, moves, read};

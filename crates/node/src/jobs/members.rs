@@ -11,7 +11,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use strongroom_engine::policies;
+use strongroom_machine::policies;
 use strongroom_metastore::{ChangeError, MetastoreMetrics};
 use strongroom_topology::{NodeRow, NodeState, read};
 use strongroom_types::NodeId;

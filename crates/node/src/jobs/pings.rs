@@ -92,7 +92,7 @@ async fn ask(node: &Node, other: &NodeRow) -> bool {
 
 /// A voter of an earlier release reports its time only in its reading for the next tick.
 fn wall_in_reading(voter: &NodeRow, answer: &PingResponse) -> Option<i64> {
-    let reading = strongroom_engine::readings::verify(voter.id, &voter.clock_vkey.parse().ok()?, &answer.reading_cbor);
+    let reading = strongroom_machine::readings::verify(voter.id, &voter.clock_vkey.parse().ok()?, &answer.reading_cbor);
     Some(reading.ok()?.wall.0)
 }
 

@@ -10,7 +10,8 @@ use std::{
 };
 
 use strongroom_custody::{Actor, base::clock, disposal::erasure::ReleaseSlots, organisation::maintenance};
-use strongroom_engine::{Catalog, Command, machine};
+use strongroom_engine::Catalog;
+use strongroom_machine::{Command, machine};
 use strongroom_topology::{
     self as topology, DiskSpace, MoveCause, NodeReturn, NodeRow, NodeState, Part, PlanMoves, Reachability,
     ReachabilityNote, UnreachableRow, faults,

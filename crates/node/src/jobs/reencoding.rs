@@ -11,9 +11,9 @@ use strongroom_custody::{
 };
 use strongroom_engine::{
     Catalog as _,
-    catalog::broken,
     reencoding::{Searched, Worker},
 };
+use strongroom_machine::error::broken;
 use strongroom_topology::{MoveCause, moves, narrow};
 use strongroom_types::{
     DiskId, ItemId, Refusal,

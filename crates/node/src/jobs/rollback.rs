@@ -15,8 +15,9 @@
 
 use std::{sync::Arc, time::Duration};
 
-use strongroom_engine::{Catalog, catalog::broken, disposal::checkpoint_proof, policies};
+use strongroom_engine::{Catalog, disposal::checkpoint_proof, succession};
 use strongroom_ledger::{Policy, TreeHead, tree};
+use strongroom_machine::{error::broken, policies};
 use strongroom_metastore::FatalHook;
 use strongroom_shardstore::PermitError;
 use strongroom_types::{
@@ -186,7 +187,7 @@ pub(super) async fn lead(node: &Node, disk: DiskId, mut newest: TreeHead) -> Res
     loop {
         let disks = Arc::clone(&node.local.0);
         let pinned = disks.policy(disk)?;
-        let Some(change) = policies::next_for_disk(&*node.catalog.read_here()?, pinned, newest.size)? else {
+        let Some(change) = succession::next_for_disk(&*node.catalog.read_here()?, pinned, newest.size)? else {
             return Ok(newest);
         };
         let seq = change.leaf.seq;

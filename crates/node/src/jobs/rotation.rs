@@ -10,12 +10,12 @@ use strongroom_custody::{
     Actor, Command,
     organisation::rotation::{KeyStep, KeysNow, NewKeys, StepKeys},
 };
-use strongroom_engine::{
-    Catalog,
+use strongroom_engine::Catalog;
+use strongroom_ledger::Policy;
+use strongroom_machine::{
     key_ring::{self, KeyRing},
     policies, rotation,
 };
-use strongroom_ledger::Policy;
 use strongroom_proto::peer::{ConfirmKeyStepRequest, FetchKeyRequest};
 use strongroom_topology::NodeRow;
 use strongroom_types::rows::encode;

@@ -7,7 +7,8 @@ use strongroom_custody::{
     Actor,
     item::sm3::{self, NoteSm3},
 };
-use strongroom_engine::{Catalog, Command};
+use strongroom_engine::Catalog;
+use strongroom_machine::Command;
 use strongroom_types::{ItemId, Refusal};
 
 use crate::node::Node;

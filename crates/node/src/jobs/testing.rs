@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{base::cluster::ClusterRow, organisation::genesis::CreateCluster};
-use strongroom_engine::Genesis;
+use strongroom_machine::Genesis;
 use strongroom_topology::{ClassRow, DurabilityPolicy, Registration};
 use strongroom_types::{ClusterId, DiskId, KeyHash, NodeId, UnixMillis};
 

@@ -9,7 +9,8 @@ use strongroom_custody::{
     base::clock,
     registers::time_stamps::{self, StampCheckpoint, TimeAuthority},
 };
-use strongroom_engine::{Catalog, Command, catalog::refusal_of, machine::CHECKPOINT, witnesses::verified_stamp};
+use strongroom_engine::Catalog;
+use strongroom_machine::{Command, error::refusal_of, machine::CHECKPOINT, witnesses::verified_stamp};
 use strongroom_net::web;
 use strongroom_package::stamp;
 use strongroom_types::{Sha256Digest, UnixMillis};

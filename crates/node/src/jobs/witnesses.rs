@@ -15,13 +15,14 @@ use strongroom_custody::{
     Actor,
     registers::witnesses::{self, NoteWitness, Standing, WitnessRow},
 };
-use strongroom_engine::{
-    Catalog, Command,
-    catalog::{broken, refusal_of},
+use strongroom_engine::Catalog;
+use strongroom_ledger::{Cosignature, SignedCheckpoint, VerifierKey, tree, witness::AddCheckpoint};
+use strongroom_machine::{
+    Command,
+    error::{broken, refusal_of},
     machine::CHECKPOINT,
     witnesses::settled_policy,
 };
-use strongroom_ledger::{Cosignature, SignedCheckpoint, VerifierKey, tree, witness::AddCheckpoint};
 use strongroom_net::web;
 use strongroom_types::Refusal;
 

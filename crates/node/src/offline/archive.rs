@@ -18,8 +18,8 @@ use strongroom_custody::{
         restore::{RestoreOrder, RestorePlan, TERMS_LEFT_OUT},
     },
 };
-use strongroom_engine::{NodeRequest, policies, restore};
 use strongroom_ledger::{Policy, tree};
+use strongroom_machine::{NodeRequest, policies, restore};
 use strongroom_metastore::{backup::PartName, catalog::MachineApplier, offline::Replica};
 use strongroom_topology::{self as topology, read};
 use strongroom_types::{NodeId, msg, rows::Rows};

@@ -15,8 +15,8 @@ use std::{
 
 use anyhow::{Context, ensure};
 use strongroom_codec::backup::BackupKey;
-use strongroom_engine::restore;
 use strongroom_ledger::tree;
+use strongroom_machine::restore;
 use strongroom_metastore::{
     MetastoreConfig, OpenError, StoreError,
     backup::{self, PartName},

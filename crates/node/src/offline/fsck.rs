@@ -17,16 +17,15 @@ use std::{
 use anyhow::{Context, bail, ensure};
 use futures::future::join_all;
 use strongroom_codec::{erasure, seal::GcmTag};
-use strongroom_custody::item::loss::LOSSES;
-use strongroom_custody::item::manifest;
-use strongroom_engine::{StoredChunk, machine::CHECKPOINT, policies};
+use strongroom_custody::item::{loss::LOSSES, manifest};
+use strongroom_engine::gather::Addressed;
 use strongroom_ledger::{Frontier, commitment, tree};
+use strongroom_machine::{StoredChunk, machine::CHECKPOINT, policies};
 use strongroom_metastore::{OpenError, StoreError, offline::Replica};
 use strongroom_shardstore::{
     self as shardstore, Disk, DiskConfig, ExpectedMarker, GetError, MarkerError, StoreSettings,
 };
-use strongroom_topology::moves;
-use strongroom_topology::{NodeState, read};
+use strongroom_topology::{NodeState, moves, read};
 use strongroom_types::{DiskId, ItemId, Message, RecordSeq, ShardIndex, argument, msg, rows::Rows};
 use tokio::runtime::Handle;
 

@@ -16,8 +16,8 @@ use std::{
 };
 
 use anyhow::{Context, bail, ensure};
-use strongroom_engine::migration::{self as rules, Migrated};
 use strongroom_ledger::{TreeHead, tree};
+use strongroom_machine::migration::{self as rules, Migrated};
 use strongroom_metastore::{
     MetastoreConfig, OpenError, StoreError,
     migration::{self, Changes, OldReplica},

@@ -7,7 +7,8 @@ use strongroom_custody::{
     Actor,
     organisation::restore::{self, RestorePlan, ReturnNode},
 };
-use strongroom_engine::{Catalog, Command, catalog::broken, registrations, rules};
+use strongroom_engine::Catalog;
+use strongroom_machine::{Command, error::broken, registrations, rules};
 use strongroom_metastore::abort_process;
 use strongroom_net::listen::identity_of;
 use strongroom_proto::{

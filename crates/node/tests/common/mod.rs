@@ -16,8 +16,8 @@ use strongroom_custody::{
         register::{AddDevice, AddUnit, RegisterPrincipal},
     },
 };
-use strongroom_engine::Genesis;
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy};
+use strongroom_machine::Genesis;
 use strongroom_net::{
     channel::Channels,
     pki::{Authority, AuthorityKind, Issued, Validity, key_hash_of_certificate, write_private, write_public},

@@ -76,7 +76,7 @@ pub fn next(rows: &dyn Rows, awaited: Awaited) -> Result<Option<u32>, RowError> 
     Ok((all_know > version(rows)? && all_know != u32::MAX).then_some(all_know))
 }
 
-pub(crate) fn set(rows: &mut dyn Rows, new: u32) -> Result<(), RowError> {
+pub fn set(rows: &mut dyn Rows, new: u32) -> Result<(), RowError> {
     if version(rows)? != new {
         VERSION.write(rows, &(), &new);
     }

@@ -25,10 +25,9 @@ use zeroize::Zeroizing;
 
 use crate::{
     NodeRequest,
-    catalog::broken,
+    error::broken,
     machine::{CHECKPOINT, Envelope, machine_time},
-    policies,
-    receipt::evidence_under,
+    policies::{self, evidence_under},
 };
 
 /// The genesis registers the first people within this many records.

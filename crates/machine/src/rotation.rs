@@ -19,7 +19,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    catalog::broken,
+    error::broken,
     key_ring::{KeyRing, not_here},
     policies,
 };

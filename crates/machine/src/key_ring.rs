@@ -11,7 +11,7 @@ use strongroom_custody::organisation::rotation::{self, KEYS_IN_FORCE, NewKeys};
 use strongroom_types::{ItemId, Reason, Refusal, limits, msg, rows::Rows};
 use zeroize::Zeroizing;
 
-use crate::catalog::broken;
+use crate::error::broken;
 
 /// Keys that are durable on this machine.
 pub struct KeyRing {

@@ -2,16 +2,15 @@
 //! replica verifies them before it stores them. They arrive seconds after the voters' checkpoint, and no receipt waits
 //! for them.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
-use strongroom_custody::base::rules::Rules;
 use strongroom_custody::{
     Actor, Command,
-    base::step::Stop,
+    base::{rules::Rules, step::Stop},
     registers::{
         time_stamps::{self, SetTimeAuthority, StampCheckpoint},
-        witnesses::{self, NoteWitness, SetWitness, Standing},
+        witnesses::{NoteWitness, SetWitness, Standing},
     },
 };
 use strongroom_ledger::{Policy, VerifiedCheckpoint, VerifierKey, tree};
@@ -25,7 +24,6 @@ use strongroom_types::{
 use crate::{
     machine::{CHECKPOINT, CheckpointRow},
     policies,
-    system::Engine,
 };
 
 /// The newest checkpoint that witnesses have cosigned.
@@ -37,25 +35,6 @@ pub const COSIGNED: Table<(), BTreeMap<String, (u64, UnixMillis)>> = Table::new(
 const WITNESSES_MAX: usize = 8;
 /// Every receipt carries every step of the policy. Witnesses must leave room there for changes of voters and keys.
 const POLICY_STEPS_MAX: usize = 32;
-
-const TIMEOUT: Duration = Duration::from_secs(15);
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
-
-impl Engine {
-    /// Waits briefly until witnesses have cosigned `size` records, unless they are all known not to cosign.
-    pub async fn wait_for_witnesses(&self, size: u64) {
-        let is_expected = || {
-            let rows = self.catalog.read_here().ok()?;
-            let listed = witnesses::all(&*rows).ok()?;
-            let answers = listed.values().any(|row| matches!(row.standing, Standing::New | Standing::Cosigns));
-            Some(answers && WITNESSED.read(&*rows, &()).ok()?.is_none_or(|row| row.size < size))
-        };
-        let start = tokio::time::Instant::now();
-        while is_expected() == Some(true) && start.elapsed() < TIMEOUT {
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
-    }
-}
 
 /// A checkpoint that covers `size` records: the witnesses' if it does, or else the voters' newest.
 pub fn best_checkpoint(rows: &dyn Rows, size: u64) -> Result<Option<CheckpointRow>, RowError> {

@@ -9,16 +9,15 @@
 //! can follow the change. The cluster's own row keeps the first policy, which is the genesis file's.
 
 use strongroom_custody::base::cluster::CLUSTER;
-use strongroom_ledger::{ConsistencyProof, Policy, PolicyFingerprint, VerifierKey, tree};
+use strongroom_ledger::{Policy, PolicyFingerprint, SignedCheckpoint, TlogProof, VerifierKey, tree};
 use strongroom_package::Evidence;
-use strongroom_shardstore::VoterChangeProof;
 use strongroom_topology::read;
 use strongroom_types::{
-    NodeId, RecordSeq, Refusal, limits,
+    NodeId, RecordSeq, Refusal, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
-use crate::{catalog::broken, machine::CheckpointRow};
+use crate::{error::broken, machine::CheckpointRow};
 
 /// Steps from one policy to the next, by the record that decided.
 pub(crate) const POLICY_CHANGES: Table<RecordSeq, PolicyChangeRow> = Table::new(173, "policy_changes");
@@ -134,13 +133,38 @@ pub fn is_of_other_voters(rows: &dyn Rows, pinned: PolicyFingerprint) -> Result<
     Ok(false)
 }
 
+/// A record with everything that proves it under the checkpoint of `size` records and its policy.
+pub fn evidence_under(
+    rows: &dyn Rows,
+    seq: RecordSeq,
+    size: u64,
+    note: &[u8],
+    policy: Policy,
+) -> Result<Evidence, Refusal> {
+    let stored = tree::record(rows, seq)
+        .map_err(|error| broken(&error))?
+        .ok_or_else(|| Refusal::not_found(msg!("the-ledger-record", record = seq)))?;
+    let leaf = tree::leaf(rows, seq)
+        .map_err(|error| broken(&error))?
+        .ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
+    let inclusion = tree::inclusion_proof(rows, seq, size).map_err(|error| broken(&error))?;
+    let signed = SignedCheckpoint::parse_canonical(note).map_err(|error| broken(&error))?;
+    Ok(Evidence {
+        record: stored.record,
+        salt: stored.salt,
+        proof: TlogProof::with_leaf(&leaf, inclusion, signed),
+        leaf,
+        policy,
+    })
+}
+
 /// The proof of a step under its old policy.
 ///
 /// # Errors
 /// `NOT_FOUND` if the record was erased, or `INTERNAL`.
 pub fn evidence_of(rows: &dyn Rows, step: &PolicyChangeRow, settled: &CheckpointRow) -> Result<Evidence, Refusal> {
     let policy = parsed(&step.before).map_err(|error| broken(&error))?;
-    crate::receipt::evidence_under(rows, step.seq, settled.size, &settled.note, policy)
+    evidence_under(rows, step.seq, settled.size, &settled.note, policy)
 }
 
 /// The proofs of the steps that lead to a checkpoint's policy, oldest first.
@@ -154,34 +178,6 @@ pub fn chain(rows: &dyn Rows, size: u64) -> Result<Vec<Evidence>, Refusal> {
         .filter_map(|step| Some((step, step.settled.as_ref()?)))
         .map(|(step, at)| evidence_of(rows, step, at))
         .collect()
-}
-
-/// The proof that leads a disk from the policy `pinned` to the next one. The disk has verified `newest` records. None
-/// if there is no later policy.
-pub fn next_for_disk(
-    rows: &dyn Rows,
-    pinned: PolicyFingerprint,
-    newest: u64,
-) -> Result<Option<VoterChangeProof>, Refusal> {
-    for step in changes(rows).map_err(|error| broken(&error))? {
-        let Some(settled) = &step.settled else { continue };
-        if parsed(&step.before).map_err(|error| broken(&error))?.fingerprint() != pinned {
-            continue;
-        }
-        // The same policy can recur. A disk that has verified records beyond this step has already followed it.
-        if step.restored != Some(true) && settled.size < newest {
-            continue;
-        }
-        let Evidence { record, salt, leaf, proof, policy: _ } = evidence_of(rows, &step, settled)?;
-        let consistency = if step.restored == Some(true) && newest > step.seq.0 {
-            // The disk has verified records that this ledger lacks, so no consistency proof exists.
-            ConsistencyProof { old_size: newest, new_size: settled.size, hashes: Vec::new() }
-        } else {
-            tree::consistency_proof(rows, newest, settled.size).map_err(|error| broken(&error))?
-        };
-        return Ok(Some(VoterChangeProof { record, salt, leaf, proof, next: step.after, consistency }));
-    }
-    Ok(None)
 }
 
 /// The nodes that may cosign the next checkpoint, and its quorum. These are the policy's voters, one of which may be
@@ -199,7 +195,8 @@ pub fn cosigner_of(rows: &dyn Rows, node: NodeId) -> Result<Option<VerifierKey>,
     Ok(read::node(rows, node)?.and_then(|row| row.cosigner_vkey.parse().ok()))
 }
 
-pub(crate) fn parsed(text: &str) -> Result<Policy, RowError> {
+/// Parses the stored text of a policy.
+pub fn parsed(text: &str) -> Result<Policy, RowError> {
     Policy::parse_canonical(text)
         .map_err(|error| RowError::Corrupt { table: POLICY_CHANGES.name, detail: error.to_string() })
 }

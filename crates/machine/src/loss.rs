@@ -1,0 +1,41 @@
+//! Decides when a volume with lost slots may be abandoned.
+
+use strongroom_custody::{
+    ingest::upload,
+    item::{ITEMS, loss::LOSSES, manifest},
+    organisation::orphans::ORPHAN_SLOTS,
+};
+use strongroom_topology::{moves, read};
+use strongroom_types::{
+    VolumeId,
+    rows::{RowError, Rows},
+};
+
+use crate::StoredChunk;
+
+/// Whether a volume with a lost slot may be abandoned. Every sealed chunk in it must be written off, and the volume
+/// must either hold such a chunk or be unreadable anyway.
+pub fn has_nothing_to_keep(rows: &dyn Rows, id: VolumeId) -> Result<bool, RowError> {
+    let Some(volume) = read::volume(rows, id)? else { return Ok(false) };
+    let alive = moves::alive_slots(rows, &volume)?.len();
+    let is_unreadable = alive < volume.scheme.data();
+    let (mut has_loss, mut after) = (false, None);
+    while let Some(item) = manifest::in_volume(rows, id, after, 1)?.pop() {
+        after = Some(item);
+        let is_given_up = match LOSSES.read(rows, &item)? {
+            Some(row) => {
+                has_loss = true;
+                let chunks = StoredChunk::all_of(rows, &volume, item)?;
+                row.is_written_off() && chunks.iter().all(|chunk| row.chunks.contains(chunk.index))
+            }
+            None if ITEMS.read(rows, &item)?.is_some() => false,
+            // An open upload is checked at its seal.
+            None => is_unreadable || upload::stored_bytes(rows, item)?.is_none(),
+        };
+        if !is_given_up {
+            return Ok(false);
+        }
+    }
+    let awaits_adoption = !ORPHAN_SLOTS.scan(rows, &id, None, 1)?.is_empty();
+    Ok(alive < volume.slots.len() && (has_loss || is_unreadable) && !awaits_adoption)
+}

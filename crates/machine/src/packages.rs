@@ -1,0 +1,47 @@
+//! Keeps the checkpoint under which the record of a package is proved, so that its proofs never change.
+
+use strongroom_custody::Record;
+use strongroom_ledger::tree;
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    Reason, RecordSeq, Refusal, msg,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    error::broken,
+    machine::{Answer, CheckpointRow, Outcome},
+    witnesses,
+};
+
+/// For each record of a package, the checkpoint under which it is proved.
+const KEPT_CHECKPOINTS: Table<RecordSeq, CheckpointRow> = Table::new(194, "kept_checkpoints");
+
+/// The checkpoint that is kept for a record.
+///
+/// # Errors
+/// `RECEIPT_PENDING` if none is kept, or `INTERNAL`.
+pub fn checkpoint(rows: &dyn Rows, seq: RecordSeq) -> Result<CheckpointRow, Refusal> {
+    KEPT_CHECKPOINTS.read(rows, &seq).map_err(|error| broken(&error))?.ok_or_else(|| pending(seq))
+}
+
+/// Applies [`Command::KeepCheckpoint`]. A checkpoint that is already kept is never replaced.
+pub(crate) fn keep(rows: &mut dyn Rows, seq: RecordSeq) -> Result<Outcome, RowError> {
+    if let Some(kept) = KEPT_CHECKPOINTS.read(rows, &seq)? {
+        return Ok(Outcome::Done(Answer::Checkpoint(kept.size)));
+    }
+    let record = tree::record(rows, seq)?.and_then(|stored| Record::from_bytes(&stored.record).ok());
+    if !record
+        .is_some_and(|record| record.refused.is_none() && matches!(record.act, Act::PackageOpen | Act::PackageRecord))
+    {
+        return Ok(Outcome::Refused(Refusal::not_found(msg!("the-package", package = seq))));
+    }
+    let Some(best) = witnesses::best_checkpoint(rows, seq.0 + 1)? else { return Ok(Outcome::Refused(pending(seq))) };
+    KEPT_CHECKPOINTS.write(rows, &seq, &best);
+    Ok(Outcome::Done(Answer::Checkpoint(best.size)))
+}
+
+pub fn pending(seq: RecordSeq) -> Refusal {
+    let message = msg!("package-record-not-cosigned", record = seq);
+    Refusal::new(Reason::ReceiptPending, "C3", message, msg!("hint-ask-again-shortly"))
+}

@@ -1,0 +1,96 @@
+//! Finds the copies that the ledger shows of the items of a removal 移交涉密载体.
+
+use std::collections::BTreeSet;
+
+use strongroom_custody::{
+    Fact, Record,
+    base::cluster::newest_first,
+    disposal::removal::{self as removals, CopyAt},
+    item::RECORDS_BY_ITEM,
+    registers::backups,
+    request::REQUESTS,
+};
+use strongroom_ledger::tree;
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    ItemId, Message, RecordSeq, RemovalId, RequestId, limits, msg,
+    rows::{RowError, Rows},
+};
+
+/// The copies of a removal's items that the ledger shows, oldest first: the sending station's spool, copy-outs, and the
+/// carriers of other removals. Backups follow, because they hold labels and keys. People must report any other copy.
+pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
+    let items: Vec<ItemId> = removals::items(rows, id)?.into_iter().map(|(item, _)| item).collect();
+    let mut seqs = BTreeSet::new();
+    for item in &items {
+        let mut after = None::<Vec<u8>>;
+        loop {
+            let page = RECORDS_BY_ITEM.scan(rows, item, after.as_deref(), limits::PAGE_ROWS_MAX)?;
+            let Some((last, ())) = page.last() else { break };
+            after = Some(last.clone());
+            for (key, ()) in &page {
+                let seq = key.last_chunk().map(|seq| RecordSeq(u64::from_be_bytes(*seq)));
+                seqs.insert(seq.ok_or_else(|| corrupt("a key is too short"))?);
+            }
+        }
+    }
+    let (mut found, mut places) = (Vec::new(), BTreeSet::new());
+    for seq in seqs {
+        let Some(stored) = tree::record(rows, seq).map_err(|error| corrupt(&error.to_string()))? else { continue };
+        let record = Record::from_bytes(&stored.record).map_err(|error| corrupt(&error.to_string()))?;
+        if let Some(copy) = told_by(rows, &record, seq, id)?
+            && places.insert(copy.place.clone())
+        {
+            found.push(copy);
+        }
+    }
+    for row in backups::folders(rows)? {
+        let place = msg!("the-backups-in-place", place = row.said.place).frozen();
+        found.push(CopyAt { place, keeper: row.by.to_string(), seq: Some(row.begun.seq) });
+    }
+    Ok(found)
+}
+
+/// The copy that a record shows, if any.
+fn told_by(rows: &dyn Rows, record: &Record, seq: RecordSeq, own: RemovalId) -> Result<Option<CopyAt>, RowError> {
+    if record.refused.is_some() {
+        return Ok(None);
+    }
+    let who = record.stamp.principal.as_ref().map(ToString::to_string).unwrap_or_default();
+    let copy = |place: Message, keeper: String| Ok(Some(CopyAt { place: place.frozen(), keeper, seq: Some(seq) }));
+    match record.act {
+        Act::ItemSeal => {
+            let device = record.text(Fact::Device).unwrap_or_default();
+            copy(msg!("the-copy-at-station", station = who, device), who)
+        }
+        Act::CopyOutBegin => {
+            let removal = record.text(Fact::Removal).and_then(|id| id.parse::<RemovalId>().ok());
+            if let Some(other) = removal.filter(|id| *id != own) {
+                let text = |fact| record.text(fact).unwrap_or_default().to_owned();
+                return copy(
+                    msg!("the-copy-on-carrier", carrier = text(Fact::Carrier), removal = other),
+                    text(Fact::Authority),
+                );
+            }
+            let Some(request) = record.text(Fact::Request).and_then(|id| id.parse::<RequestId>().ok()) else {
+                return Ok(None);
+            };
+            let Some(row) = REQUESTS.read(rows, &newest_first(request.0))? else { return Ok(None) };
+            let named = |names: &[&str]| {
+                names.iter().find_map(|name| row.fields.get(*name)).filter(|text| !text.trim().is_empty()).cloned()
+            };
+            let to = named(&["receiving_org", "viewer_org", "receiver"]);
+            let act = Message::term(row.act.name());
+            let place = match named(&["disc_no"]) {
+                Some(disc) => msg!("the-copy-on-disc", person = who, request, act, disc),
+                None => msg!("the-copy-handed-out", person = who, request, act),
+            };
+            copy(place, to.unwrap_or_else(|| row.requester.to_string()))
+        }
+        _ => Ok(None),
+    }
+}
+
+fn corrupt(detail: &str) -> RowError {
+    RowError::Corrupt { table: RECORDS_BY_ITEM.name, detail: detail.to_owned() }
+}
