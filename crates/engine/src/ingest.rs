@@ -1,30 +1,25 @@
-//! The ingest of an original: open, stream, seal.
-//!
-//! One stream owns an upload at a time (its epoch). Chunks are hashed and encrypted in order on blocking threads,
-//! written to their volumes concurrently, and committed in order: in steps of 64 MiB, every few seconds if less has
-//! arrived, and when the stream ends for any reason. The stream keeps receiving meanwhile. A crash before a step leaves
-//! shards that no manifest names. A crash after it loses nothing: the next stream resumes at the committed offset.
+//! The ingest of an original: open an upload, send its bytes through an [`UploadStream`], seal it. A small original
+//! takes all three steps in one call.
 
-use std::{collections::BTreeMap, mem, sync::Arc};
+mod stream;
 
 use bytes::Bytes;
 use minicbor::bytes::ByteVec;
 use strongroom_codec::{
     chunker::{Chunker, PlainChunk},
     seal::{self, ChunkPosition, ItemKey, SealedChunk},
-    sha::{Sha256Midstate, Sha256Stream},
+    sha::Sha256Stream,
     tree::{self, ChunkValues},
 };
 use strongroom_custody::{
     self as custody, Actor,
     base::step::Stop,
-    ingest::upload::{self, CommitProgress, OpenUpload, ResumeUpload, Seal, SealOriginal, UploadRow},
+    ingest::upload::{self, OpenUpload, Seal, SealOriginal},
     item::{
         Description, ITEMS, UploadEnd,
         manifest::{ChunkEntry, ManifestRun, ManifestStep},
         tombstone::{Tombstone, tombstone},
     },
-    registers::access::within_unit,
 };
 use strongroom_machine::{
     Answer, Command, Idempotency, Outcome,
@@ -33,14 +28,9 @@ use strongroom_machine::{
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ChunkDigest, ChunkIndex, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, SubtreeValue,
-    UnixMillis, UploadEpoch, limits, msg,
+    ChunkIndex, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, UploadEpoch, limits,
+    msg,
     rows::{RowError, encode},
-};
-use tokio::{
-    sync::oneshot,
-    task::{JoinError, JoinSet},
-    time::Instant,
 };
 
 use crate::{
@@ -49,8 +39,9 @@ use crate::{
     permits::Caller,
     place::{ChunkId, Placed},
     system::{Engine, off_the_runtime},
-    turns::Turn,
 };
+
+pub use stream::UploadStream;
 
 /// The sender's description of an original, given before its bytes.
 #[derive(Clone, Debug)]
@@ -135,70 +126,6 @@ impl Engine {
         }
     }
 
-    /// Takes over an upload with a new stream, which continues where an older stream on this node ended. Older streams
-    /// can then commit nothing more.
-    ///
-    /// # Errors
-    /// The refusals of `custody`, `PROMISE_UNMET` or `NO_LEADER`.
-    pub async fn resume_upload(&self, actor: Actor, item: ItemId) -> Result<UploadStream, Refusal> {
-        let caller = caller_of(&actor);
-        if let Some(key) = self.first_streams.begin(item, &actor, self.system.clock.boottime_ms())
-            && self.had_no_stream(item)?
-        {
-            self.volumes.open_volume(limits::CHUNK_BYTES, 0, self.system.clock.boottime_ms()).await?;
-            let id = StreamId { item, epoch: UploadEpoch(0) };
-            let stage = Stage { key, at: id, sha256: Sha256Stream::new() };
-            return Ok(UploadStream::new(self, caller, self.turns.take(item).await, stage));
-        }
-        let upload = resumable(&*self.catalog.read().await?, &actor, item).ok();
-        // Each new stream leaves a permanent record, and clients retry every few seconds. So start none while no volume
-        // is writable.
-        if upload.as_ref().is_some_and(|row| row.end.is_none()) {
-            self.volumes.open_volume(limits::CHUNK_BYTES, 0, self.system.clock.boottime_ms()).await?;
-        }
-        // If `apply` will refuse the caller, the older stream is not asked to leave.
-        let turn = if upload.is_some() { Some(self.turns.take(item).await) } else { None };
-        let resume = ResumeUpload { item, gateway: self.node };
-        let epoch = match self.catalog.submit(actor, custody::Command::ResumeUpload(resume).into(), None).await? {
-            Answer::Custody(custody::Answer::UploadResumed(epoch)) => epoch,
-            other => return Err(unexpected(&other)),
-        };
-        let key = self.catalog.upload_key(item, epoch).await?;
-        let rows = self.catalog.read().await?;
-        let row = upload::check_owner(&*rows, item, epoch, self.node).map_err(refusal_of)?;
-        let steps = upload::manifest(&*rows, item).map_err(|error| broken(&error))?;
-        let chunks = steps.iter().flat_map(|step| &step.runs).flat_map(|run| &run.chunks);
-        let values = chunks.map(|chunk| chunk.value).collect();
-        let sha256 = match row.sha256_midstate.as_slice() {
-            [] => Sha256Stream::new(),
-            bytes => Sha256Stream::resume(minicbor::decode::<Sha256Midstate>(bytes).map_err(|error| broken(&error))?),
-        };
-        drop(rows);
-        let turn = match turn {
-            Some(turn) => turn,
-            None => self.turns.take(item).await,
-        };
-        let mut chunker = Chunker::resume(row.chunks);
-        let rest = turn.take_rest().filter(|rest| rest.index == row.chunks && row.end.is_none());
-        // A leftover chunk can be full only if it is the first one: see `UploadStream::first`.
-        let first = rest.and_then(|rest| chunker.push(rest.bytes.freeze()).next());
-        let mut stream = UploadStream::new(self, caller, turn, Stage { key, at: StreamId { item, epoch }, sha256 });
-        (stream.chunker, stream.first, stream.values, stream.end) = (chunker, first, values, row.end);
-        (stream.taken, stream.committed, stream.committed_bytes) = (row.chunks, row.chunks, row.committed_bytes);
-        Ok(stream)
-    }
-
-    /// Whether an upload that was opened here can start its first stream. The local replica may miss a takeover by
-    /// another node. This stream's commits are then refused like those of any older stream.
-    fn had_no_stream(&self, item: ItemId) -> Result<bool, Refusal> {
-        let rows = self.catalog.read_here()?;
-        let row = upload::UPLOADS.read(&*rows, &item).map_err(|error| broken(&error))?;
-        // A first stream skips `apply`, so an upload over its quota must go through `ResumeUpload` instead.
-        let is_within =
-            |row: &UploadRow| self.now_in(&*rows).and_then(|now| upload::check_quota(&*rows, row, now)).is_ok();
-        Ok(row.is_none_or(|row| row.epoch == UploadEpoch(0) && is_within(&row)))
-    }
-
     /// Seals a received upload.
     ///
     /// # Errors
@@ -226,21 +153,6 @@ impl Engine {
             Ok(!is_resumed && ITEMS.read(&*rows, &item)?.is_none() && !loss::lies_in_unreadable_volume(&*rows, item)?)
         };
         read().map_err(|error| broken(&error))
-    }
-
-    /// A stream may wait for its permits longer than its client does. It would then write shards that can never be
-    /// committed, and hold the permits while it tries one volume after another. A stale replica causes no false
-    /// refusal, because epochs only grow.
-    fn refuse_superseded(&self, StreamId { item, epoch }: StreamId) -> Result<(), Refusal> {
-        let (rows, unread) = (self.catalog.read_here()?, |error: RowError| broken(&error));
-        let is_over = match upload::UPLOADS.read(&*rows, &item).map_err(unread)? {
-            Some(row) => row.epoch > epoch,
-            None => ITEMS.read(&*rows, &item).map_err(unread)?.is_some(),
-        };
-        if is_over {
-            upload::check_owner(&*rows, item, epoch, self.node).map_err(refusal_of)?;
-        }
-        Ok(())
     }
 
     /// Returns the seal only once the item is known to be readable, because a camera's card is cleared on this answer.
@@ -421,35 +333,6 @@ impl Engine {
     }
 }
 
-/// A stream that owns an upload.
-pub struct UploadStream {
-    engine: Engine,
-    caller: Caller,
-    turn: Turn,
-    id: StreamId,
-    chunker: Chunker,
-    /// The full first chunk, held back until more bytes follow: its hash value differs if it is the only chunk.
-    first: Option<PlainChunk>,
-    /// Receives the hashing state from the previous chunk's task, once that chunk is hashed and encrypted.
-    stage: oneshot::Receiver<Stage>,
-    /// The index of the next chunk.
-    taken: ChunkIndex,
-    /// Subtree values of the chunks that are committed, or in the step that is being committed.
-    values: Vec<SubtreeValue>,
-    committed: ChunkIndex,
-    committed_bytes: u64,
-    /// Boot time of the last commit.
-    committed_at_ms: i64,
-    /// Set if an earlier stream received the whole original.
-    end: Option<UploadEnd>,
-    /// Chunk writes in flight.
-    puts: JoinSet<Result<DurableChunk, Refusal>>,
-    /// Chunks that are durable and in no step yet.
-    durable: BTreeMap<ChunkIndex, DurableChunk>,
-    /// The commit in flight, if any, with its number of chunks.
-    commits: JoinSet<(u64, Result<Answer, Refusal>)>,
-}
-
 #[derive(Clone, Copy)]
 struct StreamId {
     item: ItemId,
@@ -459,328 +342,6 @@ struct StreamId {
 impl StreamId {
     const fn chunk(self, index: ChunkIndex) -> ChunkId {
         ChunkId { item: self.item, epoch: self.epoch, index }
-    }
-}
-
-struct DurableChunk {
-    index: ChunkIndex,
-    name: ChunkDigest,
-    value: ChunkValues,
-    bytes: u64,
-    /// The SHA-256 state after this chunk. None after a short last chunk.
-    midstate: Option<Sha256Midstate>,
-    placed: Placed,
-}
-
-impl UploadStream {
-    /// A stream for an upload with nothing committed.
-    fn new(engine: &Engine, caller: Caller, turn: Turn, stage: Stage) -> Self {
-        let (ready, waiting) = oneshot::channel();
-        let id = stage.at;
-        let _ = ready.send(stage);
-        Self {
-            engine: engine.clone(),
-            caller,
-            turn,
-            id,
-            chunker: Chunker::new(),
-            first: None,
-            stage: waiting,
-            taken: ChunkIndex(0),
-            values: Vec::new(),
-            committed: ChunkIndex(0),
-            committed_bytes: 0,
-            committed_at_ms: engine.system.clock.boottime_ms(),
-            end: None,
-            puts: JoinSet::new(),
-            durable: BTreeMap::new(),
-            commits: JoinSet::new(),
-        }
-    }
-
-    #[must_use]
-    pub const fn item(&self) -> ItemId {
-        self.id.item
-    }
-
-    /// The offset of the next expected byte, or the size if an earlier stream received the whole original.
-    #[must_use]
-    pub fn offset(&self) -> u64 {
-        // The last chunk may be short, so the chunk count does not give the size.
-        self.end.map_or_else(|| self.chunker.offset(), |end| end.size_bytes)
-    }
-
-    /// Bytes committed so far.
-    #[must_use]
-    pub const fn committed_bytes(&self) -> u64 {
-        self.committed_bytes
-    }
-
-    /// Whether an earlier stream received the whole original. If so, no more bytes are accepted.
-    #[must_use]
-    pub const fn is_received(&self) -> bool {
-        self.end.is_some()
-    }
-
-    /// Returns when a newer stream of the upload waits for this one to [`leave`](Self::leave).
-    pub async fn is_wanted(&self) {
-        self.turn.is_wanted().await;
-    }
-
-    /// Takes the next bytes. Returns when there is room for more.
-    ///
-    /// # Errors
-    /// `OUT_OF_ORDER` if the offset is wrong, `UPLOAD_SUPERSEDED`, `PROMISE_UNMET`, or the refusals of `custody`. The
-    /// caller must then stop pushing and call [`leave`](Self::leave).
-    pub async fn push(&mut self, offset_bytes: u64, data: Bytes) -> Result<(), Refusal> {
-        if offset_bytes != self.offset() || self.end.is_some() {
-            return Err(Refusal::new(
-                Reason::OutOfOrder,
-                "",
-                msg!("upload-offset-mismatch", offset = offset_bytes, expected = self.offset()),
-                msg!("hint-resume-upload-at-offset"),
-            ));
-        }
-        if offset_bytes.saturating_add(data.len() as u64) > limits::ORIGINAL_BYTES_MAX {
-            return Err(Refusal::invalid(msg!("upload-original-too-large", max = limits::ORIGINAL_BYTES_MAX)));
-        }
-        let full = self.chunker.push(data);
-        let mut full: Vec<_> = self.first.take().into_iter().chain(full).collect();
-        if self.chunker.offset() == limits::CHUNK_BYTES as u64 {
-            self.first = full.pop();
-        }
-        for chunk in full {
-            self.take(chunk).await?;
-        }
-        self.commit_due().await
-    }
-
-    /// Ends the original. On success everything is durable and committed. On failure the stream leaves.
-    ///
-    /// # Errors
-    /// As [`Self::push`].
-    pub async fn finish(self) -> Result<UploadEnd, Refusal> {
-        Ok(self.finish_with(None).await?.0)
-    }
-
-    /// As [`Self::finish`], but also seals the upload for `actor` in its last step's entry, with a separate result.
-    ///
-    /// # Errors
-    /// As [`Self::finish`]; then nothing is sealed.
-    pub async fn finish_and_seal(
-        self,
-        actor: Actor,
-        size_bytes: u64,
-        announced: Announced,
-        idempotency: Idempotency,
-    ) -> Result<(UploadEnd, Result<Sealed, Refusal>), Refusal> {
-        let seal = seal_of(actor, self.id.item, size_bytes, announced, idempotency);
-        let (engine, item) = (self.engine.clone(), self.id.item);
-        let is_fresh = self.id.epoch == UploadEpoch(0) && engine.is_fresh(item)?;
-        let (end, answer) = self.finish_with(Some(seal)).await?;
-        Ok((end, engine.confirmed(item, is_fresh, answer.expect("a seal was asked for")).await))
-    }
-
-    async fn finish_with(
-        mut self,
-        seal: Option<Asked>,
-    ) -> Result<(UploadEnd, Option<Result<Answer, Refusal>>), Refusal> {
-        let ended = self.end_original(seal).await;
-        // A sole chunk has the hash value of a whole original, so it is committed with the end, or sent again.
-        if ended.is_err() && self.taken.0 > 1 {
-            self.leave().await;
-        }
-        ended
-    }
-
-    /// Ends the stream before the end of the original. Commits the contiguous durable chunks, and keeps the partial
-    /// next chunk on this node for the next stream.
-    pub async fn leave(mut self) {
-        while let Some(joined) = self.puts.join_next().await {
-            // The client resends a chunk whose write failed, and all after it.
-            let _ = self.note_put(joined);
-        }
-        // A commit fails if a newer stream has overtaken this one or there is no leader. The client then resends.
-        while self.commit_done().await.is_ok() && self.ready() > 0 {
-            self.commit(self.ready());
-        }
-        let begun = self.first.take().or_else(|| mem::take(&mut self.chunker).finish());
-        if let Some(begun) = begun.filter(|begun| begun.index == self.committed) {
-            self.turn.leave(begun, self.engine.system.clock.boottime_ms());
-        }
-    }
-
-    async fn end_original(
-        &mut self,
-        seal: Option<Asked>,
-    ) -> Result<(UploadEnd, Option<Result<Answer, Refusal>>), Refusal> {
-        let catalog = Arc::clone(&self.engine.catalog);
-        if let Some(end) = self.end {
-            let Some(Asked { actor, command, idempotency }) = seal else { return Ok((end, None)) };
-            return Ok((end, Some(catalog.submit(actor, command, idempotency).await)));
-        }
-        if let Some(last) = self.first.take().or_else(|| mem::take(&mut self.chunker).finish()) {
-            self.take(last).await?;
-        }
-        while !self.puts.is_empty() {
-            self.put_done().await?;
-        }
-        self.commit_done().await?;
-        while self.ready() == limits::PROGRESS_CHUNKS {
-            self.commit(limits::PROGRESS_CHUNKS);
-            self.commit_done().await?;
-        }
-        let end = self.settle_end().await?;
-        let (progress, count) = self.next_step(self.durable.len(), Some(end));
-        let (committed, sealed) = match seal {
-            None => (catalog.submit(progress.actor, progress.command, progress.idempotency).await, None),
-            Some(seal) => {
-                let [committed, sealed] = catalog.submit_both(progress, seal).await;
-                (committed, Some(sealed))
-            }
-        };
-        self.note_committed(&committed?, count)?;
-        Ok((end, sealed))
-    }
-
-    /// Spawns a task that hashes and encrypts a chunk after its predecessor, and then writes it.
-    async fn take(&mut self, plain: PlainChunk) -> Result<(), Refusal> {
-        while self.puts.len() >= limits::UPLOAD_CHUNKS_IN_FLIGHT {
-            self.put_done().await?;
-        }
-        // Backpressure: a fast client waits here.
-        let permits = [self.engine.streamed_chunks.take(self.caller).await, self.engine.chunks.take(self.caller).await];
-        self.engine.refuse_superseded(self.id)?;
-        let (index, bytes) = (plain.index, plain.bytes.len());
-        self.taken = ChunkIndex(index.0 + 1);
-        let (ready, waiting) = oneshot::channel();
-        let stage = mem::replace(&mut self.stage, waiting);
-        let (engine, began) = (self.engine.clone(), Instant::now());
-        self.puts.spawn(async move {
-            let mut stage = stage.await.map_err(|error| broken(&error))?;
-            let (stage, Done { sealed, value }) = off_the_runtime(bytes, move || {
-                let done = stage.run(plain);
-                (stage, done)
-            })
-            .await;
-            let (chunk, midstate) = (stage.at.chunk(index), stage.sha256.midstate());
-            // The send fails only if the stream has ended.
-            let _ = ready.send(stage);
-            let placed = engine.place(chunk, &sealed).await?;
-            if !placed.has_slow_node {
-                engine.streamed_chunks.pace(began.elapsed());
-            }
-            drop(permits);
-            Ok(DurableChunk { index, name: sealed.name, value, bytes: bytes as u64, midstate, placed })
-        });
-        Ok(())
-    }
-
-    /// Waits for one put.
-    async fn put_done(&mut self) -> Result<(), Refusal> {
-        self.puts.join_next().await.map_or(Ok(()), |joined| self.note_put(joined))
-    }
-
-    fn note_put(&mut self, joined: Result<Result<DurableChunk, Refusal>, JoinError>) -> Result<(), Refusal> {
-        let chunk = joined.map_err(|error| broken(&error))??;
-        self.durable.insert(chunk.index, chunk);
-        Ok(())
-    }
-
-    /// Starts to commit a full step of durable chunks, or a partial step if the last commit was a while ago.
-    async fn commit_due(&mut self) -> Result<(), Refusal> {
-        while let Some(joined) = self.puts.try_join_next() {
-            self.note_put(joined)?;
-        }
-        // Wait for the commit in flight once more than two further steps are durable.
-        if self.durable.len() > 2 * limits::PROGRESS_CHUNKS {
-            self.commit_done().await?;
-        } else if let Some(joined) = self.commits.try_join_next() {
-            self.note_commit(joined)?;
-        }
-        let (ready, now) = (self.ready(), self.engine.system.clock.boottime_ms());
-        let slow = ready > 0 && now - self.committed_at_ms >= limits::PROGRESS_MS;
-        if ready == limits::PROGRESS_CHUNKS || slow {
-            self.commit(ready);
-        }
-        Ok(())
-    }
-
-    /// The number of full, contiguous durable chunks, up to one step. Zero if they do not follow the committed ones: a
-    /// commit is in flight, or a failed commit has dropped its chunks.
-    fn ready(&self) -> usize {
-        let is_ready = |(index, chunk): &(u64, &DurableChunk)| {
-            chunk.index.0 == *index && chunk.midstate.is_some() && chunk.bytes == limits::CHUNK_BYTES as u64
-        };
-        (self.committed.0..).zip(self.durable.values()).take(limits::PROGRESS_CHUNKS).take_while(is_ready).count()
-    }
-
-    /// Starts to commit the next `count` durable chunks. No other commit may be in flight.
-    fn commit(&mut self, count: usize) {
-        let (Asked { actor, command, idempotency }, count) = self.next_step(count, None);
-        let catalog = Arc::clone(&self.engine.catalog);
-        self.commits.spawn(async move { (count, catalog.submit(actor, command, idempotency).await) });
-    }
-
-    /// Waits for the commit in flight, if any.
-    async fn commit_done(&mut self) -> Result<(), Refusal> {
-        self.commits.join_next().await.map_or(Ok(()), |joined| self.note_commit(joined))
-    }
-
-    fn note_commit(&mut self, joined: Result<(u64, Result<Answer, Refusal>), JoinError>) -> Result<(), Refusal> {
-        let (count, answer) = joined.map_err(|error| broken(&error))?;
-        self.note_committed(&answer?, count)
-    }
-
-    /// Removes the next `count` chunks from `durable`. Returns the command that commits them, and their number.
-    fn next_step(&mut self, count: usize, end: Option<UploadEnd>) -> (Asked, u64) {
-        let is_only_chunk = end.is_some() && self.taken.0 == 1;
-        let chunks: Vec<_> = (0..count).map_while(|_| self.durable.pop_first()).map(|(_, chunk)| chunk).collect();
-        self.values.extend(chunks.iter().map(|chunk| chunk.value.settle(is_only_chunk)));
-        let progress = CommitProgress {
-            item: self.id.item,
-            epoch: self.id.epoch,
-            first: self.committed,
-            step: ManifestStep { runs: runs_of(self.id.epoch, &chunks, is_only_chunk) },
-            bytes: chunks.iter().map(|chunk| chunk.bytes).sum(),
-            sha256_midstate: ByteVec::from(
-                chunks
-                    .last()
-                    .and_then(|chunk| chunk.midstate)
-                    .filter(|_| end.is_none())
-                    .as_ref()
-                    .map(encode)
-                    .unwrap_or_default(),
-            ),
-            end,
-        };
-        let (actor, count) = (Actor::Node(self.engine.node), progress.step.chunk_count());
-        (Asked { actor, command: custody::Command::CommitProgress(progress).into(), idempotency: None }, count)
-    }
-
-    fn note_committed(&mut self, answer: &Answer, count: u64) -> Result<(), Refusal> {
-        let Answer::Custody(custody::Answer::ProgressCommitted(committed_bytes)) = answer else {
-            return Err(unexpected(answer));
-        };
-        self.committed = ChunkIndex(self.committed.0 + count);
-        self.committed_bytes = *committed_bytes;
-        self.committed_at_ms = self.engine.system.clock.boottime_ms();
-        Ok(())
-    }
-
-    /// Computes the digests of the whole original. Every chunk must be durable, and no commit in flight.
-    async fn settle_end(&mut self) -> Result<UploadEnd, Refusal> {
-        let size_bytes = self.committed_bytes + self.durable.values().map(|chunk| chunk.bytes).sum::<u64>();
-        let is_only_chunk = self.taken.0 == 1;
-        if is_only_chunk && self.durable.is_empty() {
-            let message = msg!("upload-shorter-than-earlier-stream", size = size_bytes);
-            return Err(Refusal::new(Reason::OutOfOrder, "", message, msg!("hint-send-whole-original")));
-        }
-        let last = self.durable.values().map(|chunk| chunk.value.settle(is_only_chunk));
-        let values: Vec<_> = self.values.iter().copied().chain(last).collect();
-        let blake3 = tree::item_digest(&values, size_bytes).map_err(|error| broken(&error))?;
-        let stage = (&mut self.stage).await.map_err(|error| broken(&error))?;
-        Ok(UploadEnd { size_bytes, blake3, sha256: stage.sha256.finish() })
     }
 }
 
@@ -808,21 +369,6 @@ impl Stage {
         let position = ChunkPosition { item: self.at.item, upload_epoch: self.at.epoch, index: plain.index };
         Done { sealed: seal::seal(&self.key, position, plain.bytes), value }
     }
-}
-
-fn runs_of(epoch: UploadEpoch, chunks: &[DurableChunk], is_only_chunk: bool) -> Vec<ManifestRun> {
-    let mut runs: Vec<ManifestRun> = Vec::new();
-    for DurableChunk { index, name, value, placed, .. } in chunks {
-        let entry = ChunkEntry { name: *name, value: value.settle(is_only_chunk) };
-        match runs.last_mut() {
-            Some(run) if run.volume == placed.volume && run.placement_epoch == placed.placement_epoch => {
-                run.chunks.push(entry);
-                run.absent.extend(placed.shards.absent(*index));
-            }
-            Some(_) | None => runs.push(run_of(epoch, *index, entry, placed)),
-        }
-    }
-    runs
 }
 
 pub(crate) fn run_of(epoch: UploadEpoch, first: ChunkIndex, entry: ChunkEntry, placed: &Placed) -> ManifestRun {
@@ -868,16 +414,6 @@ fn refuse_early(rows: &dyn strongroom_types::rows::Rows, actor: &Actor) -> Resul
         }
         Actor::Node(_) => Ok(()),
     }
-}
-
-/// The upload, if the rules would let the caller resume it. `apply` has the final say.
-fn resumable(rows: &dyn strongroom_types::rows::Rows, actor: &Actor, item: ItemId) -> Result<UploadRow, Stop> {
-    let upload = upload::read_upload(rows, item)?;
-    if let Actor::Client(key) = actor {
-        let station = custody::registers::access::authorize(rows, key, Act::UploadResume)?;
-        within_unit(&station, &upload.description.unit)?;
-    }
-    Ok(upload)
 }
 
 const fn seal_of(actor: Actor, item: ItemId, size_bytes: u64, announced: Announced, idempotency: Idempotency) -> Asked {
