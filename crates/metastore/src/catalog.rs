@@ -1,58 +1,37 @@
-//! [`Catalog`] over Raft: proposes the engine's commands, reads its rows, and does the work that needs a voter's keys.
-//!
-//! Item keys are wrapped by a key that only voters hold, in memory. A voter unwraps an item key for another node only
-//! for the stream that owns an upload or for a committed session, and checks either with its own linearizable read. Raw
-//! keys go to the requesting node over mTLS and never into the log. The leader signs checkpoints. Each voter compares a
-//! checkpoint with its own tree and records it in the rollback guard before it sends its cosignature.
+//! [`Catalog`] over Raft: proposes the engine's commands and reads its rows. `checkpoints` and `keys` do the work that
+//! needs a voter's keys.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+mod checkpoints;
+mod keys;
+
+use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use futures::{StreamExt, stream::FuturesUnordered};
 use self_cell::self_cell;
-use strongroom_codec::{
-    backup::BackupKey,
-    seal::ItemKey,
-    wrap::{self, WrappedKey},
-};
-use strongroom_custody::{
-    Actor,
-    base::{clock, record::Record},
-    ingest::upload,
-    item::{ITEM_KEYS, sm3},
-    request::session,
-};
+use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
+use strongroom_custody::{Actor, base::clock};
 use strongroom_engine::{Asked, Catalog, Snapshot, System};
-use strongroom_ledger::{Cosignature, CosignerKey, LogKey, SignedCheckpoint, TreeHead, tree};
+use strongroom_ledger::{CosignerKey, LogKey};
 use strongroom_machine::{
-    Answer, Command, Envelope, Idempotency, Machine, Outcome,
-    error::{broken, refusal_of},
-    key_ring::{self, KeyRing},
-    machine::CHECKPOINT,
-    policies,
+    Answer, Command, Envelope, Idempotency, Machine, Outcome, error::broken, key_ring::KeyRing, policies,
 };
-use strongroom_profile::act::Act;
 use strongroom_proto::{
-    convert,
     peer::{
-        CosignRequest, CosignResponse, NewItemKeyRequest, NewItemKeyResponse, UnwrapSessionKeyRequest,
-        UnwrapSessionKeyResponse, UnwrapUploadKeyRequest, UnwrapUploadKeyResponse,
-        meta_service_client::MetaServiceClient,
+        NewItemKeyRequest, UnwrapSessionKeyRequest, UnwrapUploadKeyRequest, meta_service_client::MetaServiceClient,
     },
     status,
 };
 use strongroom_types::{
-    CommandDigest, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, SessionId, TreeHash, UnixMillis, UploadEpoch,
-    argument, msg,
+    CommandDigest, ItemId, Message, NodeId, Reason, Refusal, SessionId, UnixMillis, UploadEpoch, argument, msg,
     rows::{RowError, Rows, StoredRow, TableId, encode},
 };
 use tokio::{sync::watch, time::Instant};
 use tonic::Request;
-use tracing::{debug, warn};
+use tracing::warn;
 
 use crate::{
-    Applier, EntryPosition, Metastore, PeerChannels, ProposeError, RaftRole, ReadRows, StateView,
+    Applier, EntryPosition, Metastore, PeerChannels, ProposeError, ReadRows, StateView,
     backup::{self, Backup},
     network,
 };
@@ -67,20 +46,8 @@ const TIME_TIMEOUT: Duration = Duration::from_secs(2);
 const TIME_INTERVAL: Duration = Duration::from_millis(50);
 /// Timeout of one call to another node.
 const CALL_DEADLINE: Duration = Duration::from_secs(3);
-/// How often the leader polls for records without a checkpoint. Each applied entry also wakes it.
-const CHECKPOINT_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Minimum interval between the starts of checkpoints: each costs a log entry and an fsync on every voter that cosigns,
-/// and covers all earlier records. The first record after an idle period is not delayed.
-const CHECKPOINT_GAP: Duration = Duration::from_millis(15);
-
-/// How long after the last checkpoint the records that open or resume an upload may wait for the next. The checkpoint
-/// that covers the seal usually comes sooner.
-const CHECKPOINT_UNASKED: Duration = Duration::from_secs(1);
-/// With more unpublished records than this, a checkpoint is published without inspecting them.
-const CHECKPOINT_LOOK_MAX: u64 = 16;
-
-/// The [`Applier`] that runs the engine's rules.
+/// The [`Applier`] that runs the state machine.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MachineApplier;
 
@@ -122,18 +89,6 @@ pub struct VoterSecrets {
     pub cosigner: CosignerKey,
 }
 
-impl VoterSecrets {
-    /// Signs with the log key that the policy names: the configured one, or one derived from a rotated key.
-    fn sign(&self, rows: &dyn Rows, head: TreeHead) -> Result<SignedCheckpoint, Refusal> {
-        let policy = policies::current(rows).map_err(|error| broken(&error))?.unwrap_or_default();
-        let is_named = |key: &LogKey| policy.contains(&format!("log {}\n", key.verifier()));
-        let history = if is_named(&self.log) { Vec::new() } else { self.ring.history(rows)? };
-        let derive = |kek| LogKey::from_seed(self.log.verifier().name().clone(), key_ring::log_seed(kek)).ok();
-        let derived = history.iter().filter_map(derive).find(is_named);
-        derived.as_ref().unwrap_or(&self.log).sign(head).map_err(|error| broken(&error))
-    }
-}
-
 /// The catalog of one node.
 pub struct RaftCatalog {
     node: NodeId,
@@ -156,7 +111,7 @@ impl RaftCatalog {
         channels: Arc<dyn PeerChannels>,
     ) -> Arc<Self> {
         let (sender, checkpoint) = watch::channel(0);
-        tokio::spawn(follow_checkpoints(Arc::clone(&metastore), sender));
+        tokio::spawn(checkpoints::follow_checkpoints(Arc::clone(&metastore), sender));
         Arc::new(Self { node, metastore, system, secrets, channels, checkpoint })
     }
 
@@ -186,65 +141,6 @@ impl RaftCatalog {
             tokio::time::sleep(TIME_INTERVAL).await;
         }
         Ok(())
-    }
-
-    // --- Handlers for other nodes' calls ---
-
-    /// Generates and wraps an item key.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter.
-    pub fn handle_new_item_key(&self, request: &NewItemKeyRequest) -> Result<NewItemKeyResponse, Refusal> {
-        let (key, wrapped) = self.new_key_here(convert::fixed("item_id", &request.item_id)?)?;
-        Ok(NewItemKeyResponse { key: Bytes::copy_from_slice(key.expose()), wrapped_key: encode(&wrapped).into() })
-    }
-
-    /// Unwraps the key of an open upload for the node that serves its newest stream.
-    ///
-    /// # Errors
-    /// `UPLOAD_SUPERSEDED` if that node is not `caller`; `NO_LEADER`.
-    pub async fn handle_unwrap_upload_key(
-        &self,
-        caller: NodeId,
-        request: &UnwrapUploadKeyRequest,
-    ) -> Result<UnwrapUploadKeyResponse, Refusal> {
-        let item = convert::fixed("item_id", &request.item_id)?;
-        let key = self.upload_key_here(caller, item, UploadEpoch(request.upload_epoch)).await?;
-        Ok(UnwrapUploadKeyResponse { key: Bytes::copy_from_slice(key.expose()) })
-    }
-
-    /// Unwraps a key for a committed session.
-    ///
-    /// # Errors
-    /// The refusals of `custody::request::session::check_session`; `NO_LEADER`.
-    pub async fn handle_unwrap_session_key(
-        &self,
-        request: &UnwrapSessionKeyRequest,
-    ) -> Result<UnwrapSessionKeyResponse, Refusal> {
-        let session = convert::fixed("session_id", &request.session_id)?;
-        let item = convert::fixed("item_id", &request.item_id)?;
-        let key = self.session_key_here(session, item).await?;
-        Ok(UnwrapSessionKeyResponse { key: Bytes::copy_from_slice(key.expose()) })
-    }
-
-    /// Cosigns a checkpoint that the log key signed and that matches this voter's own tree.
-    ///
-    /// # Errors
-    /// `CORRUPT` if either check fails; `ROLLBACK_SUSPECTED` if the rollback guard refuses the checkpoint or cannot
-    /// record it; `NO_LEADER` if this node holds no voter's keys, is too far behind or has no confirmed time.
-    pub async fn handle_cosign(&self, request: &CosignRequest) -> Result<CosignResponse, Refusal> {
-        let signed = SignedCheckpoint::parse_canonical(&request.checkpoint)
-            .map_err(|error| Refusal::invalid(argument!(error)))?;
-        let cosignature = if request.probe { self.could_cosign(&signed).await? } else { self.cosign(&signed).await? };
-        Ok(CosignResponse { signature_line: cosignature.to_string() })
-    }
-
-    /// The key that backups are encrypted with.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter.
-    pub fn backup_key(&self) -> Result<BackupKey, Refusal> {
-        Ok(BackupKey::of(&self.keys()?.ring.in_force(&*self.metastore.view().rows())?))
     }
 
     /// Makes a backup that holds at least `records` ledger records and that a cluster can be restored from.
@@ -277,202 +173,6 @@ impl RaftCatalog {
         self.secrets.as_ref().map(|secrets| secrets.cosigner.sign_statement(statement))
     }
 
-    /// Checks that a candidate for voter has all that a voter needs: this cluster's log key and key-encryption key, its
-    /// own cosigner key, and the ledger up to the published checkpoint.
-    ///
-    /// # Errors
-    /// `WRONG_STATE`, saying what is missing.
-    pub async fn could_vote(&self, node: NodeId) -> Result<(), Refusal> {
-        let cannot = |why: Message| {
-            Refusal::new(
-                Reason::WrongState,
-                "C3",
-                msg!("node-cannot-vote-yet", node, reason = why),
-                msg!("hint-share-voter-keys"),
-            )
-        };
-        let (note, vkey) = {
-            let view = self.metastore.view();
-            let rows = view.rows();
-            let note = CHECKPOINT.read(&*rows, &()).map_err(|error| broken(&error))?.map(|row| row.note.to_vec());
-            (note, policies::cosigner_of(&*rows, node).map_err(|error| broken(&error))?)
-        };
-        let (Some(note), Some(vkey)) = (note, vkey) else {
-            return Err(cannot(msg!("candidate-or-checkpoint-missing")));
-        };
-        let published = SignedCheckpoint::parse_canonical(&note).map_err(|error| broken(&error))?;
-        let asked = published.by_log_alone();
-        let cosignature = if node == self.node {
-            self.could_cosign(&asked).await.map_err(|refusal| cannot(refusal.message))?
-        } else {
-            let members = self.metastore.members();
-            let address = members.addresses.get(&node).ok_or_else(|| cannot(msg!("candidate-not-member")))?;
-            let request = CosignRequest { checkpoint: asked.to_bytes().into(), probe: true };
-            let answer = self.client(node, address)?.cosign(timed(request)).await;
-            let answer = answer.map_err(|status| cannot(status::to_refusal(&status).message))?.into_inner();
-            Cosignature::parse_canonical(&answer.signature_line).map_err(|error| cannot(argument!(error)))?
-        };
-        if vkey.verifies_cosignature(published.checkpoint(), &cosignature) {
-            Ok(())
-        } else {
-            Err(cannot(msg!("candidate-cosigner-key-mismatch")))
-        }
-    }
-
-    /// Like [`Self::cosign`], for a candidate voter. This is only a probe, so the rollback guard does not record it.
-    async fn could_cosign(&self, signed: &SignedCheckpoint) -> Result<Cosignature, Refusal> {
-        let secrets = self.secrets()?;
-        self.compare(signed).await?;
-        let rows = self.read_here()?;
-        secrets.ring.in_force(&*rows)?;
-        let first = ITEM_KEYS.scan(&*rows, &(), None, 1).map_err(|error| broken(&error))?;
-        if let Some((key, wrapped)) = first.first() {
-            let item = key.as_slice().try_into().map(ItemId::new).map_err(|_| not_ours_key())?;
-            let wrapped: WrappedKey = minicbor::decode(wrapped).map_err(|error| broken(&error))?;
-            secrets.ring.open(&*rows, item, &wrapped).map_err(|_| not_ours_key())?;
-        }
-        secrets.cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(|error| broken(&error))
-    }
-
-    async fn cosign(&self, signed: &SignedCheckpoint) -> Result<Cosignature, Refusal> {
-        let secrets = self.secrets()?;
-        let root = self.compare(signed).await?;
-        let size = signed.checkpoint().head().size;
-        self.metastore.record_cosigned(size, *root.as_bytes()).await.map_err(|error| {
-            Refusal::new(Reason::RollbackSuspected, "C3", argument!(error), msg!("hint-operator-inspect-voter"))
-        })?;
-        secrets.cosigner.cosign(signed.checkpoint(), self.confirmed_time()?).map_err(|error| broken(&error))
-    }
-
-    /// Checks that the log key signed a checkpoint and that it matches this node's tree. Returns their common root.
-    async fn compare(&self, signed: &SignedCheckpoint) -> Result<TreeHash, Refusal> {
-        let secrets = self.secrets()?;
-        let head = signed.checkpoint().head();
-        // Every voter has the log key and its signatures are deterministic, so sign again and compare the bytes.
-        let expected = secrets.sign(&*self.read_here()?, head)?;
-        if expected.to_bytes() != signed.to_bytes() {
-            return Err(not_ours(head, "it is not signed by the log's key alone"));
-        }
-        self.wait_for_tree(head.size).await?;
-        let view = self.metastore.view();
-        let root = tree::root(&*view.rows(), head.size).map_err(|error| broken(&error))?;
-        if root != head.root {
-            return Err(not_ours(head, "this voter's tree has another root at that size"));
-        }
-        Ok(root)
-    }
-
-    async fn wait_for_tree(&self, size: u64) -> Result<(), Refusal> {
-        let mut applied = self.metastore.applied_watch();
-        let deadline = Instant::now() + CALL_DEADLINE;
-        loop {
-            applied.borrow_and_update();
-            let here = tree::size(&*self.metastore.view().rows()).map_err(|error| broken(&error))?;
-            if here >= size {
-                return Ok(());
-            }
-            if tokio::time::timeout_at(deadline, applied.changed()).await.is_err() {
-                return Err(no_leader(msg!("voter-behind-checkpoint", count = here, checkpoint_size = size)));
-            }
-        }
-    }
-
-    // --- The leader's loop ---
-
-    /// While this node leads, publishes a checkpoint as soon as there are records without one. Returns when `stop`
-    /// becomes true.
-    pub async fn publish_checkpoints(self: Arc<Self>, mut stop: watch::Receiver<bool>) {
-        let mut applied = self.metastore.applied_watch();
-        let mut published_at = Instant::now();
-        while !*stop.borrow() {
-            let next = Instant::now() + CHECKPOINT_GAP;
-            applied.borrow_and_update();
-            if self.leads() {
-                match self.publish_one(published_at.elapsed() >= CHECKPOINT_UNASKED).await {
-                    Ok(true) => published_at = Instant::now(),
-                    Ok(false) => {}
-                    Err(refusal) => {
-                        debug!(error = %refusal, "no checkpoint was published");
-                        tokio::time::sleep(CHECKPOINT_INTERVAL).await;
-                    }
-                }
-            }
-            tokio::select! {
-                _ = applied.changed() => {}
-                () = tokio::time::sleep(CHECKPOINT_INTERVAL) => {}
-                _ = stop.changed() => {}
-            }
-            if self.leads() {
-                tokio::time::sleep_until(next).await;
-            }
-        }
-    }
-
-    fn leads(&self) -> bool {
-        self.secrets.is_some() && self.metastore.metrics().role == RaftRole::Leader
-    }
-
-    /// Publishes a checkpoint if there are records without one, and returns whether it did. Unless `all` is set,
-    /// records whose proof no client is waiting for are left to a later checkpoint.
-    async fn publish_one(&self, all: bool) -> Result<bool, Refusal> {
-        let secrets = self.secrets()?;
-        let head = {
-            let view = self.metastore.view();
-            let rows = view.rows();
-            let published = CHECKPOINT.read(&*rows, &()).map_err(|error| broken(&error))?.map_or(0, |row| row.size);
-            let head = tree::head(&*rows).map_err(|error| broken(&error))?;
-            if head.size <= published || !(all || is_waited_for(&*rows, published, head.size)?) {
-                return Ok(false);
-            }
-            head
-        };
-        let mut signed = secrets.sign(&*self.read_here()?, head)?;
-        for cosignature in self.collect_cosignatures(&signed).await? {
-            signed = signed.with_cosignature(cosignature).map_err(|error| broken(&error))?;
-        }
-        let command = Command::PublishCheckpoint(signed.to_bytes().into());
-        self.submit(Actor::Node(self.node), command, None).await.map(|_| true)
-    }
-
-    /// Collects cosignatures from a majority of the policy's voters, or from fewer if no more answer.
-    async fn collect_cosignatures(&self, signed: &SignedCheckpoint) -> Result<Vec<Cosignature>, Refusal> {
-        let members = self.metastore.members();
-        let (voters, majority) = {
-            let view = self.metastore.view();
-            policies::cosigners(&*view.rows()).map_err(|error| broken(&error))?
-        };
-        let mut asked: FuturesUnordered<_> =
-            voters.iter().map(|voter| self.ask_cosignature(*voter, &members.addresses, signed)).collect();
-        let mut given = Vec::new();
-        while given.len() < majority
-            && let Some(answer) = asked.next().await
-        {
-            match answer {
-                Ok(cosignature) => given.push(cosignature),
-                Err(refusal) => debug!(error = %refusal, "a voter did not cosign"),
-            }
-        }
-        Ok(given)
-    }
-
-    async fn ask_cosignature(
-        &self,
-        voter: NodeId,
-        addresses: &BTreeMap<NodeId, String>,
-        signed: &SignedCheckpoint,
-    ) -> Result<Cosignature, Refusal> {
-        if voter == self.node {
-            return self.cosign(signed).await;
-        }
-        let address = addresses.get(&voter).ok_or_else(|| no_leader(msg!("voter-address-missing", node = voter)))?;
-        let request = CosignRequest { checkpoint: signed.to_bytes().into(), probe: false };
-        let answer =
-            self.client(voter, address)?.cosign(timed(request)).await.map_err(|status| status::to_refusal(&status))?;
-        Cosignature::parse_canonical(&answer.into_inner().signature_line).map_err(|error| broken(&error))
-    }
-
-    // --- Keys ---
-
     /// The voter's keys that this node holds, whether or not it votes.
     ///
     /// # Errors
@@ -480,74 +180,6 @@ impl RaftCatalog {
     pub fn secrets(&self) -> Result<&VoterSecrets, Refusal> {
         self.secrets.as_deref().ok_or_else(|| no_leader(msg!("node-holds-no-voter-keys", node = self.node)))
     }
-
-    /// The keys, if this node votes. A node that does not vote yet, or has lost its vote, must not wrap or unwrap with
-    /// them.
-    fn keys(&self) -> Result<&VoterSecrets, Refusal> {
-        if self.metastore.members().voters.contains(&self.node) {
-            return self.secrets();
-        }
-        Err(no_leader(msg!("node-not-voter", node = self.node)))
-    }
-
-    /// False on a voter that missed a key rotation. Until it has the new key it asks other voters, as a learner does.
-    fn has_key_in_force(&self) -> bool {
-        self.keys().and_then(|keys| keys.ring.in_force(&*self.read_here()?)).is_ok()
-    }
-
-    fn new_key_here(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
-        let key = ItemKey::generate(self.system.draw());
-        let wrapped = wrap::wrap(&self.keys()?.ring.in_force(&*self.read_here()?)?, item, &key, self.system.draw());
-        Ok((key, wrapped))
-    }
-
-    async fn upload_key_here(&self, stream: NodeId, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal> {
-        self.keys()?;
-        let rows = self.read().await?;
-        upload::check_owner(&*rows, item, epoch, stream).map_err(refusal_of)?;
-        self.unwrap(&*rows, item)
-    }
-
-    async fn session_key_here(&self, session: SessionId, item: ItemId) -> Result<ItemKey, Refusal> {
-        self.keys()?;
-        let rows = self.read().await?;
-        session::check_session(&*rows, session, item).map_err(refusal_of)?;
-        self.unwrap(&*rows, item)
-    }
-
-    /// The key of an item that awaits its SM3 digest, for this voter's own use. No RPC returns it to another node.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter.
-    pub async fn sm3_key(&self, item: ItemId) -> Result<Option<ItemKey>, Refusal> {
-        let rows = self.read().await?;
-        let waits = sm3::is_awaited(&*rows, item).map_err(|error| broken(&error))?;
-        waits.then(|| self.unwrap(&*rows, item)).transpose()
-    }
-
-    /// The keys of a lost item and of the upload that repeats it, for this voter's own use. No RPC returns them to
-    /// another node.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter.
-    pub async fn recovery_keys(&self, item: ItemId, upload: ItemId) -> Result<Option<[ItemKey; 2]>, Refusal> {
-        let rows = self.read().await?;
-        if strongroom_engine::loss::copy_of(&*rows, item).map_err(|error| broken(&error))? != Some(upload) {
-            return Ok(None);
-        }
-        Ok(Some([self.unwrap(&*rows, item)?, self.unwrap(&*rows, upload)?]))
-    }
-
-    fn unwrap(&self, rows: &dyn Rows, item: ItemId) -> Result<ItemKey, Refusal> {
-        let bytes = ITEM_KEYS
-            .read(rows, &item)
-            .map_err(|error| broken(&error))?
-            .ok_or_else(|| Refusal::not_found(msg!("the-item-key", item)))?;
-        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(|error| broken(&error))?;
-        self.keys()?.ring.open(rows, item, &wrapped)
-    }
-
-    // --- Calls to voters ---
 
     fn client(&self, node: NodeId, address: &str) -> Result<MetaServiceClient, Refusal> {
         network::client(&*self.channels, node, address).map_err(|error| no_leader(argument!(error)))
@@ -752,39 +384,6 @@ fn snapshot(view: StateView) -> Snapshot {
     Snapshot::new(SnapshotRows(HeldRows::new(view, |view| view.rows())))
 }
 
-/// Whether a client may be waiting for the proof of a record in `from..to`.
-fn is_waited_for(rows: &dyn Rows, from: u64, to: u64) -> Result<bool, Refusal> {
-    if to - from > CHECKPOINT_LOOK_MAX {
-        return Ok(true);
-    }
-    for seq in from..to {
-        let stored = tree::record(rows, RecordSeq(seq)).map_err(|error| broken(&error))?;
-        let record = stored.and_then(|stored| Record::from_bytes(&stored.record).ok());
-        if !record.is_some_and(|record| matches!(record.act, Act::UploadOpen | Act::UploadResume)) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
-/// Notifies waiters of each checkpoint that this node has applied.
-async fn follow_checkpoints(metastore: Arc<Metastore>, sender: watch::Sender<u64>) {
-    let mut applied = metastore.applied_watch();
-    loop {
-        applied.borrow_and_update();
-        let size = {
-            let view = metastore.view();
-            CHECKPOINT.read(&*view.rows(), &()).ok().flatten().map_or(0, |row| row.size)
-        };
-        sender.send_if_modified(|published| std::mem::replace(published, size) != size);
-        // End this task when no receiver is left: it may hold the last handle on the database.
-        tokio::select! {
-            changed = applied.changed() => if changed.is_err() { return },
-            () = sender.closed() => return,
-        }
-    }
-}
-
 fn answer_in(outcome: &[u8]) -> Result<Answer, Refusal> {
     minicbor::decode::<Outcome>(outcome).map_err(|error| broken(&error))?.into_result()
 }
@@ -821,19 +420,6 @@ fn timed<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(CALL_DEADLINE);
     request
-}
-
-fn not_ours(head: TreeHead, why: &str) -> Refusal {
-    Refusal::new(
-        Reason::Corrupt,
-        "C3",
-        msg!("checkpoint-cosigning-failed", size = head.size, reason = why),
-        Message::none(),
-    )
-}
-
-fn not_ours_key() -> Refusal {
-    Refusal::new(Reason::Corrupt, "C3", msg!("key-encryption-key-mismatch"), Message::none())
 }
 
 fn no_leader(why: Message) -> Refusal {

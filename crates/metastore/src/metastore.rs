@@ -1,33 +1,27 @@
-//! One node's replica of the metadata: opening, proposing, reading, members, and the handlers of `MetaService`.
+//! One node's replica of the metadata: opening, proposing, reading and members.
+
+mod forget;
+mod handlers;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::PathBuf,
-    sync::{Arc, Mutex, PoisonError, atomic::Ordering},
+    sync::{Arc, Mutex, atomic::Ordering},
     time::Duration,
 };
 
 use bytes::Bytes;
-use futures::{Stream, future::BoxFuture};
+use futures::future::BoxFuture;
 use openraft::{
-    ChangeMembers, ServerState, Snapshot,
+    ChangeMembers, ServerState,
     error::{ChangeMembershipError, ClientWriteError, Fatal, InitializeError, RaftError},
-    raft::{AppendEntriesRequest, AppendEntriesResponse, ClientWriteResponse},
+    raft::ClientWriteResponse,
 };
-use strongroom_proto::{
-    peer::{
-        AppendRequest, AppendResponse, InstallSnapshotRequest, InstallSnapshotResponse, ProposeRequest,
-        ProposeResponse, ReadIndexRequest, ReadIndexResponse, SignStateRequest, SignStateResponse, VoteRequest,
-        VoteResponse,
-    },
-    status,
-};
-use strongroom_types::{ErrorKind, Message, NodeId, Reason, Refusal, limits, msg};
+use strongroom_types::{ErrorKind, NodeId, msg};
 use tokio::{
     sync::watch,
-    time::{Instant, timeout, timeout_at},
+    time::{Instant, timeout},
 };
-use tonic::Status;
 
 use crate::{
     applier::{Applier, Members},
@@ -35,23 +29,22 @@ use crate::{
     core::Core,
     digest::StateDigest,
     durable::{self, FormatError},
-    encoding::{
-        self, AppendAnswerRow, AppendRow, EncodingError, OpaquesRow, SnapshotAnswerRow, VoteAnswerRow, VoteAskRow,
-    },
     guard::{CosignError, Guard, GuardError},
     live::StateView,
     log_store::LogStore,
-    message_check::{BadMessage, Led},
+    message_check::Led,
     network::{Network, PeerChannels},
     proposer::{Committed, ProposeError, Proposer},
     purges::{self, Transfers},
-    raft::{PeerNode, Raft, SnapshotData, TypeConfig, Vote},
+    raft::{PeerNode, Raft},
     reader::{Ask, ReadError, Reader},
-    reception::{Parts, ReceiveError},
-    signing::{NotSigned, Signing, StateAfter, StateSigners},
+    signing::{Signing, StateSigners},
     state_machine::StateMachine,
     store_error::{StoreError, blocking},
 };
+
+pub use forget::{ForgetError, Forgotten};
+pub use handlers::HandleError;
 
 /// Why a node's metadata does not open.
 #[derive(Debug, thiserror::Error)]
@@ -107,89 +100,6 @@ impl ChangeError {
     }
 }
 
-/// Why a peer's call failed.
-#[derive(Debug, thiserror::Error)]
-pub enum HandleError {
-    /// The payload does not decode.
-    #[error(transparent)]
-    Encoding(#[from] EncodingError),
-    /// The batch exceeds the limit on commands or bytes.
-    #[error("a batch of {commands} commands and {bytes} bytes is too large")]
-    BatchTooLarge {
-        commands: usize,
-        /// Total size of the commands.
-        bytes: usize,
-    },
-    /// The batch holds a command that its sender may not propose, or that no node could apply.
-    #[error("a command from {from} is not taken: {why}")]
-    NotAdmitted {
-        /// The node that forwarded the batch.
-        from: NodeId,
-        why: String,
-    },
-    /// The vote in the message is not the caller's own.
-    #[error("{from} is not {claimed}, in whose name it asks")]
-    NotTheSender {
-        /// The caller.
-        from: NodeId,
-        /// The node that the vote names.
-        claimed: NodeId,
-    },
-    /// The message failed validation, or could not be validated.
-    #[error("what {from} says is not heard: {doubt}")]
-    Doubted {
-        /// The caller.
-        from: NodeId,
-        doubt: BadMessage,
-    },
-    /// The batch was not proposed, or its outcome is unknown.
-    #[error(transparent)]
-    Propose(#[from] ProposeError),
-    /// No read index.
-    #[error(transparent)]
-    Read(#[from] ReadError),
-    /// The snapshot was not accepted.
-    #[error(transparent)]
-    Receive(#[from] ReceiveError),
-    /// This node does not sign that state.
-    #[error(transparent)]
-    NotSigned(#[from] NotSigned),
-    /// The same node is sending a snapshot already.
-    #[error("another snapshot of yours is being received")]
-    Receiving,
-    /// This node's Raft has stopped.
-    #[error("raft has stopped: {0}")]
-    Stopped(String),
-}
-
-impl From<HandleError> for Status {
-    /// `NO_LEADER` with details guarantees that nothing was proposed; a bare status guarantees nothing.
-    fn from(error: HandleError) -> Self {
-        let message = error.to_string();
-        match error {
-            HandleError::Propose(
-                ProposeError::NoLeader { .. } | ProposeError::Stopped { .. } | ProposeError::Overloaded,
-            )
-            | HandleError::Read(_) => {
-                status::from_refusal(&Refusal::new(Reason::NoLeader, "", Message::prose(message), Message::none()))
-            }
-            HandleError::Propose(ProposeError::Unknown { .. }) => Self::unknown(message),
-            HandleError::Encoding(_)
-            | HandleError::BatchTooLarge { .. }
-            | HandleError::NotAdmitted { .. }
-            | HandleError::Propose(ProposeError::TooLarge { .. }) => Self::invalid_argument(message),
-            HandleError::NotTheSender { .. } | HandleError::Doubted { .. } => Self::permission_denied(message),
-            // Not `DATA_LOSS`, which would make the sender check its files for damage.
-            HandleError::Receive(ReceiveError::NoRoom { .. } | ReceiveError::Late(_)) => {
-                Self::resource_exhausted(message)
-            }
-            HandleError::Receive(_) => Self::data_loss(message),
-            HandleError::NotSigned(why) => why.into(),
-            HandleError::Receiving | HandleError::Stopped(_) => Self::unavailable(message),
-        }
-    }
-}
-
 /// This node's current role in the Raft group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RaftRole {
@@ -223,49 +133,6 @@ pub struct MetastoreMetrics {
     pub replicated: BTreeMap<NodeId, u64>,
 }
 
-/// Proof that this node's files no longer hold any row that was deleted up to an entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Forgotten {
-    /// The index of that entry.
-    pub through: u64,
-}
-
-/// Why a node could not yet remove deleted rows from its files.
-#[derive(Debug, thiserror::Error)]
-pub enum ForgetError {
-    /// The state, the snapshot or the purge did not reach the entry before the timeout.
-    #[error("{what} did not reach entry {through} in time")]
-    TooSlow {
-        /// The step that timed out.
-        what: &'static str,
-        /// The index of the entry.
-        through: u64,
-    },
-    /// A long read still sees the removed rows.
-    #[error("a reader still sees the state from before")]
-    ReaderBehind,
-    /// A compaction failed, or a reader still has the file open.
-    #[error("{} may hold removed rows, and is still on the disk", .0.display())]
-    FileStays(std::path::PathBuf),
-    /// An older snapshot is still being sent to another node.
-    #[error("an older snapshot is still being read")]
-    SnapshotInUse,
-    /// A snapshot from the leader replaced the state that was compacted.
-    #[error("the state was replaced by a snapshot meanwhile")]
-    Replaced,
-    /// A database failed.
-    #[error(transparent)]
-    Store(#[from] StoreError),
-    /// This node's Raft has stopped.
-    #[error("raft has stopped: {0}")]
-    Stopped(String),
-}
-
-/// A refused message is logged at most this often for each peer.
-const DOUBT_LOGGED_EVERY: Duration = Duration::from_secs(60);
-/// An old snapshot or file that is still on disk after this long is assumed to be in use.
-const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
-
 /// One node's replica. Cheap to clone; the last clone dropped stops it.
 #[derive(Clone)]
 pub struct Metastore {
@@ -285,25 +152,6 @@ struct Inner {
     /// When a refused message from each peer was last logged.
     doubts_logged: Mutex<BTreeMap<NodeId, Instant>>,
     runtime: tokio::runtime::Handle,
-}
-
-/// Marks a node as sending a snapshot, until the transfer completes or fails.
-struct Receiving<'a> {
-    all: &'a Mutex<BTreeSet<NodeId>>,
-    from: NodeId,
-}
-
-impl<'a> Receiving<'a> {
-    fn begin(all: &'a Mutex<BTreeSet<NodeId>>, from: NodeId) -> Result<Self, HandleError> {
-        let is_first = all.lock().unwrap_or_else(PoisonError::into_inner).insert(from);
-        if is_first { Ok(Self { all, from }) } else { Err(HandleError::Receiving) }
-    }
-}
-
-impl Drop for Receiving<'_> {
-    fn drop(&mut self) {
-        self.all.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.from);
-    }
 }
 
 impl Drop for Inner {
@@ -639,216 +487,9 @@ impl Metastore {
         self.core().guard.cosigned()
     }
 
-    /// Writes a snapshot now, and has it signed.
-    ///
-    /// # Errors
-    /// [`ForgetError`] if none is written and signed in time.
-    pub async fn snapshot_now(&self, within: Duration) -> Result<(), ForgetError> {
-        self.new_snapshot(Instant::now() + within).await.map(|_| ())
-    }
-
-    /// Removes rows deleted up to entry `through`, above all wrapped keys, from this node's files: it compacts the
-    /// column family of keys to its bottom level, writes a snapshot, deletes older snapshots, and purges and compacts
-    /// the log. It first waits for readers of older rows, and checks that the old files are gone. Run it on each
-    /// metadata replica before a disposal is certified.
-    ///
-    /// # Errors
-    /// [`ForgetError`]; the call can be retried.
-    pub async fn forget_through(&self, through: u64, within: Duration) -> Result<Forgotten, ForgetError> {
-        let deadline = Instant::now() + within;
-        let behind = |_| ForgetError::TooSlow { what: "the state", through };
-        self.wait_applied(through, within).await.map_err(behind)?;
-        let compacted = self.view();
-        let (view, sequence) = (compacted.clone(), compacted.live.sequence());
-        while view.live.has_reader_before(sequence)? {
-            if Instant::now() >= deadline {
-                return Err(ForgetError::ReaderBehind);
-            }
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-        let began = Instant::now();
-        let old_keys = blocking(move || view.live.compact_keys()).await?;
-        // Extend the deadline: a large catalogue makes the next steps slow too, and a retry would only repeat this
-        // work.
-        let deadline = deadline + began.elapsed() * 10;
-        // Wait before writing the snapshot, which hard-links every SST file in use.
-        await_removal(old_keys.into_iter().chain(self.core().state.replaced()).collect(), deadline).await?;
-        let first = self.new_snapshot(deadline).await?;
-        self.purge_log(through, deadline).await?;
-        let core = self.core();
-        let shared = Arc::clone(core);
-        await_removal(blocking(move || shared.log.compact()).await?, deadline).await?;
-        if !Arc::ptr_eq(&compacted.live, &self.view().live) {
-            return Err(ForgetError::Replaced);
-        }
-        // An older snapshot that nobody reads may still be in the middle of its removal.
-        let deadline = deadline.min(Instant::now() + REMOVAL_TIMEOUT);
-        while core.state.snapshots().has_before(first).map_err(StoreError::from)? {
-            if Instant::now() >= deadline {
-                return Err(ForgetError::SnapshotInUse);
-            }
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-        Ok(Forgotten { through })
-    }
-
-    /// Waits for a signed snapshot that starts after this call. Returns the lowest number that such a snapshot has.
-    async fn new_snapshot(&self, deadline: Instant) -> Result<u64, ForgetError> {
-        let core = self.core();
-        let snapshots = core.state.snapshots();
-        let through = *self.applied_watch().borrow();
-        // A snapshot is numbered when its build starts, so a build in progress has a lower number and does not count.
-        let first = snapshots.next_number();
-        while !snapshots.signed().is_some_and(|signed| signed.was_built_here() && signed.number() >= first) {
-            if Instant::now() >= deadline {
-                return Err(ForgetError::TooSlow { what: "a snapshot that most voters signed", through });
-            }
-            // Raft may ignore the trigger while another build is running, so repeat it.
-            core.raft.trigger().snapshot().await.map_err(|fatal| ForgetError::Stopped(fatal.to_string()))?;
-            let mut metrics = core.raft.data_metrics();
-            metrics.borrow_and_update();
-            let until = deadline.min(Instant::now() + Duration::from_millis(50));
-            // Check again after a change and after a timeout alike.
-            let _ = timeout_at(until, metrics.changed()).await;
-        }
-        Ok(first)
-    }
-
-    async fn purge_log(&self, through: u64, deadline: Instant) -> Result<(), ForgetError> {
-        let core = self.core();
-        let mut metrics = core.raft.data_metrics();
-        while metrics.borrow_and_update().purged.is_none_or(|id| id.index < through) {
-            if Instant::now() >= deadline {
-                return Err(ForgetError::TooSlow { what: "the purge of the log", through });
-            }
-            // Raft purges no further than the snapshot that it knows of, and it may learn of the new one after we do.
-            // An earlier request is lost, so repeat it.
-            core.raft.trigger().purge_log(through).await.map_err(|fatal| ForgetError::Stopped(fatal.to_string()))?;
-            let until = deadline.min(Instant::now() + Duration::from_millis(50));
-            let _ = timeout_at(until, metrics.changed()).await;
-        }
-        Ok(())
-    }
-
-    // --- Handlers of MetaService, called by the node's gRPC service ---
-
-    /// `Append`.
-    pub async fn handle_append(&self, from: NodeId, request: AppendRequest) -> Result<AppendResponse, HandleError> {
-        let row = encoding::from_bytes::<AppendRow>("an append", &request.request_cbor)?;
-        let request = AppendEntriesRequest::from(row);
-        speaks_for_itself(from, &request.vote)?;
-        self.doubted(from, self.core().doubt_append(&request).await)?;
-        let answer = self.core().raft.append_entries(request).await.map_err(has_stopped)?;
-        if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
-            self.core().led.note();
-        }
-        Ok(AppendResponse { response_cbor: encoding::to_bytes(&AppendAnswerRow::from(answer)).into() })
-    }
-
-    /// `Vote`.
-    pub async fn handle_vote(&self, from: NodeId, request: VoteRequest) -> Result<VoteResponse, HandleError> {
-        let row = encoding::from_bytes::<VoteAskRow>("a vote", &request.request_cbor)?;
-        let request = openraft::raft::VoteRequest::from(row);
-        speaks_for_itself(from, &request.vote)?;
-        self.doubted(from, self.core().doubt_candidate(&request))?;
-        let answer = self.core().raft.vote(request).await.map_err(has_stopped)?;
-        Ok(VoteResponse { response_cbor: encoding::to_bytes(&VoteAnswerRow::from(answer)).into() })
-    }
-
-    /// `SignState`: signs the state after an entry, if this node had the same digest there.
-    pub async fn handle_sign_state(&self, request: SignStateRequest) -> Result<SignStateResponse, HandleError> {
-        let digest = StateDigest::try_from(request.digest.as_ref());
-        let digest = digest.map_err(|error| EncodingError { what: "a state's digest", detail: error.to_string() })?;
-        let asked = StateAfter { index: request.log_index, digest };
-        let signature = self.core().signing.sign(&self.core().state, &asked).await?;
-        Ok(SignStateResponse { signature: signature.into() })
-    }
-
-    /// `InstallSnapshot`: receives the snapshot, checks it, makes it durable, and only then passes it to Raft.
-    pub async fn handle_install_snapshot<S>(
-        &self,
-        from: NodeId,
-        parts: S,
-    ) -> Result<InstallSnapshotResponse, HandleError>
-    where
-        S: Stream<Item = Result<InstallSnapshotRequest, Status>> + Send + Unpin,
-    {
-        let _one_of_each_node = Receiving::begin(&self.inner.receiving, from)?;
-        let core = self.core();
-        let mut parts = Parts::new(parts);
-        let (vote, header) = parts.header().await?;
-        speaks_for_itself(from, &vote)?;
-        self.doubted(from, core.doubt_leader(&vote))?;
-        let own_vote = core.vote();
-        if vote < own_vote {
-            return Ok(snapshot_answer(own_vote));
-        }
-        let reception = core.state.snapshots().receive(&header.manifest.0).map_err(ReceiveError::from)?;
-        self.doubted(from, core.doubt_snapshot(&header, reception.manifest()))?;
-        let reception = parts.files(reception, (core.free_bytes)()).await?;
-        let _one_at_a_time = self.inner.installing.lock().await;
-        // The signatures cover only the digest in the manifest, so check the rows against it.
-        let received = blocking(move || reception.read()).await;
-        let received = self.doubted(from, received.map_err(BadMessage::from))?;
-        self.doubted(from, core.doubt_rows(received.rows()))?;
-        let shared = Arc::clone(core);
-        let adopted = blocking(move || shared.state.snapshots().adopt(&received, header.proof)).await;
-        let folder = adopted.map_err(ReceiveError::from)?;
-        let snapshot = Snapshot::<TypeConfig> {
-            meta: folder.manifest().meta(),
-            snapshot: Box::new(SnapshotData { folder: Some(folder) }),
-        };
-        let answer = core.raft.install_full_snapshot(vote, snapshot).await;
-        answer.map(|answer| snapshot_answer(answer.vote)).map_err(|fatal| HandleError::Stopped(fatal.to_string()))
-    }
-
-    /// `Propose`: proposes the batch if this node is the leader; never forwards it.
-    pub async fn handle_propose(&self, from: NodeId, request: ProposeRequest) -> Result<ProposeResponse, HandleError> {
-        let commands = encoding::from_bytes::<OpaquesRow>("a batch", &request.batch_cbor)?.items;
-        let bytes = commands.iter().map(|command| command.0.len()).sum::<usize>();
-        if commands.len() > limits::BATCH_COMMANDS_MAX || bytes > limits::BATCH_BYTES_MAX {
-            return Err(HandleError::BatchTooLarge { commands: commands.len(), bytes });
-        }
-        for command in &commands {
-            let admitted = self.core().state.admit(from, &command.0);
-            admitted.map_err(|why| HandleError::NotAdmitted { from, why })?;
-        }
-        let done = self.inner.proposer.place_here(commands).await?;
-        let outcomes_cbor = encoding::to_bytes(&OpaquesRow { items: done.outcomes }).into();
-        Ok(ProposeResponse { outcomes_cbor, log_index: done.log_index })
-    }
-
-    /// `ReadIndex`: answers if this node is the leader; never forwards the request.
-    pub async fn handle_read_index(&self, _: ReadIndexRequest) -> Result<ReadIndexResponse, HandleError> {
-        let log_index = self.inner.reader_for_peers.read_index().await?;
-        Ok(ReadIndexResponse { log_index })
-    }
-
-    /// Turns a failed validation into the caller's error. Senders retry several times a second, so it is logged once a
-    /// minute for each.
-    fn doubted<T>(&self, from: NodeId, looked_at: Result<T, BadMessage>) -> Result<T, HandleError> {
-        let doubt = match looked_at {
-            Ok(good) => return Ok(good),
-            Err(doubt) => doubt,
-        };
-        let mut logged = self.inner.doubts_logged.lock().unwrap_or_else(PoisonError::into_inner);
-        let now = Instant::now();
-        if logged.get(&from).is_none_or(|last| now - *last >= DOUBT_LOGGED_EVERY) {
-            logged.insert(from, now);
-            tracing::error!(peer_id = %from, error = %doubt, "what a voter says is not heard");
-        }
-        Err(HandleError::Doubted { from, doubt })
-    }
-
     pub(crate) fn core(&self) -> &Arc<Core> {
         &self.inner.core
     }
-}
-
-/// Checks that the vote in a message names the caller, since Raft trusts it to identify the leader or candidate.
-fn speaks_for_itself(from: NodeId, vote: &Vote) -> Result<(), HandleError> {
-    let claimed = NodeId(vote.leader_id.node_id);
-    if from == claimed { Ok(()) } else { Err(HandleError::NotTheSender { from, claimed }) }
 }
 
 /// The paths of a node's metadata.
@@ -934,26 +575,4 @@ async fn watch_raft(core: Arc<Core>) {
     if !core.is_stopping() {
         (core.on_fatal)(&reason);
     }
-}
-
-fn has_stopped<E: std::error::Error>(error: E) -> HandleError {
-    HandleError::Stopped(error.to_string())
-}
-
-fn snapshot_answer(vote: crate::raft::Vote) -> InstallSnapshotResponse {
-    InstallSnapshotResponse { response_cbor: encoding::to_bytes(&SnapshotAnswerRow { vote: vote.into() }).into() }
-}
-
-/// Waits until none of these files is on the disk.
-async fn await_removal(files: Vec<std::path::PathBuf>, deadline: Instant) -> Result<(), ForgetError> {
-    let deadline = deadline.min(Instant::now() + REMOVAL_TIMEOUT);
-    for file in files {
-        while file.try_exists().unwrap_or(true) {
-            if Instant::now() >= deadline {
-                return Err(ForgetError::FileStays(file));
-            }
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    }
-    Ok(())
 }

@@ -1,0 +1,299 @@
+//! Signs, cosigns and publishes checkpoints.
+//!
+//! The leader signs a checkpoint. Each voter compares it with its own tree and records it in the rollback guard before
+//! it sends its cosignature.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use futures::{StreamExt, stream::FuturesUnordered};
+use strongroom_codec::wrap::WrappedKey;
+use strongroom_custody::{Actor, base::record::Record, item::ITEM_KEYS};
+use strongroom_engine::Catalog;
+use strongroom_ledger::{Cosignature, LogKey, SignedCheckpoint, TreeHead, tree};
+use strongroom_machine::{Command, error::broken, key_ring, machine::CHECKPOINT, policies};
+use strongroom_profile::act::Act;
+use strongroom_proto::{
+    peer::{CosignRequest, CosignResponse},
+    status,
+};
+use strongroom_types::{ItemId, Message, NodeId, Reason, RecordSeq, Refusal, TreeHash, argument, msg, rows::Rows};
+use tokio::{sync::watch, time::Instant};
+use tracing::debug;
+
+use super::{CALL_DEADLINE, RaftCatalog, VoterSecrets, no_leader, timed};
+use crate::{Metastore, RaftRole};
+
+/// How often the leader polls for records without a checkpoint. Each applied entry also wakes it.
+const CHECKPOINT_INTERVAL: Duration = Duration::from_millis(200);
+/// Minimum interval between the starts of checkpoints: each costs a log entry and an fsync on every voter that cosigns,
+/// and covers all earlier records. The first record after an idle period is not delayed.
+const CHECKPOINT_GAP: Duration = Duration::from_millis(15);
+/// How long after the last checkpoint the records that open or resume an upload may wait for the next. The checkpoint
+/// that covers the seal usually comes sooner.
+const CHECKPOINT_UNASKED: Duration = Duration::from_secs(1);
+/// With more unpublished records than this, a checkpoint is published without inspecting them.
+const CHECKPOINT_LOOK_MAX: u64 = 16;
+
+impl RaftCatalog {
+    /// Cosigns a checkpoint that the log key signed and that matches this voter's own tree.
+    ///
+    /// # Errors
+    /// `CORRUPT` if either check fails; `ROLLBACK_SUSPECTED` if the rollback guard refuses the checkpoint or cannot
+    /// record it; `NO_LEADER` if this node holds no voter's keys, is too far behind or has no confirmed time.
+    pub async fn handle_cosign(&self, request: &CosignRequest) -> Result<CosignResponse, Refusal> {
+        let signed = SignedCheckpoint::parse_canonical(&request.checkpoint)
+            .map_err(|error| Refusal::invalid(argument!(error)))?;
+        let cosignature = if request.probe { self.could_cosign(&signed).await? } else { self.cosign(&signed).await? };
+        Ok(CosignResponse { signature_line: cosignature.to_string() })
+    }
+
+    /// Checks that a candidate for voter has all that a voter needs: this cluster's log key and key-encryption key, its
+    /// own cosigner key, and the ledger up to the published checkpoint.
+    ///
+    /// # Errors
+    /// `WRONG_STATE`, saying what is missing.
+    pub async fn could_vote(&self, node: NodeId) -> Result<(), Refusal> {
+        let cannot = |why: Message| {
+            Refusal::new(
+                Reason::WrongState,
+                "C3",
+                msg!("node-cannot-vote-yet", node, reason = why),
+                msg!("hint-share-voter-keys"),
+            )
+        };
+        let (note, vkey) = {
+            let view = self.metastore.view();
+            let rows = view.rows();
+            let note = CHECKPOINT.read(&*rows, &()).map_err(|error| broken(&error))?.map(|row| row.note.to_vec());
+            (note, policies::cosigner_of(&*rows, node).map_err(|error| broken(&error))?)
+        };
+        let (Some(note), Some(vkey)) = (note, vkey) else {
+            return Err(cannot(msg!("candidate-or-checkpoint-missing")));
+        };
+        let published = SignedCheckpoint::parse_canonical(&note).map_err(|error| broken(&error))?;
+        let asked = published.by_log_alone();
+        let cosignature = if node == self.node {
+            self.could_cosign(&asked).await.map_err(|refusal| cannot(refusal.message))?
+        } else {
+            let members = self.metastore.members();
+            let address = members.addresses.get(&node).ok_or_else(|| cannot(msg!("candidate-not-member")))?;
+            let request = CosignRequest { checkpoint: asked.to_bytes().into(), probe: true };
+            let answer = self.client(node, address)?.cosign(timed(request)).await;
+            let answer = answer.map_err(|status| cannot(status::to_refusal(&status).message))?.into_inner();
+            Cosignature::parse_canonical(&answer.signature_line).map_err(|error| cannot(argument!(error)))?
+        };
+        if vkey.verifies_cosignature(published.checkpoint(), &cosignature) {
+            Ok(())
+        } else {
+            Err(cannot(msg!("candidate-cosigner-key-mismatch")))
+        }
+    }
+
+    /// Like [`Self::cosign`], for a candidate voter. This is only a probe, so the rollback guard does not record it.
+    async fn could_cosign(&self, signed: &SignedCheckpoint) -> Result<Cosignature, Refusal> {
+        let secrets = self.secrets()?;
+        self.compare(signed).await?;
+        let rows = self.read_here()?;
+        secrets.ring.in_force(&*rows)?;
+        let first = ITEM_KEYS.scan(&*rows, &(), None, 1).map_err(|error| broken(&error))?;
+        if let Some((key, wrapped)) = first.first() {
+            let item = key.as_slice().try_into().map(ItemId::new).map_err(|_| not_ours_key())?;
+            let wrapped: WrappedKey = minicbor::decode(wrapped).map_err(|error| broken(&error))?;
+            secrets.ring.open(&*rows, item, &wrapped).map_err(|_| not_ours_key())?;
+        }
+        secrets.cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(|error| broken(&error))
+    }
+
+    async fn cosign(&self, signed: &SignedCheckpoint) -> Result<Cosignature, Refusal> {
+        let secrets = self.secrets()?;
+        let root = self.compare(signed).await?;
+        let size = signed.checkpoint().head().size;
+        self.metastore.record_cosigned(size, *root.as_bytes()).await.map_err(|error| {
+            Refusal::new(Reason::RollbackSuspected, "C3", argument!(error), msg!("hint-operator-inspect-voter"))
+        })?;
+        secrets.cosigner.cosign(signed.checkpoint(), self.confirmed_time()?).map_err(|error| broken(&error))
+    }
+
+    /// Checks that the log key signed a checkpoint and that it matches this node's tree. Returns their common root.
+    async fn compare(&self, signed: &SignedCheckpoint) -> Result<TreeHash, Refusal> {
+        let secrets = self.secrets()?;
+        let head = signed.checkpoint().head();
+        // Every voter has the log key and its signatures are deterministic, so sign again and compare the bytes.
+        let expected = secrets.sign(&*self.read_here()?, head)?;
+        if expected.to_bytes() != signed.to_bytes() {
+            return Err(not_ours(head, "it is not signed by the log's key alone"));
+        }
+        self.wait_for_tree(head.size).await?;
+        let view = self.metastore.view();
+        let root = tree::root(&*view.rows(), head.size).map_err(|error| broken(&error))?;
+        if root != head.root {
+            return Err(not_ours(head, "this voter's tree has another root at that size"));
+        }
+        Ok(root)
+    }
+
+    async fn wait_for_tree(&self, size: u64) -> Result<(), Refusal> {
+        let mut applied = self.metastore.applied_watch();
+        let deadline = Instant::now() + CALL_DEADLINE;
+        loop {
+            applied.borrow_and_update();
+            let here = tree::size(&*self.metastore.view().rows()).map_err(|error| broken(&error))?;
+            if here >= size {
+                return Ok(());
+            }
+            if tokio::time::timeout_at(deadline, applied.changed()).await.is_err() {
+                return Err(no_leader(msg!("voter-behind-checkpoint", count = here, checkpoint_size = size)));
+            }
+        }
+    }
+
+    /// While this node leads, publishes a checkpoint as soon as there are records without one. Returns when `stop`
+    /// becomes true.
+    pub async fn publish_checkpoints(self: Arc<Self>, mut stop: watch::Receiver<bool>) {
+        let mut applied = self.metastore.applied_watch();
+        let mut published_at = Instant::now();
+        while !*stop.borrow() {
+            let next = Instant::now() + CHECKPOINT_GAP;
+            applied.borrow_and_update();
+            if self.leads() {
+                match self.publish_one(published_at.elapsed() >= CHECKPOINT_UNASKED).await {
+                    Ok(true) => published_at = Instant::now(),
+                    Ok(false) => {}
+                    Err(refusal) => {
+                        debug!(error = %refusal, "no checkpoint was published");
+                        tokio::time::sleep(CHECKPOINT_INTERVAL).await;
+                    }
+                }
+            }
+            tokio::select! {
+                _ = applied.changed() => {}
+                () = tokio::time::sleep(CHECKPOINT_INTERVAL) => {}
+                _ = stop.changed() => {}
+            }
+            if self.leads() {
+                tokio::time::sleep_until(next).await;
+            }
+        }
+    }
+
+    fn leads(&self) -> bool {
+        self.secrets.is_some() && self.metastore.metrics().role == RaftRole::Leader
+    }
+
+    /// Publishes a checkpoint if there are records without one, and returns whether it did. Unless `all` is set,
+    /// records whose proof no client is waiting for are left to a later checkpoint.
+    async fn publish_one(&self, all: bool) -> Result<bool, Refusal> {
+        let secrets = self.secrets()?;
+        let head = {
+            let view = self.metastore.view();
+            let rows = view.rows();
+            let published = CHECKPOINT.read(&*rows, &()).map_err(|error| broken(&error))?.map_or(0, |row| row.size);
+            let head = tree::head(&*rows).map_err(|error| broken(&error))?;
+            if head.size <= published || !(all || is_waited_for(&*rows, published, head.size)?) {
+                return Ok(false);
+            }
+            head
+        };
+        let mut signed = secrets.sign(&*self.read_here()?, head)?;
+        for cosignature in self.collect_cosignatures(&signed).await? {
+            signed = signed.with_cosignature(cosignature).map_err(|error| broken(&error))?;
+        }
+        let command = Command::PublishCheckpoint(signed.to_bytes().into());
+        self.submit(Actor::Node(self.node), command, None).await.map(|_| true)
+    }
+
+    /// Collects cosignatures from a majority of the policy's voters, or from fewer if no more answer.
+    async fn collect_cosignatures(&self, signed: &SignedCheckpoint) -> Result<Vec<Cosignature>, Refusal> {
+        let members = self.metastore.members();
+        let (voters, majority) = {
+            let view = self.metastore.view();
+            policies::cosigners(&*view.rows()).map_err(|error| broken(&error))?
+        };
+        let mut asked: FuturesUnordered<_> =
+            voters.iter().map(|voter| self.ask_cosignature(*voter, &members.addresses, signed)).collect();
+        let mut given = Vec::new();
+        while given.len() < majority
+            && let Some(answer) = asked.next().await
+        {
+            match answer {
+                Ok(cosignature) => given.push(cosignature),
+                Err(refusal) => debug!(error = %refusal, "a voter did not cosign"),
+            }
+        }
+        Ok(given)
+    }
+
+    async fn ask_cosignature(
+        &self,
+        voter: NodeId,
+        addresses: &BTreeMap<NodeId, String>,
+        signed: &SignedCheckpoint,
+    ) -> Result<Cosignature, Refusal> {
+        if voter == self.node {
+            return self.cosign(signed).await;
+        }
+        let address = addresses.get(&voter).ok_or_else(|| no_leader(msg!("voter-address-missing", node = voter)))?;
+        let request = CosignRequest { checkpoint: signed.to_bytes().into(), probe: false };
+        let answer =
+            self.client(voter, address)?.cosign(timed(request)).await.map_err(|status| status::to_refusal(&status))?;
+        Cosignature::parse_canonical(&answer.into_inner().signature_line).map_err(|error| broken(&error))
+    }
+}
+
+impl VoterSecrets {
+    /// Signs with the log key that the policy names: the configured one, or one derived from a rotated key.
+    fn sign(&self, rows: &dyn Rows, head: TreeHead) -> Result<SignedCheckpoint, Refusal> {
+        let policy = policies::current(rows).map_err(|error| broken(&error))?.unwrap_or_default();
+        let is_named = |key: &LogKey| policy.contains(&format!("log {}\n", key.verifier()));
+        let history = if is_named(&self.log) { Vec::new() } else { self.ring.history(rows)? };
+        let derive = |kek| LogKey::from_seed(self.log.verifier().name().clone(), key_ring::log_seed(kek)).ok();
+        let derived = history.iter().filter_map(derive).find(is_named);
+        derived.as_ref().unwrap_or(&self.log).sign(head).map_err(|error| broken(&error))
+    }
+}
+
+/// Whether a client may be waiting for the proof of a record in `from..to`.
+fn is_waited_for(rows: &dyn Rows, from: u64, to: u64) -> Result<bool, Refusal> {
+    if to - from > CHECKPOINT_LOOK_MAX {
+        return Ok(true);
+    }
+    for seq in from..to {
+        let stored = tree::record(rows, RecordSeq(seq)).map_err(|error| broken(&error))?;
+        let record = stored.and_then(|stored| Record::from_bytes(&stored.record).ok());
+        if !record.is_some_and(|record| matches!(record.act, Act::UploadOpen | Act::UploadResume)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Notifies waiters of each checkpoint that this node has applied.
+pub(super) async fn follow_checkpoints(metastore: Arc<Metastore>, sender: watch::Sender<u64>) {
+    let mut applied = metastore.applied_watch();
+    loop {
+        applied.borrow_and_update();
+        let size = {
+            let view = metastore.view();
+            CHECKPOINT.read(&*view.rows(), &()).ok().flatten().map_or(0, |row| row.size)
+        };
+        sender.send_if_modified(|published| std::mem::replace(published, size) != size);
+        // End this task when no receiver is left: it may hold the last handle on the database.
+        tokio::select! {
+            changed = applied.changed() => if changed.is_err() { return },
+            () = sender.closed() => return,
+        }
+    }
+}
+
+fn not_ours(head: TreeHead, why: &str) -> Refusal {
+    Refusal::new(
+        Reason::Corrupt,
+        "C3",
+        msg!("checkpoint-cosigning-failed", size = head.size, reason = why),
+        Message::none(),
+    )
+}
+
+fn not_ours_key() -> Refusal {
+    Refusal::new(Reason::Corrupt, "C3", msg!("key-encryption-key-mismatch"), Message::none())
+}

@@ -1,0 +1,150 @@
+//! Wraps and unwraps item keys on a voter.
+//!
+//! Item keys are wrapped by a key that only voters hold, in memory. A voter unwraps an item key for another node only
+//! for the stream that owns an upload or for a committed session, and checks either with its own linearizable read. Raw
+//! keys go to the requesting node over mTLS and never into the log.
+
+use bytes::Bytes;
+use strongroom_codec::{
+    backup::BackupKey,
+    seal::ItemKey,
+    wrap::{self, WrappedKey},
+};
+use strongroom_custody::{
+    ingest::upload,
+    item::{ITEM_KEYS, sm3},
+    request::session,
+};
+use strongroom_engine::Catalog;
+use strongroom_machine::error::{broken, refusal_of};
+use strongroom_proto::{
+    convert,
+    peer::{
+        NewItemKeyRequest, NewItemKeyResponse, UnwrapSessionKeyRequest, UnwrapSessionKeyResponse,
+        UnwrapUploadKeyRequest, UnwrapUploadKeyResponse,
+    },
+};
+use strongroom_types::{
+    ItemId, NodeId, Refusal, SessionId, UploadEpoch, msg,
+    rows::{Rows, encode},
+};
+
+use super::{RaftCatalog, VoterSecrets, no_leader};
+
+impl RaftCatalog {
+    /// Generates and wraps an item key.
+    ///
+    /// # Errors
+    /// `NO_LEADER` if this node is not a voter.
+    pub fn handle_new_item_key(&self, request: &NewItemKeyRequest) -> Result<NewItemKeyResponse, Refusal> {
+        let (key, wrapped) = self.new_key_here(convert::fixed("item_id", &request.item_id)?)?;
+        Ok(NewItemKeyResponse { key: Bytes::copy_from_slice(key.expose()), wrapped_key: encode(&wrapped).into() })
+    }
+
+    /// Unwraps the key of an open upload for the node that serves its newest stream.
+    ///
+    /// # Errors
+    /// `UPLOAD_SUPERSEDED` if that node is not `caller`; `NO_LEADER`.
+    pub async fn handle_unwrap_upload_key(
+        &self,
+        caller: NodeId,
+        request: &UnwrapUploadKeyRequest,
+    ) -> Result<UnwrapUploadKeyResponse, Refusal> {
+        let item = convert::fixed("item_id", &request.item_id)?;
+        let key = self.upload_key_here(caller, item, UploadEpoch(request.upload_epoch)).await?;
+        Ok(UnwrapUploadKeyResponse { key: Bytes::copy_from_slice(key.expose()) })
+    }
+
+    /// Unwraps a key for a committed session.
+    ///
+    /// # Errors
+    /// The refusals of `custody::request::session::check_session`; `NO_LEADER`.
+    pub async fn handle_unwrap_session_key(
+        &self,
+        request: &UnwrapSessionKeyRequest,
+    ) -> Result<UnwrapSessionKeyResponse, Refusal> {
+        let session = convert::fixed("session_id", &request.session_id)?;
+        let item = convert::fixed("item_id", &request.item_id)?;
+        let key = self.session_key_here(session, item).await?;
+        Ok(UnwrapSessionKeyResponse { key: Bytes::copy_from_slice(key.expose()) })
+    }
+
+    /// The key that backups are encrypted with.
+    ///
+    /// # Errors
+    /// `NO_LEADER` if this node is not a voter.
+    pub fn backup_key(&self) -> Result<BackupKey, Refusal> {
+        Ok(BackupKey::of(&self.keys()?.ring.in_force(&*self.metastore.view().rows())?))
+    }
+
+    /// The keys, if this node votes. A node that does not vote yet, or has lost its vote, must not wrap or unwrap with
+    /// them.
+    fn keys(&self) -> Result<&VoterSecrets, Refusal> {
+        if self.metastore.members().voters.contains(&self.node) {
+            return self.secrets();
+        }
+        Err(no_leader(msg!("node-not-voter", node = self.node)))
+    }
+
+    /// False on a voter that missed a key rotation. Until it has the new key it asks other voters, as a learner does.
+    pub(super) fn has_key_in_force(&self) -> bool {
+        self.keys().and_then(|keys| keys.ring.in_force(&*self.read_here()?)).is_ok()
+    }
+
+    pub(super) fn new_key_here(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
+        let key = ItemKey::generate(self.system.draw());
+        let wrapped = wrap::wrap(&self.keys()?.ring.in_force(&*self.read_here()?)?, item, &key, self.system.draw());
+        Ok((key, wrapped))
+    }
+
+    pub(super) async fn upload_key_here(
+        &self,
+        stream: NodeId,
+        item: ItemId,
+        epoch: UploadEpoch,
+    ) -> Result<ItemKey, Refusal> {
+        self.keys()?;
+        let rows = self.read().await?;
+        upload::check_owner(&*rows, item, epoch, stream).map_err(refusal_of)?;
+        self.unwrap(&*rows, item)
+    }
+
+    pub(super) async fn session_key_here(&self, session: SessionId, item: ItemId) -> Result<ItemKey, Refusal> {
+        self.keys()?;
+        let rows = self.read().await?;
+        session::check_session(&*rows, session, item).map_err(refusal_of)?;
+        self.unwrap(&*rows, item)
+    }
+
+    /// The key of an item that awaits its SM3 digest, for this voter's own use. No RPC returns it to another node.
+    ///
+    /// # Errors
+    /// `NO_LEADER` if this node is not a voter.
+    pub async fn sm3_key(&self, item: ItemId) -> Result<Option<ItemKey>, Refusal> {
+        let rows = self.read().await?;
+        let waits = sm3::is_awaited(&*rows, item).map_err(|error| broken(&error))?;
+        waits.then(|| self.unwrap(&*rows, item)).transpose()
+    }
+
+    /// The keys of a lost item and of the upload that repeats it, for this voter's own use. No RPC returns them to
+    /// another node.
+    ///
+    /// # Errors
+    /// `NO_LEADER` if this node is not a voter.
+    pub async fn recovery_keys(&self, item: ItemId, upload: ItemId) -> Result<Option<[ItemKey; 2]>, Refusal> {
+        let rows = self.read().await?;
+        if strongroom_engine::loss::copy_of(&*rows, item).map_err(|error| broken(&error))? != Some(upload) {
+            return Ok(None);
+        }
+        Ok(Some([self.unwrap(&*rows, item)?, self.unwrap(&*rows, upload)?]))
+    }
+
+    fn unwrap(&self, rows: &dyn Rows, item: ItemId) -> Result<ItemKey, Refusal> {
+        let bytes = ITEM_KEYS
+            .read(rows, &item)
+            .map_err(|error| broken(&error))?
+            .ok_or_else(|| Refusal::not_found(msg!("the-item-key", item)))?;
+        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(|error| broken(&error))?;
+        self.keys()?.ring.open(rows, item, &wrapped)
+    }
+}
