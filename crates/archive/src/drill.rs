@@ -66,7 +66,7 @@ impl Drill<'_> {
                 if !matches!(copy.state, CopyState::Copied(_)) || !(self.takes)() {
                     continue;
                 }
-                let id = ItemId::try_from(&key[size_of::<RecordSeq>()..]).map_err(|error| broken(&error))?;
+                let id = ItemId::try_from(&key[size_of::<RecordSeq>()..]).map_err(broken)?;
                 (found.checked, found.checked_bytes) = (found.checked + 1, found.checked_bytes + copy.size_bytes);
                 if !is_good(self.comes_back(rows, (&names, &ring), (id, &copy)).await)? {
                     found.failed += 1;

@@ -148,8 +148,7 @@ impl Names {
         let Some(mut bytes) = read else { return Ok(None) };
         let tag = GcmTag::new(*bytes.last_chunk().expect("a tag was read"));
         bytes.truncate(chunk.plain_bytes);
-        let sealed =
-            tokio::task::spawn_blocking(move || SealedChunk::of(bytes, tag)).await.map_err(|error| broken(&error))?;
+        let sealed = tokio::task::spawn_blocking(move || SealedChunk::of(bytes, tag)).await.map_err(broken)?;
         Ok(Some(sealed).filter(|sealed| sealed.name == chunk.entry.name))
     }
 

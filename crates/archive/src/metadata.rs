@@ -240,7 +240,7 @@ impl Writer {
         let position = Position { history: history.clone(), records: state.records, at: site.now() };
         for _ in 0..2 {
             head.name = site.names.head(&position, site.host.system.draw());
-            let sealed = backup.key().seal(&serde_json::to_vec(&head).map_err(|error| broken(&error))?);
+            let sealed = backup.key().seal(&serde_json::to_vec(&head).map_err(broken)?);
             site.target.put(&head.name, sealed.into(), round.fresh(least)).await?;
             needed.insert(head.name.clone());
         }
@@ -317,7 +317,7 @@ impl Round<'_> {
             let backup = Arc::clone(backup);
             let fill = move |pieces: mpsc::Sender<Vec<u8>>| {
                 let sent = backup.send(name, &mut |piece| pieces.blocking_send(piece).map_err(io::Error::other));
-                Ok(sent.map_err(|error| broken(&error))?)
+                Ok(sent.map_err(broken)?)
             };
             tables.push(self.part(hex::encode(name) + copy, fill).await?);
         }
@@ -374,7 +374,7 @@ impl Round<'_> {
             upload.write(Bytes::from(piece)).await?;
             site.pace(self.share, size_bytes, began).await;
         }
-        filling.await.map_err(|error| broken(&error))??;
+        filling.await.map_err(broken)??;
         let part = Part {
             id: id.clone(),
             rewrites: self.state.rewrites,
@@ -419,13 +419,13 @@ fn index(site: &Site, rows: &Snapshot, key: &BackupKey, group: u64) -> Result<Ve
             entries.push(entry(site, &**rows, item, &String::from_utf8_lossy(&receipt))?);
         }
     }
-    Ok(key.seal(&Zeroizing::new(serde_json::to_vec(&entries).map_err(|error| broken(&error))?)))
+    Ok(key.seal(&Zeroizing::new(serde_json::to_vec(&entries).map_err(broken)?)))
 }
 
 fn entry(site: &Site, rows: &dyn Rows, id: ItemId, receipt: &str) -> Result<Value, Stop> {
     let original = item::sealed(rows, id).map_err(refusal_of)?.original;
-    let wrapped: WrappedKey = minicbor::decode(&ITEM_KEYS.read(rows, &id)?.unwrap_or_else(|| Vec::new().into()))
-        .map_err(|error| broken(&error))?;
+    let wrapped: WrappedKey =
+        minicbor::decode(&ITEM_KEYS.read(rows, &id)?.unwrap_or_else(|| Vec::new().into())).map_err(broken)?;
     let key = site.host.voter.item_key(rows, id, &wrapped)?;
     let runs = upload::manifest(rows, id)?.into_iter().flat_map(|step| step.runs);
     let mut epochs: Vec<_> = runs.map(|run| (run.first.0, run.epoch.0)).collect();

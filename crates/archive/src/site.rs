@@ -69,7 +69,7 @@ impl From<Refusal> for Stop {
 
 impl From<RowError> for Stop {
     fn from(error: RowError) -> Self {
-        Self(broken(&error))
+        Self(broken(error))
     }
 }
 
@@ -166,8 +166,7 @@ impl Site {
 #[async_trait]
 impl LastSource for Site {
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
-        let row =
-            COPIES.read(&*self.host.catalog.read_here()?, &(self.id, chunk.item)).map_err(|error| broken(&error))?;
+        let row = COPIES.read(&*self.host.catalog.read_here()?, &(self.id, chunk.item)).map_err(broken)?;
         let places: Vec<_> = row.map(|row| row.places(chunk.index.0).copied().collect()).unwrap_or_default();
         for extent in places {
             // Read twice, in case the target was only briefly unavailable.

@@ -106,7 +106,7 @@ impl Volumes {
     /// written to a volume that has just closed is still valid.
     fn still_open(&self, volume: &OpenVolume) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
-        let row = read::volume(&*rows, volume.row.id).map_err(|error| broken(&error))?;
+        let row = read::volume(&*rows, volume.row.id).map_err(broken)?;
         Ok(row.is_some_and(|row| row.is_open() && row.placement_epoch == volume.row.placement_epoch))
     }
 
@@ -138,7 +138,7 @@ impl Volumes {
         let answer = self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
         let rows = self.catalog.read().await?;
         let promise = read::class(&*rows, &class)
-            .map_err(|error| broken(&error))?
+            .map_err(broken)?
             .ok_or_else(|| Refusal::not_found(msg!("the-storage-class", class)))?
             .promise;
         let volumes = match answer {
@@ -150,7 +150,7 @@ impl Volumes {
             | Answer::Rules(_) => Vec::new(),
         };
         let open = |row: VolumeRow| {
-            let places = read::slot_places(&*rows, &row).map_err(|error| broken(&error))?;
+            let places = read::slot_places(&*rows, &row).map_err(broken)?;
             Ok(Arc::new(OpenVolume { row, places, promise }))
         };
         volumes.into_iter().map(open).collect()
@@ -160,12 +160,12 @@ impl Volumes {
         let rows = self.catalog.read().await?;
         let cluster = strongroom_custody::base::cluster::CLUSTER
             .read(&*rows, &())
-            .map_err(|error| broken(&error))?
+            .map_err(broken)?
             .ok_or_else(|| Refusal::not_found(msg!("the-uncreated-cluster")))?;
-        cluster.class.parse().map_err(|error| broken(&error))
+        cluster.class.parse().map_err(broken)
     }
 }
 
 fn would_refuse(rows: &dyn Rows, command: &topology::Command) -> Result<(), Refusal> {
-    topology::apply(&mut Overlay::new(rows), command).map_err(|error| broken(&error))?.map(|_| ())
+    topology::apply(&mut Overlay::new(rows), command).map_err(broken)?.map(|_| ())
 }

@@ -43,12 +43,12 @@ pub fn permit_proof(
     order: &EraseOrderRow,
     newest: TreeHead,
 ) -> Result<Option<PermitProof>, Refusal> {
-    let checkpoint = CHECKPOINT.read(rows, &()).map_err(|error| broken(&error))?;
+    let checkpoint = CHECKPOINT.read(rows, &()).map_err(broken)?;
     let Some(checkpoint) = checkpoint.filter(|row| row.size > seq.0 && row.size >= newest.size) else {
         return Ok(None);
     };
     let evidence = evidence(rows, seq, checkpoint.size, &checkpoint.note)?;
-    let consistency = tree::consistency_proof(rows, newest.size, checkpoint.size).map_err(|error| broken(&error))?;
+    let consistency = tree::consistency_proof(rows, newest.size, checkpoint.size).map_err(broken)?;
     Ok(Some(PermitProof {
         kind: order.kind(),
         list: order.list.clone(),
@@ -62,9 +62,9 @@ pub fn permit_proof(
 
 /// This replica's newest checkpoint, with a consistency proof from the disk's `newest`. None unless it is newer.
 pub fn checkpoint_proof(rows: &dyn Rows, newest: TreeHead) -> Result<Option<CheckpointProof>, Refusal> {
-    let checkpoint = CHECKPOINT.read(rows, &()).map_err(|error| broken(&error))?;
+    let checkpoint = CHECKPOINT.read(rows, &()).map_err(broken)?;
     let Some(checkpoint) = checkpoint.filter(|row| row.size > newest.size) else { return Ok(None) };
-    let consistency = tree::consistency_proof(rows, newest.size, checkpoint.size).map_err(|error| broken(&error))?;
+    let consistency = tree::consistency_proof(rows, newest.size, checkpoint.size).map_err(broken)?;
     Ok(Some(CheckpointProof { note: checkpoint.note.to_vec(), consistency }))
 }
 
@@ -87,7 +87,7 @@ pub fn certificate(rows: &dyn Rows, id: BatchId) -> Result<Vec<u8>, Refusal> {
     seqs.extend(row.approvals.iter().chain(&execution.signatures).map(|step| step.seq));
     seqs.extend(&execution.replaced);
     seqs.extend(parts(rows, id)?);
-    let items = batches::items(rows, id).map_err(|error| broken(&error))?;
+    let items = batches::items(rows, id).map_err(broken)?;
     let certified = |(item, row): (ItemId, BatchItemRow)| CertifiedItem {
         item,
         disposed: row.fate == ItemFate::Disposed,
@@ -101,7 +101,7 @@ pub fn certificate(rows: &dyn Rows, id: BatchId) -> Result<Vec<u8>, Refusal> {
 pub(crate) fn parts(rows: &dyn Rows, id: BatchId) -> Result<Vec<RecordSeq>, Refusal> {
     let (mut seqs, mut after) = (Vec::new(), None::<Keeper>);
     loop {
-        let page = erasure::parts(rows, id, after, limits::PAGE_ROWS_MAX).map_err(|error| broken(&error))?;
+        let page = erasure::parts(rows, id, after, limits::PAGE_ROWS_MAX).map_err(broken)?;
         let Some((last, _)) = page.last() else { return Ok(seqs) };
         after = Some(*last);
         seqs.extend(page.iter().filter_map(|(_, part)| match part.state {

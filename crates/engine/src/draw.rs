@@ -34,7 +34,7 @@ pub fn proof(rows: &dyn Rows, id: DrawId) -> Result<Vec<u8>, Refusal> {
             msg!("hint-show-pending-draw", draw = id),
         ));
     };
-    let items = draw::population(rows, id).map_err(|error| broken(&error))?;
+    let items = draw::population(rows, id).map_err(broken)?;
     prove(rows, Draw { draw: id, items }, row.records(), msg!("draw-completed", draw = id))
 }
 

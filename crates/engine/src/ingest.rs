@@ -152,7 +152,7 @@ impl Engine {
             let is_resumed = upload::UPLOADS.read(&*rows, &item)?.is_some_and(|row| row.epoch > UploadEpoch(0));
             Ok(!is_resumed && ITEMS.read(&*rows, &item)?.is_none() && !loss::lies_in_unreadable_volume(&*rows, item)?)
         };
-        read().map_err(|error| broken(&error))
+        read().map_err(broken)
     }
 
     /// Returns the seal only once the item is known to be readable, because a camera's card is cleared on this answer.
@@ -275,18 +275,18 @@ impl Engine {
         let value = done.value.settle(true);
         let entry = ChunkEntry { name: done.sealed.name, value };
         let run = run_of(id.epoch, ChunkIndex(0), entry, &placed);
-        let blake3 = tree::item_digest(&[value], size_bytes).map_err(|error| broken(&error))?;
+        let blake3 = tree::item_digest(&[value], size_bytes).map_err(broken)?;
         Ok((ManifestStep { runs: vec![run] }, UploadEnd { size_bytes, blake3, sha256 }))
     }
 
     async fn find_upload(&self, item: ItemId) -> Result<Opened, Refusal> {
         let rows = self.catalog.read().await?;
-        if ITEMS.read(&*rows, &item).map_err(|error| broken(&error))?.is_some() {
+        if ITEMS.read(&*rows, &item).map_err(broken)?.is_some() {
             drop(rows);
             self.confirm_stored(item).await?;
             return Ok(Opened { item, committed_bytes: 0, sealed: true });
         }
-        if let Some(Tombstone::Expired(..)) = tombstone(&*rows, item).map_err(|error| broken(&error))? {
+        if let Some(Tombstone::Expired(..)) = tombstone(&*rows, item).map_err(broken)? {
             let message = msg!("upload-expired", item);
             return Err(Refusal::new(Reason::UploadExpired, "", message, msg!("hint-resend-in-new-upload")));
         }
@@ -397,7 +397,7 @@ fn check_announced(end: &UploadEnd, announced: Announced) -> Result<(), Refusal>
 }
 
 fn remembered_in(rows: &Snapshot, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, Refusal> {
-    remembered(&**rows, actor, idempotency).map_err(|error| broken(&error))
+    remembered(&**rows, actor, idempotency).map_err(broken)
 }
 
 const fn caller_of(actor: &Actor) -> Caller {

@@ -139,7 +139,7 @@ impl Engine {
     }
 
     async fn awaits_recovery(&self, item: ItemId) -> Result<bool, Refusal> {
-        Ok(copy_of(&*self.catalog.read().await?, item).map_err(|error| broken(&error))?.is_some())
+        Ok(copy_of(&*self.catalog.read().await?, item).map_err(broken)?.is_some())
     }
 
     fn begin_check(&self, item: ItemId) -> Result<Check, Refusal> {
@@ -168,7 +168,7 @@ impl Engine {
         let (chunks, marked) = {
             let rows = self.catalog.read().await?;
             let chunks = Original::of(&*rows, item)?.chunks()?;
-            (chunks, marked(&*rows, item).map_err(|error| broken(&error))?)
+            (chunks, marked(&*rows, item).map_err(broken)?)
         };
         let marked = &marked;
         let probes = stream::iter(chunks).map(|chunk| async move {
@@ -236,7 +236,7 @@ impl Engine {
 
     /// Asks every slot that is not lost for its shard of a chunk.
     pub(crate) async fn probe(&self, chunk: &StoredChunk) -> Result<Probe, Refusal> {
-        let place = whereabouts(&*self.catalog.read().await?, chunk).map_err(|error| broken(&error))?;
+        let place = whereabouts(&*self.catalog.read().await?, chunk).map_err(broken)?;
         let Some(Whereabouts { chunk, alive, may_be_elsewhere }) = place else { return Ok(Probe::Unknown) };
         let needed = chunk.volume.scheme.data();
         let (mut good, mut bad, mut silent) = (Vec::new(), Vec::new(), 0);
@@ -263,7 +263,7 @@ impl Engine {
     pub async fn mark_unreadable(&self, volume: VolumeId) -> Result<(), Refusal> {
         let mut after = None;
         loop {
-            let page = unmarked(&*self.catalog.read().await?, volume, after).map_err(|error| broken(&error))?;
+            let page = unmarked(&*self.catalog.read().await?, volume, after).map_err(broken)?;
             let Some((last, note)) = page else { return Ok(()) };
             self.note_loss(note).await?;
             after = Some(last);
@@ -276,10 +276,10 @@ impl Engine {
         loop {
             let (row, chunks) = {
                 let rows = self.catalog.read_here()?;
-                let next = LOSSES.scan(&*rows, &(), after.as_deref(), 1).map_err(|error| broken(&error))?.pop();
+                let next = LOSSES.scan(&*rows, &(), after.as_deref(), 1).map_err(broken)?.pop();
                 let Some((_, row)) = next else { return Ok(()) };
                 let mut chunks = Original::of(&*rows, row.item)?.chunks()?;
-                let unreadable = unreadable_volumes(&*rows, &chunks).map_err(|error| broken(&error))?;
+                let unreadable = unreadable_volumes(&*rows, &chunks).map_err(broken)?;
                 chunks.retain(|chunk| row.chunks.contains(chunk.index) && !unreadable.contains(&chunk.volume.id));
                 (row, chunks)
             };
@@ -295,9 +295,9 @@ impl Engine {
 
     /// Abandons the volumes that have lost slots and nothing left to keep, so that their nodes can be removed.
     pub async fn abandon_volumes(&self) -> Result<(), Refusal> {
-        let volumes = losses::with_lost_slots(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
+        let volumes = losses::with_lost_slots(&*self.catalog.read_here()?).map_err(broken)?;
         for (volume, _) in volumes {
-            if has_nothing_to_keep(&*self.catalog.read_here()?, volume.id).map_err(|error| broken(&error))? {
+            if has_nothing_to_keep(&*self.catalog.read_here()?, volume.id).map_err(broken)? {
                 let command = topology::Command::AbandonVolume(volume.id);
                 self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
             }
@@ -307,14 +307,14 @@ impl Engine {
 
     /// Revives abandoned volumes whose slots have returned, if they hold anything to keep.
     pub async fn revive_volumes(&self) -> Result<(), Refusal> {
-        let volumes = losses::abandoned(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
+        let volumes = losses::abandoned(&*self.catalog.read_here()?).map_err(broken)?;
         for volume in volumes {
             let is_back = |rows: &dyn Rows| {
                 Ok(!topology::narrow::is_retired(rows, volume)?
                     && moves::spares(rows, volume)?.is_some()
                     && !has_nothing_to_keep(rows, volume)?)
             };
-            if is_back(&*self.catalog.read_here()?).map_err(|error: RowError| broken(&error))? {
+            if is_back(&*self.catalog.read_here()?).map_err(|error: RowError| broken(error))? {
                 self.catalog
                     .submit(Actor::Node(self.node), topology::Command::ReviveVolume(volume).into(), None)
                     .await?;
@@ -339,7 +339,7 @@ impl Engine {
     pub(crate) async fn store_again(&self, item: ItemId, source: Source<'_>) -> Result<(), Refusal> {
         let mut lost = {
             let rows = self.catalog.read().await?;
-            let marked = marked(&*rows, item).map_err(|error| broken(&error))?;
+            let marked = marked(&*rows, item).map_err(broken)?;
             let mut chunks = Original::of(&*rows, item)?.chunks()?;
             chunks.retain(|chunk| marked.contains(chunk.index));
             chunks

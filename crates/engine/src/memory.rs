@@ -64,17 +64,16 @@ impl MemoryCatalog {
         let envelope =
             Envelope { command, actor, wall: self.system.clock.wall(), seed: self.system.draw(), idempotency };
         let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
-        Machine.apply(&mut *rows, &envelope).map_err(|error| broken(&error))?.into_result()
+        Machine.apply(&mut *rows, &envelope).map_err(broken)?.into_result()
     }
 
     fn publish(&self) -> Result<(), Refusal> {
         let rows = self.state();
-        let head = tree::head(&rows).map_err(|error| broken(&error))?;
-        let mut signed = self.log.sign(head).map_err(|error| broken(&error))?;
+        let head = tree::head(&rows).map_err(broken)?;
+        let mut signed = self.log.sign(head).map_err(broken)?;
         for cosigner in &self.cosigners {
-            let cosignature =
-                cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(|error| broken(&error))?;
-            signed = signed.with_cosignature(cosignature).map_err(|error| broken(&error))?;
+            let cosignature = cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(broken)?;
+            signed = signed.with_cosignature(cosignature).map_err(broken)?;
         }
         self.apply(Actor::Node(self.node), Command::PublishCheckpoint(signed.to_bytes().into()), None).map(|_| ())
     }
@@ -82,10 +81,10 @@ impl MemoryCatalog {
     fn unwrapped(&self, rows: &MemoryRows, item: ItemId) -> Result<ItemKey, Refusal> {
         let bytes = ITEM_KEYS
             .read(rows, &item)
-            .map_err(|error| broken(&error))?
+            .map_err(broken)?
             .ok_or_else(|| Refusal::not_found(msg!("the-item-key", item)))?;
-        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(|error| broken(&error))?;
-        wrap::unwrap(&self.kek, item, &wrapped).map_err(|error| broken(&error))
+        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(broken)?;
+        wrap::unwrap(&self.kek, item, &wrapped).map_err(broken)
     }
 }
 

@@ -152,7 +152,7 @@ impl From<Refusal> for MoveError {
 
 impl From<RowError> for MoveError {
     fn from(error: RowError) -> Self {
-        Self::Later(broken(&error))
+        Self::Later(broken(error))
     }
 }
 

@@ -35,7 +35,7 @@ impl Engine {
     /// # Errors
     /// If the catalog or the disk is unavailable. The next call starts over.
     pub async fn search_orphans(&self, keeper: &dyn DiskKeeper, disk: DiskId) -> Result<(), Refusal> {
-        if !orphans::is_due(&*self.catalog.read_here()?, self.node, disk).map_err(|error| broken(&error))? {
+        if !orphans::is_due(&*self.catalog.read_here()?, self.node, disk).map_err(broken)? {
             return Ok(());
         }
         let (mut found, mut after) = (Found::default(), None);
@@ -49,7 +49,7 @@ impl Engine {
             for shard in page {
                 let ShardAddress { item, volume, placement_epoch: epoch, slot, .. } = shard.address;
                 let place = OrphanSlot { volume, slot, epoch, node: self.node, disk };
-                found.sort(&*rows, item, place).map_err(|error| broken(&error))?;
+                found.sort(&*rows, item, place).map_err(broken)?;
             }
         }
         let mut slots = Vec::new();
@@ -77,7 +77,7 @@ impl Engine {
     async fn is_no_worse(&self, slot: OrphanSlot, held: &BTreeMap<ItemId, usize>) -> Result<bool, Refusal> {
         let mut after = None;
         loop {
-            let next = next_item(&*self.catalog.read_here()?, slot, after).map_err(|error| broken(&error))?;
+            let next = next_item(&*self.catalog.read_here()?, slot, after).map_err(broken)?;
             let Some((item, chunks)) = next else { return Ok(true) };
             after = Some(item);
             if held.get(&item).copied().unwrap_or(0) < chunks.len() {

@@ -102,7 +102,7 @@ pub fn item_proofs(
     let checkpoint = checkpoint(rows, opened)?;
     let sealed = strongroom_custody::item::sealed(rows, item).map_err(refusal_of)?.seq;
     let after = from.0.checked_sub(1).map(|before| (item, RecordSeq(before)).to_bytes());
-    let keys = RECORDS_BY_ITEM.scan(rows, &item, after.as_deref(), HISTORY_PAGE + 1).map_err(|error| broken(&error))?;
+    let keys = RECORDS_BY_ITEM.scan(rows, &item, after.as_deref(), HISTORY_PAGE + 1).map_err(broken)?;
     let all = keys.iter().filter_map(|(key, ())| Some(RecordSeq(u64::from_be_bytes(*key.last_chunk()?))));
     let mut seqs = all.filter(|seq| *seq <= opened);
     let page = seqs.by_ref().take(HISTORY_PAGE).map(|seq| history_record(rows, request, seq, checkpoint.size, known));
@@ -121,14 +121,14 @@ fn history_record(
     size: u64,
     known: &[u64],
 ) -> Result<HistoryRecord, Refusal> {
-    let leaf = tree::leaf(rows, seq).map_err(|error| broken(&error))?;
+    let leaf = tree::leaf(rows, seq).map_err(broken)?;
     let leaf = leaf.ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
-    let masked = HistoryRecord::masked(&leaf, &tree::inclusion_proof(rows, seq, size).map_err(|error| broken(&error))?);
+    let masked = HistoryRecord::masked(&leaf, &tree::inclusion_proof(rows, seq, size).map_err(broken)?);
     if known.contains(&seq.0) {
         return Ok(masked.as_shared());
     }
-    let Some(stored) = tree::record(rows, seq).map_err(|error| broken(&error))? else { return Ok(masked) };
-    let record = Record::from_bytes(&stored.record).map_err(|error| broken(&error))?;
+    let Some(stored) = tree::record(rows, seq).map_err(broken)? else { return Ok(masked) };
+    let record = Record::from_bytes(&stored.record).map_err(broken)?;
     if !package::is_shown(&record, request) {
         return Ok(masked);
     }

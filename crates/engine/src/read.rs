@@ -127,12 +127,12 @@ impl Original {
     }
 
     fn of_size(rows: &dyn Rows, item: ItemId, size_bytes: u64) -> Result<Self, Refusal> {
-        let steps = upload::manifest(rows, item).map_err(|error| broken(&error))?;
+        let steps = upload::manifest(rows, item).map_err(broken)?;
         let ids: BTreeSet<VolumeId> = steps.iter().flat_map(|step| step.runs.iter().map(|run| run.volume)).collect();
         let volume = |id: VolumeId| {
-            let volume = read::volume(rows, id).map_err(|error| broken(&error))?;
+            let volume = read::volume(rows, id).map_err(broken)?;
             let volume = volume.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = id)))?;
-            InVolume::read(rows, volume, item).map_err(|error| broken(&error))
+            InVolume::read(rows, volume, item).map_err(broken)
         };
         let volumes = ids.into_iter().map(volume).collect::<Result<_, Refusal>>()?;
         Ok(Self { item, size_bytes, steps, volumes })
@@ -176,7 +176,7 @@ impl Engine {
         let rows = self.catalog.read().await?;
         let row = custody::request::session::SESSIONS
             .read(&*rows, &session)
-            .map_err(|error| broken(&error))?
+            .map_err(broken)?
             .ok_or_else(|| Refusal::not_found(msg!("the-session", session)))?;
         Ok(Begun { session, seq, items: row.items })
     }
@@ -244,7 +244,7 @@ impl Engine {
             });
             async move {
                 let read = reading.join_next().await.expect("a task was spawned");
-                let bytes = read.map_err(|error| broken(&error))??;
+                let bytes = read.map_err(broken)??;
                 let start = index * chunk;
                 let from = usize::try_from(offset_bytes.saturating_sub(start)).unwrap_or(bytes.len());
                 let to = usize::try_from(end - start).map_or(bytes.len(), |to| to.min(bytes.len()));
@@ -290,7 +290,7 @@ impl Engine {
     /// Updates a chunk's volume, because slots may have moved since the ticket was issued.
     fn follow_moves(&self, chunk: &mut StoredChunk) -> Result<(), Refusal> {
         let rows = self.catalog.read_here()?;
-        let volume = read::volume(&*rows, chunk.volume.id).map_err(|error| broken(&error))?;
+        let volume = read::volume(&*rows, chunk.volume.id).map_err(broken)?;
         // The local replica may be older than the ticket.
         if let Some(now) = volume.filter(|now| now.placement_epoch > chunk.volume.placement_epoch) {
             chunk.volume = Arc::new(now);

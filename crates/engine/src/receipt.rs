@@ -98,9 +98,7 @@ impl Engine {
     pub fn receipt_now(&self, rows: &Snapshot, item: ItemId) -> Result<Vec<u8>, Refusal> {
         let rows = &**rows;
         let seq = custody::item::sealed(rows, item).map_err(refusal_of)?.seq;
-        let Some(checkpoint) =
-            CHECKPOINT.read(rows, &()).map_err(|error| broken(&error))?.filter(|row| row.size > seq.0)
-        else {
+        let Some(checkpoint) = CHECKPOINT.read(rows, &()).map_err(broken)?.filter(|row| row.size > seq.0) else {
             return Err(pending(item));
         };
         under(rows, seq, &checkpoint)
@@ -111,7 +109,7 @@ impl Engine {
 pub(crate) fn under(rows: &dyn Rows, seq: RecordSeq, checkpoint: &CheckpointRow) -> Result<Vec<u8>, Refusal> {
     let evidence = evidence(rows, seq, checkpoint.size, &checkpoint.note)?;
     let changes = policies::chain(rows, checkpoint.size)?;
-    let receipt = Receipt::issue(evidence, changes, &CustodyRecords).map_err(|error| broken(&error))?;
+    let receipt = Receipt::issue(evidence, changes, &CustodyRecords).map_err(broken)?;
     Ok(receipt.to_bytes())
 }
 
@@ -131,7 +129,7 @@ where
 {
     records.sort_unstable();
     records.dedup();
-    let checkpoint = CHECKPOINT.read(rows, &()).map_err(|error| broken(&error))?;
+    let checkpoint = CHECKPOINT.read(rows, &()).map_err(broken)?;
     let covers = |size: u64| records.last().is_none_or(|last| size > last.0);
     let Some(checkpoint) = checkpoint.filter(|checkpoint| covers(checkpoint.size)) else {
         return Err(Refusal::new(
@@ -143,7 +141,7 @@ where
     };
     let proved = records.into_iter().map(|seq| evidence(rows, seq, checkpoint.size, &checkpoint.note));
     let proof = Proof::issue(about, proved.collect::<Result<_, _>>()?, &CustodyRecords);
-    Ok(proof.map_err(|error| broken(&error))?.to_bytes())
+    Ok(proof.map_err(broken)?.to_bytes())
 }
 
 /// A record with everything that proves it under the checkpoint of `size` records.
@@ -151,7 +149,7 @@ where
 /// # Errors
 /// `NOT_FOUND` if the record was erased, or `INTERNAL`.
 pub fn evidence(rows: &dyn Rows, seq: RecordSeq, size: u64, note: &[u8]) -> Result<Evidence, Refusal> {
-    let (_, policy) = policies::of_checkpoint(rows, size).map_err(|error| broken(&error))?;
+    let (_, policy) = policies::of_checkpoint(rows, size).map_err(broken)?;
     evidence_under(rows, seq, size, note, policy.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)
 }
 

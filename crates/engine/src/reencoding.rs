@@ -188,7 +188,7 @@ impl Engine {
 
     /// Reads this node's rows, and holds no snapshot afterwards.
     pub(crate) fn read_rows<T>(&self, read: impl FnOnce(&dyn Rows) -> Result<T, RowError>) -> Result<T, Refusal> {
-        read(&*self.catalog.read_here()?).map_err(|error| broken(&error))
+        read(&*self.catalog.read_here()?).map_err(broken)
     }
 }
 

@@ -40,9 +40,9 @@ pub fn certificate(rows: &dyn Rows, id: RemovalId) -> Result<Vec<u8>, Refusal> {
     seqs.extend(row.approvals.iter().chain(&execution.signatures).map(|step| step.seq));
     seqs.extend(&execution.replaced);
     seqs.extend(disposal::parts(rows, removals::number(id))?);
-    let copies = removals::copies(rows, id).map_err(|error| broken(&error))?;
+    let copies = removals::copies(rows, id).map_err(broken)?;
     seqs.extend(copies.into_iter().filter_map(|copy| copy.destroyed).map(|destroyed| destroyed.step.seq));
-    let items = removals::items(rows, id).map_err(|error| broken(&error))?;
+    let items = removals::items(rows, id).map_err(broken)?;
     let items = items
         .into_iter()
         .map(|(item, row)| RemovedItem { item, obligations: row.obligations.into_iter().map(certified).collect() });

@@ -101,7 +101,7 @@ impl Repairer {
     pub async fn round(&mut self, engine: &Engine, busy: &Busy) -> Result<Repaired, Refusal> {
         let now = engine.system.clock.boottime_ms();
         self.resting.retain(|_, until| *until > now);
-        let chosen = self.choose(&*engine.catalog.read_here()?).map_err(|error| broken(&error))?;
+        let chosen = self.choose(&*engine.catalog.read_here()?).map_err(broken)?;
         if chosen.is_empty() {
             self.hindered_since.take_if(|_| self.resting.is_empty());
             return Ok(Repaired::default());
@@ -201,7 +201,7 @@ impl Engine {
     /// Repairs one shard on a disk of this node.
     async fn mend(&self, keeper: &dyn DiskKeeper, disk: DiskId, row: &RepairRow) -> Result<Tried, Refusal> {
         let done = |outcome| Ok(Tried { outcome, bytes: 0, is_lost: false });
-        let needed = chunk_of(&*self.catalog.read_here()?, disk, row).map_err(|error| broken(&error))?;
+        let needed = chunk_of(&*self.catalog.read_here()?, disk, row).map_err(broken)?;
         let Some(chunk) = needed else { return done(RepairOutcome::NotNeeded) };
         let address = chunk.address(row.slot);
         // The shard may have arrived late, or only the network was at fault. But a local check cannot detect wrong
@@ -213,7 +213,7 @@ impl Engine {
             }
         }
         let Ok(shard) = self.rebuild(&chunk, row.slot).await else {
-            let are_tracked = loss::are_tracked(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
+            let are_tracked = loss::are_tracked(&*self.catalog.read_here()?).map_err(broken)?;
             let is_lost = are_tracked && matches!(self.probe(&chunk).await?, Probe::Lost);
             return Ok(Tried { outcome: RepairOutcome::Hindered(Hindrance::TooFewShards), bytes: 0, is_lost });
         };

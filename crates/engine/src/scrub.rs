@@ -106,7 +106,7 @@ impl Scrubber {
                 let now = clock::read(&*rows)?.bounded_wall(wall);
                 Ok((scrub::read(&*rows)?, now, scrubs::of_disk(&*rows, self.disk)?))
             };
-            read().map_err(|error| broken(&error))?
+            read().map_err(broken)?
         };
         // The local state is ahead of the committed one, unless another pass has begun.
         let ours = self.pass.map(|(row, _)| row.began);
@@ -155,7 +155,7 @@ impl Scrubber {
 
     /// Samples the shards that should be on the disk, and returns whether one is missing.
     async fn lacks_a_sample(&mut self, engine: &Engine) -> Result<bool, Refusal> {
-        let sample = sample(&*engine.catalog.read_here()?, self.disk).map_err(|error| broken(&error))?;
+        let sample = sample(&*engine.catalog.read_here()?, self.disk).map_err(broken)?;
         for (chunk, slot) in sample {
             let address = chunk.address(slot);
             if let Err(GetError::NotFound { .. } | GetError::Corrupt { what: Corruption::SegmentMissing { .. }, .. }) =
@@ -195,7 +195,7 @@ impl Scrubber {
     ) -> Result<(ScrubPlace, ScrubCounts), Refusal> {
         let (place, shards) = {
             let rows = engine.catalog.read_here()?;
-            next_named(&*rows, self.disk, volume, after).map_err(|error| broken(&error))?
+            next_named(&*rows, self.disk, volume, after).map_err(broken)?
         };
         let (keeper, disk) = (&*self.keeper, self.disk);
         let looks = stream::iter(shards).map(|(chunk, slot)| async move {
@@ -276,7 +276,7 @@ impl Scrubber {
     fn strange(&self, rows: &dyn Rows, listed: Vec<ShardAddress>) -> Result<Vec<(ShardAddress, Standing)>, Refusal> {
         let mut strange = Vec::new();
         for address in listed {
-            let standing = standing(rows, self.disk, &address).map_err(|error| broken(&error))?;
+            let standing = standing(rows, self.disk, &address).map_err(broken)?;
             if standing != Standing::Named {
                 strange.push((address, standing));
             }
@@ -488,8 +488,7 @@ impl Engine {
     /// step fails and the pass repeats it.
     async fn queue_for_repair(&self, bad: BadShard) -> Result<bool, Refusal> {
         for _ in 0..NO_ROOM_TRIES {
-            let volume =
-                read::volume(&*self.catalog.read_here()?, bad.address.volume).map_err(|error| broken(&error))?;
+            let volume = read::volume(&*self.catalog.read_here()?, bad.address.volume).map_err(broken)?;
             let slot = volume.and_then(|volume| volume.slots.get(usize::from(bad.address.slot.0)).copied());
             if slot.is_none_or(|slot| slot.disk != bad.disk) {
                 return Ok(false);

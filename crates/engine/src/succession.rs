@@ -61,7 +61,7 @@ pub enum SuccessionError {
 
 /// Every policy change that has taken effect, oldest first.
 pub fn all(rows: &dyn Rows) -> Result<Vec<Succession>, Refusal> {
-    let steps = policies::changes(rows).map_err(|error| broken(&error))?;
+    let steps = policies::changes(rows).map_err(broken)?;
     steps.iter().filter(|step| step.counts()).map(|step| shown(rows, step)).collect()
 }
 
@@ -78,8 +78,8 @@ fn shown(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<Succession, Refusal>
         });
     }
     // Two people's signatures prove a restore: the new voters cannot cosign anything until other nodes follow them.
-    let stored = tree::record(rows, step.seq).map_err(|error| broken(&error))?;
-    let leaf = tree::leaf(rows, step.seq).map_err(|error| broken(&error))?;
+    let stored = tree::record(rows, step.seq).map_err(broken)?;
+    let leaf = tree::leaf(rows, step.seq).map_err(broken)?;
     let (Some(stored), Some(leaf)) = (stored, leaf) else {
         return Err(Refusal::not_found(msg!("the-ledger-record", record = step.seq)));
     };
@@ -136,9 +136,9 @@ pub fn next_for_disk(
     pinned: PolicyFingerprint,
     newest: u64,
 ) -> Result<Option<VoterChangeProof>, Refusal> {
-    for step in policies::changes(rows).map_err(|error| broken(&error))? {
+    for step in policies::changes(rows).map_err(broken)? {
         let Some(settled) = &step.settled else { continue };
-        if policies::parsed(&step.before).map_err(|error| broken(&error))?.fingerprint() != pinned {
+        if policies::parsed(&step.before).map_err(broken)?.fingerprint() != pinned {
             continue;
         }
         // The same policy can recur. A disk that has verified records beyond this step has already followed it.
@@ -150,7 +150,7 @@ pub fn next_for_disk(
             // The disk has verified records that this ledger lacks, so no consistency proof exists.
             ConsistencyProof { old_size: newest, new_size: settled.size, hashes: Vec::new() }
         } else {
-            tree::consistency_proof(rows, newest, settled.size).map_err(|error| broken(&error))?
+            tree::consistency_proof(rows, newest, settled.size).map_err(broken)?
         };
         return Ok(Some(VoterChangeProof { record, salt, leaf, proof, next: step.after, consistency }));
     }

@@ -8,12 +8,12 @@ use strongroom_types::{Reason, Refusal, argument, msg};
 pub fn refusal_of(stop: Stop) -> Refusal {
     match stop {
         Stop::Refused(refusal) => refusal,
-        Stop::Rows(error) => broken(&error),
+        Stop::Rows(error) => broken(error),
     }
 }
 
 /// Wraps an error as an `INTERNAL` refusal.
 #[must_use]
-pub fn broken(error: &dyn std::error::Error) -> Refusal {
+pub fn broken(error: impl std::error::Error) -> Refusal {
     Refusal::new(Reason::Internal, "", argument!(error), msg!("hint-operator-check-node-log"))
 }

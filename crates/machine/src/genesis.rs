@@ -111,7 +111,7 @@ impl Genesis {
         let envelope =
             crate::Envelope { command, actor, wall: self.create.cluster.created_at, seed: [0; 32], idempotency: None };
         let outcome = crate::Machine.apply(&mut strongroom_types::rows::MemoryRows::default(), &envelope);
-        outcome.map_err(|error| crate::error::broken(&error))?.into_result().map(drop)
+        outcome.map_err(crate::error::broken)?.into_result().map(drop)
     }
 
     /// The commands that create the cluster, in order, each with its own idempotency key.

@@ -53,7 +53,7 @@ impl KeyRing {
     /// # Errors
     /// `NO_LEADER` if this node lacks it: another voter has it.
     pub fn in_force(&self, rows: &dyn Rows) -> Result<KeyEncryptionKey, Refusal> {
-        match rotation::in_force(rows).map_err(|error| broken(&error))? {
+        match rotation::in_force(rows).map_err(broken)? {
             Some(keys) => self.find(&keys).ok_or_else(|| not_here(&keys)),
             None => Ok(self.first.clone()),
         }
@@ -65,8 +65,8 @@ impl KeyRing {
     /// As [`Self::in_force`].
     pub fn history(&self, rows: &dyn Rows) -> Result<Vec<KeyEncryptionKey>, Refusal> {
         let mut history = vec![self.in_force(rows)?];
-        for (_, row) in KEYS_IN_FORCE.scan(rows, &(), None, limits::PAGE_ROWS_MAX).map_err(|error| broken(&error))? {
-            let wrapped = minicbor::decode(&row.before).map_err(|error| broken(&error))?;
+        for (_, row) in KEYS_IN_FORCE.scan(rows, &(), None, limits::PAGE_ROWS_MAX).map_err(broken)? {
+            let wrapped = minicbor::decode(&row.before).map_err(broken)?;
             history.extend(history.last().and_then(|kek| wrap::unwrap_kek(kek, &wrapped)));
         }
         Ok(history)
@@ -79,7 +79,7 @@ impl KeyRing {
     pub fn open(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal> {
         let history = self.history(rows)?;
         let kek = history.iter().find(|kek| kek.id() == wrapped.kek()).unwrap_or(&self.first);
-        wrap::unwrap(kek, item, wrapped).map_err(|error| broken(&error))
+        wrap::unwrap(kek, item, wrapped).map_err(broken)
     }
 }
 

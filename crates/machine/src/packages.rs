@@ -22,7 +22,7 @@ const KEPT_CHECKPOINTS: Table<RecordSeq, CheckpointRow> = Table::new(194, "kept_
 /// # Errors
 /// `RECEIPT_PENDING` if none is kept, or `INTERNAL`.
 pub fn checkpoint(rows: &dyn Rows, seq: RecordSeq) -> Result<CheckpointRow, Refusal> {
-    KEPT_CHECKPOINTS.read(rows, &seq).map_err(|error| broken(&error))?.ok_or_else(|| pending(seq))
+    KEPT_CHECKPOINTS.read(rows, &seq).map_err(broken)?.ok_or_else(|| pending(seq))
 }
 
 /// Applies [`Command::KeepCheckpoint`]. A checkpoint that is already kept is never replaced.

@@ -142,13 +142,13 @@ pub fn evidence_under(
     policy: Policy,
 ) -> Result<Evidence, Refusal> {
     let stored = tree::record(rows, seq)
-        .map_err(|error| broken(&error))?
+        .map_err(broken)?
         .ok_or_else(|| Refusal::not_found(msg!("the-ledger-record", record = seq)))?;
     let leaf = tree::leaf(rows, seq)
-        .map_err(|error| broken(&error))?
+        .map_err(broken)?
         .ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
-    let inclusion = tree::inclusion_proof(rows, seq, size).map_err(|error| broken(&error))?;
-    let signed = SignedCheckpoint::parse_canonical(note).map_err(|error| broken(&error))?;
+    let inclusion = tree::inclusion_proof(rows, seq, size).map_err(broken)?;
+    let signed = SignedCheckpoint::parse_canonical(note).map_err(broken)?;
     Ok(Evidence {
         record: stored.record,
         salt: stored.salt,
@@ -163,7 +163,7 @@ pub fn evidence_under(
 /// # Errors
 /// `NOT_FOUND` if the record was erased, or `INTERNAL`.
 pub fn evidence_of(rows: &dyn Rows, step: &PolicyChangeRow, settled: &CheckpointRow) -> Result<Evidence, Refusal> {
-    let policy = parsed(&step.before).map_err(|error| broken(&error))?;
+    let policy = parsed(&step.before).map_err(broken)?;
     evidence_under(rows, step.seq, settled.size, &settled.note, policy)
 }
 
@@ -172,7 +172,7 @@ pub fn evidence_of(rows: &dyn Rows, step: &PolicyChangeRow, settled: &Checkpoint
 /// # Errors
 /// As [`evidence_of`].
 pub fn chain(rows: &dyn Rows, size: u64) -> Result<Vec<Evidence>, Refusal> {
-    let (steps, _) = of_checkpoint(rows, size).map_err(|error| broken(&error))?;
+    let (steps, _) = of_checkpoint(rows, size).map_err(broken)?;
     steps
         .iter()
         .filter_map(|step| Some((step, step.settled.as_ref()?)))

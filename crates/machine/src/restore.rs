@@ -36,7 +36,7 @@ const FIRST_RECORDS: u64 = 10_000;
 /// The key that signs checkpoints after the restore. It is derived from the key-encryption key, so the new voters need
 /// no other secret. It differs from the key of the old voters, which may come back.
 pub fn log_key(origin: &KeyName, kek: &KeyEncryptionKey, plan_key: &str) -> Result<LogKey, Refusal> {
-    LogKey::from_seed(origin.clone(), log_seed(kek, plan_key)).map_err(|error| broken(&error))
+    LogKey::from_seed(origin.clone(), log_seed(kek, plan_key)).map_err(broken)
 }
 
 /// The seed of [`log_key`].
@@ -52,10 +52,10 @@ pub fn log_seed(kek: &KeyEncryptionKey, plan_key: &str) -> Zeroizing<[u8; 32]> {
 pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result<Policy, Refusal> {
     let mut keys = Vec::new();
     for voter in voters {
-        let key = policies::cosigner_of(rows, *voter).map_err(|error| broken(&error))?;
+        let key = policies::cosigner_of(rows, *voter).map_err(broken)?;
         keys.push(key.ok_or_else(|| Refusal::not_found(msg!("the-node", node = voter)))?);
     }
-    let (_, before) = policies::of_checkpoint(rows, u64::MAX).map_err(|error| broken(&error))?;
+    let (_, before) = policies::of_checkpoint(rows, u64::MAX).map_err(broken)?;
     let witnesses = before.map(|policy| policy.outside().to_vec()).unwrap_or_default();
     Policy::new(log, keys, witnesses, OutsideRule::Optional)
         .map_err(|error| Refusal::invalid(msg!("policy-invalid", error)))
@@ -66,16 +66,15 @@ pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result
 /// # Errors
 /// `WRONG_STATE` if the current voters have not cosigned a checkpoint yet, or `INTERNAL`.
 pub fn people(rows: &dyn Rows) -> Result<Vec<ShownRecord>, Refusal> {
-    let read = |error: RowError| broken(&error);
     let wrong = || Refusal::new(Reason::WrongState, "C3", msg!("current-voters-without-checkpoint"), Message::none());
-    let checkpoint = CHECKPOINT.read(rows, &()).map_err(read)?.ok_or_else(wrong)?;
-    let (_, policy) = policies::of_checkpoint(rows, checkpoint.size).map_err(read)?;
+    let checkpoint = CHECKPOINT.read(rows, &()).map_err(broken)?.ok_or_else(wrong)?;
+    let (_, policy) = policies::of_checkpoint(rows, checkpoint.size).map_err(broken)?;
     let policy = policy.ok_or_else(wrong)?;
-    if policies::current(rows).map_err(read)? != Some(policy.to_string()) {
+    if policies::current(rows).map_err(broken)? != Some(policy.to_string()) {
         return Err(wrong());
     }
     let mut proved = Vec::new();
-    for seq in registrations(rows).map_err(read)?.into_iter().filter(|seq| seq.0 < checkpoint.size) {
+    for seq in registrations(rows).map_err(broken)?.into_iter().filter(|seq| seq.0 < checkpoint.size) {
         let evidence = evidence_under(rows, seq, checkpoint.size, &checkpoint.note, policy.clone())?;
         proved.push(ShownRecord {
             record: evidence.record.into(),

@@ -46,7 +46,7 @@ pub fn due_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<NewKeys>, RowError> {
 /// # Errors
 /// If a key is missing, or the new key was in force before.
 pub fn next(rows: &dyn Rows, ring: &KeyRing) -> Result<Option<KeyStep>, Refusal> {
-    let through = match rotation::newest(rows).map_err(|error| broken(&error))?.map(|row| row.state) {
+    let through = match rotation::newest(rows).map_err(broken)?.map(|row| row.state) {
         Some(RotationState::Wrapping(after)) => {
             item_keys(rows, after, BATCH_ITEMS)?.get(BATCH_ITEMS - 1).map(|(item, _)| *item)
         }
@@ -126,7 +126,7 @@ pub(crate) fn outdated(rows: &dyn Rows, wrapped: &[u8]) -> Result<Option<Refusal
 
 /// The step that is due; if it is a batch, the one that ends at `through`.
 fn due(rows: &dyn Rows, ring: &KeyRing, through: Option<ItemId>) -> Result<Option<KeyStep>, Refusal> {
-    let Some(row) = rotation::newest(rows).map_err(|error| broken(&error))? else { return Ok(None) };
+    let Some(row) = rotation::newest(rows).map_err(broken)? else { return Ok(None) };
     let work = match row.state {
         RotationState::Approved => change(rows, ring, &row.keys)?,
         RotationState::Wrapping(after) => {
@@ -134,7 +134,7 @@ fn due(rows: &dyn Rows, ring: &KeyRing, through: Option<ItemId>) -> Result<Optio
         }
         RotationState::Waits | RotationState::Finished | RotationState::Withdrawn => return Ok(None),
     };
-    let is_settled = policies::unsettled(rows).map_err(|error| broken(&error))?.is_none();
+    let is_settled = policies::unsettled(rows).map_err(broken)?.is_none();
     Ok(is_settled.then_some(KeyStep { rotation: row.seq, keys: row.keys, work }))
 }
 
@@ -172,8 +172,8 @@ fn rewrap(rows: &dyn Rows, ring: &KeyRing, mut batch: Rewrap) -> Result<KeyWork,
 
 fn item_keys(rows: &dyn Rows, after: Option<ItemId>, limit: usize) -> Result<Vec<(ItemId, ByteVec)>, Refusal> {
     let after = after.as_ref().map(|item| item.as_bytes().as_slice());
-    let page = ITEM_KEYS.scan(rows, &(), after, limit).map_err(|error| broken(&error))?;
-    let item = |key: &[u8]| <[u8; 16]>::try_from(key).map(ItemId::new).map_err(|error| broken(&error));
+    let page = ITEM_KEYS.scan(rows, &(), after, limit).map_err(broken)?;
+    let item = |key: &[u8]| <[u8; 16]>::try_from(key).map(ItemId::new).map_err(broken);
     page.into_iter().map(|(key, row)| Ok((item(&key)?, row))).collect()
 }
 

@@ -120,7 +120,7 @@ impl RaftCatalog {
     /// # Errors
     /// `NO_LEADER`, saying what the node is waiting for.
     pub fn check_time(&self) -> Result<(), Refusal> {
-        let clock = clock::read(&*self.read_here()?).map_err(|error| broken(&error))?;
+        let clock = clock::read(&*self.read_here()?).map_err(broken)?;
         if clock.is_current(self.confirmed_time()?) {
             return Ok(());
         }
@@ -152,7 +152,7 @@ impl RaftCatalog {
         let kek = key.kek();
         // The backup must hold a checkpoint of the current voters: a restore uses it to prove who may sign the order.
         self.checkpoint_covers(records, BACKUP_CHECKPOINT_TIMEOUT_MS).await;
-        let count = |rows: &dyn Rows| policies::count(rows).map_err(|error| broken(&error));
+        let count = |rows: &dyn Rows| policies::count(rows).map_err(broken);
         let changes = {
             let rows = self.read().await?;
             strongroom_machine::restore::people(&*rows).map_err(|refusal| backup::not_given(refusal.message))?;
@@ -210,7 +210,7 @@ impl RaftCatalog {
     /// Commits commands in one entry, in order, and returns the answer to each.
     async fn commit<const N: usize>(&self, asked: [Asked; N]) -> Result<[Result<Answer, Refusal>; N], Refusal> {
         if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.rules_version()).max() {
-            let version = strongroom_machine::rules::version(&*self.read().await?).map_err(|error| broken(&error))?;
+            let version = strongroom_machine::rules::version(&*self.read().await?).map_err(broken)?;
             strongroom_machine::rules::refuse_newer(version, needed)?;
         }
         // Only clients' commands are refused when the wait times out. A tick may depend on a node's own commands, which
@@ -285,7 +285,7 @@ impl Catalog for RaftCatalog {
                 async move { client.new_item_key(request).await }
             })
             .await?;
-        Ok((raw_key(&answer.key)?, minicbor::decode(&answer.wrapped_key).map_err(|error| broken(&error))?))
+        Ok((raw_key(&answer.key)?, minicbor::decode(&answer.wrapped_key).map_err(broken)?))
     }
 
     async fn upload_key(&self, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal> {
@@ -385,7 +385,7 @@ fn snapshot(view: StateView) -> Snapshot {
 }
 
 fn answer_in(outcome: &[u8]) -> Result<Answer, Refusal> {
-    minicbor::decode::<Outcome>(outcome).map_err(|error| broken(&error))?.into_result()
+    minicbor::decode::<Outcome>(outcome).map_err(broken)?.into_result()
 }
 
 fn raw_key(bytes: &[u8]) -> Result<ItemKey, Refusal> {

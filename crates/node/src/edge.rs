@@ -220,7 +220,7 @@ impl Edge {
 
     /// Whether a key is or was registered to a principal.
     pub(crate) async fn is_registered(&self, key: &KeyHash) -> Result<bool, Refusal> {
-        let listed = |rows: &Snapshot| PRINCIPALS_BY_KEY.read(&**rows, key).map_err(|error| broken(&error));
+        let listed = |rows: &Snapshot| PRINCIPALS_BY_KEY.read(&**rows, key).map_err(broken);
         if listed(&self.catalog().read_here()?)?.is_some() {
             return Ok(true);
         }

@@ -34,7 +34,7 @@ pub(crate) struct Introduced {
 pub(crate) fn of(node: &Node) -> Result<Option<IntroduceRequest>, Refusal> {
     let view = node.metastore.view();
     let rows = view.rows();
-    let row = read::node(&*rows, node.id).map_err(|error| broken(&error))?;
+    let row = read::node(&*rows, node.id).map_err(broken)?;
     let Some(row) = row.filter(|row| row.voter) else { return Ok(None) };
     let node_row_cbor = encode(&row);
     let Some(signature) = node.catalog.sign_as_cosigner(&message(&node.genesis, &node_row_cbor)) else {
@@ -68,7 +68,7 @@ pub(crate) fn verify(
     let refused = |why: String| {
         Refusal::new(Reason::RoleNotAllowed, "C3", msg!("voter-introduction-unproven", reason = why), Message::none())
     };
-    let known = policies::count(rows).map_err(|error| broken(&error))?;
+    let known = policies::count(rows).map_err(broken)?;
     let changes = request.changes.len();
     if changes < known {
         return Err(refused("there are newer ones".to_owned()));
@@ -83,7 +83,7 @@ pub(crate) fn verify(
     let orders = shown.iter().map(|step| restore::order_of(&step.record));
     let orders = orders.collect::<Result<Vec<_>, _>>().map_err(|why| refused(why.english()))?;
     let restored = orders.into_iter().flatten().next_back().map(|order| order.plan);
-    let first = Policy::parse_canonical(&genesis.create.cluster.policy).map_err(|error| broken(&error))?;
+    let first = Policy::parse_canonical(&genesis.create.cluster.policy).map_err(broken)?;
     let policy = succession::follow(first, shown).map_err(|error| refused(error.to_string()))?;
     let signed = message(genesis, &request.node_row_cbor);
     // A voter's key is named after its node, so a voter cannot use its own key to pose as another node.
@@ -104,7 +104,7 @@ pub(crate) fn verify(
 
 /// Whether no other known node has `row`'s id or one of its keys. A node's id and keys never change.
 fn is_itself(genesis: &Genesis, rows: &dyn Rows, row: &NodeRow) -> Result<bool, Refusal> {
-    let registered = read::nodes(rows).map_err(|error| broken(&error))?;
+    let registered = read::nodes(rows).map_err(broken)?;
     let known = registered.into_iter().map(|node| (node.id, node.peer_key, node.cosigner_vkey));
     let first = genesis.nodes.iter().map(|node| (node.id, node.peer_key, node.cosigner_vkey.clone()));
     let shown = (row.id, row.peer_key, row.cosigner_vkey.clone());

@@ -52,12 +52,12 @@ impl Node {
                 msg!("hint-ask-voter-for-renewal"),
             )
         })?;
-        let clock = clock::read(&*self.catalog.read().await?).map_err(|error| broken(&error))?;
+        let clock = clock::read(&*self.catalog.read().await?).map_err(broken)?;
         // Compliance time is never ahead, whatever the wall clocks show.
         let now = clock.t.plus_ms(-clock.trial_ms)..=self.real_time()?;
         let renewed = voter.renew(shown, key, node, &self.renewing.clients_pem, now);
         let renewed = renewed.map_err(|error| Refusal::invalid(argument!(error)))?;
-        let facts = pki::inspect(renewed.as_bytes()).map_err(|error| broken(&error))?;
+        let facts = pki::inspect(renewed.as_bytes()).map_err(broken)?;
         let note: custody::Command = NoteCertificate { node, key: facts.key_hash, until: facts.not_after }.into();
         self.catalog.submit(Actor::Node(self.id), note.into(), None).await?;
         Ok(renewed)
@@ -73,6 +73,6 @@ impl Node {
     }
 
     pub(crate) fn clock_row(&self) -> Result<clock::ClockRow, Refusal> {
-        clock::read(&*self.metastore.view().rows()).map_err(|error| broken(&error))
+        clock::read(&*self.metastore.view().rows()).map_err(broken)
     }
 }

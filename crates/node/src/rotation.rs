@@ -20,7 +20,7 @@ impl Node {
             let message = msg!("rotated-key-transfer-refused");
             Refusal::new(Reason::RoleNotAllowed, "C3", message, Message::none())
         };
-        let due = rotation::due_to(&*rows, to).map_err(|error| broken(&error))?;
+        let due = rotation::due_to(&*rows, to).map_err(broken)?;
         let keys = due.iter().find(|keys| asked.key_id == keys.kek[..]).ok_or_else(refused)?;
         let kek = ring.find(keys).ok_or_else(|| not_here(keys))?;
         let is_held = |id: wrap::KekId| asked.held_key_ids.iter().any(|held| held[..] == id.as_bytes()[..]);

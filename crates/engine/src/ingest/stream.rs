@@ -30,8 +30,7 @@ use strongroom_machine::{
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ChunkDigest, ChunkIndex, ItemId, Reason, Refusal, SubtreeValue, UploadEpoch, limits, msg,
-    rows::{RowError, encode},
+    ChunkDigest, ChunkIndex, ItemId, Reason, Refusal, SubtreeValue, UploadEpoch, limits, msg, rows::encode,
 };
 use tokio::{
     sync::oneshot,
@@ -119,12 +118,12 @@ impl Engine {
         let key = self.catalog.upload_key(item, epoch).await?;
         let rows = self.catalog.read().await?;
         let row = upload::check_owner(&*rows, item, epoch, self.node).map_err(refusal_of)?;
-        let steps = upload::manifest(&*rows, item).map_err(|error| broken(&error))?;
+        let steps = upload::manifest(&*rows, item).map_err(broken)?;
         let chunks = steps.iter().flat_map(|step| &step.runs).flat_map(|run| &run.chunks);
         let values = chunks.map(|chunk| chunk.value).collect();
         let sha256 = match row.sha256_midstate.as_slice() {
             [] => Sha256Stream::new(),
-            bytes => Sha256Stream::resume(minicbor::decode::<Sha256Midstate>(bytes).map_err(|error| broken(&error))?),
+            bytes => Sha256Stream::resume(minicbor::decode::<Sha256Midstate>(bytes).map_err(broken)?),
         };
         drop(rows);
         let turn = match turn {
@@ -145,7 +144,7 @@ impl Engine {
     /// another node. This stream's commits are then refused like those of any older stream.
     fn had_no_stream(&self, item: ItemId) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
-        let row = upload::UPLOADS.read(&*rows, &item).map_err(|error| broken(&error))?;
+        let row = upload::UPLOADS.read(&*rows, &item).map_err(broken)?;
         // A first stream skips `apply`, so an upload over its quota must go through `ResumeUpload` instead.
         let is_within =
             |row: &UploadRow| self.now_in(&*rows).and_then(|now| upload::check_quota(&*rows, row, now)).is_ok();
@@ -156,10 +155,10 @@ impl Engine {
     /// committed, and hold the permits while it tries one volume after another. A stale replica causes no false
     /// refusal, because epochs only grow.
     fn refuse_superseded(&self, StreamId { item, epoch }: StreamId) -> Result<(), Refusal> {
-        let (rows, unread) = (self.catalog.read_here()?, |error: RowError| broken(&error));
-        let is_over = match upload::UPLOADS.read(&*rows, &item).map_err(unread)? {
+        let rows = self.catalog.read_here()?;
+        let is_over = match upload::UPLOADS.read(&*rows, &item).map_err(broken)? {
             Some(row) => row.epoch > epoch,
-            None => ITEMS.read(&*rows, &item).map_err(unread)?.is_some(),
+            None => ITEMS.read(&*rows, &item).map_err(broken)?.is_some(),
         };
         if is_over {
             upload::check_owner(&*rows, item, epoch, self.node).map_err(refusal_of)?;
@@ -353,7 +352,7 @@ impl UploadStream {
         let stage = mem::replace(&mut self.stage, waiting);
         let (engine, began) = (self.engine.clone(), Instant::now());
         self.puts.spawn(async move {
-            let mut stage = stage.await.map_err(|error| broken(&error))?;
+            let mut stage = stage.await.map_err(broken)?;
             let (stage, Done { sealed, value }) = off_the_runtime(bytes, move || {
                 let done = stage.run(plain);
                 (stage, done)
@@ -378,7 +377,7 @@ impl UploadStream {
     }
 
     fn note_put(&mut self, joined: Result<Result<DurableChunk, Refusal>, JoinError>) -> Result<(), Refusal> {
-        let chunk = joined.map_err(|error| broken(&error))??;
+        let chunk = joined.map_err(broken)??;
         self.durable.insert(chunk.index, chunk);
         Ok(())
     }
@@ -424,7 +423,7 @@ impl UploadStream {
     }
 
     fn note_commit(&mut self, joined: Result<(u64, Result<Answer, Refusal>), JoinError>) -> Result<(), Refusal> {
-        let (count, answer) = joined.map_err(|error| broken(&error))?;
+        let (count, answer) = joined.map_err(broken)?;
         self.note_committed(&answer?, count)
     }
 
@@ -474,8 +473,8 @@ impl UploadStream {
         }
         let last = self.durable.values().map(|chunk| chunk.value.settle(is_only_chunk));
         let values: Vec<_> = self.values.iter().copied().chain(last).collect();
-        let blake3 = tree::item_digest(&values, size_bytes).map_err(|error| broken(&error))?;
-        let stage = (&mut self.stage).await.map_err(|error| broken(&error))?;
+        let blake3 = tree::item_digest(&values, size_bytes).map_err(broken)?;
+        let stage = (&mut self.stage).await.map_err(broken)?;
         Ok(UploadEnd { size_bytes, blake3, sha256: stage.sha256.finish() })
     }
 }

@@ -64,13 +64,13 @@ impl RaftCatalog {
         let (note, vkey) = {
             let view = self.metastore.view();
             let rows = view.rows();
-            let note = CHECKPOINT.read(&*rows, &()).map_err(|error| broken(&error))?.map(|row| row.note.to_vec());
-            (note, policies::cosigner_of(&*rows, node).map_err(|error| broken(&error))?)
+            let note = CHECKPOINT.read(&*rows, &()).map_err(broken)?.map(|row| row.note.to_vec());
+            (note, policies::cosigner_of(&*rows, node).map_err(broken)?)
         };
         let (Some(note), Some(vkey)) = (note, vkey) else {
             return Err(cannot(msg!("candidate-or-checkpoint-missing")));
         };
-        let published = SignedCheckpoint::parse_canonical(&note).map_err(|error| broken(&error))?;
+        let published = SignedCheckpoint::parse_canonical(&note).map_err(broken)?;
         let asked = published.by_log_alone();
         let cosignature = if node == self.node {
             self.could_cosign(&asked).await.map_err(|refusal| cannot(refusal.message))?
@@ -95,13 +95,13 @@ impl RaftCatalog {
         self.compare(signed).await?;
         let rows = self.read_here()?;
         secrets.ring.in_force(&*rows)?;
-        let first = ITEM_KEYS.scan(&*rows, &(), None, 1).map_err(|error| broken(&error))?;
+        let first = ITEM_KEYS.scan(&*rows, &(), None, 1).map_err(broken)?;
         if let Some((key, wrapped)) = first.first() {
             let item = key.as_slice().try_into().map(ItemId::new).map_err(|_| not_ours_key())?;
-            let wrapped: WrappedKey = minicbor::decode(wrapped).map_err(|error| broken(&error))?;
+            let wrapped: WrappedKey = minicbor::decode(wrapped).map_err(broken)?;
             secrets.ring.open(&*rows, item, &wrapped).map_err(|_| not_ours_key())?;
         }
-        secrets.cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(|error| broken(&error))
+        secrets.cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(broken)
     }
 
     async fn cosign(&self, signed: &SignedCheckpoint) -> Result<Cosignature, Refusal> {
@@ -111,7 +111,7 @@ impl RaftCatalog {
         self.metastore.record_cosigned(size, *root.as_bytes()).await.map_err(|error| {
             Refusal::new(Reason::RollbackSuspected, "C3", argument!(error), msg!("hint-operator-inspect-voter"))
         })?;
-        secrets.cosigner.cosign(signed.checkpoint(), self.confirmed_time()?).map_err(|error| broken(&error))
+        secrets.cosigner.cosign(signed.checkpoint(), self.confirmed_time()?).map_err(broken)
     }
 
     /// Checks that the log key signed a checkpoint and that it matches this node's tree. Returns their common root.
@@ -125,7 +125,7 @@ impl RaftCatalog {
         }
         self.wait_for_tree(head.size).await?;
         let view = self.metastore.view();
-        let root = tree::root(&*view.rows(), head.size).map_err(|error| broken(&error))?;
+        let root = tree::root(&*view.rows(), head.size).map_err(broken)?;
         if root != head.root {
             return Err(not_ours(head, "this voter's tree has another root at that size"));
         }
@@ -137,7 +137,7 @@ impl RaftCatalog {
         let deadline = Instant::now() + CALL_DEADLINE;
         loop {
             applied.borrow_and_update();
-            let here = tree::size(&*self.metastore.view().rows()).map_err(|error| broken(&error))?;
+            let here = tree::size(&*self.metastore.view().rows()).map_err(broken)?;
             if here >= size {
                 return Ok(());
             }
@@ -187,8 +187,8 @@ impl RaftCatalog {
         let head = {
             let view = self.metastore.view();
             let rows = view.rows();
-            let published = CHECKPOINT.read(&*rows, &()).map_err(|error| broken(&error))?.map_or(0, |row| row.size);
-            let head = tree::head(&*rows).map_err(|error| broken(&error))?;
+            let published = CHECKPOINT.read(&*rows, &()).map_err(broken)?.map_or(0, |row| row.size);
+            let head = tree::head(&*rows).map_err(broken)?;
             if head.size <= published || !(all || is_waited_for(&*rows, published, head.size)?) {
                 return Ok(false);
             }
@@ -196,7 +196,7 @@ impl RaftCatalog {
         };
         let mut signed = secrets.sign(&*self.read_here()?, head)?;
         for cosignature in self.collect_cosignatures(&signed).await? {
-            signed = signed.with_cosignature(cosignature).map_err(|error| broken(&error))?;
+            signed = signed.with_cosignature(cosignature).map_err(broken)?;
         }
         let command = Command::PublishCheckpoint(signed.to_bytes().into());
         self.submit(Actor::Node(self.node), command, None).await.map(|_| true)
@@ -207,7 +207,7 @@ impl RaftCatalog {
         let members = self.metastore.members();
         let (voters, majority) = {
             let view = self.metastore.view();
-            policies::cosigners(&*view.rows()).map_err(|error| broken(&error))?
+            policies::cosigners(&*view.rows()).map_err(broken)?
         };
         let mut asked: FuturesUnordered<_> =
             voters.iter().map(|voter| self.ask_cosignature(*voter, &members.addresses, signed)).collect();
@@ -236,19 +236,19 @@ impl RaftCatalog {
         let request = CosignRequest { checkpoint: signed.to_bytes().into(), probe: false };
         let answer =
             self.client(voter, address)?.cosign(timed(request)).await.map_err(|status| status::to_refusal(&status))?;
-        Cosignature::parse_canonical(&answer.into_inner().signature_line).map_err(|error| broken(&error))
+        Cosignature::parse_canonical(&answer.into_inner().signature_line).map_err(broken)
     }
 }
 
 impl VoterSecrets {
     /// Signs with the log key that the policy names: the configured one, or one derived from a rotated key.
     fn sign(&self, rows: &dyn Rows, head: TreeHead) -> Result<SignedCheckpoint, Refusal> {
-        let policy = policies::current(rows).map_err(|error| broken(&error))?.unwrap_or_default();
+        let policy = policies::current(rows).map_err(broken)?.unwrap_or_default();
         let is_named = |key: &LogKey| policy.contains(&format!("log {}\n", key.verifier()));
         let history = if is_named(&self.log) { Vec::new() } else { self.ring.history(rows)? };
         let derive = |kek| LogKey::from_seed(self.log.verifier().name().clone(), key_ring::log_seed(kek)).ok();
         let derived = history.iter().filter_map(derive).find(is_named);
-        derived.as_ref().unwrap_or(&self.log).sign(head).map_err(|error| broken(&error))
+        derived.as_ref().unwrap_or(&self.log).sign(head).map_err(broken)
     }
 }
 
@@ -258,7 +258,7 @@ fn is_waited_for(rows: &dyn Rows, from: u64, to: u64) -> Result<bool, Refusal> {
         return Ok(true);
     }
     for seq in from..to {
-        let stored = tree::record(rows, RecordSeq(seq)).map_err(|error| broken(&error))?;
+        let stored = tree::record(rows, RecordSeq(seq)).map_err(broken)?;
         let record = stored.and_then(|stored| Record::from_bytes(&stored.record).ok());
         if !record.is_some_and(|record| matches!(record.act, Act::UploadOpen | Act::UploadResume)) {
             return Ok(true);

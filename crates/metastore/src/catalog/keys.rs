@@ -122,7 +122,7 @@ impl RaftCatalog {
     /// `NO_LEADER` if this node is not a voter.
     pub async fn sm3_key(&self, item: ItemId) -> Result<Option<ItemKey>, Refusal> {
         let rows = self.read().await?;
-        let waits = sm3::is_awaited(&*rows, item).map_err(|error| broken(&error))?;
+        let waits = sm3::is_awaited(&*rows, item).map_err(broken)?;
         waits.then(|| self.unwrap(&*rows, item)).transpose()
     }
 
@@ -133,7 +133,7 @@ impl RaftCatalog {
     /// `NO_LEADER` if this node is not a voter.
     pub async fn recovery_keys(&self, item: ItemId, upload: ItemId) -> Result<Option<[ItemKey; 2]>, Refusal> {
         let rows = self.read().await?;
-        if strongroom_engine::loss::copy_of(&*rows, item).map_err(|error| broken(&error))? != Some(upload) {
+        if strongroom_engine::loss::copy_of(&*rows, item).map_err(broken)? != Some(upload) {
             return Ok(None);
         }
         Ok(Some([self.unwrap(&*rows, item)?, self.unwrap(&*rows, upload)?]))
@@ -142,9 +142,9 @@ impl RaftCatalog {
     fn unwrap(&self, rows: &dyn Rows, item: ItemId) -> Result<ItemKey, Refusal> {
         let bytes = ITEM_KEYS
             .read(rows, &item)
-            .map_err(|error| broken(&error))?
+            .map_err(broken)?
             .ok_or_else(|| Refusal::not_found(msg!("the-item-key", item)))?;
-        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(|error| broken(&error))?;
+        let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(broken)?;
         self.keys()?.ring.open(rows, item, &wrapped)
     }
 }

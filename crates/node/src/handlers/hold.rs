@@ -133,7 +133,7 @@ async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>
     scope.items.retain(|item| !gone.contains_key(item));
     let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, (&scope, &of_gone), who.as_ref())).await;
     let gone_item_ids = gone.into_keys().map(Into::into).collect();
-    Ok(Counts { gone_item_ids, ..counted.map_err(|error| broken(&error))?? })
+    Ok(Counts { gone_item_ids, ..counted.map_err(broken)?? })
 }
 
 /// Counts the items of a scope, each once, and how many of them are already held.

@@ -326,14 +326,14 @@ async fn offered(caller: &Caller, original: Option<OriginalDescription>) -> Resu
     let mut offered =
         Offered { recovers: recovers.transpose()?.flatten(), description: description(original)?, size_bytes: None };
     // Nodes of earlier releases would store the item without its facts, and the replicas would differ.
-    let is_stored = |rows: Snapshot| Rules::read(&*rows).map(Rules::knows_media).map_err(|error| broken(&error));
+    let is_stored = |rows: Snapshot| Rules::read(&*rows).map(Rules::knows_media).map_err(broken);
     if offered.description.facts.is_some() && !is_stored(caller.rows_here()?)? && !is_stored(caller.rows().await?)? {
         offered.description.facts = None;
     }
     // A device's time never causes a refusal, so older rules versions get the closest finding that they know.
     if let Some(facts) = &mut offered.description.facts
         && facts.findings.contains(&Finding::FirstChapterTime)
-        && !Rules::read(&*caller.rows().await?).map_err(|error| broken(&error))?.knows_tracks()
+        && !Rules::read(&*caller.rows().await?).map_err(broken)?.knows_tracks()
     {
         facts.findings.remove(&Finding::FirstChapterTime);
         facts.findings.insert(Finding::TimesDisagree);

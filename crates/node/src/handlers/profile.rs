@@ -33,7 +33,7 @@ service! { ProfileService, caller, asked;
     preview_profile(PreviewProfileRequest) => {
         let profile = caller.look(Act::ProfilePreview, asked, proposed).await?;
         let rows = caller.rows().await?;
-        tokio::task::spawn_blocking(move || preview(&rows, &profile)).await.map_err(|error| broken(&error))??
+        tokio::task::spawn_blocking(move || preview(&rows, &profile)).await.map_err(broken)??
     };
     list_proposals(ListProposalsRequest) => caller.look(Act::ProfileShow, asked, proposals).await?;
 }

@@ -154,7 +154,7 @@ async fn tell(node: &Node) -> Result<(), Refusal> {
     let Some(registration) = &node.registration else { return Ok(()) };
     let disks: Vec<_> = node.local.0.folders().into_keys().collect();
     let has_new = || -> Result<bool, Refusal> {
-        let own = read::node(&*node.catalog.read_here()?, node.id).map_err(|error| broken(&error))?;
+        let own = read::node(&*node.catalog.read_here()?, node.id).map_err(broken)?;
         let Some(own) = own else { return Ok(false) };
         Ok(disks.iter().any(|disk| own.disks.iter().all(|known| known.id != *disk) && !node.is_removed(*disk)))
     };
@@ -165,7 +165,7 @@ async fn tell(node: &Node) -> Result<(), Refusal> {
     node.catalog.read().await?;
     let now = Registration { disks: disks.clone(), ..registration.clone() };
     if has_new()?
-        && let Some(said) = join::request(node, &now).map_err(|error| broken(&error))?
+        && let Some(said) = join::request(node, &now).map_err(broken)?
     {
         let command = Command::NodeSays(said.signed_registration.to_vec().into());
         node.catalog.submit(Actor::Node(node.id), command, None).await?;

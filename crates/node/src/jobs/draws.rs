@@ -57,7 +57,7 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 async fn take_part(node: &Arc<Node>) -> Result<(), Failure> {
-    let (open, cosigned) = under_way(node).map_err(|error| broken(&error))?;
+    let (open, cosigned) = under_way(node).map_err(broken)?;
     for row in &open {
         let Some(own) = row.voters().iter().find(|voter| voter.node == node.id) else { continue };
         match (&row.state, own.committed) {
@@ -119,7 +119,7 @@ fn forget_ended(node: &Node) -> Result<(), Failure> {
         match known {
             Ok(row) if row.digest == digest && !row.state.is_open() => node.draw_shares.forget(id, digest)?,
             Ok(_) | Err(Stop::Refused(_)) => {}
-            Err(Stop::Rows(error)) => return Err(broken(&error).into()),
+            Err(Stop::Rows(error)) => return Err(broken(error).into()),
         }
     }
     Ok(())

@@ -130,7 +130,7 @@ impl Failure {
 
 /// Follows the orders that a disk has not followed yet, as far as the voters have cosigned them.
 async fn follow(node: &Node, stat: &DiskStat, unsaid: &mut Unsaid) -> Result<(), Failure> {
-    let orders = next_orders(&*node.catalog.read_here()?, stat).map_err(|error| broken(&error))?;
+    let orders = next_orders(&*node.catalog.read_here()?, stat).map_err(broken)?;
     let last = orders.last().map(|(seq, ..)| *seq);
     for (seq, order, is_awaited) in orders {
         let Some(now) = erase(node, stat.disk, seq, &order).await? else { return Ok(()) };
@@ -181,17 +181,17 @@ enum Compare {
 
 /// When the newest scrub of a disk began, if it found unreferenced shards.
 fn scrub_with_extra(node: &Node, disk: DiskId) -> Result<Option<UnixMillis>, Refusal> {
-    let pass = scrubs::of_disk(&*node.catalog.read_here()?, disk).map_err(|error| broken(&error))?;
+    let pass = scrubs::of_disk(&*node.catalog.read_here()?, disk).map_err(broken)?;
     Ok(pass.filter(|pass| pass.counts.extra > 0).map(|pass| pass.began))
 }
 
 /// Repeats the orders that the cluster counts as followed and that the disk does not remember. Returns whether that is
 /// finished.
 async fn follow_forgotten(node: &Node, stat: &DiskStat, compare: Compare) -> Result<bool, Failure> {
-    let (disk, read) = (stat.disk, |error: RowError| broken(&error));
-    let followed = erasure::followed(&*node.catalog.read().await?, disk).map_err(read)?;
+    let disk = stat.disk;
+    let followed = erasure::followed(&*node.catalog.read().await?, disk).map_err(broken)?;
     let Some(followed) = followed.filter(|_| stat.shards > 0) else { return Ok(true) };
-    let newest = erasure::ERASE_ORDERS.read(&*node.catalog.read_here()?, &followed).map_err(read)?;
+    let newest = erasure::ERASE_ORDERS.read(&*node.catalog.read_here()?, &followed).map_err(broken)?;
     if let Some(order) = newest.filter(|_| compare == Compare::Newest)
         && remembers(node, disk, &order).await == Some(true)
     {
@@ -199,7 +199,7 @@ async fn follow_forgotten(node: &Node, stat: &DiskStat, compare: Compare) -> Res
     }
     let (mut forgotten, mut after) = (Vec::new(), None);
     while after < Some(followed) {
-        let page = erasure::orders(&*node.catalog.read_here()?, after, limits::PAGE_ROWS_MAX).map_err(read)?;
+        let page = erasure::orders(&*node.catalog.read_here()?, after, limits::PAGE_ROWS_MAX).map_err(broken)?;
         after = page.last().map(|(seq, _)| *seq).or(Some(followed));
         for (seq, order) in page.into_iter().filter(|(seq, _)| *seq <= followed) {
             match remembers(node, disk, &order).await {
@@ -210,7 +210,7 @@ async fn follow_forgotten(node: &Node, stat: &DiskStat, compare: Compare) -> Res
         }
     }
     for seq in forgotten {
-        let Some(order) = erasure::ERASE_ORDERS.read(&*node.catalog.read_here()?, &seq).map_err(read)? else {
+        let Some(order) = erasure::ERASE_ORDERS.read(&*node.catalog.read_here()?, &seq).map_err(broken)? else {
             continue;
         };
         let Some(Erasure { shards, .. }) = erase(node, disk, seq, &order).await? else { return Ok(false) };
@@ -261,7 +261,7 @@ async fn erase(node: &Node, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow)
         let view = node.metastore.view();
         let rows = view.rows();
         let pinned = disks.policy(disk).map_err(|error| Failure::Permit(seq, error))?;
-        if policies::is_of_other_voters(&*rows, pinned).map_err(|error| broken(&error))? {
+        if policies::is_of_other_voters(&*rows, pinned).map_err(broken)? {
             return Ok(None);
         }
         let proof = permit_proof(&*rows, seq, order, newest)?;

@@ -64,10 +64,9 @@ async fn keep_marks(node: &Node) {
 }
 
 async fn look(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
-    let read = |error: RowError| broken(&error);
     let (are_tracked, without_lost) = {
         let rows = node.catalog.read_here()?;
-        (loss::are_tracked(&*rows).map_err(read)?, rules::next(&*rows, Awaited::NotLost).map_err(read)?)
+        (loss::are_tracked(&*rows).map_err(broken)?, rules::next(&*rows, Awaited::NotLost).map_err(broken)?)
     };
     if without_lost.is_some_and(|version| version >= rules::RAISES_WITHOUT_LOST) {
         node.catalog.submit(Actor::Node(node.id), Command::RaiseRules, None).await?;
@@ -75,7 +74,7 @@ async fn look(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
     if !are_tracked {
         return Ok(());
     }
-    let under = circumstances(node).map_err(read)?;
+    let under = circumstances(node).map_err(broken)?;
     round.take_if(|round| round.under != under || round.began.elapsed() >= RECHECK_INTERVAL);
     let round = round.get_or_insert_with(|| Round {
         under,
@@ -83,8 +82,8 @@ async fn look(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
         marked: BTreeSet::new(),
         is_rechecked: false,
     });
-    if moves::are_wanted(&*node.catalog.read_here()?).map_err(read)? {
-        let volumes = losses::with_lost_slots(&*node.catalog.read_here()?).map_err(read)?;
+    if moves::are_wanted(&*node.catalog.read_here()?).map_err(broken)? {
+        let volumes = losses::with_lost_slots(&*node.catalog.read_here()?).map_err(broken)?;
         for (volume, _) in volumes.into_iter().filter(|(_, is_unreadable)| *is_unreadable) {
             if !round.marked.contains(&volume.id) {
                 node.engine.mark_unreadable(volume.id).await?;

@@ -81,7 +81,7 @@ async fn lead(node: &Node, searched: &mut Searched) -> Result<(), Refusal> {
 }
 
 async fn work(node: &Arc<Node>) -> Result<(), Refusal> {
-    let begun = narrow::all(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
+    let begun = narrow::all(&*node.catalog.read_here()?).map_err(broken)?;
     if begun.iter().all(|row| row.stage != narrow::Stage::Leaving) || !goes_on(node) {
         return Ok(());
     }

@@ -56,7 +56,7 @@ fn verified(node: &Node) -> Vec<(DiskId, TreeHead)> {
 
 /// Describes the suspected rollback or fork; `None` if the ledger extends every disk's checkpoint.
 async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
-    let applied = tree::size(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
+    let applied = tree::size(&*node.catalog.read_here()?).map_err(broken)?;
     if verified(node).iter().any(|(_, newest)| newest.size > applied) {
         // This replica may only be behind, so catch up with the leader. The missing entries may include a restore.
         node.catalog.read().await?;
@@ -66,7 +66,7 @@ async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
         return Err(Refusal::new(Reason::NoLeader, "C3", what, Message::none()));
     }
     for (disk, newest) in verified(node) {
-        let what = match standing(&*node.catalog.read_here()?, newest).map_err(|error| broken(&error))? {
+        let what = match standing(&*node.catalog.read_here()?, newest).map_err(broken)? {
             Standing::Continues => continue,
             Standing::Shorter(size) => format!("this metadata knows {size}"),
             Standing::Other => "this metadata has others in their place".to_owned(),
@@ -83,17 +83,17 @@ async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
 /// A restore, which two people approved, may drop records that disks have verified. So disks are shown its proof before
 /// the comparison. Returns whether some disk must wait because the restore is not cosigned yet.
 async fn lead_past_restore(node: &Node) -> Result<bool, Refusal> {
-    let steps = policies::changes(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
+    let steps = policies::changes(&*node.catalog.read_here()?).map_err(broken)?;
     let Some(restored) = steps.into_iter().rfind(|step| step.restored == Some(true)) else { return Ok(false) };
-    let before = Policy::parse_canonical(&restored.before).map_err(|error| broken(&error))?.fingerprint();
+    let before = Policy::parse_canonical(&restored.before).map_err(broken)?.fingerprint();
     let mut waits = false;
     for (disk, _) in verified(node).into_iter().filter(|(_, newest)| newest.size > restored.seq.0) {
-        if node.local.0.policy(disk).map_err(|error| broken(&error))? != before {
+        if node.local.0.policy(disk).map_err(broken)? != before {
             continue;
         }
         waits |= restored.settled.is_none();
         let _turn = node.proving.wait(disk).await;
-        let newest = node.local.0.trusted(disk).map_err(|error| broken(&error))?;
+        let newest = node.local.0.trusted(disk).map_err(broken)?;
         if let Err(error) = lead(node, disk, newest).await {
             tracing::error!(%disk, %error, "a disk does not take it that the cluster began anew");
         }
@@ -150,7 +150,7 @@ async fn show(node: &Node, disk: DiskId) -> bool {
     };
     let Ok(pinned) = node.local.0.policy(disk) else { return true };
     let proof = node.catalog.read_here().and_then(|rows| {
-        let waits = policies::is_of_other_voters(&*rows, pinned).map_err(|error| broken(&error))?;
+        let waits = policies::is_of_other_voters(&*rows, pinned).map_err(broken)?;
         if waits { Ok(None) } else { checkpoint_proof(&*rows, newest) }
     });
     let proof = match proof {

@@ -68,15 +68,15 @@ pub(super) async fn run(node: Arc<Node>) {
 impl Asking {
     async fn round(&mut self, node: &Node) -> Result<(), Refusal> {
         let rows = node.catalog.read_here()?;
-        let listed = witnesses::all(&*rows).map_err(|error| broken(&error))?;
+        let listed = witnesses::all(&*rows).map_err(broken)?;
         self.known.retain(|key, _| listed.contains_key(key));
-        let newest = CHECKPOINT.read(&*rows, &()).map_err(|error| broken(&error))?;
+        let newest = CHECKPOINT.read(&*rows, &()).map_err(broken)?;
         let Some(newest) = newest.filter(|newest| !listed.is_empty() && self.is_due(newest.size)) else {
             return Ok(());
         };
         let policy = settled_policy(&*rows).map_err(refusal_of)?;
         drop(rows);
-        let signed = SignedCheckpoint::parse_canonical(&newest.note).map_err(|error| broken(&error))?;
+        let signed = SignedCheckpoint::parse_canonical(&newest.note).map_err(broken)?;
 
         for key in listed.keys() {
             self.known.entry(key.clone()).or_default();
@@ -92,7 +92,7 @@ impl Asking {
         let mut witnessed = signed.clone();
         for answer in join_all(asked).await {
             if let Some(cosignature) = answer? {
-                witnessed = witnessed.with_cosignature(cosignature).map_err(|error| broken(&error))?;
+                witnessed = witnessed.with_cosignature(cosignature).map_err(broken)?;
             }
         }
         // Right after a change of voters or keys, the newest checkpoint is still under the previous policy.
@@ -154,7 +154,7 @@ impl Witness<'_> {
         for _ in 0..2 {
             let old_size = if self.known.seen <= size { self.known.seen } else { 0 };
             let proof = tree::consistency_proof(&*self.node.catalog.read_here()?, old_size, size);
-            let request = AddCheckpoint { proof: proof.map_err(|error| broken(&error))?, checkpoint: signed.clone() };
+            let request = AddCheckpoint { proof: proof.map_err(broken)?, checkpoint: signed.clone() };
             let reply = match web::post(&url, web::TEXT, request.to_string().into_bytes()).await {
                 Ok(reply) => reply,
                 Err(error) => return Ok(Err((Standing::Silent, error.to_string()))),
@@ -171,7 +171,7 @@ impl Witness<'_> {
                 (409, Ok(seen)) if seen != old_size => {
                     self.known.seen = seen;
                     // Another leader may have sent the witness a newer checkpoint meanwhile, so reread the ledger.
-                    if seen <= tree::size(&*self.node.catalog.read().await?).map_err(|error| broken(&error))? {
+                    if seen <= tree::size(&*self.node.catalog.read().await?).map_err(broken)? {
                         continue;
                     }
                     Standing::RolledBack

@@ -119,9 +119,9 @@ impl MetaService for Meta {
         }
         if request.get_ref().with_voters {
             answer.voters = Some(self.node.known_voters().await?);
-            answer.have_voted = self.node.have_voted().map_err(|error| status_of(&broken(&error)))?;
+            answer.have_voted = self.node.have_voted().map_err(|error| status_of(&broken(error)))?;
             let restored = restore::last(&*self.node.metastore.view().rows());
-            answer.restored = restored.map_err(|error| status_of(&broken(&error)))?.is_some();
+            answer.restored = restored.map_err(|error| status_of(&broken(error)))?.is_some();
         }
         Ok(Response::new(answer))
     }
@@ -167,14 +167,14 @@ impl MetaService for Meta {
         let shown = introduction::verify(&self.node.genesis, &*rows, &key, request.into_inner());
         let voter = shown.map_err(|refusal| status::from_refusal(&refusal))?;
         if let Some(plan) = &voter.restored {
-            let known = restore::last(&*rows).map_err(|error| status_of(&broken(&error)))?;
+            let known = restore::last(&*rows).map_err(|error| status_of(&broken(error)))?;
             if known.is_none_or(|known| known.plan.size < plan.size) {
                 self.hear_of_restore(plan).map_err(|refusal| status::from_refusal(&refusal))?;
             }
         }
         tracing::info!(peer_id = %voter.row.id, changes = voter.changes, "a voter proved itself that this node did not know");
         self.node.directory.introduce(voter);
-        self.node.directory.refresh(&*rows).map_err(|error| status_of(&broken(&error)))?;
+        self.node.directory.refresh(&*rows).map_err(|error| status_of(&broken(error)))?;
         Ok(Response::new(IntroduceResponse {}))
     }
 }
@@ -236,8 +236,8 @@ impl Meta {
     async fn take_back(&self, registration: &Registration, begins_anew: bool) -> Result<(), Refusal> {
         let known = {
             let rows = self.node.catalog.read().await?;
-            let aside = restore::set_aside(&*rows).map_err(|error| broken(&error))?;
-            let row = read::node(&*rows, registration.id).map_err(|error| broken(&error))?;
+            let aside = restore::set_aside(&*rows).map_err(broken)?;
+            let row = read::node(&*rows, registration.id).map_err(broken)?;
             row.filter(|row| aside.contains(&row.id))
         };
         // `join` has checked that the caller holds the key in the registration.
@@ -260,11 +260,11 @@ impl Meta {
         let says = registrations::rules_in(&signed);
         let (nodes, has_said) = {
             let rows = self.node.catalog.read().await?;
-            let version = rules::version(&*rows).map_err(|error| broken(&error))?;
+            let version = rules::version(&*rows).map_err(broken)?;
             // Refuse here, before the refusal becomes a record: the node retries every second.
             says.map_or(Ok(()), |says| rules::refuse_older(version, says))?;
-            let has_said = rules::known(&*rows, registration.id).map_err(|error| broken(&error))?;
-            (read::nodes(&*rows).map_err(|error| broken(&error))?, has_said)
+            let has_said = rules::known(&*rows, registration.id).map_err(broken)?;
+            (read::nodes(&*rows).map_err(broken)?, has_said)
         };
         let is_a_node = nodes.iter().any(|row| row.peer_key == registration.peer_key);
         let known = nodes.into_iter().find(|row| row.id == registration.id);
