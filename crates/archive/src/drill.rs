@@ -45,8 +45,7 @@ pub struct Findings {
 }
 
 impl Drill<'_> {
-    /// # Errors
-    /// If the target does not answer. An object that is missing or in cold storage is a finding instead.
+    /// An object that is missing or in cold storage is a finding, not an error.
     pub async fn run(mut self, rows: &dyn Rows) -> Result<Findings, Refusal> {
         self.check(rows).await.map_err(|Stop(refusal)| refusal)
     }
@@ -100,9 +99,6 @@ impl Drill<'_> {
 }
 
 /// Counts the items that need a pack which the target does not list, as after an interrupted copy. It reads no pack.
-///
-/// # Errors
-/// If the target does not answer.
 pub async fn absent(target: &dyn Source, archive: RecordSeq, rows: &dyn Rows) -> Result<usize, Refusal> {
     let count = async {
         let (names, mut items) = (names_of(rows, archive)?, BTreeSet::new());

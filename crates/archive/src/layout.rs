@@ -170,9 +170,6 @@ pub async fn heads(target: &dyn Source, start: &str) -> Result<Vec<(HeadName, (O
 }
 
 /// Refuses to move an archive to a place that lacks its heads, and to add a moved archive as a new one.
-///
-/// # Errors
-/// Also if the target fails.
 pub async fn check_place(
     target: &dyn Target,
     cluster: ClusterId,
@@ -233,10 +230,8 @@ pub(crate) async fn read_part(
     Ok(hasher.finalize().to_hex().as_str() == part.blake3)
 }
 
-/// Writes the tables of a head into a folder, as they are: encrypted. `progress` gets the size of each range.
-///
-/// # Errors
-/// If the target or the folder fails, or both copies of a table are missing or changed.
+/// Writes the tables of a head into a folder, as they are: encrypted. `progress` gets the size of each range. Fails if
+/// both copies of a table are missing or changed.
 pub async fn download(target: &dyn Source, head: &Head, folder: &Path, progress: impl Fn(u64)) -> Result<(), Refusal> {
     let unwritten = |error: std::io::Error| {
         trouble(msg!("path-write-failed", path = folder).because(Message::of_error(&error)), Message::none())

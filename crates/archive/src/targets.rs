@@ -77,9 +77,6 @@ pub trait Upload: Send {
 }
 
 /// Opens the target of these settings, without sending it a request.
-///
-/// # Errors
-/// If the address is invalid.
 pub async fn open(settings: &ArchiveSettings, clock: Arc<dyn Clock>) -> Result<Arc<dyn Target>, Refusal> {
     Ok(match settings.is_bucket() {
         true => Arc::new(bucket::Bucket::open(settings, clock).await?),

@@ -21,12 +21,8 @@ pub trait Voter: Send + Sync {
     /// Compacts the tables, and returns whether they now hold no deleted key.
     async fn compact(&self) -> bool;
 
-    /// # Errors
-    /// If this voter lacks the key in force.
     fn backup_key(&self) -> Result<BackupKey, Refusal>;
 
-    /// # Errors
-    /// If this voter lacks the key in force.
     fn item_key(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal>;
 }
 
@@ -39,9 +35,6 @@ pub trait Tables: Send + Sync {
     fn names(&self) -> Vec<PartName>;
 
     /// Gives one table to `send`, piece by piece. Blocks.
-    ///
-    /// # Errors
-    /// If `send` fails, or the table is damaged.
     fn send(&self, name: PartName, send: &mut dyn FnMut(Vec<u8>) -> io::Result<()>) -> io::Result<()>;
 }
 

@@ -62,10 +62,7 @@ impl Volumes {
     }
 
     /// Picks a volume for a new chunk of `bytes`. Its nodes and disks all seem writable, and none is slow unless the
-    /// policy needs it. `spread` chooses among several volumes.
-    ///
-    /// # Errors
-    /// `PROMISE_UNMET`, naming what is missing, if the reachable nodes cannot meet the durability policy.
+    /// policy needs it. `spread` chooses among several volumes. `PROMISE_UNMET` names what is missing.
     pub async fn open_volume(&self, bytes: usize, spread: u64, boottime_ms: i64) -> Result<Arc<OpenVolume>, Refusal> {
         let (avoided, whole) = (self.health.avoided(boottime_ms), bytes <= limits::WHOLE_CHUNK_BYTES_MAX);
         if let Some(volume) = self.known_volume(&avoided, whole, spread)

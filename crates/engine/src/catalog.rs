@@ -37,9 +37,6 @@ impl std::ops::Deref for Snapshot {
 pub trait Catalog: Send + Sync {
     /// Commits a command and returns once it is applied. A proposal with an unknown outcome is retried under the same
     /// idempotency key until the outcome is known or a timeout passes.
-    ///
-    /// # Errors
-    /// The refusal by the rules, or `NO_LEADER`.
     async fn submit(&self, actor: Actor, command: Command, idempotency: Option<Idempotency>)
     -> Result<Answer, Refusal>;
 
@@ -49,34 +46,20 @@ pub trait Catalog: Send + Sync {
         [first, self.submit(then.actor, then.command, then.idempotency).await]
     }
 
-    /// A linearizable read: the snapshot shows every command that any node answered before this call.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if that cannot be confirmed.
+    /// A linearizable read: the snapshot shows every command that any node answered before this call. `NO_LEADER` if
+    /// that cannot be confirmed.
     async fn read(&self) -> Result<Snapshot, Refusal>;
 
     /// A read of the local replica, which may be stale.
-    ///
-    /// # Errors
-    /// `INTERNAL` where the store fails.
     fn read_here(&self) -> Result<Snapshot, Refusal>;
 
     /// A new item key, raw and wrapped, from a voter that holds the key-encryption key.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if no such voter is reachable.
     async fn new_item_key(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal>;
 
-    /// The key of an open upload, for the node whose stream owns it.
-    ///
-    /// # Errors
-    /// `UPLOAD_SUPERSEDED` if another stream owns it; `NO_LEADER`.
+    /// The key of an open upload, for the node whose stream owns it. Any other gets `UPLOAD_SUPERSEDED`.
     async fn upload_key(&self, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal>;
 
-    /// The key of an item for a committed session.
-    ///
-    /// # Errors
-    /// The refusals of `custody::request::session::check_session`; `NO_LEADER`.
+    /// The key of an item for a committed session. The voter checks the session again.
     async fn session_key(&self, session: SessionId, item: ItemId) -> Result<ItemKey, Refusal>;
 
     /// Waits up to `wait_ms` for a published checkpoint that covers `size` records. Returns false on timeout.

@@ -34,9 +34,6 @@ use crate::receipt::{CustodyRecords, done, evidence, missing, prove};
 
 /// The proof of an erase order for a disk that has verified `newest`. None while no cosigned checkpoint covers the
 /// order, or while this replica's newest checkpoint is older than the disk's.
-///
-/// # Errors
-/// `NOT_FOUND` if the record is missing, or `INTERNAL`.
 pub fn permit_proof(
     rows: &dyn Rows,
     seq: RecordSeq,
@@ -68,11 +65,7 @@ pub fn checkpoint_proof(rows: &dyn Rows, newest: TreeHead) -> Result<Option<Chec
     Ok(Some(CheckpointProof { note: checkpoint.note.to_vec(), consistency }))
 }
 
-/// The certificate of a closed batch, verified before it is returned.
-///
-/// # Errors
-/// `DISPOSAL_INCOMPLETE` if the batch is not closed, `RECEIPT_PENDING` if its last record is not cosigned yet, or
-/// `INTERNAL`.
+/// The certificate of a closed batch, verified before it is returned. Refused until its last record is cosigned.
 pub fn certificate(rows: &dyn Rows, id: BatchId) -> Result<Vec<u8>, Refusal> {
     let row = batches::read(rows, id).map_err(refusal_of)?;
     let (BatchState::Closed, Some(execution)) = (&row.state, &row.execution) else {

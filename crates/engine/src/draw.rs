@@ -20,10 +20,7 @@ use crate::{
     receipt::{CustodyRecords, done, missing, prove},
 };
 
-/// The proof of a completed draw, verified before it is returned.
-///
-/// # Errors
-/// `WRONG_STATE` if the draw is not completed, `RECEIPT_PENDING` if its last record is not cosigned yet, or `INTERNAL`.
+/// The proof of a completed draw, verified before it is returned. Refused until its last record is cosigned.
 pub fn proof(rows: &dyn Rows, id: DrawId) -> Result<Vec<u8>, Refusal> {
     let row = draw::read(rows, id).map_err(refusal_of)?;
     let DrawState::Completed(..) = row.state else {

@@ -122,10 +122,7 @@ impl Faults {
 }
 
 impl Engine {
-    /// Submits every unreported bad shard to the catalog.
-    ///
-    /// # Errors
-    /// `NO_LEADER` or `OVERLOADED`. The next call reports the remaining shards.
+    /// Submits every unreported bad shard to the catalog. After an error the next call reports the rest.
     pub async fn report_faults(&self) -> Result<(), Refusal> {
         for bad in self.faults.unsaid() {
             match self.report_fault(&bad).await {
@@ -144,9 +141,6 @@ impl Engine {
     }
 
     /// Forgets the bad shards that have left the repair queue.
-    ///
-    /// # Errors
-    /// `INTERNAL` where this node's rows cannot be read.
     pub fn forget_repaired_faults(&self) -> Result<(), Refusal> {
         let rows = self.catalog.read_here()?;
         // Keep a shard if its lookup fails.

@@ -112,8 +112,6 @@ pub(crate) enum Gathered<T> {
 
 impl Engine {
     /// Rebuilds one slot's shard from the others, without the item's key, and addresses it to the slot's current disk.
-    ///
-    /// # Errors
     /// `SHARDS_MISSING` if too few good shards are reachable.
     pub async fn rebuild(&self, chunk: &StoredChunk, slot: ShardIndex) -> Result<PutShard, Refusal> {
         let (scheme, sealed_bytes) = (chunk.volume.scheme, chunk.plain_bytes);
@@ -136,9 +134,6 @@ impl Engine {
     }
 
     /// Reads an encrypted chunk and verifies it against its name. This needs no key.
-    ///
-    /// # Errors
-    /// `SHARDS_MISSING` if too few good shards are reachable.
     pub async fn sealed(&self, chunk: &StoredChunk) -> Result<Decoded, Refusal> {
         let Gathered::Named(decoded) = self.gather(chunk, None, |_| std::future::ready(None::<Infallible>)).await?;
         Ok(decoded)

@@ -90,9 +90,6 @@ pub struct Announced {
 
 impl Engine {
     /// Opens an upload, or finds the one that was opened under the same idempotency key.
-    ///
-    /// # Errors
-    /// The refusals of `custody`, or `NO_LEADER`.
     pub async fn open_upload(
         &self,
         actor: Actor,
@@ -126,11 +123,7 @@ impl Engine {
         }
     }
 
-    /// Seals a received upload.
-    ///
-    /// # Errors
-    /// `DIGEST_MISMATCH` if the announced digests differ, `WRONG_STATE` if bytes are missing, or the refusals of
-    /// `custody`.
+    /// Seals a received upload. `DIGEST_MISMATCH` if the announced digests differ, `WRONG_STATE` if bytes are missing.
     pub async fn seal(
         &self,
         actor: Actor,
@@ -169,10 +162,7 @@ impl Engine {
         Ok(sealed)
     }
 
-    /// Opens, stores and seals a small original in one call.
-    ///
-    /// # Errors
-    /// As [`Self::seal`]; `INVALID_ARGUMENT` if the original is larger than 1 MiB.
+    /// Opens, stores and seals a small original in one call. It may have up to 1 MiB.
     pub async fn ingest_original(
         &self,
         actor: Actor,

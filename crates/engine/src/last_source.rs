@@ -13,16 +13,10 @@ use crate::{Engine, loss::Source, read::Original};
 #[async_trait]
 pub trait LastSource: Send + Sync {
     /// Reads this source's copy of a chunk.
-    ///
-    /// # Errors
-    /// If this source lacks the chunk or is unreachable.
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal>;
 }
 
 /// Every chunk of a sealed item, in order.
-///
-/// # Errors
-/// If the item is gone, or its rows cannot be read.
 pub fn chunks_of(rows: &dyn Rows, item: ItemId) -> Result<Vec<StoredChunk>, Refusal> {
     Original::of(rows, item)?.chunks()
 }
@@ -41,9 +35,6 @@ impl Engine {
     }
 
     /// Recovers the lost chunks of an item from an archive. This needs no key.
-    ///
-    /// # Errors
-    /// If the archive lacks a chunk or has other bytes, or no volume accepts the chunk.
     pub async fn recover_from(&self, item: ItemId, archive: RecordSeq, source: &dyn LastSource) -> Result<(), Refusal> {
         self.store_again(item, Source::Archive(archive, source)).await
     }

@@ -101,9 +101,7 @@ impl Checks {
 
 impl Engine {
     /// Reads and verifies every chunk of a sealed item, without its key, and marks those that are lost.
-    ///
-    /// # Errors
-    /// `RECEIPT_PENDING` while the check runs, and `PROMISE_UNMET` if too few nodes answer to decide.
+    /// `RECEIPT_PENDING` while the check runs, `PROMISE_UNMET` if too few nodes answer to decide.
     pub async fn check_stored(&self, item: ItemId) -> Result<Stored, Refusal> {
         let mut check = self.begin_check(item)?;
         let ended = tokio::time::timeout(CALL_WAIT, check.wait_for(Option::is_some)).await;
@@ -114,9 +112,7 @@ impl Engine {
     }
 
     /// Returns once a sealed item is readable. If it is lost and a copy has been uploaded, waits for the recovery.
-    ///
-    /// # Errors
-    /// `UPLOAD_EXPIRED` if it is lost and there is no copy; otherwise as [`Self::check_stored`].
+    /// Without a copy it is `UPLOAD_EXPIRED`.
     pub(crate) async fn confirm_stored(&self, item: ItemId) -> Result<(), Refusal> {
         let deadline = tokio::time::Instant::now() + CALL_WAIT;
         loop {
@@ -328,9 +324,6 @@ impl Engine {
     ///
     /// Each chunk is encrypted with its old key and nonce. Different bytes would give another name, and are never
     /// stored.
-    ///
-    /// # Errors
-    /// If the copy is unreadable or differs from the original, or no volume accepts a chunk.
     pub async fn recover(&self, item: ItemId, key: &ItemKey, copy: (ItemId, &ItemKey)) -> Result<(), Refusal> {
         let chunks = Original::of_upload(&*self.catalog.read().await?, copy.0)?;
         self.store_again(item, Source::Upload { copy, chunks: &chunks, key }).await

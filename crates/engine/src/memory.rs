@@ -53,9 +53,6 @@ impl MemoryCatalog {
     }
 
     /// The key of an item or upload, as a voter has it.
-    ///
-    /// # Errors
-    /// `NOT_FOUND` if there is none.
     pub fn key(&self, item: ItemId) -> Result<ItemKey, Refusal> {
         self.unwrapped(&self.state(), item)
     }

@@ -195,10 +195,7 @@ impl Lacks {
 
 impl Engine {
     /// Runs or resumes this volume's moves to this node, and returns whether they are finished. They are not while a
-    /// missing shard may still be at an old place, where a later pass may find it.
-    ///
-    /// # Errors
-    /// [`MoveError`]. A retry resumes the move.
+    /// missing shard may still be at an old place, where a later pass may find it. A retry resumes the move.
     pub async fn work_off(&self, at: &Workplace, volume: VolumeId, progress: &Progress) -> Result<bool, MoveError> {
         let outcome = self.work_off_all(at, volume, progress).await;
         if matches!(outcome, Err(MoveError::Hangs(_))) {
@@ -270,9 +267,6 @@ impl Engine {
     }
 
     /// Aborts a move, so that the slot can go to another disk.
-    ///
-    /// # Errors
-    /// `NO_LEADER`, or the refusal by the rules.
     pub async fn give_up(&self, volume: VolumeId) -> Result<(), Refusal> {
         let command = Command::EndMove { volume, whole: false };
         self.catalog.submit(Actor::Node(self.node), command.into(), None).await.map(|_| ())

@@ -30,10 +30,7 @@ struct Found {
 }
 
 impl Engine {
-    /// Scans a disk of this node if a scan is due, and commits the findings.
-    ///
-    /// # Errors
-    /// If the catalog or the disk is unavailable. The next call starts over.
+    /// Scans a disk of this node if a scan is due, and commits the findings. After an error the next call starts over.
     pub async fn search_orphans(&self, keeper: &dyn DiskKeeper, disk: DiskId) -> Result<(), Refusal> {
         if !orphans::is_due(&*self.catalog.read_here()?, self.node, disk).map_err(broken)? {
             return Ok(());

@@ -38,7 +38,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub struct ItemProofs {
-    /// The receipt's bytes.
     pub receipt: Vec<u8>,
     /// One page of the history, as JSON.
     pub history: Vec<u8>,
@@ -48,9 +47,7 @@ pub struct ItemProofs {
 
 impl Engine {
     /// Ensures that a checkpoint covering a package's record is kept. Waits briefly for voters and witnesses.
-    ///
-    /// # Errors
-    /// `RECEIPT_PENDING` if the voters have not cosigned one yet.
+    /// `RECEIPT_PENDING` if the voters have cosigned none yet.
     pub async fn keep_checkpoint(&self, seq: RecordSeq) -> Result<(), Refusal> {
         if checkpoint(&*self.catalog.read_here()?, seq).is_ok() {
             return Ok(());
@@ -78,9 +75,6 @@ impl Engine {
 }
 
 /// The proof of a package's record.
-///
-/// # Errors
-/// As [`checkpoint`].
 pub fn proof(rows: &dyn Rows, seq: RecordSeq) -> Result<BagProof, Refusal> {
     let CheckpointRow { size, note } = checkpoint(rows, seq)?;
     Ok(BagProof { evidence: receipt::evidence(rows, seq, size, &note)?, voter_changes: policies::chain(rows, size)? })
@@ -88,9 +82,6 @@ pub fn proof(rows: &dyn Rows, seq: RecordSeq) -> Result<BagProof, Refusal> {
 
 /// The receipt and history of an item, as of the first assembly of the request's package. The `known` records are
 /// referenced instead of repeated.
-///
-/// # Errors
-/// As [`checkpoint`]; `NOT_FOUND` if the package was not opened.
 pub fn item_proofs(
     rows: &dyn Rows,
     request: RequestId,

@@ -157,9 +157,6 @@ impl Original {
 impl Engine {
     /// Begins a session; `registered` has the register fields that the person who hands out fills in. The record of it
     /// is committed before this returns.
-    ///
-    /// # Errors
-    /// The refusals of `custody::request::session`, or `NO_LEADER`.
     pub async fn begin(
         &self,
         actor: Actor,
@@ -182,9 +179,6 @@ impl Engine {
     }
 
     /// Ends a session.
-    ///
-    /// # Errors
-    /// The refusals of `custody::request::session`, or `NO_LEADER`.
     pub async fn end(
         &self,
         actor: Actor,
@@ -200,9 +194,6 @@ impl Engine {
     }
 
     /// Mints a ticket for one item of a session that `reader` began.
-    ///
-    /// # Errors
-    /// The refusals of `custody::request::session::check_read`, or `NO_LEADER`.
     pub async fn open_item(&self, reader: KeyHash, session: SessionId, item: ItemId) -> Result<Ticket, Refusal> {
         let rows = self.catalog.read().await?;
         session::check_read(&*rows, &reader, session, item).map_err(refusal_of)?;
@@ -213,10 +204,7 @@ impl Engine {
         Ok(Ticket { reader, session, original, key, ends_at_ms: now + limits::TICKET_MS, rechecked_at_ms: now.into() })
     }
 
-    /// The bytes of a range, in order, in pieces of at most a chunk.
-    ///
-    /// # Errors
-    /// `INVALID_ARGUMENT` if the range is out of bounds. Each piece can also fail later.
+    /// The bytes of a range, in order, in pieces of at most a chunk. Each piece can fail.
     pub fn read_range(
         &self,
         ticket: Arc<Ticket>,
@@ -255,9 +243,6 @@ impl Engine {
     }
 
     /// The SM3 digest of an original, from verified chunks. It needs no session, because no byte leaves.
-    ///
-    /// # Errors
-    /// If the item is gone, or a chunk cannot be read.
     pub async fn sm3_of(&self, item: ItemId, key: ItemKey) -> Result<[u8; 32], Refusal> {
         let original = Original::of(&*self.catalog.read_here()?, item)?;
         let mut hasher = Sm3::new();

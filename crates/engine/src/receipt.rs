@@ -80,10 +80,7 @@ impl RecordFacts for CustodyRecords {
 }
 
 impl Engine {
-    /// The receipt of a sealed item. Waits briefly for its checkpoint.
-    ///
-    /// # Errors
-    /// `RECEIPT_PENDING` if no cosigned checkpoint covers the seal yet.
+    /// The receipt of a sealed item. Waits briefly for its checkpoint. `RECEIPT_PENDING` if none comes.
     pub async fn receipt(&self, item: ItemId, seq: RecordSeq) -> Result<Vec<u8>, Refusal> {
         if !self.catalog.checkpoint_covers(seq.0 + 1, RECEIPT_WAIT_MS).await {
             return Err(pending(item));
@@ -91,10 +88,7 @@ impl Engine {
         self.receipt_now(&self.catalog.read_here()?, item)
     }
 
-    /// The receipt from these rows, without waiting.
-    ///
-    /// # Errors
-    /// `RECEIPT_PENDING`, or `INTERNAL`.
+    /// The receipt from these rows, without waiting. `RECEIPT_PENDING` if no checkpoint covers the seal.
     pub fn receipt_now(&self, rows: &Snapshot, item: ItemId) -> Result<Vec<u8>, Refusal> {
         let rows = &**rows;
         let seq = custody::item::sealed(rows, item).map_err(refusal_of)?.seq;
@@ -114,9 +108,7 @@ pub(crate) fn under(rows: &dyn Rows, seq: RecordSeq, checkpoint: &CheckpointRow)
 }
 
 /// Builds a proof from this replica's records, under its newest checkpoint. `done` names the outcome in a refusal.
-///
-/// # Errors
-/// `RECEIPT_PENDING` if the last record is not cosigned yet, or `INTERNAL`.
+/// `RECEIPT_PENDING` if the last record is not cosigned yet.
 pub(crate) fn prove<T>(
     rows: &dyn Rows,
     about: T,
@@ -145,9 +137,6 @@ where
 }
 
 /// A record with everything that proves it under the checkpoint of `size` records.
-///
-/// # Errors
-/// `NOT_FOUND` if the record was erased, or `INTERNAL`.
 pub fn evidence(rows: &dyn Rows, seq: RecordSeq, size: u64, note: &[u8]) -> Result<Evidence, Refusal> {
     let (_, policy) = policies::of_checkpoint(rows, size).map_err(broken)?;
     evidence_under(rows, seq, size, note, policy.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)

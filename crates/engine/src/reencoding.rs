@@ -93,9 +93,6 @@ impl Engine {
     }
 
     /// Makes one pass over the volumes that are being emptied. An unreadable chunk is left for the next pass.
-    ///
-    /// # Errors
-    /// If no wide volume accepts a chunk, or the catalog is unavailable.
     pub async fn reencode(&self, worker: &Worker<'_>) -> Result<(), Refusal> {
         for volume in self.read_rows(narrow::candidates)? {
             if self.read_rows(|rows| {

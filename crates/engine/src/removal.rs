@@ -21,11 +21,7 @@ use crate::{
     receipt::{CustodyRecords, done, missing, prove},
 };
 
-/// The certificate of a closed removal, verified before it is returned.
-///
-/// # Errors
-/// `DISPOSAL_INCOMPLETE` if the removal is not closed, `RECEIPT_PENDING` if its last record is not cosigned yet, or
-/// `INTERNAL`.
+/// The certificate of a closed removal, verified before it is returned. Refused until its last record is cosigned.
 pub fn certificate(rows: &dyn Rows, id: RemovalId) -> Result<Vec<u8>, Refusal> {
     let row = removals::read(rows, id).map_err(refusal_of)?;
     let (RemovalState::Closed, Some(execution), Some(signed)) = (&row.state, &row.execution, &row.signed) else {

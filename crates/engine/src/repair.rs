@@ -94,10 +94,8 @@ impl Repairer {
         Self { keeper, disk, resting: BTreeMap::new(), hindered_since: None }
     }
 
-    /// Tries to repair the most urgent queued shards, and commits the outcomes.
-    ///
-    /// # Errors
-    /// If the catalog is unavailable. The next round finds the repaired shards good.
+    /// Tries to repair the most urgent queued shards, and commits the outcomes. If that fails, the next round finds the
+    /// repaired shards good.
     pub async fn round(&mut self, engine: &Engine, busy: &Busy) -> Result<Repaired, Refusal> {
         let now = engine.system.clock.boottime_ms();
         self.resting.retain(|_, until| *until > now);
@@ -191,7 +189,6 @@ impl Repairer {
 /// The result of one repair attempt.
 struct Tried {
     outcome: RepairOutcome,
-    /// Bytes written.
     bytes: u64,
     /// Whether the chunk has too few shards left, even if every unreachable disk returns.
     is_lost: bool,

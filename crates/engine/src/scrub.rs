@@ -94,10 +94,8 @@ impl Scrubber {
         Self { keeper, disk, pass: None, is_sampled: false, has_queued: false }
     }
 
-    /// Advances the pass by one step, if that is due. Returns how long to wait before the next step.
-    ///
-    /// # Errors
-    /// If the catalog or the disk is unavailable. No shard is skipped.
+    /// Advances the pass by one step, if that is due. Returns how long to wait before the next step. An error skips no
+    /// shard.
     pub async fn step(&mut self, engine: &Engine, stat: &DiskStat, busy: &Busy) -> Result<Duration, Refusal> {
         let wall = engine.system.clock.wall();
         let (orders, now, committed) = {

@@ -88,9 +88,6 @@ fn shown(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<Succession, Refusal>
 }
 
 /// Verifies the encoded steps of [`all`], and returns every policy from `first` on, oldest first.
-///
-/// # Errors
-/// [`SuccessionError`] for the first invalid step.
 pub fn history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionError> {
     let steps: Vec<Succession> = minicbor::decode(steps)?;
     follow(first.clone(), steps.clone())?;
@@ -99,9 +96,6 @@ pub fn history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionErr
 }
 
 /// The policy that these replacements lead to from `first`.
-///
-/// # Errors
-/// [`SuccessionError`] for the first invalid replacement.
 pub fn follow(first: Policy, shown: Vec<Succession>) -> Result<Policy, SuccessionError> {
     let (mut policy, mut before) = (first, None);
     for Succession { record, salt, leaf, proof, next } in shown {

@@ -48,10 +48,8 @@ impl KeyRing {
         held.iter().find(|(known, _)| known == keys).map(|(_, kek)| kek.clone())
     }
 
-    /// The key that wraps new item keys. It is enough to unwrap every key in these rows.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node lacks it: another voter has it.
+    /// The key that wraps new item keys. It is enough to unwrap every key in these rows. `NO_LEADER` if this node lacks
+    /// it, since another voter has it.
     pub fn in_force(&self, rows: &dyn Rows) -> Result<KeyEncryptionKey, Refusal> {
         match rotation::in_force(rows).map_err(broken)? {
             Some(keys) => self.find(&keys).ok_or_else(|| not_here(&keys)),
@@ -60,9 +58,6 @@ impl KeyRing {
     }
 
     /// The key in force and all earlier ones, newest first.
-    ///
-    /// # Errors
-    /// As [`Self::in_force`].
     pub fn history(&self, rows: &dyn Rows) -> Result<Vec<KeyEncryptionKey>, Refusal> {
         let mut history = vec![self.in_force(rows)?];
         for (_, row) in KEYS_IN_FORCE.scan(rows, &(), None, limits::PAGE_ROWS_MAX).map_err(broken)? {
@@ -73,9 +68,6 @@ impl KeyRing {
     }
 
     /// Unwraps an item key, whichever of the cluster's keys wrapped it.
-    ///
-    /// # Errors
-    /// As [`Self::in_force`], or `INTERNAL` if unwrapping fails.
     pub fn open(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal> {
         let history = self.history(rows)?;
         let kek = history.iter().find(|kek| kek.id() == wrapped.kek()).unwrap_or(&self.first);

@@ -66,7 +66,6 @@ const FORGET_PER_TICK: usize = 500;
 pub struct Envelope {
     #[n(0)]
     pub command: Command,
-    /// The caller.
     #[n(1)]
     pub actor: Actor,
     /// Wall clock of the proposing node.
@@ -102,7 +101,6 @@ pub enum Command {
     /// Only the cluster's nodes may submit these.
     #[n(1)]
     Topology(#[n(0)] topology::Command),
-    /// Publishes a cosigned checkpoint.
     #[n(2)]
     PublishCheckpoint(#[n(0)] ByteVec),
     /// Keeps a checkpoint for the record of a package: [`crate::packages`].
@@ -209,20 +207,15 @@ pub struct CheckpointRow {
 pub struct Machine;
 
 impl Machine {
-    /// Applies one command in its stored form and returns its outcome in stored form.
-    ///
-    /// # Errors
-    /// [`RowError`] if the state or the command cannot be read: the node stops.
+    /// Applies one command in its stored form and returns its outcome in stored form. An error stops the node.
     pub fn apply_bytes(self, rows: &mut dyn Rows, command: &[u8]) -> Result<Vec<u8>, RowError> {
         let envelope: Envelope =
             minicbor::decode(command).map_err(|error| RowError::Corrupt { table: "log", detail: error.to_string() })?;
         Ok(strongroom_types::rows::encode(&self.apply(rows, &envelope)?))
     }
 
-    /// Applies one command. If the rules panic, every replica refuses it and records that.
-    ///
-    /// # Errors
-    /// [`RowError`] if the state cannot be read, or its rules version is newer than this release: the node stops.
+    /// Applies one command. If the rules panic, every replica refuses it and records that. Unreadable rows or a rules
+    /// version newer than this release are an error, which stops the node.
     pub fn apply(self, rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError> {
         rules::refuse_unknown(rows)?;
         match confined::run(rows, |rows| answer(rows, envelope))? {

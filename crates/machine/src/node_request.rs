@@ -93,8 +93,6 @@ impl NodeRequest {
         encode(self)
     }
 
-    /// # Errors
-    /// If the bytes are too long or do not decode.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Message> {
         if bytes.len() > limits::NODE_REQUEST_BYTES_MAX {
             return Err(msg!("node-request-size-invalid", size = bytes.len()));
@@ -109,9 +107,6 @@ impl NodeRequest {
     }
 
     /// The node's registration, once it has an id. Its keys are named after the cluster's log.
-    ///
-    /// # Errors
-    /// [`KeyError`] if the name of a key would be too long.
     pub fn registration(&self, id: NodeId, origin: &KeyName) -> Result<Registration, KeyError> {
         let name = origin.of_voter(id)?;
         let vkey = |public| VerifierKey::new(name.clone(), KeyKind::Cosigner, public).to_string();

@@ -17,10 +17,7 @@ use crate::{
 /// For each record of a package, the checkpoint under which it is proved.
 const KEPT_CHECKPOINTS: Table<RecordSeq, CheckpointRow> = Table::new(194, "kept_checkpoints");
 
-/// The checkpoint that is kept for a record.
-///
-/// # Errors
-/// `RECEIPT_PENDING` if none is kept, or `INTERNAL`.
+/// The checkpoint that is kept for a record. `RECEIPT_PENDING` if there is none.
 pub fn checkpoint(rows: &dyn Rows, seq: RecordSeq) -> Result<CheckpointRow, Refusal> {
     KEPT_CHECKPOINTS.read(rows, &seq).map_err(broken)?.ok_or_else(|| pending(seq))
 }

@@ -28,10 +28,8 @@ pub struct PolicyChangeRow {
     /// The record of the replacement.
     #[n(0)]
     pub seq: RecordSeq,
-    /// Text of the policy before.
     #[n(1)]
     pub before: String,
-    /// Text of the policy after.
     #[n(2)]
     pub after: String,
     /// The first checkpoint that covers the record, verified under the old policy. None until it is published.
@@ -159,18 +157,12 @@ pub fn evidence_under(
 }
 
 /// The proof of a step under its old policy.
-///
-/// # Errors
-/// `NOT_FOUND` if the record was erased, or `INTERNAL`.
 pub fn evidence_of(rows: &dyn Rows, step: &PolicyChangeRow, settled: &CheckpointRow) -> Result<Evidence, Refusal> {
     let policy = parsed(&step.before).map_err(broken)?;
     evidence_under(rows, step.seq, settled.size, &settled.note, policy)
 }
 
 /// The proofs of the steps that lead to a checkpoint's policy, oldest first.
-///
-/// # Errors
-/// As [`evidence_of`].
 pub fn chain(rows: &dyn Rows, size: u64) -> Result<Vec<Evidence>, Refusal> {
     let (steps, _) = of_checkpoint(rows, size).map_err(broken)?;
     steps

@@ -46,9 +46,6 @@ pub fn log_seed(kek: &KeyEncryptionKey, plan_key: &str) -> Zeroizing<[u8; 32]> {
 }
 
 /// The policy with these nodes as voters. The witnesses stay, because they will reveal whether records were lost.
-///
-/// # Errors
-/// `NOT_FOUND` for a node that is not registered.
 pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result<Policy, Refusal> {
     let mut keys = Vec::new();
     for voter in voters {
@@ -61,10 +58,8 @@ pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result
         .map_err(|error| Refusal::invalid(msg!("policy-invalid", error)))
 }
 
-/// The registrations of everybody who may sign a restore, proved under the current policy.
-///
-/// # Errors
-/// `WRONG_STATE` if the current voters have not cosigned a checkpoint yet, or `INTERNAL`.
+/// The registrations of everybody who may sign a restore, proved under the current policy. `WRONG_STATE` until the
+/// current voters have cosigned a checkpoint.
 pub fn people(rows: &dyn Rows) -> Result<Vec<ShownRecord>, Refusal> {
     let wrong = || Refusal::new(Reason::WrongState, "C3", msg!("current-voters-without-checkpoint"), Message::none());
     let checkpoint = CHECKPOINT.read(rows, &()).map_err(broken)?.ok_or_else(wrong)?;
@@ -187,9 +182,6 @@ fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, 
 }
 
 /// The registrations of a plan's new machines.
-///
-/// # Errors
-/// `INVALID_ARGUMENT` if a node request is malformed.
 pub fn registrations_of(origin: &str, machines: &[(NodeId, ByteVec)]) -> Result<Vec<Registration>, Refusal> {
     let unnamed = |error: strongroom_ledger::key::KeyError| Refusal::invalid(msg!("node-keys-unnamed", error));
     let origin: KeyName = origin.parse().map_err(unnamed)?;

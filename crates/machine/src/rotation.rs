@@ -41,10 +41,7 @@ pub fn due_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<NewKeys>, RowError> {
     Ok(rotation::in_force(rows)?.filter(|_| cosigns).into_iter().chain(approved).collect())
 }
 
-/// The next step, if one is due.
-///
-/// # Errors
-/// If a key is missing, or the new key was in force before.
+/// The next step, if one is due. Refuses a new key that was in force before.
 pub fn next(rows: &dyn Rows, ring: &KeyRing) -> Result<Option<KeyStep>, Refusal> {
     let through = match rotation::newest(rows).map_err(broken)?.map(|row| row.state) {
         Some(RotationState::Wrapping(after)) => {
@@ -55,10 +52,8 @@ pub fn next(rows: &dyn Rows, ring: &KeyRing) -> Result<Option<KeyStep>, Refusal>
     due(rows, ring, through)
 }
 
-/// The bytes that a voter signs for a step, if it computes the same step from its own rows and keys.
-///
-/// # Errors
-/// `OUT_OF_ORDER` if it does not; otherwise as [`next`].
+/// The bytes that a voter signs for a step, if it computes the same step from its own rows and keys. Otherwise it is
+/// `OUT_OF_ORDER`.
 pub fn confirm(rows: &dyn Rows, ring: &KeyRing, step: &KeyStep) -> Result<Vec<u8>, Refusal> {
     let through = match &step.work {
         KeyWork::Change(_) => None,

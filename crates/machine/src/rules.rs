@@ -24,9 +24,6 @@ pub fn version(rows: &(impl Rows + ?Sized)) -> Result<u32, RowError> {
 }
 
 /// Refuses a release that does not support the version in force: it would compute different rows.
-///
-/// # Errors
-/// `WRONG_STATE`, with both versions.
 pub fn refuse_older(version: u32, known: u32) -> Result<(), Refusal> {
     if known >= version {
         return Ok(());
@@ -36,9 +33,6 @@ pub fn refuse_older(version: u32, known: u32) -> Result<(), Refusal> {
 }
 
 /// Stops this release before it applies anything, if the version in force is too new. A newer release resumes there.
-///
-/// # Errors
-/// [`RowError`] with both versions, or if the row cannot be read.
 pub fn refuse_unknown(rows: &(impl Rows + ?Sized)) -> Result<(), RowError> {
     let refused = refuse_older(version(rows)?, NEWEST);
     refused.map_err(|refusal| RowError::Store(format!("{refusal}: {}", refusal.remedy.english())))
@@ -84,9 +78,6 @@ pub fn set(rows: &mut dyn Rows, new: u32) -> Result<(), RowError> {
 }
 
 /// Refuses to propose a command that needs a newer version than the one in force.
-///
-/// # Errors
-/// `WRONG_STATE`, with both versions.
 pub fn refuse_newer(version: u32, needed: u32) -> Result<(), Refusal> {
     if needed <= version {
         return Ok(());

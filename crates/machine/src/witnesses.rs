@@ -102,10 +102,7 @@ pub(crate) fn filled_in(rows: &dyn Rows, actor: &Actor, command: &Command) -> Re
     })
 }
 
-/// The policy in force.
-///
-/// # Errors
-/// `RECEIPT_PENDING` while a policy change is pending.
+/// The policy in force. `RECEIPT_PENDING` while a change is pending.
 pub fn settled_policy(rows: &dyn Rows) -> Result<Policy, Stop> {
     if policies::unsettled(rows)?.is_some() {
         let message = msg!("policy-change-not-cosigned");
@@ -115,9 +112,6 @@ pub fn settled_policy(rows: &dyn Rows) -> Result<Policy, Stop> {
 }
 
 /// Verifies that the cluster's time-stamp authority stamped a checkpoint of this ledger, and fills in size and time.
-///
-/// # Errors
-/// `INVALID_ARGUMENT` with the cause.
 pub fn verified_stamp(rows: &dyn Rows, told: &StampCheckpoint) -> Result<StampCheckpoint, Stop> {
     let authority =
         time_stamps::authority(rows)?.ok_or_else(|| Refusal::not_found(msg!("the-time-stamp-authority")))?;

@@ -48,35 +48,27 @@ impl From<&RaftMembership> for Members {
 /// The rules that the log applies. They must be deterministic, depending only on the rows and the arguments: every
 /// replica makes the same calls and must get the same results.
 pub trait Applier: Send + Sync + 'static {
-    /// Applies the commands of one entry, in order, and returns one outcome for each.
-    ///
-    /// # Errors
-    /// A [`RowError`] stops the node: nothing of the entry is written.
+    /// Applies the commands of one entry, in order, and returns one outcome for each. An error stops the node, and
+    /// nothing of the entry is written.
     fn apply(&self, rows: &mut dyn Rows, at: EntryPosition, commands: &[Bytes]) -> Result<Vec<Vec<u8>>, RowError>;
 
     /// Checks whether a command that node `from` forwarded to this node, as its leader, may be written to the log. Not
-    /// called for this node's own commands, and the result is not part of the state. Accepts all by default.
-    ///
-    /// # Errors
-    /// The reason for refusing. A command that cannot be applied must be refused here: it would stop every replica.
+    /// called for this node's own commands, and the result is not part of the state. Accepts all by default. A command
+    /// that cannot be applied must be refused here: it would stop every replica.
     fn admit(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
         let _ = (from, command);
         Ok(())
     }
 
-    /// Checks whether a command from the leader can be applied at all. Accepts all by default.
-    ///
-    /// # Errors
-    /// The reason for refusing. This node then rejects the entry, which would otherwise stop it.
+    /// Checks whether a command from the leader can be applied at all. Accepts all by default. This node rejects an
+    /// entry that fails, which would otherwise stop it.
     fn check_readable(&self, command: &Bytes) -> Result<(), String> {
         let _ = command;
         Ok(())
     }
 
-    /// Called once for each entry that changes the members. Does nothing unless overridden.
-    ///
-    /// # Errors
-    /// A [`RowError`] stops the node: nothing of the entry is written.
+    /// Called once for each entry that changes the members. Does nothing unless overridden. An error stops the node, as
+    /// in [`Self::apply`].
     fn members_changed(&self, rows: &mut dyn Rows, at: EntryPosition, members: &Members) -> Result<(), RowError> {
         let _ = (rows, at, members);
         Ok(())

@@ -63,10 +63,7 @@ pub enum LoadError {
 }
 
 impl Metastore {
-    /// A backup of everything that this node has applied.
-    ///
-    /// # Errors
-    /// [`ForgetError`] if no snapshot is written and signed `within` that time.
+    /// A backup of everything that this node has applied. Its snapshot must be written and signed `within` that time.
     pub async fn backup(&self, key: BackupKey, within: Duration) -> Result<Backup, ForgetError> {
         self.snapshot_now(within).await?;
         let snapshot = self.core().state.snapshots().signed().expect("one was signed just now");
@@ -94,11 +91,8 @@ impl Backup {
         self.files.iter().map(|(name, file)| (*name, sealed_bytes(file.size_bytes)))
     }
 
-    /// Passes the `wanted` parts to `send`, piece by piece, in the order of [`Self::parts`]. Blocks.
-    ///
-    /// # Errors
-    /// If `send` fails or a file is damaged. The last piece of a damaged file is withheld, so that the receiver cannot
-    /// keep the file.
+    /// Passes the `wanted` parts to `send`, piece by piece, in the order of [`Self::parts`]. Blocks. The last piece of
+    /// a damaged file is withheld, so that the receiver cannot keep the file.
     pub fn send(
         &self,
         wanted: impl Fn(&PartName) -> bool,

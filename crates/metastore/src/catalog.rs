@@ -115,10 +115,8 @@ impl RaftCatalog {
         Arc::new(Self { node, metastore, system, secrets, channels, checkpoint })
     }
 
-    /// Checks that a command from this node would be recorded with the correct time.
-    ///
-    /// # Errors
-    /// `NO_LEADER`, saying what the node is waiting for.
+    /// Checks that a command from this node would be recorded with the correct time. `NO_LEADER` says what the node is
+    /// waiting for.
     pub fn check_time(&self) -> Result<(), Refusal> {
         let clock = clock::read(&*self.read_here()?).map_err(broken)?;
         if clock.is_current(self.confirmed_time()?) {
@@ -143,10 +141,8 @@ impl RaftCatalog {
         Ok(())
     }
 
-    /// Makes a backup that holds at least `records` ledger records and that a cluster can be restored from.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter, or the voters or keys are changing.
+    /// Makes a backup that holds at least `records` ledger records and that a cluster can be restored from. Refused
+    /// while the voters or keys are changing.
     pub async fn backup(&self, records: u64) -> Result<Backup, Refusal> {
         let key = self.backup_key()?;
         let kek = key.kek();
@@ -174,9 +170,6 @@ impl RaftCatalog {
     }
 
     /// The voter's keys that this node holds, whether or not it votes.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if it holds none.
     pub fn secrets(&self) -> Result<&VoterSecrets, Refusal> {
         self.secrets.as_deref().ok_or_else(|| no_leader(msg!("node-holds-no-voter-keys", node = self.node)))
     }

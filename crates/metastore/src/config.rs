@@ -10,9 +10,7 @@ use strongroom_types::NodeId;
 pub struct RaftTiming {
     /// Interval of the leader's heartbeats; also the timeout of one small append to a follower.
     pub heartbeat: Duration,
-    /// Shortest election timeout.
     pub election_min: Duration,
-    /// Longest election timeout.
     pub election_max: Duration,
 }
 

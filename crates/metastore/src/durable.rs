@@ -35,16 +35,10 @@ pub enum FormatError {
     },
     /// Data version 1, which needs a migration.
     #[message("data-version-1-needs-migration", path)]
-    Version1 {
-        /// The folder.
-        path: PathBuf,
-    },
+    Version1 { path: PathBuf },
     /// The folder has files but no header.
     #[message("data-format-file-missing", path)]
-    Missing {
-        /// The folder.
-        path: PathBuf,
-    },
+    Missing { path: PathBuf },
     /// The folder could not be read.
     #[error(transparent)]
     File(#[from] FileError),

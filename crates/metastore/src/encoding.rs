@@ -28,7 +28,6 @@ use crate::{
 pub struct EncodingError {
     /// The name of the expected value.
     pub what: &'static str,
-    /// The decoder's error.
     pub detail: String,
 }
 

@@ -26,9 +26,6 @@ pub struct KnownGroup {
 
 impl Metastore {
     /// The membership in this node's log.
-    ///
-    /// # Errors
-    /// [`ChangeError::Unknown`] if Raft has stopped.
     pub async fn known_group(&self) -> Result<KnownGroup, ChangeError> {
         // Metrics are empty right after a start, until Raft has answered a call.
         self.is_initialized().await?;
@@ -51,11 +48,8 @@ impl Metastore {
         self.metrics().members.voters.contains(&node) || self.members().voters.contains(&node)
     }
 
-    /// Completes a change of voters that its leader left unfinished: the new set becomes the only one.
-    ///
-    /// # Errors
-    /// [`ChangeError`]; only the leader does this, and [`ChangeError::InProgress`] until the joint configuration is
-    /// committed.
+    /// Completes a change of voters that its leader left unfinished: the new set becomes the only one. Leader only;
+    /// [`ChangeError::InProgress`] until the joint configuration is committed.
     pub async fn finish_change(&self) -> Result<u64, ChangeError> {
         let to_come = self.metrics().members.sets.pop().unwrap_or_default();
         self.change_voters(to_come).await

@@ -21,10 +21,7 @@ pub struct Load {
 }
 
 impl Load {
-    /// Opens the state in a node's folder of metadata.
-    ///
-    /// # Errors
-    /// [`StoreError`], also if the node is running.
+    /// Opens the state in a node's folder of metadata. Fails if the node is running.
     pub fn open(folder: &Path) -> Result<Self, StoreError> {
         let live = Live::open_for_load(&open_live_folder(&folder.join("state"))?)?;
         Ok(Self { applied: live.applied()?, view: StateView { live: live.into() } })

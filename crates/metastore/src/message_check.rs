@@ -86,11 +86,7 @@ pub enum BadMessage {
     },
     /// An entry that could never be applied.
     #[error("entry {index} cannot be applied: {why}")]
-    Unreadable {
-        /// The entry's log index.
-        index: u64,
-        why: String,
-    },
+    Unreadable { index: u64, why: String },
     /// An entry that conflicts with a committed one.
     #[error(
         "its entry {said} is not the one that is committed here: it was elected without what a majority had. Nothing is lost \

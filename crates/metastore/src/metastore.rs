@@ -52,16 +52,12 @@ pub enum OpenError {
     /// A folder of an unknown version.
     #[error(transparent)]
     Format(#[from] FormatError),
-    /// The rollback guard refuses.
     #[error(transparent)]
     Guard(#[from] GuardError),
-    /// A database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The Raft configuration is invalid.
     #[error("could not use the Raft configuration: {0}")]
     Config(String),
-    /// Raft did not start.
     #[error("could not start raft: {0}")]
     Raft(String),
 }
@@ -75,7 +71,6 @@ pub enum ChangeError {
         /// The leader, as far as this node knows.
         leader: Option<NodeId>,
     },
-    /// Another change is in progress.
     #[error("another change of members is under way")]
     InProgress,
     /// The cluster has members already.
@@ -167,10 +162,8 @@ impl Drop for Inner {
 
 impl Metastore {
     /// Opens or creates this node's metadata and starts Raft. A new node waits for a leader to add it, unless
-    /// [`Metastore::initialize`] starts a cluster on it.
-    ///
-    /// # Errors
-    /// [`OpenError`], notably if the rollback guard finds the databases behind what this node has acknowledged.
+    /// [`Metastore::initialize`] starts a cluster on it. Fails if the rollback guard finds the databases behind what
+    /// this node has acknowledged.
     pub fn open(
         config: MetastoreConfig,
         applier: Arc<dyn Applier>,
@@ -260,9 +253,6 @@ impl Metastore {
     // --- Members ---
 
     /// Makes this node, with other empty ones, the first voters of a new cluster. Called on one of them, once.
-    ///
-    /// # Errors
-    /// [`ChangeError::AlreadyInitialized`] if this node has already joined a cluster.
     pub async fn initialize(&self, voters: BTreeMap<NodeId, String>) -> Result<(), ChangeError> {
         let voters = voters.into_iter().map(|(node, address)| (node.0, PeerNode { address }));
         match self.core().raft.initialize(voters.collect::<BTreeMap<_, _>>()).await {
@@ -276,26 +266,17 @@ impl Metastore {
     }
 
     /// Whether this node has ever joined a cluster. Asks Raft itself, since its metrics are empty right after a start.
-    ///
-    /// # Errors
-    /// [`ChangeError::Unknown`] if Raft has stopped.
     pub async fn is_initialized(&self) -> Result<bool, ChangeError> {
         self.core().raft.is_initialized().await.map_err(|fatal| ChangeError::Unknown(fatal.to_string()))
     }
 
-    /// Adds a learner, which catches up by log or snapshot. An existing member keeps its address.
-    ///
-    /// # Errors
-    /// [`ChangeError`]; only the leader does this.
+    /// Adds a learner, which catches up by log or snapshot. An existing member keeps its address. Leader only.
     pub async fn add_learner(&self, node: NodeId, address: &str) -> Result<u64, ChangeError> {
         let peer = PeerNode { address: address.to_owned() };
         self.change(ChangeMembers::AddNodes(BTreeMap::from([(node.0, peer)]))).await
     }
 
-    /// Changes a member's address.
-    ///
-    /// # Errors
-    /// [`ChangeError`]; only the leader does this.
+    /// Changes a member's address. Leader only.
     pub async fn move_member(&self, node: NodeId, address: &str) -> Result<u64, ChangeError> {
         let members = self.metrics().members;
         if !members.addresses.contains_key(&node) {
@@ -310,9 +291,7 @@ impl Metastore {
     ///
     /// openraft 0.9 lets a leader without a vote go on leading. Ours must not, since only voters hold the keys. So it
     /// stops taking commands and sending heartbeats, and the voters elect a new leader within an election timeout.
-    ///
-    /// # Errors
-    /// [`ChangeError`]; only the leader does this.
+    /// Leader only.
     pub async fn change_voters(&self, voters: BTreeSet<NodeId>) -> Result<u64, ChangeError> {
         if voters.is_empty() {
             return Err(ChangeError::Refused("there must be voters".to_owned()));
@@ -320,10 +299,7 @@ impl Metastore {
         self.change(ChangeMembers::ReplaceAllVoters(voters.into_iter().map(|node| node.0).collect())).await
     }
 
-    /// Removes a learner. Its id is never used again.
-    ///
-    /// # Errors
-    /// [`ChangeError`]; only the leader does this, and a voter must lose its vote first.
+    /// Removes a learner. Its id is never used again. Leader only; a voter must lose its vote first.
     pub async fn remove_learner(&self, node: NodeId) -> Result<u64, ChangeError> {
         self.change(ChangeMembers::RemoveNodes(BTreeSet::from([node.0]))).await
     }
@@ -355,19 +331,15 @@ impl Metastore {
 
     // --- Proposing ---
 
-    /// Proposes a command, here or through the leader, and waits until it is applied by the node that took it.
-    ///
-    /// # Errors
-    /// [`ProposeError`]; after [`ProposeError::Unknown`], retry with the same idempotency key.
+    /// Proposes a command, here or through the leader, and waits until it is applied by the node that took it. After
+    /// [`ProposeError::Unknown`], retry with the same idempotency key.
     pub async fn propose(&self, command: impl Into<Bytes>) -> Result<Committed, ProposeError> {
         let [committed] = self.propose_together([command.into()]).await?;
         Ok(committed)
     }
 
-    /// As [`Self::propose`], for commands that become one entry and are applied in their order.
-    ///
-    /// # Errors
-    /// As for [`Self::propose`]; an error applies to all the commands.
+    /// As [`Self::propose`], for commands that become one entry and are applied in their order. An error applies to all
+    /// of them.
     pub async fn propose_together<const N: usize>(&self, commands: [Bytes; N]) -> Result<[Committed; N], ProposeError> {
         self.inner.proposer.propose(commands).await
     }
@@ -375,17 +347,11 @@ impl Metastore {
     // --- Reading ---
 
     /// The read index: the entry that a linearizable read starting now must see.
-    ///
-    /// # Errors
-    /// [`ReadError`] if no leader confirms its quorum in time.
     pub async fn read_index(&self) -> Result<u64, ReadError> {
         self.inner.reader.read_index().await
     }
 
     /// Waits until this node has applied entry `index`.
-    ///
-    /// # Errors
-    /// [`ReadError::Behind`] if that takes longer than `within`.
     pub async fn wait_applied(&self, index: u64, within: Duration) -> Result<(), ReadError> {
         let mut applied = self.applied_watch();
         let reached = timeout(within, applied.wait_for(|applied| *applied >= index)).await;
@@ -403,9 +369,6 @@ impl Metastore {
     }
 
     /// The state, including everything that any node acknowledged before this call.
-    ///
-    /// # Errors
-    /// [`ReadError`] if no leader confirms its quorum, or this node does not catch up in time.
     pub async fn view_linearizable(&self) -> Result<StateView, ReadError> {
         let index = self.read_index().await?;
         self.wait_applied(index, self.core().propose_timeout).await?;
@@ -470,10 +433,8 @@ impl Metastore {
         blocking(move || view.live.recompute_digest()).await
     }
 
-    /// Records a checkpoint in the rollback guard. Call it before the cosignature is sent.
-    ///
-    /// # Errors
-    /// After an error the checkpoint must not be cosigned.
+    /// Records a checkpoint in the rollback guard. Call it before the cosignature is sent. After an error it must not
+    /// be sent.
     pub async fn record_cosigned(&self, size: u64, root: [u8; 32]) -> Result<(), CosignError> {
         let core = Arc::clone(self.core());
         let recorded =

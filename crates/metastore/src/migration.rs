@@ -53,10 +53,7 @@ impl Changes {
 }
 
 impl OldReplica {
-    /// Opens the replica read-only.
-    ///
-    /// # Errors
-    /// [`OpenError`], also if the node is running.
+    /// Opens the replica read-only. Fails if the node is running.
     pub fn open(config: &MetastoreConfig) -> Result<Self, OpenError> {
         LogStore::check_free(&config.dir.join("raft-log"))?;
         let log = WholeLog::read(&config.dir.join("raft-log"), config.node)?;
@@ -116,10 +113,7 @@ impl OldReplica {
     }
 
     /// Writes this state with `changes` into `folder`, as the metadata of the node that `own` belongs to. The folder's
-    /// contents are deleted first.
-    ///
-    /// # Errors
-    /// After an error the folder is unusable.
+    /// contents are deleted first. After an error the folder is unusable.
     pub fn write(&self, changes: &Changes, own: &Self, folder: &Path) -> Result<(), OpenError> {
         durable::remove_folder(folder).map_err(StoreError::from)?;
         // Use a separate guard file, so that the old folder still opens until the node has run on the new one.

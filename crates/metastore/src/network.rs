@@ -44,10 +44,8 @@ pub struct ChannelError {
 
 /// Provides channels to other members. Implementations cache and share them, and connect lazily.
 pub trait PeerChannels: Send + Sync + 'static {
-    /// A channel to `node`, which authenticates the peer as that node when it connects.
-    ///
-    /// # Errors
-    /// [`ChannelError`] if the address does not parse or the node must not be contacted.
+    /// A channel to `node`, which authenticates the peer as that node when it connects. Fails for a node that must not
+    /// be contacted.
     fn channel(&self, node: NodeId, address: &str) -> Result<Channel, ChannelError>;
 }
 

@@ -59,10 +59,7 @@ pub struct NewGroup {
 }
 
 impl Replica {
-    /// Opens the metadata; `None` if the node has none.
-    ///
-    /// # Errors
-    /// [`OpenError`], also if the node is running.
+    /// Opens the metadata; `None` if the node has none. Fails if the node is running.
     pub fn open(config: &MetastoreConfig, applier: Arc<dyn Applier>) -> Result<Option<Self>, OpenError> {
         if !is_there(&config.dir) {
             return Ok(None);
@@ -96,9 +93,6 @@ impl Replica {
     }
 
     /// Runs `look` on the rows as they will be once the whole log is applied.
-    ///
-    /// # Errors
-    /// [`StoreError`] if an entry cannot be read or applied.
     pub fn at_end<T>(&self, look: impl FnOnce(&mut dyn Rows) -> T) -> Result<T, StoreError> {
         let view = self.state.view();
         let rows = view.rows();
@@ -123,10 +117,7 @@ impl Replica {
     }
 
     /// Makes this node the only voter of a new group that continues its log, starting with the given command. Atomic
-    /// and idempotent.
-    ///
-    /// # Errors
-    /// [`StoreError::NotAtEnd`] if the log does not end at `group.after`; other errors if it cannot be written.
+    /// and idempotent. The log must end at `group.after`.
     pub fn begin_anew(&self, group: NewGroup) -> Result<(), StoreError> {
         let end = self.end();
         if end.is_some_and(|end| end.term >= group.term) {

@@ -41,11 +41,7 @@ pub struct Committed {
 pub enum ProposeError {
     /// The command is larger than an entry.
     #[message("command-too-large", bytes, max)]
-    TooLarge {
-        bytes: usize,
-        /// The limit in bytes.
-        max: usize,
-    },
+    TooLarge { bytes: usize, max: usize },
     /// The command timed out in the queue; it was not proposed.
     #[message("command-queue-full")]
     Overloaded,
@@ -64,10 +60,7 @@ pub enum ProposeError {
     },
     /// This node's Raft has stopped; the command was not proposed.
     #[message("metastore-node-stopped", detail)]
-    Stopped {
-        /// Why Raft stopped.
-        detail: Message,
-    },
+    Stopped { detail: Message },
 }
 
 impl ProposeError {

@@ -25,20 +25,14 @@ pub enum ReadError {
     /// This node did not catch up in time.
     #[message("replica-catch-up-timeout", applied, wanted)]
     Behind {
-        /// The last applied index.
         applied: u64,
         /// The index that the read needs.
         wanted: u64,
     },
-    /// Too many reads are waiting.
     #[message("read-queue-full")]
     Overloaded,
-    /// This node's Raft has stopped.
     #[message("metastore-node-stopped", detail)]
-    Stopped {
-        /// Why Raft stopped.
-        detail: Message,
-    },
+    Stopped { detail: Message },
 }
 
 impl ReadError {

@@ -44,7 +44,6 @@ pub enum ReceiveError {
     /// An unexpected or missing message.
     #[error("could not make sense of the snapshot: {0}")]
     OutOfOrder(&'static str),
-    /// The header does not decode.
     #[error(transparent)]
     Encoding(#[from] EncodingError),
     /// A file is not what the manifest says, or could not be written.

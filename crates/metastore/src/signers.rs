@@ -38,9 +38,6 @@ struct ProofRow {
 
 impl ClusterSigners {
     /// For a node of the cluster defined by `genesis`. Pass `secrets` if the node holds a voter's keys.
-    ///
-    /// # Errors
-    /// [`PolicyError`] if the policy in the genesis file is invalid.
     pub fn new(genesis: &Genesis, secrets: Option<Arc<VoterSecrets>>) -> Result<Self, PolicyError> {
         let first = Policy::parse_canonical(&genesis.create.cluster.policy)?;
         Ok(Self { genesis: genesis.digest(), first, secrets })

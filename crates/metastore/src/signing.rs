@@ -74,12 +74,7 @@ pub trait StateSigners: Send + Sync + 'static {
 pub enum NotSigned {
     /// The voter has not applied the entry yet.
     #[error("this node stands at entry {applied}, and is asked about {index}")]
-    Behind {
-        /// The last applied index.
-        applied: u64,
-        /// The requested index.
-        index: u64,
-    },
+    Behind { applied: u64, index: u64 },
     /// The voter no longer has the digest for that entry.
     #[error("this node does not remember how its rows stood after entry {0}")]
     Forgotten(u64),

@@ -13,7 +13,6 @@ use crate::{
 /// A failure of the log, the state or a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// RocksDB failed.
     #[error("could not {act}: {source}")]
     Database {
         /// The operation that failed.
@@ -26,22 +25,14 @@ pub enum StoreError {
          anew from the snapshot and the log",
         path.display()
     )]
-    StateDamaged {
-        /// The folder of the database.
-        path: PathBuf,
-        source: rocksdb::Error,
-    },
+    StateDamaged { path: PathBuf, source: rocksdb::Error },
     /// The log's files are corrupt. The remainder is unusable, since an acknowledged vote or entry may be missing.
     #[error(
         "the log in {} is damaged: {source}; what this node has promised is not known any more; {}",
         path.display(),
         crate::guard::WHEN_LOST
     )]
-    LogDamaged {
-        /// The folder of the database.
-        path: PathBuf,
-        source: rocksdb::Error,
-    },
+    LogDamaged { path: PathBuf, source: rocksdb::Error },
     /// The log ends, or is damaged, before a write that was synced.
     #[error(
         "the log in {} is damaged: {found} of its {synced} synced writes can be read; what this node has promised is not \
@@ -50,32 +41,24 @@ pub enum StoreError {
         crate::guard::WHEN_LOST
     )]
     LogShort {
-        /// The folder of the database.
         path: PathBuf,
         /// Writes before the damage.
         found: u64,
         /// Lower bound on the writes that were synced.
         synced: u64,
     },
-    /// A file operation failed.
     #[error(transparent)]
     File(#[from] FileError),
     /// A folder of another version.
     #[error(transparent)]
     Format(#[from] FormatError),
-    /// Stored bytes do not decode.
     #[error(transparent)]
     Encoding(#[from] EncodingError),
-    /// A column family is missing.
     #[error("column family {0} is missing")]
     ColumnFamily(&'static str),
     /// The log has a gap, or an entry under the wrong index.
     #[error("the log is damaged: after entry {expected} was expected, found {found}")]
-    LogGap {
-        /// The expected log index.
-        expected: u64,
-        found: u64,
-    },
+    LogGap { expected: u64, found: u64 },
     /// Entries would be purged that no durable snapshot holds.
     #[error("could not purge the log to {asked}: the durable snapshot ends at {durable}")]
     PurgeBeyondSnapshot {
@@ -86,19 +69,10 @@ pub enum StoreError {
     },
     /// An entry could not be applied.
     #[error("could not apply entry {index}: {source}")]
-    Apply {
-        /// The entry's log index.
-        index: u64,
-        source: RowError,
-    },
+    Apply { index: u64, source: RowError },
     /// The rules returned more or fewer outcomes than there were commands.
     #[error("entry {index} has {commands} commands, but {outcomes} outcomes were given")]
-    OutcomeCount {
-        /// The entry's log index.
-        index: u64,
-        commands: usize,
-        outcomes: usize,
-    },
+    OutcomeCount { index: u64, commands: usize, outcomes: usize },
     /// A file of a snapshot is not what its manifest says.
     #[error("snapshot file {} is corrupt: {detail}", path.display())]
     SnapshotFile {
@@ -111,10 +85,7 @@ pub enum StoreError {
     SnapshotState { snapshot_id: String },
     /// A row in the wrong column family, where no lookup would find it.
     #[error("the snapshot has a row among its {column} that does not belong there")]
-    Misplaced {
-        /// The column family.
-        column: &'static str,
-    },
+    Misplaced { column: &'static str },
     /// A snapshot without a folder.
     #[error("a snapshot was to be installed, but none was received")]
     SnapshotAbsent,
@@ -140,10 +111,7 @@ pub enum StoreError {
     },
     /// The pointer to the live state is missing or invalid.
     #[error("{} does not name a state folder", path.display())]
-    Pointer {
-        /// The pointer file.
-        path: PathBuf,
-    },
+    Pointer { path: PathBuf },
     /// Another process has the databases open.
     #[error("another process has this metadata open")]
     InUse,

@@ -28,10 +28,8 @@ pub struct Checked {
     pub warnings: Vec<Message>,
 }
 
-/// Checks a configuration file and everything that it refers to.
-///
-/// # Errors
-/// Fails if the file itself is invalid; nothing else is checked then.
+/// Checks a configuration file and everything that it refers to. If the file itself is invalid, nothing else is
+/// checked.
 pub fn check(path: &Path) -> Result<Checked, ConfigError> {
     let config = Config::load(path)?;
     let mut checked = Checked::default();

@@ -41,9 +41,6 @@ impl Clock for SystemClock {
 }
 
 /// This machine's clocks, and cryptographically secure randomness.
-///
-/// # Errors
-/// Fails if the system has no boot id.
 pub fn system() -> std::io::Result<System> {
     Ok(System { clock: Arc::new(SystemClock::new()?), random: Arc::new(fill) })
 }

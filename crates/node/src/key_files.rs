@@ -38,9 +38,6 @@ pub fn read(config: &Config) -> anyhow::Result<Vec<KeyEncryptionKey>> {
 }
 
 /// The key in force according to a stopped node's metadata. `first` is the key file that its configuration names.
-///
-/// # Errors
-/// Fails if the metadata does not open, or the key is not on this machine.
 pub fn in_force(config: &Config, first: &Path) -> anyhow::Result<KeyEncryptionKey> {
     let ring = ring(config, first)?;
     // With only one key there is no choice, and a wrong key shows when the caller uses it.

@@ -103,9 +103,6 @@ struct Signed {
 }
 
 /// Surveys a stopped node, and signs the survey with its clock key.
-///
-/// # Errors
-/// Fails if the node is running or its configuration is invalid.
 pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey, Vec<u8>)> {
     let genesis = run::read_genesis(&config.genesis)?;
     let registration = config.registration.as_deref().map(run::read_registration).transpose()?;
@@ -153,9 +150,6 @@ pub(crate) fn open(config: &Config) -> Result<Option<Replica>, OpenError> {
 }
 
 /// Whether the node has a loaded backup that is newer than its own metadata.
-///
-/// # Errors
-/// Fails if the node is running, or the loaded backup does not open.
 pub fn has_newer_backup(config: &Config) -> Result<bool, OpenError> {
     let own = match open_own(config) {
         Err(error @ OpenError::Store(StoreError::InUse)) => return Err(error),
@@ -212,10 +206,8 @@ pub enum Planning {
     There(NodeId, [u8; 32]),
 }
 
-/// Plans a restore from this node's metadata, or names the node that has newer metadata. Changes nothing.
-///
-/// # Errors
-/// Fails if a node, disk or checkpoint has a forked ledger, or the keys do not fit.
+/// Plans a restore from this node's metadata, or names the node that has newer metadata. Changes nothing. Fails if a
+/// node, disk or checkpoint has a forked ledger, or the keys do not fit.
 pub fn plan(config: &Config, sealing_key: [u8; 32], wanted: Wanted) -> anyhow::Result<Planning> {
     let (own, signed) = survey(config, sealing_key)?;
     let Some(newest) = own.metadata else {
@@ -384,10 +376,7 @@ fn choose(
     Ok(chosen)
 }
 
-/// Starts the new Raft group from this node's state. Idempotent.
-///
-/// # Errors
-/// Fails if the order is not valid for this node's metadata.
+/// Starts the new Raft group from this node's state. Idempotent. The order must be valid for this node's metadata.
 pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
     let plan = &order.plan;
     let replica = open(config)?.context(msg!("node-metadata-absent").into_error())?;

@@ -129,9 +129,6 @@ impl ShardPort {
     /// Answers the calls of a connection until the caller closes it or `stopped` is ready. A call in progress is
     /// answered first, unless its caller hangs up. `admits` is checked for each call before its shard is received,
     /// because a node may be removed while its connection is open.
-    ///
-    /// # Errors
-    /// Fails if the connection breaks or a call is malformed.
     pub async fn serve(
         &self,
         mut connection: TlsConnection,

@@ -95,10 +95,6 @@ async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
 }
 
 /// Runs a node until `shutdown` is ready.
-///
-/// # Errors
-/// Fails if a key, certificate, disk or database cannot be opened or does not belong to this node, or if a port can no
-/// longer be served.
 pub async fn run(config: Config, shutdown: impl Future<Output = ()> + Send) -> anyhow::Result<()> {
     let listeners = Listeners::bind(&config).await?;
     run_on(config, listeners, shutdown).await

@@ -153,9 +153,6 @@ pub struct Summary {
 }
 
 /// Plays points of `slice`, telling each; stops at the first that fails.
-///
-/// # Errors
-/// The point that failed.
 pub fn play(binary: &Path, slice: &Slice, mut tell: impl FnMut(usize, &str)) -> Result<Summary, Failed> {
     let mut scene = None;
     let mut summary = Summary::default();

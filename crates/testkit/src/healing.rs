@@ -74,9 +74,6 @@ impl fmt::Display for Report {
 }
 
 /// Plays the rounds of `range`, telling each; stops at the first that fails.
-///
-/// # Errors
-/// The round that failed.
 pub fn play(
     binary: &Path,
     seed: u64,

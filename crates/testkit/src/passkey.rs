@@ -41,9 +41,6 @@ pub async fn log_in(console: &Client, origin: &str, passkey: &Passkey) -> LoginT
 }
 
 /// Signs a decision with a passkey at `origin`, and sends it.
-///
-/// # Errors
-/// What the cluster answers.
 pub async fn decide<Q: Signable>(
     client: &Client,
     origin: &str,

@@ -148,9 +148,6 @@ impl fmt::Display for Repair {
 }
 
 /// Plays the repairs of `range`, telling each; stops at the first that fails. Answers how many items were acknowledged.
-///
-/// # Errors
-/// The repair that failed.
 pub fn play(
     binary: &Path,
     seed: u64,

@@ -107,9 +107,6 @@ pub struct Failed {
 }
 
 /// Plays the rounds of `range`, telling each; stops at the first that fails.
-///
-/// # Errors
-/// The round that failed.
 pub fn play(
     binary: &Path,
     seed: u64,

@@ -69,9 +69,6 @@ impl fmt::Display for Point {
 }
 
 /// Plays points of `slice`, telling each; stops at the first that fails.
-///
-/// # Errors
-/// The point that failed.
 pub fn play(binary: &Path, slice: &Slice, mut tell: impl FnMut(usize, &str)) -> Result<Summary, Failed> {
     let mut dock: Option<Dock> = None;
     let mut summary = Summary::default();

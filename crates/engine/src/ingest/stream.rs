@@ -89,9 +89,6 @@ struct DurableChunk {
 impl Engine {
     /// Takes over an upload with a new stream, which continues where an older stream on this node ended. Older streams
     /// can then commit nothing more.
-    ///
-    /// # Errors
-    /// The refusals of `custody`, `PROMISE_UNMET` or `NO_LEADER`.
     pub async fn resume_upload(&self, actor: Actor, item: ItemId) -> Result<UploadStream, Refusal> {
         let caller = caller_of(&actor);
         if let Some(key) = self.first_streams.begin(item, &actor, self.system.clock.boottime_ms())
@@ -205,7 +202,6 @@ impl UploadStream {
         self.end.map_or_else(|| self.chunker.offset(), |end| end.size_bytes)
     }
 
-    /// Bytes committed so far.
     #[must_use]
     pub const fn committed_bytes(&self) -> u64 {
         self.committed_bytes
@@ -222,11 +218,8 @@ impl UploadStream {
         self.turn.is_wanted().await;
     }
 
-    /// Takes the next bytes. Returns when there is room for more.
-    ///
-    /// # Errors
-    /// `OUT_OF_ORDER` if the offset is wrong, `UPLOAD_SUPERSEDED`, `PROMISE_UNMET`, or the refusals of `custody`. The
-    /// caller must then stop pushing and call [`leave`](Self::leave).
+    /// Takes the next bytes. Returns when there is room for more. After any refusal, such as `OUT_OF_ORDER` for a wrong
+    /// offset, the caller must stop pushing and call [`leave`](Self::leave).
     pub async fn push(&mut self, offset_bytes: u64, data: Bytes) -> Result<(), Refusal> {
         if offset_bytes != self.offset() || self.end.is_some() {
             return Err(Refusal::new(
@@ -251,17 +244,12 @@ impl UploadStream {
     }
 
     /// Ends the original. On success everything is durable and committed. On failure the stream leaves.
-    ///
-    /// # Errors
-    /// As [`Self::push`].
     pub async fn finish(self) -> Result<UploadEnd, Refusal> {
         Ok(self.finish_with(None).await?.0)
     }
 
-    /// As [`Self::finish`], but also seals the upload for `actor` in its last step's entry, with a separate result.
-    ///
-    /// # Errors
-    /// As [`Self::finish`]; then nothing is sealed.
+    /// As [`Self::finish`], but also seals the upload for `actor` in its last step's entry, with a separate result. If
+    /// finishing fails, nothing is sealed.
     pub async fn finish_and_seal(
         self,
         actor: Actor,

@@ -179,10 +179,7 @@ fn by_volume(
 }
 
 /// Applies an operator's decision about a node or disk. On an overlay it is a dry run. It writes no record, because the
-/// decision has its own.
-///
-/// # Errors
-/// [`RowError`] if the rows cannot be read. The inner refusal is the topology's.
+/// decision has its own. The inner refusal is the topology's.
 pub fn change_machine(rows: &mut dyn Rows, told: &ChangeMachine) -> Result<Result<(), Refusal>, RowError> {
     for command in machine_commands(rows, told)? {
         if let Err(refusal) = topology::apply(rows, &command)? {

@@ -18,10 +18,8 @@ use super::follow_up::change_machine;
 /// The most differences that a refusal lists.
 const NAMED_MAX: usize = 5;
 
-/// Applies a plan if the cluster has not changed since it was made. On an overlay it is a dry run.
-///
-/// # Errors
-/// [`RowError`] if the rows cannot be read. The inner refusal lists the differences, or is the topology's.
+/// Applies a plan if the cluster has not changed since it was made. On an overlay it is a dry run. The inner refusal
+/// lists the differences, or is the topology's.
 pub fn apply_plan(rows: &mut dyn Rows, told: &ApplyPlan) -> Result<Result<(), Refusal>, RowError> {
     if let Err(refusal) = is_the_same(&told.planned_for, &topology::read::shape(rows)?) {
         return Ok(Err(refusal));

@@ -35,11 +35,9 @@ const CHECKPOINT_UNASKED: Duration = Duration::from_secs(1);
 const CHECKPOINT_LOOK_MAX: u64 = 16;
 
 impl RaftCatalog {
-    /// Cosigns a checkpoint that the log key signed and that matches this voter's own tree.
-    ///
-    /// # Errors
-    /// `CORRUPT` if either check fails; `ROLLBACK_SUSPECTED` if the rollback guard refuses the checkpoint or cannot
-    /// record it; `NO_LEADER` if this node holds no voter's keys, is too far behind or has no confirmed time.
+    /// Cosigns a checkpoint that the log key signed and that matches this voter's own tree. `CORRUPT` if either check
+    /// fails; `ROLLBACK_SUSPECTED` if the rollback guard refuses the checkpoint or cannot record it; `NO_LEADER` if
+    /// this node holds no voter's keys, is too far behind or has no confirmed time.
     pub async fn handle_cosign(&self, request: &CosignRequest) -> Result<CosignResponse, Refusal> {
         let signed = SignedCheckpoint::parse_canonical(&request.checkpoint)
             .map_err(|error| Refusal::invalid(argument!(error)))?;
@@ -49,9 +47,6 @@ impl RaftCatalog {
 
     /// Checks that a candidate for voter has all that a voter needs: this cluster's log key and key-encryption key, its
     /// own cosigner key, and the ledger up to the published checkpoint.
-    ///
-    /// # Errors
-    /// `WRONG_STATE`, saying what is missing.
     pub async fn could_vote(&self, node: NodeId) -> Result<(), Refusal> {
         let cannot = |why: Message| {
             Refusal::new(

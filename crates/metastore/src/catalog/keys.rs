@@ -33,18 +33,12 @@ use super::{RaftCatalog, VoterSecrets, no_leader};
 
 impl RaftCatalog {
     /// Generates and wraps an item key.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter.
     pub fn handle_new_item_key(&self, request: &NewItemKeyRequest) -> Result<NewItemKeyResponse, Refusal> {
         let (key, wrapped) = self.new_key_here(convert::fixed("item_id", &request.item_id)?)?;
         Ok(NewItemKeyResponse { key: Bytes::copy_from_slice(key.expose()), wrapped_key: encode(&wrapped).into() })
     }
 
     /// Unwraps the key of an open upload for the node that serves its newest stream.
-    ///
-    /// # Errors
-    /// `UPLOAD_SUPERSEDED` if that node is not `caller`; `NO_LEADER`.
     pub async fn handle_unwrap_upload_key(
         &self,
         caller: NodeId,
@@ -56,9 +50,6 @@ impl RaftCatalog {
     }
 
     /// Unwraps a key for a committed session.
-    ///
-    /// # Errors
-    /// The refusals of `custody::request::session::check_session`; `NO_LEADER`.
     pub async fn handle_unwrap_session_key(
         &self,
         request: &UnwrapSessionKeyRequest,
@@ -69,10 +60,7 @@ impl RaftCatalog {
         Ok(UnwrapSessionKeyResponse { key: Bytes::copy_from_slice(key.expose()) })
     }
 
-    /// The key that backups are encrypted with.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter.
+    /// The key that backups are encrypted with. Voters only.
     pub fn backup_key(&self) -> Result<BackupKey, Refusal> {
         Ok(BackupKey::of(&self.keys()?.ring.in_force(&*self.metastore.view().rows())?))
     }
@@ -117,9 +105,6 @@ impl RaftCatalog {
     }
 
     /// The key of an item that awaits its SM3 digest, for this voter's own use. No RPC returns it to another node.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter.
     pub async fn sm3_key(&self, item: ItemId) -> Result<Option<ItemKey>, Refusal> {
         let rows = self.read().await?;
         let waits = sm3::is_awaited(&*rows, item).map_err(broken)?;
@@ -128,9 +113,6 @@ impl RaftCatalog {
 
     /// The keys of a lost item and of the upload that repeats it, for this voter's own use. No RPC returns them to
     /// another node.
-    ///
-    /// # Errors
-    /// `NO_LEADER` if this node is not a voter.
     pub async fn recovery_keys(&self, item: ItemId, upload: ItemId) -> Result<Option<[ItemKey; 2]>, Refusal> {
         let rows = self.read().await?;
         if strongroom_engine::loss::copy_of(&*rows, item).map_err(broken)? != Some(upload) {

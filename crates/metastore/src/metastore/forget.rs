@@ -25,7 +25,6 @@ pub enum ForgetError {
     TooSlow {
         /// The step that timed out.
         what: &'static str,
-        /// The index of the entry.
         through: u64,
     },
     /// A long read still sees the removed rows.
@@ -40,19 +39,14 @@ pub enum ForgetError {
     /// A snapshot from the leader replaced the state that was compacted.
     #[error("the state was replaced by a snapshot meanwhile")]
     Replaced,
-    /// A database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// This node's Raft has stopped.
     #[error("raft has stopped: {0}")]
     Stopped(String),
 }
 
 impl Metastore {
     /// Writes a snapshot now, and has it signed.
-    ///
-    /// # Errors
-    /// [`ForgetError`] if none is written and signed in time.
     pub async fn snapshot_now(&self, within: Duration) -> Result<(), ForgetError> {
         self.new_snapshot(Instant::now() + within).await.map(|_| ())
     }
@@ -60,10 +54,7 @@ impl Metastore {
     /// Removes rows deleted up to entry `through`, above all wrapped keys, from this node's files: it compacts the
     /// column family of keys to its bottom level, writes a snapshot, deletes older snapshots, and purges and compacts
     /// the log. It first waits for readers of older rows, and checks that the old files are gone. Run it on each
-    /// metadata replica before a disposal is certified.
-    ///
-    /// # Errors
-    /// [`ForgetError`]; the call can be retried.
+    /// metadata replica before a disposal is certified. It can be retried.
     pub async fn forget_through(&self, through: u64, within: Duration) -> Result<Forgotten, ForgetError> {
         let deadline = Instant::now() + within;
         let behind = |_| ForgetError::TooSlow { what: "the state", through };

@@ -45,7 +45,6 @@ const DOUBT_LOGGED_EVERY: Duration = Duration::from_secs(60);
 /// Why a peer's call failed.
 #[derive(Debug, thiserror::Error)]
 pub enum HandleError {
-    /// The payload does not decode.
     #[error(transparent)]
     Encoding(#[from] EncodingError),
     /// The batch exceeds the limit on commands or bytes.
@@ -65,18 +64,13 @@ pub enum HandleError {
     /// The vote in the message is not the caller's own.
     #[error("{from} is not {claimed}, in whose name it asks")]
     NotTheSender {
-        /// The caller.
         from: NodeId,
         /// The node that the vote names.
         claimed: NodeId,
     },
     /// The message failed validation, or could not be validated.
     #[error("what {from} says is not heard: {doubt}")]
-    Doubted {
-        /// The caller.
-        from: NodeId,
-        doubt: BadMessage,
-    },
+    Doubted { from: NodeId, doubt: BadMessage },
     /// The batch was not proposed, or its outcome is unknown.
     #[error(transparent)]
     Propose(#[from] ProposeError),
@@ -92,7 +86,6 @@ pub enum HandleError {
     /// The same node is sending a snapshot already.
     #[error("another snapshot of yours is being received")]
     Receiving,
-    /// This node's Raft has stopped.
     #[error("raft has stopped: {0}")]
     Stopped(String),
 }
@@ -126,7 +119,6 @@ impl From<HandleError> for Status {
 }
 
 impl Metastore {
-    /// `Append`.
     pub async fn handle_append(&self, from: NodeId, request: AppendRequest) -> Result<AppendResponse, HandleError> {
         let row = encoding::from_bytes::<AppendRow>("an append", &request.request_cbor)?;
         let request = AppendEntriesRequest::from(row);
@@ -139,7 +131,6 @@ impl Metastore {
         Ok(AppendResponse { response_cbor: encoding::to_bytes(&AppendAnswerRow::from(answer)).into() })
     }
 
-    /// `Vote`.
     pub async fn handle_vote(&self, from: NodeId, request: VoteRequest) -> Result<VoteResponse, HandleError> {
         let row = encoding::from_bytes::<VoteAskRow>("a vote", &request.request_cbor)?;
         let request = openraft::raft::VoteRequest::from(row);

@@ -62,9 +62,7 @@ pub fn source(
 }
 
 /// Unpacks and verifies `metadata` in the empty folder `scratch`, where it stays unencrypted, and runs `look` on it.
-///
-/// # Errors
-/// Fails if the voters did not sign this metadata, or `kek` does not unwrap its item keys.
+/// The voters must have signed it, and `kek` must unwrap its item keys.
 pub fn examine<T>(
     (metadata, genesis): (&Path, &Path),
     scratch: &Path,
@@ -80,9 +78,6 @@ pub fn examine<T>(
 }
 
 /// Makes the plan from the rows that [`examine`] provides.
-///
-/// # Errors
-/// Fails if the machines cannot be registered.
 pub fn plan(rows: &mut dyn Rows, newest: Held, wanted: &Wanted<'_>) -> anyhow::Result<Planned> {
     let no_cluster = || msg!("metadata-without-cluster").into_error();
     let last = read::nodes(rows)?.iter().map(|node| node.id.0).fold(admission::last_number(rows)?, u64::max);

@@ -40,10 +40,8 @@ pub struct Source<F> {
 }
 
 impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
-    /// Unpacks the backup as a replica in an empty folder, and returns its number of records.
-    ///
-    /// # Errors
-    /// Fails unless the voters of the cluster with this `genesis` file signed it.
+    /// Unpacks the backup as a replica in an empty folder, and returns its number of records. The voters of the cluster
+    /// with this `genesis` file must have signed it.
     pub fn unpack(self, genesis: &Path, node: NodeId, folder: &Path) -> anyhow::Result<u64> {
         let (signers, settings) = (ClusterSigners::new(&run::read_genesis(genesis)?, None)?, settings_in(folder, node));
         backup::load(&settings, (Arc::new(MachineApplier), &signers), &self.key, self.contents, self.part)?;
@@ -54,10 +52,8 @@ impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
         Ok(replica.at_end(|rows| tree::size(&*rows))??)
     }
 
-    /// Loads the backup on a node, replacing any loaded before, and returns its number of records.
-    ///
-    /// # Errors
-    /// Fails like [`Self::unpack`], and if the node is running.
+    /// Loads the backup on a node, replacing any loaded before, and returns its number of records. It is checked as in
+    /// [`Self::unpack`], and the node must be stopped.
     pub fn load(self, config: &Config) -> anyhow::Result<u64> {
         let own = super::open_own(config);
         ensure!(

@@ -72,11 +72,8 @@ struct Check<'a> {
 }
 
 /// Checks these nodes with their disks, and the further `disks`. `progress` gets the number of shards read and the
-/// total. Blocks, so do not call it on a thread of `runtime`.
-///
-/// # Errors
-/// Fails if a node or disk is in use, or they belong to different clusters. Damage is not an error: it is in the
-/// report.
+/// total. Blocks, so do not call it on a thread of `runtime`. Nodes and disks must be idle and of one cluster. Damage
+/// is not an error: it is in the report.
 pub fn check(
     runtime: &Handle,
     nodes: &[Config],

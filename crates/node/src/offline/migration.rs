@@ -67,11 +67,8 @@ pub fn is_due(config: &Config) -> bool {
     migration::is_old(&config.meta_dir) || !config.meta_dir.exists() && draft(config).exists()
 }
 
-/// Plans the migration of the nodes that need it; `None` if none does. Changes nothing.
-///
-/// # Errors
-/// Fails if a node is running, no majority of the voters is named, or no node has applied an entry that may have been
-/// acknowledged.
+/// Plans the migration of the nodes that need it; `None` if none does. Changes nothing. Fails if a node is running, no
+/// majority of the voters is named, or no node has applied an entry that may have been acknowledged.
 pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
     if !configs.iter().any(is_due) {
         return Ok(None);
@@ -139,10 +136,7 @@ impl Plan {
         })
     }
 
-    /// Migrates the remaining nodes.
-    ///
-    /// # Errors
-    /// Fails if a folder cannot be written or moved. A new plan resumes from there.
+    /// Migrates the remaining nodes. After an error a new plan resumes.
     pub fn carry_out(self) -> anyhow::Result<()> {
         let source = &self.nodes[&self.source].replica;
         for node in self.left() {
