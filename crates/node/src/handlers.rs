@@ -26,6 +26,7 @@ mod mandate;
 mod organisation;
 mod package;
 mod page;
+mod prelude;
 mod profile;
 mod quota;
 mod record;

@@ -2,31 +2,19 @@
 
 use std::{sync::Arc, time::Duration};
 
-use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
-use strongroom_custody::request::session;
 use strongroom_custody::{
-    base::step::Stop,
     field::{activity, naming::Names},
     item::{ITEMS, ItemRow},
-    request::session::Under,
+    request::session::{self, Under},
 };
 use strongroom_engine::Snapshot;
-use strongroom_profile::act::Act;
-use strongroom_proto::access::{ListReceiptsRequest, ListReceiptsResponse};
-use strongroom_proto::{
-    access::{
-        BeginCopyOutRequest, BeginCopyOutResponse, BeginViewRequest, BeginViewResponse, EndSessionRequest, GrantedItem,
-        ReadRequest, ReadResponse, access_service_server::AccessService,
-    },
-    convert,
-};
-use strongroom_types::{ItemId, Reason, Refusal, limits, msg, rows::Rows};
+use strongroom_proto::access::*;
 use tonic::{Request, Response, Status};
 
-use super::service::service;
+use super::prelude::*;
 use crate::{
-    edge::{Caller, Reading, refused},
+    edge::refused,
     metrics,
     streams::{Answers, until_stalled},
 };
@@ -40,7 +28,7 @@ const MESSAGE_BYTES_MIN: usize = 64 << 10;
 /// Space in an answer for the protobuf lengths and tags of a thousand receipts.
 const FRAMING_BYTES: usize = 16 << 10;
 
-service! { AccessService, caller, asked;
+service! { access_service_server::AccessService, caller, asked;
     begin_copy_out(BeginCopyOutRequest) => begin_copy_out(caller, asked).await?;
     list_receipts(ListReceiptsRequest) => list_receipts(caller, asked).await?;
     begin_view(BeginViewRequest) => begin_view(caller, asked).await?;

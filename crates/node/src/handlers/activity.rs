@@ -5,51 +5,29 @@ mod renamed;
 mod shown;
 
 use strongroom_custody::{
-    base::step::Stop,
     field::{
         activity::{
             self, ACTIVITIES_BY_UNIT,
             row::{self, AddPhase, AttachItem, CorrectActivity, Corrected, Document, Moment, Officer, SetMoment},
         },
         deadline::Standing,
-        delay::AnswerDelay,
-        exemption::{ConsentOffice, EXEMPTIONS, RecordExemption},
+        exemption::{ConsentOffice, EXEMPTIONS},
         gaps::Gap,
-        interruption::{INTERRUPTIONS, RecordInterruption, VoiceNote},
+        interruption::{INTERRUPTIONS, VoiceNote},
         late::{self, Late},
-        long_term::{self},
+        long_term,
         notice::{self, NOTICES},
         report::{self, ActivityReport, Preservation},
-        statement::{FileStatement, StatementOf},
+        statement::StatementOf,
     },
     ingest::upload,
     registers::access::within_unit,
     search::visits,
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    activity::{
-        ActivityReport as WireReport, AddPhaseRequest, AnswerDelayRequest, AttachItemRequest, CorrectActivityRequest,
-        Document as WireDocument, FileStatementRequest, ListActivitiesRequest, ListActivitiesResponse,
-        ListExemptionsRequest, ListExemptionsResponse, ListInterruptionsRequest, ListInterruptionsResponse,
-        ListLateRequest, ListLateResponse, ListNoticesRequest, ListNoticesResponse, ListVisitsRequest,
-        ListVisitsResponse, Notice, Officer as WireOfficer, OpenActivityRequest, ProposedVisit, RecordExemptionRequest,
-        RecordInterruptionRequest, SetMomentRequest, ShowActivityRequest, ShowActivityResponse,
-        activity_service_server::ActivityService,
-    },
-    convert,
-};
-use strongroom_types::{
-    ActivityId, Joint, Message, RecordSeq, Refusal, UnitId, UnixMillis, msg,
-    rows::{RowError, Table},
-};
+use strongroom_proto::activity::{ActivityReport as WireReport, Document as WireDocument, Officer as WireOfficer, *};
+use strongroom_types::{ActivityId, rows::Table};
 
-use super::{
-    catalog,
-    page::{OfUnit, Page},
-    service::service,
-};
-use crate::edge::ReadContext;
+use super::{catalog, page::OfUnit, prelude::*};
 
 /// The most manifest steps, of 64 MiB each, that one fixity check reads.
 const FIXITY_STEPS_MAX: usize = 10_000;
@@ -57,7 +35,7 @@ const FIXITY_STEPS_MAX: usize = 10_000;
 /// A report reads about this many rows for its activity, and as many again for each item.
 const REPORT_ROWS: usize = 6;
 
-service! { ActivityService, caller, asked;
+service! { activity_service_server::ActivityService, caller, asked;
     open_activity(OpenActivityRequest) records Box::new(opening(asked)?);
     add_phase(AddPhaseRequest) records phase(asked)?;
     set_moment(SetMomentRequest) records renamed::delay(&caller, moment(asked)?).await?;

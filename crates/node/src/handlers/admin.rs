@@ -1,10 +1,7 @@
 //! Principals, units, devices and profiles.
 
-use bytes::Bytes;
 use strongroom_custody::{
-    Command,
-    base::{check::every, step::Stop},
-    organisation::register::{AddDevice, AddUnit, RegisterPeople, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
+    base::check::every,
     registers::{
         access::{PRINCIPALS, PrincipalRow},
         equipment::{DEVICES, DeviceAsset, DeviceRow},
@@ -13,27 +10,13 @@ use strongroom_custody::{
     rulebook::in_force::{PROFILES, ProfileRow, newest_profile},
 };
 use strongroom_net::pki::{key_hash_of_certificate, key_hash_without_certificate};
-use strongroom_profile::{Profile, act::Act, equipment::DeviceType, words};
-use strongroom_proto::{
-    admin::{
-        AddDeviceRequest, AddUnitRequest, AgencyWords, Device, FormerName as WireName, ListDevicesRequest,
-        ListDevicesResponse, ListPrincipalsRequest, ListPrincipalsResponse, ListProfilesRequest, ListProfilesResponse,
-        ListUnitsRequest, ListUnitsResponse, ListWordsRequest, ListWordsResponse, ListedPerson, Principal,
-        ProfileSummary, RegisterPeopleRequest, RegisterPrincipalRequest, RevokePrincipalRequest,
-        RotatePrincipalRequest, ShowProfileRequest, ShowProfileResponse, ShowUnitRequest, ShowUnitResponse, Unit, Word,
-        admin_service_server::AdminService,
-    },
-    convert,
-};
-use strongroom_types::{Joint, KeyHash, Message, PrincipalId, ProfileName, Refusal, UnitId, msg, rows::Rows};
+use strongroom_profile::{Profile, equipment::DeviceType, words};
+use strongroom_proto::admin::{FormerName as WireName, *};
+use strongroom_types::ProfileName;
 
-use super::{
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::{Caller, ReadContext};
+use super::prelude::*;
 
-service! { AdminService, caller, asked;
+service! { admin_service_server::AdminService, caller, asked;
     register_principal(RegisterPrincipalRequest) => {
         let command = registration(&asked)?;
         Response { principal: Some(registered(&caller, command.principal.clone(), command).await?) }

@@ -5,35 +5,19 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use strongroom_archive::{layout, targets};
 use strongroom_custody::{
     archive::{
-        self, ArchiveRow, Proposal, ProposeArchive, Register,
+        self, ArchiveRow, Proposal, Register,
         copies::{COPIES, PACKS, QUEUE},
-        drills::RecordDrill,
     },
-    base::step::Stop,
     item::loss,
     registers::{access, freeze},
 };
 use strongroom_ledger::tree;
 use strongroom_machine::policies;
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    archive::{
-        Archive, ArchiveProposal, Fork, ListArchivesRequest, ListArchivesResponse, ProposeArchiveRequest,
-        RecordDrillRequest, Verification, archive_service_server::ArchiveService,
-    },
-    catalog::ArchivedCopy,
-    convert, typed,
-};
-use strongroom_types::{
-    ArchiveSettings, ItemId, Joint, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
-    rows::{RowError, Rows},
-};
+use strongroom_proto::{archive::*, catalog::ArchivedCopy};
+use strongroom_types::ArchiveSettings;
 
-use super::service::service;
-use crate::{
-    edge::{Caller, ReadContext},
-    node::Node,
-};
+use super::prelude::*;
+use crate::node::Node;
 
 /// The caller waits this long for the check of a proposed archive.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(7);
@@ -42,7 +26,7 @@ const LATE_MS: i64 = 3600 * 1000;
 /// A hold, a removal or a disposal is a concern when it is not off-site after this long.
 const DECISION_LATE_MS: i64 = 5 * 60 * 1000;
 
-service! { ArchiveService, caller, asked;
+service! { archive_service_server::ArchiveService, caller, asked;
     propose_archive(ProposeArchiveRequest) => {
         let command = checked(&caller, asked).await?;
         let tried = command.settings.as_ref().is_some_and(|settings| settings.is_for(caller.edge.node.id));

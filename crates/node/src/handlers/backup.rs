@@ -2,35 +2,24 @@
 
 use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
-use bytes::Bytes;
 use futures::{StreamExt, stream};
 use strongroom_custody::{
-    Command,
-    base::step::Stop,
-    organisation::orphans::{self, AdoptOrphans, DisposeOrphans},
-    registers::backups::{self, BACKUP_FOLDERS, BeginBackup, FinishBackup, FolderRow, ForgetFolder},
+    organisation::orphans,
+    registers::backups::{self, BACKUP_FOLDERS, FolderRow},
 };
 use strongroom_engine::Catalog;
 use strongroom_machine::policies;
 use strongroom_metastore::backup::not_given;
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    backup::{
-        AdoptStraysRequest, BackupFolder, BackupHead, BackupPart, DisposeStraysRequest, FinishBackupRequest,
-        ForgetFolderRequest, ListFoldersRequest, ListStraysRequest, ListStraysResponse, TakeBackupRequest,
-        TakeBackupResponse, backup_service_server::BackupService,
-    },
-    convert,
-};
+use strongroom_proto::backup::*;
 use strongroom_topology::{NodeState, read};
-use strongroom_types::{DiskId, IdempotencyKey, Message, RecordSeq, argument, limits, msg, rows::RowError};
+use strongroom_types::{DiskId, IdempotencyKey, argument};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-use super::service::service;
+use super::prelude::*;
 use crate::{
-    edge::{Caller, ReadContext, status_of, unexpected},
+    edge::status_of,
     node::{FAILED, REMOVED},
     streams::{Answers, until_stalled},
 };
@@ -40,7 +29,7 @@ const PIECES_AHEAD: usize = 2;
 /// A backup this old is a concern; weekly backups stay below it.
 const OLD_DAYS: i64 = 8;
 
-service! { BackupService, caller, asked;
+service! { backup_service_server::BackupService, caller, asked;
     finish_backup(FinishBackupRequest) records FinishBackup {
         folder: convert::parsed("folder_id", &asked.folder_id)?,
         begun: RecordSeq(asked.begun_record_seq),

@@ -1,43 +1,21 @@
 //! Cases. `custody::keeping::case` decides which items they keep, and for how long.
 
 use strongroom_custody::{
-    base::{
-        check::every,
-        clock,
-        step::{RoleStepRow, Stop},
-    },
+    base::{check::every, clock, step::RoleStepRow},
     item,
     keeping::{
-        case::{
-            self, ArchiveCase, ArchiveRow, BindCase, CASE_ITEMS, CASES, CaseRow, CaseState, CloseCase, Outcome, Term,
-            number::FormerNumber,
-        },
-        transfer::{self, AnswerCase, CASE_OFFERS, Receipt, TransferRow, TransferState},
+        case::{self, ArchiveRow, CASE_ITEMS, CASES, CaseRow, CaseState, Outcome, Term, number::FormerNumber},
+        transfer::{self, CASE_OFFERS, Receipt, TransferRow, TransferState},
     },
     registers::access::within_unit,
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::typed;
-use strongroom_proto::{
-    case::{
-        AnswerCaseRequest, Archive as WireArchive, ArchiveCaseRequest, BindCaseRequest, Binding, Case,
-        CaseState as WireState, CloseCaseRequest, FormerNumber as WireFormer, ListCaseItemsRequest,
-        ListCaseItemsResponse, ListCasesRequest, ListCasesResponse, ListTransfersRequest, ListTransfersResponse,
-        Outcome as WireOutcome, ShowCaseRequest, ShowCaseResponse, Transfer, TransferStep,
-        case_service_server::CaseService,
-    },
-    convert,
+use strongroom_proto::case::{
+    Archive as WireArchive, CaseState as WireState, FormerNumber as WireFormer, Outcome as WireOutcome, *,
 };
-use strongroom_types::{CaseId, ItemId, Joint, RecordSeq, Refusal, limits, msg};
 
-use super::{
-    page::{Page, key_end},
-    service::service,
-    wire::{items, text},
-};
-use crate::edge::ReadContext;
+use super::prelude::*;
 
-service! { CaseService, caller, asked;
+service! { case_service_server::CaseService, caller, asked;
     bind_case(BindCaseRequest) => {
         let items = items(&asked.item_ids)?;
         let record_seq = caller.record(BindCase { case: case_id(&asked.case_id)?, items: items.clone() }).await?;

@@ -2,56 +2,37 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
 use prost::Message as _;
 use strongroom_custody::{
-    base::{cluster::newest_first, step::Stop},
+    base::cluster::newest_first,
     disposal::{self, removal},
-    field::{long_term, naming::Names},
-    ingest::quarantine::{self, ReleaseQuarantine},
+    field::{long_term, naming::Names, unassigned},
+    ingest::quarantine,
     item::{
-        self, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RECORDS_BY_ITEM,
+        self, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RECORDS_BY_ITEM, Statement,
         index::{self, ITEMS_BY_DEVICE, ITEMS_BY_TIME, Period, Recorded},
         sm3,
         tombstone::{self, RemovedItem, Tombstone},
     },
     keeping::{
-        self, Class, ClassifyItem, RestrictItem, RestrictionKind, TriggerItem,
+        self, Class, RestrictionKind,
         retention::{self, KeepReason, Keeper, Keepers},
         shared::{self, ACTIVITY_ITEMS},
         transfer::{reaches_item, within_item},
-        withdrawal::{self},
+        withdrawal,
     },
     registers::equipment::DEVICES,
 };
-use strongroom_custody::{field::unassigned, item::Statement};
-use strongroom_profile::act::Act;
-use strongroom_proto::typed;
-use strongroom_proto::{catalog::ItemStatement, ingest::MediaFacts as WireFacts};
-use strongroom_proto::{
-    catalog::{
-        ClassifyItemRequest, ExplainItemRequest, ExplainItemResponse, Item, ListItemRecordsRequest,
-        ListItemRecordsResponse, ListItemsRequest, ListItemsResponse, Prompt, ReleaseQuarantineRequest, Removed,
-        RestrictItemRequest, RetentionReason, ShowItemRequest, ShowItemResponse, TriggerItemRequest,
-        UnrestrictItemRequest, catalog_service_server::CatalogService,
-    },
-    convert,
-};
-use strongroom_types::media_facts::MediaFacts;
-use strongroom_types::{
-    ActivityId, DeviceId, ItemId, MediaType, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
-    rows::{MemoryRows, RowError, Rows},
-};
+use strongroom_proto::{catalog::*, ingest::MediaFacts as WireFacts};
+use strongroom_types::{ActivityId, MediaType, media_facts::MediaFacts, rows::MemoryRows};
 
 use super::{
-    page::{self, OfUnit, Page, key_end},
+    page::{self, OfUnit},
+    prelude::*,
     record,
-    service::service,
-    wire::{text, texts},
 };
-use crate::edge::{ReadContext, Reading};
 
-service! { CatalogService, caller, asked;
+service! { catalog_service_server::CatalogService, caller, asked;
     show_item(ShowItemRequest) => {
         let id = item_id(&asked.item_id)?;
         caller.look(Reading::of_item(Act::ItemShow, id), id, show).await?

@@ -2,20 +2,18 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures::future::join_all;
 use strongroom_custody::{
     base::{
         clock,
         cluster::{CLUSTER, COUNTERS},
-        step::Stop,
     },
     keeping::outage::{OUTAGE_CORRECTION, OUTAGES, OutageRow},
     organisation::{
-        admission::{ADMISSIONS, AdmissionRow, ApproveNode, Candidate, ProposeNode},
-        maintenance::{AnnounceMaintenance, MAINTENANCES},
+        admission::{ADMISSIONS, AdmissionRow, Candidate},
+        maintenance::MAINTENANCES,
         scrub,
-        voters::{self, ApproveVoter, ProposeVoter, VOTER_CHANGES, VoterChangeRow, VotersNow},
+        voters::{self, VOTER_CHANGES, VoterChangeRow, VotersNow},
     },
     registers::access,
 };
@@ -26,40 +24,15 @@ use strongroom_machine::{
     policies, rules,
 };
 use strongroom_metastore::MetastoreMetrics;
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    cluster::{
-        Admission, AnnounceMaintenanceRequest, ApplyPlanRequest, ApproveNodeRequest, ApproveVoterRequest, BadShard,
-        ChangeMachineRequest, DiskStatus, ListAdmissionsRequest, ListAdmissionsResponse, ListQuotasRequest,
-        ListSamplesRequest, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest, ListVoterChangesResponse,
-        Maintenance, NodeStatus, Outage, PlanMachineRequest, PlanStopRequest, PlanVoterRequest, PlanVoterResponse,
-        ProposeKeysRequest, ProposeNodeRequest, ProposeVoterRequest, Reencoding, Scrub, SetQuotaRequest,
-        ShowClockRequest, ShowClockResponse, ShowKeysRequest, ShowRepairRequest, ShowStatusRequest, ShowStatusResponse,
-        ShowViewRequest, ShowViewResponse, VolumeStatus, VoterChange, cluster_service_server::ClusterService,
-    },
-    typed,
-};
+use strongroom_proto::cluster::*;
 use strongroom_topology::{
     DiskState, Hindrance, NodeRow, NodeState, RepairRow, ScrubCounts, ScrubPlace, ScrubRow, VolumeRow, VolumeState,
     faults, narrow, read, scrubs, voters as topology_voters,
 };
-use strongroom_types::{
-    Message, NodeId, Reason, RecordSeq, Refusal, UnixMillis, VolumeId, argument, limits, msg,
-    rows::{RowError, Rows},
-};
+use strongroom_types::{VolumeId, argument};
 
-use super::{
-    keys, machines, quota, samples,
-    service::service,
-    stopping,
-    wire::{text, texts},
-};
-use crate::{
-    edge::{Caller, ReadContext},
-    jobs,
-    node::Node,
-    views::Views,
-};
+use super::{keys, machines, prelude::*, quota, samples, stopping};
+use crate::{jobs, node::Node, views::Views};
 
 /// The most rows of each list in one answer, such as volumes or bad shards.
 const SHOWN_MAX: usize = 100;
@@ -69,7 +42,7 @@ const ASKED_MAX: usize = 100;
 /// The most lost items that a status names.
 const LOST_NAMED_MAX: usize = 100;
 
-service! { ClusterService, caller, asked;
+service! { cluster_service_server::ClusterService, caller, asked;
     plan_voter(PlanVoterRequest) => plan(caller, asked).await?;
     propose_voter(ProposeVoterRequest) records Box::new(ProposeVoter {
         old: NodeId(asked.old_node_id),

@@ -1,41 +1,24 @@
 //! Corrections. `custody::keeping::correction` decides who may make them, and when they take effect.
 
 use strongroom_custody::{
-    Answer, Command,
-    base::{
-        clock,
-        step::{RoleStepRow, Stop},
-    },
+    base::{clock, step::RoleStepRow},
     keeping::{
         case::{self, Archive},
-        correction::{
-            self, ApproveCorrection, CORRECTIONS, CorrectionRow, Mistake, ProposeCorrection, Standing,
-            WithdrawCorrection,
-        },
+        correction::{self, CORRECTIONS, CorrectionRow, Mistake, Standing},
         outage::{self, RightOutage},
     },
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::typed;
-use strongroom_proto::{
-    convert,
-    correction::{
-        ApproveCorrectionRequest, Archive as WireArchive, Binding, Correction, CorrectionState, ListCorrectionsRequest,
-        ListCorrectionsResponse, Mark, Mistake as WireMistake, Outages, PlanOutagesRequest, PlanOutagesResponse,
-        ProposeCorrectionRequest, RightOutage as WireRightOutage, ShowCorrectionRequest, ShowCorrectionResponse, Step,
-        WithdrawCorrectionRequest, correction_service_server::CorrectionService, mistake::Kind,
-    },
+use strongroom_proto::correction::{
+    Archive as WireArchive, Mistake as WireMistake, RightOutage as WireRightOutage, mistake::Kind, *,
 };
-use strongroom_types::{CorrectionId, ItemId, RecordSeq, Refusal, UnixMillis};
+use strongroom_types::CorrectionId;
 
 use super::{
     case::{term, wire_term},
-    page::Page,
-    service::service,
+    prelude::*,
 };
-use crate::edge::{Caller, ReadContext, unexpected};
 
-service! { CorrectionService, caller, asked;
+service! { correction_service_server::CorrectionService, caller, asked;
     propose_correction(ProposeCorrectionRequest) => {
         let command = ProposeCorrection { mistake: mistake(asked.mistake)?, reason: asked.reason };
         Response { correction: Some(decide(&caller, command).await?) }

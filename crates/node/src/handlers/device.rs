@@ -3,12 +3,10 @@
 
 use strongroom_custody::{
     audit::provision,
-    base::step::Stop,
     field::{
         clearance::{self, CLEARANCES},
         device::{
-            self as register, DEVICE_ENTRIES,
-            numbers::{self, NumberDevice},
+            self as register, DEVICE_ENTRIES, numbers,
             row::{self, AnswerOffer, AtStation, DeviceCustodyRow, DockDevice, Docking, OfferDevice, Place, Way, What},
         },
         keeper::{KEEPERS, KeeperTerm},
@@ -18,28 +16,11 @@ use strongroom_custody::{
         equipment::{DEVICES, DeviceRow},
     },
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    convert,
-    device::{
-        AnswerOfferRequest, DeviceEntry, DeviceState, DockDeviceRequest, HandOverDeviceRequest, IssueDeviceRequest,
-        KeeperTerm as WireTerm, ListDeviceStatesRequest, ListDeviceStatesResponse, ListEntriesRequest,
-        ListEntriesResponse, ListKeepersRequest, ListKeepersResponse, ListProvisionsRequest, ListProvisionsResponse,
-        ListTiesRequest, ListTiesResponse, ListUncollectedRequest, ListUncollectedResponse, NumberDeviceRequest,
-        Provision as WireProvision, ReturnDeviceRequest, ShowDeviceRequest, ShowDeviceResponse, Tie as WireTie,
-        device_service_server::DeviceService,
-    },
-};
-use strongroom_types::{DeviceId, PrincipalId, Refusal, UnitId, UnixMillis, msg, rows::Key};
+use strongroom_proto::device::{KeeperTerm as WireTerm, Provision as WireProvision, Tie as WireTie, *};
 
-use super::{
-    page::{Page, key_end},
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::ReadContext;
+use super::prelude::*;
 
-service! { DeviceService, caller, asked;
+service! { device_service_server::DeviceService, caller, asked;
     issue_device(IssueDeviceRequest) records OfferDevice {
         device: device_id(&asked.device_id)?,
         way: Way::Issue,

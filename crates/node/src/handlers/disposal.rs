@@ -1,15 +1,11 @@
 //! Disposal. `custody::disposal` decides which items may be disposed of, and who takes which step.
 
-use bytes::Bytes;
-use strongroom_custody::disposal::replacement::ReplacePerson;
 use strongroom_custody::{
-    Answer, Command,
-    base::step::{DisposalStepRow, Stop},
+    base::step::DisposalStepRow,
     disposal::{
-        self, ApproveDisposal, BatchItemRow, BatchRow, BatchState, DISPOSALS, ExecuteDisposal, ExecutionRow, ItemFate,
-        ProposeDisposal, ProposedItem, SignDisposal, WithdrawDisposal,
-        erasure::{self, CloseLost, Keeper, PartRow, PartState},
-        series::{self, ProposeSeries},
+        self, BatchItemRow, BatchRow, BatchState, DISPOSALS, ExecutionRow, ItemFate, ProposedItem,
+        erasure::{self, Keeper, PartRow, PartState},
+        series,
     },
     item::{
         sealed,
@@ -19,29 +15,12 @@ use strongroom_custody::{
     search::{card::Position, due},
 };
 use strongroom_engine::disposal::certificate;
-use strongroom_profile::act::Act;
-use strongroom_proto::typed;
-use strongroom_proto::{
-    convert,
-    disposal::{
-        ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalItem, DisposalPart, DisposalState, DueItems,
-        ExecuteDisposalRequest, Execution, FetchCertificateRequest, FetchCertificateResponse, ListDisposalsRequest,
-        ListDisposalsResponse, PlanDisposalRequest, PlanDisposalResponse, PlannedItem, ProposeDisposalRequest,
-        ReplacePersonRequest, ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, Verdict,
-        WithdrawDisposalRequest, close_lost_request::Lost, disposal_service_server::DisposalService,
-    },
-};
-use strongroom_types::{BatchId, ItemId, NodeId, PrincipalId, Refusal, UnitId, UnixMillis, limits, msg};
+use strongroom_proto::disposal::{close_lost_request::Lost, *};
+use strongroom_types::BatchId;
 
-use super::{
-    page::Page,
-    search,
-    service::service,
-    wire::{items, text, texts},
-};
-use crate::edge::{Caller, ReadContext, unexpected};
+use super::{prelude::*, search};
 
-service! { DisposalService, caller, asked;
+service! { disposal_service_server::DisposalService, caller, asked;
     plan_disposal(PlanDisposalRequest) => caller.look(Act::DisposalPlan, asked, plan).await?;
     propose_disposal(ProposeDisposalRequest) => {
         let item = |item: strongroom_proto::disposal::ProposedItem| {

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
-    Answer, Command, aliases,
-    base::step::{RoleStepRow, Stop},
+    aliases,
+    base::step::RoleStepRow,
     disposal::removal,
     item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery},
     keeping::{
         case::{self, CASE_ITEMS},
-        hold::{self, HOLDS, HoldRow, HoldScope, HoldState, PlaceHold, ReleaseHold},
+        hold::{self, HOLDS, HoldRow, HoldScope, HoldState},
         retention::Keepers,
         shared::{self, ACTIVITY_ITEMS},
     },
@@ -18,35 +18,17 @@ use strongroom_custody::{
 };
 use strongroom_engine::Snapshot;
 use strongroom_machine::error::broken;
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    convert,
-    hold::{
-        Counts, Hold, HoldState as WireState, ListHoldsRequest, ListHoldsResponse, PlaceHoldRequest, PlaceHoldResponse,
-        PreviewHoldRequest, PreviewHoldResponse, Query, ReleaseHoldRequest, ReleaseHoldResponse, RemovedItem, Scope,
-        ShowHoldRequest, ShowHoldResponse, Step, hold_service_server::HoldService,
-    },
-    typed,
-};
-use strongroom_types::{
-    HoldId, ItemId, RecordSeq, Refusal, RemovalId, limits,
-    rows::{RowError, Rows},
-};
+use strongroom_proto::hold::{HoldState as WireState, *};
+use strongroom_types::{HoldId, RemovalId};
 
-use super::{
-    page::{Page, key_end},
-    record,
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::{Caller, ReadContext, unexpected};
+use super::{prelude::*, record};
 
 /// The most items scanned to count a query. Further items are still held, but not counted.
 const COUNTED_MAX: u64 = 2_000_000;
 
 const ITEMS_SHOWN_MAX: usize = 50;
 
-service! { HoldService, caller, asked;
+service! { hold_service_server::HoldService, caller, asked;
     preview_hold(PreviewHoldRequest) => preview(caller, asked).await?;
     place_hold(PlaceHoldRequest) => place(caller, asked).await?;
     release_hold(ReleaseHoldRequest) => release(caller, asked).await?;

@@ -2,15 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
 use strongroom_custody::{
-    base::step::Stop,
     disposal::removal::{self, RemovalRow},
     holders::{
-        self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, ORDERED, Order,
-        decisions::{CloseHolder, OrderCopies, Verb},
-        parts,
-        report::{HeldCopy, ReportCopies},
+        self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, ORDERED, Order, decisions::Verb, parts, report::HeldCopy,
     },
     item,
     keeping::{
@@ -18,26 +13,12 @@ use strongroom_custody::{
         standing::{self, Limit, Standing},
     },
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    convert,
-    holder::{
-        self as wire, CloseHolderRequest, EraseCopiesRequest, Holder, HolderPart, ListCopiesRequest,
-        ListHoldersRequest, ListHoldersResponse, ListOwnCopiesRequest, LookUpBytesRequest, LookUpBytesResponse,
-        RegisteredCopy, ReleaseCopiesRequest, ReportCopiesRequest, ResendCopiesRequest,
-        holder_service_server::HolderService,
-    },
-};
-use strongroom_types::{ItemDigest, Refusal, UnixMillis, limits, msg, rows::Rows};
+use strongroom_proto::holder::{self as wire, *};
+use strongroom_types::ItemDigest;
 
-use super::{
-    page::Page,
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::ReadContext;
+use super::prelude::*;
 
-service! { HolderService, caller, asked;
+service! { holder_service_server::HolderService, caller, asked;
     report_copies(ReportCopiesRequest) => {
         caller.submit(report(asked)?).await?;
         Response {}

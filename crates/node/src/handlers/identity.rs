@@ -1,49 +1,30 @@
 //! The caller's identity, consoles, passkeys and logins.
 
-use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use strongroom_custody::{
-    base::{check::every, clock, step::Stop},
-    organisation::{
-        enrolment::{self, InvitePasskey, OfferPasskey},
-        place,
-    },
+    base::{check::every, clock},
+    organisation::{enrolment, place},
     registers::{
         access::{self, PRINCIPALS, PrincipalRow},
-        console::{self, Console, PROPOSED_CONSOLES, SetConsoles},
-        login::{CloseLogin, LOGIN_MS, LOGINS, OpenLogin},
+        console::{self, Console, PROPOSED_CONSOLES},
+        login::{LOGIN_MS, LOGINS},
         passkey::{self, PASSKEYS, PasskeyRow, PasskeyState},
         signature::{DISOWNED, SIGNED, SignedRow},
         unit::UNITS,
     },
     rulebook::in_force::newest_profile,
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    convert,
-    identity::{
-        self as wire, CloseLoginRequest, InvitePasskeyRequest, ListAssentsRequest, ListAssentsResponse,
-        ListPasskeysRequest, ListPasskeysResponse, ListPeopleRequest, ListPeopleResponse, OfferPasskeyRequest,
-        OpenLoginRequest, PlanSigningRequest, PlanSigningResponse, SetConsolesRequest, ShowConsolesRequest,
-        ShowConsolesResponse, ShowInvitationRequest, ShowInvitationResponse, WhoAmIRequest, WhoAmIResponse,
-        identity_service_server::IdentityService,
-    },
-};
-use strongroom_types::{KeyHash, Message, PrincipalId, Refusal, Role, Sha256Digest, msg, rows::Rows};
+use strongroom_proto::identity::{self as wire, *};
+use strongroom_types::Sha256Digest;
 
-use super::{
-    page::Page,
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::ReadContext;
+use super::prelude::*;
 
 /// Roles that see other people's passkeys, besides the people who may confirm them.
 const KEY_KEEPERS: [Role; 2] = [Role::Security, Role::Auditor];
 /// Roles that see the decisions that other people have disowned.
 const ALARMED: [Role; 3] = [Role::Head, Role::Security, Role::Auditor];
 
-service! { IdentityService, caller, asked;
+service! { identity_service_server::IdentityService, caller, asked;
     who_am_i(WhoAmIRequest) => caller.look(Act::WhoAmI, asked, |look, _| who(look, &caller.key)).await?;
     list_people(ListPeopleRequest) => caller.look(Act::PeopleList, asked, people).await?;
     set_consoles(SetConsolesRequest) records new_consoles(asked)?;

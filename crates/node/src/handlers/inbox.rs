@@ -2,24 +2,16 @@
 
 mod watch;
 
-use strongroom_custody::{
-    base::step::Stop,
-    inbox::{self, Entry},
-};
-use strongroom_profile::{act::Act, inbox::Kind};
-use strongroom_proto::inbox::{InboxEntry, ListInboxRequest, ListInboxResponse, inbox_service_server::InboxService};
-use strongroom_proto::typed;
+use strongroom_custody::inbox::{self, Entry};
+use strongroom_profile::inbox::Kind;
+use strongroom_proto::inbox::*;
 
-use super::{
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::ReadContext;
+use super::prelude::*;
 
 /// Free text is truncated to about a line. The request, case or other subject still has all of it.
 const TEXT_CHARS_MAX: usize = 120;
 
-service! { InboxService, caller, asked;
+service! { inbox_service_server::InboxService, caller, asked;
     list_inbox(ListInboxRequest) => caller.look(Act::InboxList, asked, list).await?;
 }
 

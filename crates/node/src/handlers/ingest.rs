@@ -3,10 +3,9 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use minicbor::bytes::ByteVec;
 use strongroom_custody::{
-    base::{rules::Rules, step::Stop},
+    base::rules::Rules,
     item::{self, Description, DeviceProof, derived::Derivation},
     keeping::{self, transfer::within_item},
     registers::access::within_unit,
@@ -17,24 +16,16 @@ use strongroom_engine::{
     loss::Stored,
 };
 use strongroom_machine::{Idempotency, error::broken};
-use strongroom_profile::{act::Act, derived::Method};
-use strongroom_proto::{
-    convert,
-    ingest::{
-        FetchReceiptRequest, FetchReceiptResponse, IngestOriginalRequest, IngestOriginalResponse, OpenUploadRequest,
-        OpenUploadResponse, OriginalDescription, SealRequest, SealResponse, UploadAccepted, UploadData, UploadProgress,
-        UploadReceived, UploadRequest, UploadResponse, ingest_service_server::IngestService, upload_request,
-        upload_response::Part,
-    },
-};
-use strongroom_types::{ItemId, Reason, Refusal, limits, media_facts::Finding, msg};
+use strongroom_profile::derived::Method;
+use strongroom_proto::ingest::{upload_response::Part, *};
+use strongroom_types::media_facts::Finding;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::service::service;
+use super::prelude::*;
 use crate::{
-    edge::{Caller, ReadContext, Reading, idempotency_of, status_of},
+    edge::{idempotency_of, status_of},
     metrics,
     streams::{Answers, Streams},
 };
@@ -47,7 +38,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(600);
 
 type Sender = mpsc::Sender<Result<UploadResponse, Status>>;
 
-service! { IngestService, caller, asked;
+service! { ingest_service_server::IngestService, caller, asked;
     open_upload(OpenUploadRequest) => open(caller, asked).await?;
     seal(SealRequest) => seal(caller, asked).await?;
     ingest_original(IngestOriginalRequest) => ingest(caller, asked).await?;

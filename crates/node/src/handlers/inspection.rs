@@ -1,14 +1,11 @@
 //! Inspections. `custody::inspection::draw` decides a draw's population, how it is drawn and who may see it.
 
-use bytes::Bytes;
 use strongroom_custody::{
-    Answer,
-    base::step::Stop,
     inspection::{
-        self, AnswerRectification, InspectionOf, RecordResult, ResultRow,
-        consequence::{About, EnterConsequence},
+        self, InspectionOf, ResultRow,
+        consequence::About,
         draw::{
-            self, DRAWS, RecordDraw, TARGETS,
+            self, DRAWS, TARGETS,
             row::{DrawRow, DrawState, TargetRow, VoterRow},
         },
     },
@@ -16,30 +13,15 @@ use strongroom_custody::{
     rulebook::in_force::newest_profile,
 };
 use strongroom_engine::draw::proof;
-use strongroom_profile::act::Act;
 use strongroom_proto::{
-    convert,
     hold::Query,
-    inspection::{
-        AnswerRectificationRequest, Draw, DrawQuery, DrawState as WireState, DrawVoter, EnterConsequenceRequest,
-        FetchDrawProofRequest, FetchDrawProofResponse, HeadResult, InspectionHead, InspectionRef, ListDrawsRequest,
-        ListDrawsResponse, ListTargetsRequest, ListTargetsResponse, PreviewDrawRequest, PreviewDrawResponse,
-        RecordDrawRequest, RecordDrawResponse, RecordResultRequest, Rectification, ResultEntry, SheetLine,
-        ShowDrawRequest, ShowDrawResponse, ShowSheetRequest, ShowSheetResponse, Target,
-        enter_consequence_request::About as WireAbout, inspection_service_server::InspectionService,
-    },
+    inspection::{DrawState as WireState, enter_consequence_request::About as WireAbout, *},
 };
-use strongroom_types::{DrawId, NodeId, RecordSeq, Refusal, UnixMillis, limits, msg};
+use strongroom_types::DrawId;
 
-use super::{
-    hold,
-    page::Page,
-    service::service,
-    wire::{item_ids, text},
-};
-use crate::edge::{Caller, ReadContext, unexpected};
+use super::{hold, prelude::*};
 
-service! { InspectionService, caller, asked;
+service! { inspection_service_server::InspectionService, caller, asked;
     preview_draw(PreviewDrawRequest) => caller.look(Act::DrawRecord, asked, preview).await?;
     record_draw(RecordDrawRequest) => record(caller, asked).await?;
     show_draw(ShowDrawRequest) => caller.look(Act::DrawShow, draw_id(&asked.draw_id)?, show).await?;

@@ -1,21 +1,13 @@
 //! Keys and their rotations, as operators see them: names and fingerprints, never a secret.
 
-use strongroom_custody::{
-    base::step::Stop,
-    organisation::{
-        certificates::PEER_AUTHORITIES,
-        rotation::{self, NewKeys, ProposeKeys, ROTATIONS, RotationRow},
-    },
+use strongroom_custody::organisation::{
+    certificates::PEER_AUTHORITIES,
+    rotation::{self, NewKeys, ROTATIONS, RotationRow},
 };
-use strongroom_proto::{
-    cluster::{KeyRotation, PeerAuthorities, ProposeKeysRequest, ShowKeysResponse},
-    convert::fixed,
-};
+use strongroom_proto::{cluster::*, convert::fixed};
 use strongroom_topology::{NodeState, read};
-use strongroom_types::Refusal;
 
-use super::wire::text;
-use crate::edge::ReadContext;
+use super::prelude::*;
 
 const SHOWN_MAX: usize = 100;
 

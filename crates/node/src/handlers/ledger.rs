@@ -1,12 +1,9 @@
 //! The ledger service for auditors and outsiders. Its answers can be verified offline.
 
-use bytes::Bytes;
 use prost::Message as _;
 use strongroom_custody::{
     Fact, Record,
     audit::{digest, retained},
-    base::step::Stop,
-    registers::{time_stamps::SetTimeAuthority, witnesses::SetWitness},
 };
 use strongroom_ledger::{
     Leaf, SignedCheckpoint, TlogProof,
@@ -16,26 +13,11 @@ use strongroom_machine::{
     machine::{CHECKPOINT, CheckpointRow},
     policies,
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    catalog,
-    ledger::{
-        FetchCheckpointRequest, FetchCheckpointResponse, FetchPolicyRequest, FetchPolicyResponse, LedgerRecord,
-        ListDigestsRequest, ListDigestsResponse, ListRecordsRequest, ListRecordsResponse, ListRetainedRequest,
-        ListRetainedResponse, ListTimeStampsRequest, ListWitnessesRequest, ProveConsistencyRequest,
-        ProveConsistencyResponse, ProveInclusionRequest, ProveInclusionResponse, RetainedRow, RetentionDigest,
-        SetTimeAuthorityRequest, SetWitnessRequest, ledger_service_server::LedgerService,
-    },
-};
-use strongroom_types::{
-    Message, Reason, RecordSeq, Refusal, msg,
-    rows::{RowError, Rows},
-};
+use strongroom_proto::{catalog, ledger::*};
 
-use super::{page, record, service::service, witnesses};
-use crate::edge::ReadContext;
+use super::{page, prelude::*, record, witnesses};
 
-service! { LedgerService, caller, asked;
+service! { ledger_service_server::LedgerService, caller, asked;
     fetch_checkpoint(FetchCheckpointRequest) => caller.look(Act::LedgerProve, asked, checkpoint).await?;
     list_records(ListRecordsRequest) => caller.look(Act::LedgerRecords, asked, list).await?;
     prove_inclusion(ProveInclusionRequest) => caller.look(Act::LedgerProve, asked, inclusion).await?;

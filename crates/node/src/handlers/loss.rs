@@ -1,46 +1,28 @@
 //! Lost items and their write-off, the freeze after a restore, and the transfer of a disk.
 
-use bytes::Bytes;
 use strongroom_custody::{
-    Answer,
     archive::copies,
-    base::step::{RoleStepRow, Stop},
+    base::step::RoleStepRow,
     item::{
         self, ItemRow,
         loss::{self, LOSSES, LossRow},
     },
     keeping::{self, case, hold, retention::Keepers, transfer::within_item},
-    loss::WriteOff,
-    organisation::{
-        disk_transfer::TransferDisk,
-        erased::{Proof, QuarantineErased},
-    },
+    organisation::erased::Proof,
     registers::{freeze, unit::UNITS},
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    convert,
-    loss::{
-        ByteRange, ListLossesRequest, ListLossesResponse, Loss, OfficeSignature, QuarantineErasedRequest,
-        ShowFreezeRequest, ShowFreezeResponse, TransferDiskRequest, WriteOffLossesRequest,
-        loss_service_server::LossService,
-    },
-};
+use strongroom_proto::loss::*;
 use strongroom_topology::read;
-use strongroom_types::{
-    CaseId, HoldId, ItemId, Message, NodeId, Refusal, UnitId, msg,
-    rows::{RowError, Rows},
-};
+use strongroom_types::HoldId;
 
-use super::{page::Page, service::service, wire::texts};
-use crate::edge::{ReadContext, unexpected};
+use super::prelude::*;
 
 /// The most lost items that a status counts.
 pub(crate) const COUNTED_MAX: usize = 20_000;
 /// The most byte ranges of one item in an answer.
 const RANGES_MAX: usize = 100;
 
-service! { LossService, caller, asked;
+service! { loss_service_server::LossService, caller, asked;
     list_losses(ListLossesRequest) => caller.look(Act::LossList, asked, list).await?;
     write_off_losses(WriteOffLossesRequest) records WriteOff {
         items: asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<_, _>>()?,

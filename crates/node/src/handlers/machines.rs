@@ -2,28 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
 use strongroom_custody::{
-    base::{clock, step::Stop},
+    base::clock,
     disposal::erasure::{self, Keeper},
     item::manifest,
     keeping::jump,
     organisation::{
-        machines::{ChangeMachine, MachineChange},
+        machines::MachineChange,
         maintenance,
-        plans::{ApplyPlan, PlannedChange, PlannedClass},
+        plans::{PlannedChange, PlannedClass},
     },
 };
 use strongroom_i18n::units::length_text;
 use strongroom_machine::machine;
 use strongroom_proto::{
-    cluster::{
-        ApplyPlanRequest, AwayMachine, ChangeMachineRequest, ClassRisk, MovingSlot, PlanMachineRequest,
-        PlanMachineResponse, PlannedChange as WireChange, PlannedClass as WireClass, PlannedNodes, ShowRepairResponse,
-    },
-    convert,
+    cluster::{PlannedChange as WireChange, PlannedClass as WireClass, *},
     peer::{PingDisk, PingResponse},
-    typed,
 };
 use strongroom_topology::{
     DiskSpace, MoveCause, MoveRow, NodeRow, NodeState, Part, PlanMoves, Registration, ScrubPlace, UnreachableRow,
@@ -32,14 +26,10 @@ use strongroom_topology::{
     rebalance::{self, Ahead},
     scrubs, unreachable,
 };
-use strongroom_types::{
-    DiskId, KeyHash, Message, NodeId, Reason, Refusal, UnixMillis, limits, msg,
-    rows::{Overlay, RowError, Rows},
-};
+use strongroom_types::{DiskId, rows::Overlay};
 
-use super::wire::text;
+use super::prelude::*;
 use crate::{
-    edge::{Caller, ReadContext},
     jobs,
     node::{FAILED, Node, REBUILDING, REMOVED},
     views::Views,

@@ -1,23 +1,12 @@
 //! Mandates. `custody::request::mandate` decides who may give them and where they apply.
 
-use strongroom_custody::{
-    base::step::Stop,
-    request::mandate::{GiveMandate, MANDATES, Mandate, MandateKind, MandateScope, MandatesRow},
-};
-use strongroom_profile::{act::Act, acts::RequestAct};
-use strongroom_proto::{
-    convert,
-    mandate::{
-        AppointDeputyRequest, DelegateRightRequest, ListMandatesRequest, ListMandatesResponse, Mandate as WireMandate,
-        Scope, mandate_service_server::MandateService,
-    },
-};
-use strongroom_types::{PrincipalId, Refusal, Role, UnixMillis};
+use strongroom_custody::request::mandate::{MANDATES, Mandate, MandateKind, MandateScope, MandatesRow};
+use strongroom_profile::acts::RequestAct;
+use strongroom_proto::mandate::{Mandate as WireMandate, *};
 
-use super::{page::Page, service::service, wire::text};
-use crate::edge::ReadContext;
+use super::prelude::*;
 
-service! { MandateService, caller, asked;
+service! { mandate_service_server::MandateService, caller, asked;
     appoint_deputy(AppointDeputyRequest) records GiveMandate {
         kind: MandateKind::Appointment,
         holder: convert::parsed("holder", &asked.holder)?,

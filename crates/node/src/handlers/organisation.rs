@@ -1,39 +1,25 @@
 //! Changes of units and departures of people: the commands, and their dry runs.
 
 use strongroom_custody::{
-    base::step::Stop,
     field::{
         device::row::Tie,
         keeper::KeeperTerm,
         notice::{self, NoticeRow},
     },
     organisation::{
-        leave::{self, LeavePrincipal, Tasks},
-        unit_change::{self, Moved, ProposeUnitChange, Share, Subject, UnitChange, UnitChangeRow},
+        leave::{self, Tasks},
+        unit_change::{self, Moved, Share, Subject, UnitChange, UnitChangeRow},
     },
     registers::access::{self, LEAVES},
     request::mandate::Mandate,
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::typed;
-use strongroom_proto::{
-    convert,
-    organisation::{
-        Abolish, ListTasksRequest, ListTasksResponse, ListUnitChangesRequest, ListUnitChangesResponse, Merge,
-        Moved as WireMoved, PlanUnitChangeRequest, PlanUnitChangeResponse, ProposeUnitChangeRequest, Rename,
-        Share as WireShare, Split, Task, UnitChange as WireChange, WaitingUnitChange, moved::What,
-        organisation_service_server::OrganisationService, unit_change::Change as WireKind,
-    },
+use strongroom_proto::organisation::{
+    Moved as WireMoved, Share as WireShare, UnitChange as WireChange, moved::What, unit_change::Change as WireKind, *,
 };
-use strongroom_types::{DeviceId, PrincipalId, Refusal, Role, UnitId, msg};
 
-use super::{
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::ReadContext;
+use super::prelude::*;
 
-service! { OrganisationService, caller, asked;
+service! { organisation_service_server::OrganisationService, caller, asked;
     propose_unit_change(ProposeUnitChangeRequest) records Box::new(ProposeUnitChange {
         change: change_of(asked.change)?,
         from: convert::optional_instant("from_unix_ms", asked.from_unix_ms)?,

@@ -2,48 +2,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
 use strongroom_custody::{
-    base::step::Stop,
     field::activity,
     item::{self, ItemRow, sm3},
     keeping::case::{self, CASE_ITEMS},
     registers::{time_stamps, unit::UNITS},
     request::{
         self,
-        package::{
-            self, Bag, OpenPackage, PACKAGE_PLANS, PACKAGES, PackageRow, ReceivePackage, ReceivedRow, RecordPackage,
-            Signed,
-        },
+        package::{self, Bag, PACKAGE_PLANS, PACKAGES, PackageRow, ReceivedRow, Signed},
         session,
     },
     rulebook::in_force,
 };
 use strongroom_engine::packages;
 use strongroom_machine::policies;
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    convert,
-    package::{
-        FetchItemProofsRequest, FetchItemProofsResponse, ListPackagesRequest, ListPackagesResponse, OpenPackageRequest,
-        OpenPackageResponse, Package, PreviewPackageRequest, PreviewPackageResponse, PreviewedItem,
-        ReceivePackageRequest, ReceiverReceipt, RecordPackageRequest, package_service_server::PackageService,
-    },
-};
-use strongroom_types::{
-    CaseId, ItemId, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, limits, msg, rows::Rows,
-};
+use strongroom_proto::package::*;
+use strongroom_types::{SessionId, Sha256Digest};
 
 use super::{
     access,
-    page::Page,
+    prelude::*,
     request::{is_visible, visible},
-    service::service,
-    wire::{item_ids, items, text, texts},
 };
-use crate::edge::ReadContext;
 
-service! { PackageService, caller, asked;
+service! { package_service_server::PackageService, caller, asked;
     preview_package(PreviewPackageRequest) =>
         caller.look(Act::PackageOpen, convert::parsed("request_id", &asked.request_id)?, preview).await?;
     open_package(OpenPackageRequest) => {

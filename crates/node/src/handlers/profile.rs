@@ -1,29 +1,20 @@
 //! Profile versions: proposals, approvals and previews.
 
 use strongroom_custody::{
-    base::{check::every, step::Stop},
+    base::check::every,
     item::ITEMS,
-    organisation::proposal::{self, ApproveProfile, Effects, PROPOSALS, Preview, ProposalRow, ProposeProfile},
+    organisation::proposal::{self, Effects, PROPOSALS, Preview, ProposalRow},
     registers::access::whole_agency,
 };
 use strongroom_engine::Snapshot;
 use strongroom_machine::error::broken;
-use strongroom_profile::{Profile, act::Act};
-use strongroom_proto::{
-    convert,
-    profile::{
-        ApproveProfileRequest, ListProposalsRequest, ListProposalsResponse, PreviewProfileRequest,
-        PreviewProfileResponse, Proposal, ProposeProfileRequest, ProposeProfileResponse, UnitEffects,
-        profile_service_server::ProfileService,
-    },
-    typed,
-};
-use strongroom_types::{Message, ProfileName, RecordSeq, Refusal, ToMessage, UnitId, limits, msg, rows::Rows};
+use strongroom_profile::Profile;
+use strongroom_proto::profile::*;
+use strongroom_types::{ProfileName, ToMessage};
 
-use super::{admin::small, service::service, wire::text};
-use crate::edge::{Caller, ReadContext, unexpected};
+use super::{admin::small, prelude::*};
 
-service! { ProfileService, caller, asked;
+service! { profile_service_server::ProfileService, caller, asked;
     propose_profile(ProposeProfileRequest) => propose(caller, asked).await?;
     approve_profile(ApproveProfileRequest) => {
         let (profile, proposal) = (name(&asked.name)?, RecordSeq(asked.proposal_record_seq));

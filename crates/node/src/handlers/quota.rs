@@ -1,20 +1,18 @@
 //! Quotas and free space. The rules are in `custody::item::quota`.
 
 use strongroom_custody::{
-    base::{clock, step::Stop},
+    base::clock,
     item::{
         index::Indexed,
-        quota::{self, COUNTED, DEFAULTS, Holder, Quota, SetQuota, Standing},
+        quota::{self, COUNTED, DEFAULTS, Holder, Quota, Standing},
     },
 };
 use strongroom_proto::{
-    cluster::{ListQuotasRequest, ListQuotasResponse, QuotaUse, SetQuotaRequest, set_quota_request},
-    convert,
+    cluster::*,
     report::{ListStoredRequest, ListStoredResponse, Stored},
 };
-use strongroom_types::{Message, Refusal, msg, rows::RowError};
 
-use crate::edge::ReadContext;
+use super::prelude::*;
 
 /// The most holders near their quota that a status names.
 const NAMED_MAX: usize = 5;

@@ -2,16 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use strongroom_custody::{Record, Stamp, base::record::Fact, keeping};
 use strongroom_ledger::tree::{self, StoredRecord};
 use strongroom_proto::catalog;
-use strongroom_types::{
-    ItemId, Message, RecordSeq,
-    rows::{RowError, Rows},
-};
 
-use crate::edge::ReadContext;
+use super::prelude::*;
 
 /// The facts that a restriction hides in an item's records.
 const WORDS: [Fact; 3] = [Fact::FileName, Fact::FileNameBytes, Fact::LabelValue];

@@ -5,20 +5,16 @@ mod walk;
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use strongroom_custody::{
     Fact, Record, Value,
     audit::{
         figures::{self, Counted},
         trail::{self, Trail},
     },
-    base::{
-        cluster::{RECORDS_INDEXED, newest_first},
-        step::Stop,
-    },
+    base::cluster::{RECORDS_INDEXED, newest_first},
     field::activity,
-    item, keeping,
-    keeping::transfer::reaches_item,
+    item,
+    keeping::{self, transfer::reaches_item},
     registers::{
         access::{PRINCIPALS, whole_agency, within_unit},
         equipment::DEVICES,
@@ -29,27 +25,14 @@ use strongroom_custody::{
         uses::{self, Filled, USES},
     },
 };
-use strongroom_profile::{act::Act, acts::RequestAct, figures::Figure};
-use strongroom_proto::{
-    convert,
-    report::{
-        Counted as WireCounted, Field, ListFiguresRequest, ListFiguresResponse, ListStoredRequest, ListTrailRequest,
-        ListTrailResponse, ListUsesRequest, ListUsesResponse, TrailStep, Use, list_trail_request::Subject,
-        report_service_server::ReportService,
-    },
-};
-use strongroom_types::{ItemId, RecordSeq, Refusal, RequestId, SessionId, UnitId, UnixMillis, msg, rows::Key};
+use strongroom_profile::{acts::RequestAct, figures::Figure};
+use strongroom_proto::report::{Counted as WireCounted, list_trail_request::Subject, *};
+use strongroom_types::SessionId;
 
 use self::walk::{Among, Period, Place};
-use super::{
-    page::{Page, key_end},
-    record,
-    service::service,
-    wire::{item_ids, text},
-};
-use crate::edge::ReadContext;
+use super::{prelude::*, record};
 
-service! { ReportService, caller, asked;
+service! { report_service_server::ReportService, caller, asked;
     list_uses(ListUsesRequest) => caller.look(Act::RegisterShow, asked, list_of_uses).await?;
     list_figures(ListFiguresRequest) => caller.look(Act::FiguresShow, asked, counted).await?;
     list_stored(ListStoredRequest) => caller.look(Act::FiguresShow, asked, super::quota::stored).await?;

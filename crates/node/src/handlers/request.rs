@@ -3,44 +3,26 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    Answer, Command,
-    base::{clock, step::Stop},
+    base::clock,
     inbox, item,
     keeping::transfer::reaches_item,
     registers::access::PrincipalRow,
     request::{
-        self, ApproveRequest, REQUESTS, RejectRequest, RequestRow, RequestState, RevokeRequest, Standing,
-        SubmitRequest, WithdrawRequest,
-        approval::{ApprovalRow, AttestPaper, ConfirmOral, EnterOral, FilePaper},
+        self, REQUESTS, RequestRow, RequestState, Standing,
+        approval::ApprovalRow,
         people, register,
         viewlist::{VIEW_LISTS, ViewListRow},
     },
 };
 use strongroom_profile::{act::Act, acts::RequestAct};
-use strongroom_proto::typed;
-use strongroom_proto::{
-    convert,
-    request::{
-        Act as WireAct, Approval, ApproveRequestRequest, AttestPaperRequest, ConfirmOralApprovalRequest,
-        EnterOralApprovalRequest, FilePaperRequest, ListRequestsRequest, ListRequestsResponse, ListViewListsRequest,
-        ListViewListsResponse, Paper, RejectRequestRequest, Request, RequestState as WireState, RevokeRequestRequest,
-        ShowRequestRequest, ShowRequestResponse, Step, SubmitRequestRequest, ViewList, WithdrawRequestRequest,
-        request_service_server::RequestService,
-    },
-};
-use strongroom_types::{ItemId, PrincipalId, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, msg, rows::Rows};
+use strongroom_proto::request::{Act as WireAct, RequestState as WireState, *};
 
-use super::{
-    page::Page,
-    service::service,
-    wire::{item_ids, items, text},
-};
-use crate::edge::{Caller, ReadContext, unexpected};
+use super::prelude::*;
 
 /// Finding a request's rule costs as much as scanning this many rows.
 const ROWS_A_RULE: usize = 10;
 
-service! { RequestService, caller, asked;
+service! { request_service_server::RequestService, caller, asked;
     submit_request(SubmitRequestRequest) => {
         let act = act(asked.act())?;
         let command = SubmitRequest { act, items: items(&asked.item_ids)?, fields: asked.fields };

@@ -1,22 +1,12 @@
 //! The figures that operators see over time.
 
-use strongroom_custody::base::{clock, step::Stop};
+use strongroom_custody::base::clock;
 use strongroom_machine::machine::CHECKPOINT;
-use strongroom_proto::{
-    cluster::{ListSamplesRequest, ListSamplesResponse, Sample},
-    peer::PingDisk,
-};
+use strongroom_proto::{cluster::*, peer::PingDisk};
 use strongroom_topology::{NodeState, faults, read};
-use strongroom_types::{
-    RecordSeq, UnixMillis, limits,
-    rows::{RowError, Rows},
-};
 
-use super::{machines, record};
-use crate::{
-    edge::ReadContext,
-    node::{Node, REMOVED},
-};
+use super::{machines, prelude::*, record};
+use crate::node::{Node, REMOVED};
 
 pub(super) fn list(look: &ReadContext<'_>, asked: ListSamplesRequest) -> Result<ListSamplesResponse, Stop> {
     let now = sample(look.node, look.rows)?;

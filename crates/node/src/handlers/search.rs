@@ -1,9 +1,8 @@
 //! Searches for items. `custody::search` decides which items match and who may see them.
 
-use bytes::Bytes;
 use prost::Message;
 use strongroom_custody::{
-    base::{clock, names, step::Stop},
+    base::{clock, names},
     disposal,
     field::naming::Names,
     ingest::upload::UPLOADS,
@@ -16,26 +15,12 @@ use strongroom_custody::{
         due, filing,
     },
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    convert,
-    search::{
-        CountItemsRequest, CountItemsResponse, DayCount, DueItem, Hit, ListDueRequest, ListDueResponse,
-        ListLookAlikesRequest, ListLookAlikesResponse, ListUploadsRequest, ListUploadsResponse, LookAlikes,
-        SearchItemsRequest, SearchItemsResponse, UnfinishedUpload, search_service_server::SearchService,
-    },
-};
-use strongroom_types::{Refusal, Role, UnitId, limits, msg, rows::Key, time::DAY_MS};
+use strongroom_proto::search::*;
+use strongroom_types::time::DAY_MS;
 
-use super::{
-    catalog::item_message,
-    page,
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::ReadContext;
+use super::{catalog::item_message, page, prelude::*};
 
-service! { SearchService, caller, asked;
+service! { search_service_server::SearchService, caller, asked;
     search_items(SearchItemsRequest) => caller.look(Act::ItemList, asked, find).await?;
     count_items(CountItemsRequest) => caller.look(Act::ItemList, asked, count).await?;
     list_due(ListDueRequest) => caller.look(Act::ItemList, asked, at_their_end).await?;

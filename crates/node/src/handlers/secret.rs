@@ -1,50 +1,31 @@
 //! State secrets. `custody::disposal::removal` decides which items may be removed to a classified carrier, and who
 //! takes which step.
 
-use bytes::Bytes;
 use strongroom_custody::{
-    Answer, Command,
-    base::{
-        cluster::CLUSTER,
-        step::{DisposalStepRow, Stop},
-    },
+    base::{cluster::CLUSTER, step::DisposalStepRow},
     disposal::{
         erasure::{self, Keeper, PartRow, PartState},
         removal::{
-            self, CopyAt, CopyRow, ExecuteRemoval, Obligation, ProposeRemoval, REMOVALS, RemovalForm, RemovalItemRow,
-            RemovalRow, RemovalState, RemovalStep, StepRemoval,
+            self, CopyAt, CopyRow, Obligation, REMOVALS, RemovalForm, RemovalItemRow, RemovalRow, RemovalState,
+            RemovalStep,
         },
     },
     item::ITEMS,
     keeping::sees_restricted,
     registers::access::role_refused,
 };
-use strongroom_profile::act::Act;
-use strongroom_proto::{
-    convert,
-    secret::{
-        self as wire, ApproveRemovalRequest, CloseRemovalRequest, DestroyCopyRequest, ExecuteRemovalRequest,
-        FetchRemovalCertificateRequest, FetchRemovalCertificateResponse, FileSignatureRequest, ListRemovalsRequest,
-        ListRemovalsResponse, PlanRemovalRequest, PlanRemovalResponse, PlannedRemoval, ProposeRemovalRequest, Removal,
-        RemovalItem, RemovalPart, RemovalVerdict, SecretCopy, ShowRemovalRequest, ShowRemovalResponse,
-        WithdrawRemovalRequest, secret_service_server::SecretService,
-    },
-    typed,
-};
-use strongroom_types::{ItemId, Message, Refusal, RemovalId, Role, limits, msg};
+use strongroom_proto::secret::{self as wire, *};
+use strongroom_types::RemovalId;
 
 use super::{
     disposal::{disk_id, supervisors, visible},
-    page::Page,
-    service::service,
-    wire::{items, text, texts},
+    prelude::*,
 };
-use crate::edge::{Caller, ReadContext, unexpected};
 
 /// Roles that see a removal's form and its certificate, for the refusal's message. `sees_restricted` decides.
 const SEE_FORM: [Role; 6] = [Role::Custodian, Role::Legal, Role::Archivist, Role::Approver, Role::Head, Role::Secrecy];
 
-service! { SecretService, caller, asked;
+service! { secret_service_server::SecretService, caller, asked;
     plan_removal(PlanRemovalRequest) => caller.look(Act::SecretPropose, few(&asked.item_ids)?, plan).await?;
     propose_removal(ProposeRemovalRequest) => Response {
         removal: decide(&caller, Box::new(proposal(asked)?)).await?,

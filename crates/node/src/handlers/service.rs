@@ -1,7 +1,11 @@
 //! How a service is written: as a table with a line for each call, and functions for longer handlers.
 //!
 //! ```text
-//! service! { CaseService, caller, asked;
+//! use strongroom_proto::case::*;
+//!
+//! use super::prelude::*;
+//!
+//! service! { case_service_server::CaseService, caller, asked;
 //!     close_case(CloseCaseRequest) records CloseCase { outcome: outcome(asked.outcome())?, … };
 //!     show_case(ShowCaseRequest) => caller.look(Act::CaseShow, case_id(&asked.case_id)?, show).await?;
 //! }
@@ -27,7 +31,7 @@ use crate::edge::Edge;
 /// Implements a service for [`Edge`](crate::edge::Edge). Streaming calls come last, in braces, as ordinary trait items.
 macro_rules! service {
     (
-        $service:ident, $caller:ident, $asked:ident;
+        $service:path, $caller:ident, $asked:ident;
         $($method:ident($request:ident) $way:tt $what:expr;)*
         $({$($streaming:tt)*})?
     ) => {

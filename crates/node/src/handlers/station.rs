@@ -1,34 +1,20 @@
 //! Ingest stations. The rules are in `custody::field::station` and `custody::field::device::docking`.
 
 use strongroom_custody::{
-    base::{rules::Rules, step::Stop},
+    base::rules::Rules,
     field::{
         device::{self, numbers, row::Place},
-        station::{self, Concern, ReportStation, StationRow},
+        station::{self, Concern, StationRow},
     },
     registers::{access::within_unit, equipment::DEVICES, unit},
     search,
 };
-use strongroom_profile::{act::Act, equipment::DeviceType};
-use strongroom_proto::{
-    convert,
-    station::{
-        BayTrouble, ListRosterRequest, ListRosterResponse, ListStationsRequest, ListStationsResponse,
-        ListUndockedRequest, ListUndockedResponse, ReportStationRequest, RosterDevice, Station, StationReport,
-        UndockedCamera, station_service_server::StationService,
-    },
-    typed,
-};
-use strongroom_types::{Refusal, UnitId};
+use strongroom_profile::equipment::DeviceType;
+use strongroom_proto::station::*;
 
-use super::{
-    page::Page,
-    service::service,
-    wire::{text, texts},
-};
-use crate::edge::ReadContext;
+use super::prelude::*;
 
-service! { StationService, caller, asked;
+service! { station_service_server::StationService, caller, asked;
     list_roster(ListRosterRequest) => caller.look(Act::StationRoster, asked, roster).await?;
     report_station(ReportStationRequest) => {
         caller.submit(Box::new(report(convert::required("report", asked.report)?)?)).await?;

@@ -2,20 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use strongroom_custody::{base::step::Stop, organisation::maintenance};
+use strongroom_custody::organisation::maintenance;
 use strongroom_proto::{
     cluster::{PlanStopRequest, PlanStopResponse},
     peer::PingResponse,
-    typed,
 };
 use strongroom_topology::{NodeRow, NodeState, Part, faults, read};
-use strongroom_types::{NodeId, Refusal, limits, msg};
 
 use super::{
     machines::{being_searched, concerns_of, out_now, receipts_pending, risks},
-    wire::texts,
+    prelude::*,
 };
-use crate::{edge::ReadContext, views::Views};
+use crate::views::Views;
 
 /// The concerns about stopping these nodes, given the nodes that are already unreachable or in maintenance.
 pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views) -> Result<PlanStopResponse, Stop> {

@@ -1,22 +1,13 @@
 //! Witnesses and time-stamps, as the ledger's service and `cluster status` show them.
 
-use strongroom_custody::{
-    base::step::Stop,
-    registers::{
-        time_stamps,
-        witnesses::{self, Standing, WitnessRow},
-    },
+use strongroom_custody::registers::{
+    time_stamps,
+    witnesses::{self, Standing, WitnessRow},
 };
 use strongroom_machine::witnesses::COSIGNED;
-use strongroom_proto::{
-    ledger::{
-        ListTimeStampsRequest, ListTimeStampsResponse, ListWitnessesRequest, ListWitnessesResponse, TimeStamp, Witness,
-    },
-    typed,
-};
-use strongroom_types::{Message, RecordSeq, msg, rows::RowError};
+use strongroom_proto::ledger::*;
 
-use crate::edge::ReadContext;
+use super::prelude::*;
 
 /// The most time-stamps in one answer; each may have 64 KiB.
 const STAMPS_MAX: usize = 12;

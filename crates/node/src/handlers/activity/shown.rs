@@ -1,6 +1,5 @@
 //! Rows of activities as messages.
 
-use bytes::Bytes;
 use strongroom_custody::field::{
     activity::row::{self, ActivityRow},
     deadline,
@@ -13,16 +12,13 @@ use strongroom_custody::field::{
     report::{ActivityReport, ItemReport, Preservation},
     statement::Filed,
 };
-use strongroom_proto::activity::{
-    Activity, ActivityItem, ActivityReport as WireReport, Correction, Deadline, Document, Exemption, Gap, Interruption,
-    LateActivity, Moment, Notice, Officer, Phase, Statement,
-};
-use strongroom_types::{ItemId, UnixMillis};
+use strongroom_proto::activity::{ActivityReport as WireReport, *};
 
 use super::{
     super::{catalog::prompt, wire::text},
     Fixity,
 };
+use crate::handlers::prelude::*;
 
 pub(super) fn report(
     row: &ActivityRow,

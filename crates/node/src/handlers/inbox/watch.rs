@@ -3,18 +3,16 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    base::step::Stop,
     inbox::{Entry, Inbox},
     registers::access,
 };
 use strongroom_ledger::tree;
 use strongroom_profile::inbox::Kind;
 use strongroom_proto::cluster::ShowStatusRequest;
-use strongroom_proto::typed;
-use strongroom_types::{ErrorKind, PrincipalId, RecordSeq, Role, UnixMillis, limits, time::DAY_MS};
+use strongroom_types::{ErrorKind, time::DAY_MS};
 
 use super::super::{cluster, record};
-use crate::edge::ReadContext;
+use crate::handlers::prelude::*;
 
 /// This many refusals of one person within a day are reported.
 const REFUSALS_MIN: usize = 5;

@@ -1,32 +1,26 @@
 //! Scans a period: first the activities that began in it, unit by unit, then the recordings without an activity, stored
 //! or gone, then its records, newest first. Each page scans a bounded part.
 
-use bytes::Bytes;
 use strongroom_custody::{
     Record,
     audit::figures::{self, Counted},
-    base::{check::every, step::Stop},
-    field::activity::{self, ACTIVITIES_BY_UNIT},
-    keeping::shared::ACTIVITY_ITEMS,
-    registers::unit::UNITS,
-};
-use strongroom_custody::{
-    field::unassigned,
+    base::check::every,
+    field::{
+        activity::{self, ACTIVITIES_BY_UNIT},
+        unassigned,
+    },
     item::{
         ITEMS_BY_UNIT,
         trace::{self, UNASSIGNED_TRACES},
     },
+    keeping::shared::ACTIVITY_ITEMS,
+    registers::unit::UNITS,
 };
 use strongroom_ledger::tree;
-use strongroom_proto::convert;
 use strongroom_types::rows::Table;
-use strongroom_types::{
-    RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
-    rows::{Key, RowError, Rows},
-};
 
 use super::super::{page, record};
-use crate::edge::ReadContext;
+use crate::handlers::prelude::*;
 
 /// Records are in time order to within this much, which allows for clocks that were set back.
 const DISORDER_MS: i64 = 24 * 3600 * 1000;
