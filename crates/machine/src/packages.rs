@@ -22,15 +22,14 @@ pub fn checkpoint(rows: &dyn Rows, seq: RecordSeq) -> Result<CheckpointRow, Refu
     KEPT_CHECKPOINTS.read(rows, &seq).map_err(broken)?.ok_or_else(|| pending(seq))
 }
 
-/// Applies [`Command::KeepCheckpoint`]. A checkpoint that is already kept is never replaced.
+/// Applies [`crate::Command::KeepCheckpoint`]. A checkpoint that is already kept is never replaced.
 pub(crate) fn keep(rows: &mut dyn Rows, seq: RecordSeq) -> Result<Outcome, RowError> {
     if let Some(kept) = KEPT_CHECKPOINTS.read(rows, &seq)? {
         return Ok(Outcome::Done(Answer::Checkpoint(kept.size)));
     }
     let record = tree::record(rows, seq)?.and_then(|stored| Record::from_bytes(&stored.record).ok());
-    if !record
-        .is_some_and(|record| record.refused.is_none() && matches!(record.act, Act::PackageOpen | Act::PackageRecord))
-    {
+    let done = record.filter(|record| record.refused.is_none());
+    if !done.is_some_and(|record| matches!(record.act, Act::PackageOpen | Act::PackageRecord)) {
         return Ok(Outcome::Refused(Refusal::not_found(msg!("the-package", package = seq))));
     }
     let Some(best) = witnesses::best_checkpoint(rows, seq.0 + 1)? else { return Ok(Outcome::Refused(pending(seq))) };
@@ -38,6 +37,8 @@ pub(crate) fn keep(rows: &mut dyn Rows, seq: RecordSeq) -> Result<Outcome, RowEr
     Ok(Outcome::Done(Answer::Checkpoint(best.size)))
 }
 
+/// The refusal while no cosigned checkpoint covers the record of a package.
+#[must_use]
 pub fn pending(seq: RecordSeq) -> Refusal {
     let message = msg!("package-record-not-cosigned", record = seq);
     Refusal::new(Reason::ReceiptPending, "C3", message, msg!("hint-ask-again-shortly"))

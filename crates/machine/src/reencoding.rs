@@ -70,6 +70,8 @@ pub fn is_better(rows: &dyn Rows, chunk: &StoredChunk, to: VolumeId) -> Result<b
         && moves::spares(rows, to.id)? >= Some(chunk.volume.scheme.parity()))
 }
 
+/// The refusal while no better volume can take a chunk.
+#[must_use]
 pub fn waits() -> Refusal {
     Refusal::new(Reason::PromiseUnmet, "", msg!("reencoding-waits"), Message::none())
 }
