@@ -144,8 +144,7 @@ fn listed_strays(look: &ReadContext<'_>, _: ListStraysRequest) -> Result<ListStr
 pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
     let mut concerns = Vec::new();
     if let count @ 1.. = orphans::slots(look.rows)?.len() {
-        let message = msg!("restored-slots-misplaced", count);
-        concerns.push(message);
+        concerns.push(msg!("restored-slots-misplaced", count));
     }
     let Some(newest) = backups::newest(look.rows)? else {
         let message = msg!("cluster-lacks-complete-backup");
@@ -154,11 +153,9 @@ pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError>
     };
     let days = look.now()?.since_ms(newest.at) / (24 * 3600 * 1000);
     if days >= OLD_DAYS {
-        let message = msg!("newest-backup-old", days);
-        concerns.push(message);
+        concerns.push(msg!("newest-backup-old", days));
     } else if policies::changes(look.rows)?.last().is_some_and(|change| change.seq > newest.seq) {
-        let message = msg!("backup-predates-voter-change");
-        concerns.push(message);
+        concerns.push(msg!("backup-predates-voter-change"));
     }
     Ok(concerns)
 }

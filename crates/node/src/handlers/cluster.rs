@@ -124,10 +124,7 @@ async fn plan(caller: Caller, asked: PlanVoterRequest) -> Result<PlanVoterRespon
     let after: Vec<_> = planned.voters_after.iter().copied().map(NodeId).collect();
     let refusal = refusal.or_else(|| refuse_silent(&caller.edge.node, &after).err());
     if let Some(refusal) = refusal {
-        planned.reason = refusal.reason.name().to_owned();
-        (planned.message, planned.message_typed) = (refusal.message.english(), typed::one(&refusal.message));
-        (planned.remedy, planned.remedy_typed) = (refusal.remedy.english(), typed::one(&refusal.remedy));
-        planned.rule = refusal.rule;
+        planned = refusing!(refusal, PlanVoterResponse { ..planned });
     }
     Ok(planned)
 }

@@ -1,7 +1,7 @@
 //! Corrections. `custody::keeping::correction` decides who may make them, and when they take effect.
 
 use strongroom_custody::{
-    base::{clock, step::RoleStepRow},
+    base::clock,
     keeping::{
         case::{self, Archive},
         correction::{self, CORRECTIONS, CorrectionRow, Mistake, Standing},
@@ -71,15 +71,7 @@ fn planned(look: &ReadContext<'_>, asked: PlanOutagesRequest) -> Result<PlanOuta
     };
     Ok(match outage::refuse_unfit(&clock, planned) {
         Ok(()) => shown,
-        Err(refusal) => PlanOutagesResponse {
-            reason: refusal.reason.name().to_owned(),
-            rule: refusal.rule,
-            message: refusal.message.english(),
-            message_typed: typed::one(&refusal.message),
-            remedy: refusal.remedy.english(),
-            remedy_typed: typed::one(&refusal.remedy),
-            ..shown
-        },
+        Err(refusal) => refusing!(refusal, PlanOutagesResponse { ..shown }),
     })
 }
 
@@ -111,6 +103,7 @@ fn mistake(mistake: Option<WireMistake>) -> Result<Mistake, Refusal> {
 }
 
 fn message(row: &CorrectionRow, t: UnixMillis) -> Correction {
+    let step = role_step!(Step);
     Correction {
         correction_id: row.id.to_string(),
         mistake: Some(WireMistake { kind: Some(wire_mistake(&row.mistake)) }),
@@ -144,15 +137,6 @@ fn wire_mistake(mistake: &Mistake) -> Kind {
                 |one: &RightOutage| WireRightOutage { record_seq: one.outage.map(|seq| seq.0), right_ms: one.right_ms };
             Kind::Outages(Outages { outages: right.iter().map(line).collect() })
         }
-    }
-}
-
-fn step(step: &RoleStepRow) -> Step {
-    Step {
-        principal_id: step.by.to_string(),
-        role: step.role.to_string(),
-        taken_at_unix_ms: step.at.0,
-        record_seq: step.seq.0,
     }
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     aliases,
-    base::step::RoleStepRow,
     disposal::removal,
     item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery},
     keeping::{
@@ -237,6 +236,7 @@ pub(super) fn wire_query(query: &HoldQuery) -> Query {
 }
 
 fn message(row: &HoldRow) -> Hold {
+    let step = role_step!(Step);
     let (state, steps, reason) = match &row.state {
         HoldState::Standing => (WireState::Standing, vec![], String::new()),
         HoldState::Releasing(first, why) => (WireState::Releasing, vec![step(first)], why.clone()),
@@ -266,13 +266,4 @@ fn message(row: &HoldRow) -> Hold {
 
 fn removed((item, removal): (ItemId, RemovalId)) -> RemovedItem {
     RemovedItem { item_id: item.into(), removal_id: removal.to_string() }
-}
-
-pub(super) fn step(step: &RoleStepRow) -> Step {
-    Step {
-        principal_id: step.by.to_string(),
-        role: step.role.to_string(),
-        taken_at_unix_ms: step.at.0,
-        record_seq: step.seq.0,
-    }
 }

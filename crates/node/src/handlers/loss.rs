@@ -2,7 +2,6 @@
 
 use strongroom_custody::{
     archive::copies,
-    base::step::RoleStepRow,
     item::{
         self, ItemRow,
         loss::{self, LOSSES, LossRow},
@@ -119,19 +118,10 @@ fn message(row: &LossRow, item: &ItemRow) -> Loss {
         found_at_unix_ms: row.found_at.0,
         record_seq: row.seq.0,
         written_off: row.is_written_off(),
-        signatures: row.signatures.iter().map(signature).collect(),
+        signatures: row.signatures.iter().map(role_step!(OfficeSignature)).collect(),
         reason: row.reason.clone(),
         unit_id: item.description.unit.to_string(),
         ..Loss::default()
-    }
-}
-
-fn signature(step: &RoleStepRow) -> OfficeSignature {
-    OfficeSignature {
-        principal_id: step.by.to_string(),
-        role: step.role.name().to_owned(),
-        taken_at_unix_ms: step.at.0,
-        record_seq: step.seq.0,
     }
 }
 
@@ -140,7 +130,7 @@ fn frozen(look: &ReadContext<'_>, _: ShowFreezeRequest) -> Result<ShowFreezeResp
         frozen: true,
         restore_record_seq: row.restore.0,
         state_at_unix_ms: row.state_at.0,
-        signatures: row.signatures.iter().map(signature).collect(),
+        signatures: row.signatures.iter().map(role_step!(OfficeSignature)).collect(),
     }))
 }
 

@@ -137,15 +137,7 @@ pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Res
     };
     let refused = machine::apply_plan(&mut changed, &told)?.err().or_else(|| answering(look.node, &told.changes));
     if let Some(refusal) = refused {
-        return Ok(PlanMachineResponse {
-            reason: refusal.reason.name().to_owned(),
-            rule: refusal.rule,
-            message: refusal.message.english(),
-            message_typed: typed::one(&refusal.message),
-            remedy: refusal.remedy.english(),
-            remedy_typed: typed::one(&refusal.remedy),
-            ..PlanMachineResponse::default()
-        });
+        return Ok(refusing!(refusal, PlanMachineResponse { ..PlanMachineResponse::default() }));
     }
     let (waited, waiting) = (moves::waiting(&before, &seen)?, moves::waiting(&changed, &seen)?);
     let bytes = |waiting: &[Waiting]| waiting.iter().map(|one| one.bytes).fold(0, u64::saturating_add);
@@ -389,12 +381,10 @@ fn class_risk(rows: &dyn Rows, risk: moves::ClassRisk) -> Result<ClassRisk, RowE
 pub(super) fn concerns_of(risks: &[ClassRisk]) -> Vec<Message> {
     let mut concerns = Vec::new();
     for risk in risks.iter().filter(|risk| risk.unreadable_volumes > 0) {
-        let message = msg!("class-volumes-unreadable", count = risk.unreadable_volumes, class = risk.class_name);
-        concerns.push(message);
+        concerns.push(msg!("class-volumes-unreadable", count = risk.unreadable_volumes, class = risk.class_name));
     }
     for risk in risks.iter().filter(|risk| risk.new_scheme.is_empty()) {
-        let message = msg!("class-ingest-too-few-nodes", class = risk.class_name);
-        concerns.push(message);
+        concerns.push(msg!("class-ingest-too-few-nodes", class = risk.class_name));
     }
     concerns
 }
@@ -420,8 +410,7 @@ pub(super) fn concerns(
     }
     for risk in risks {
         if let Some(count @ 1..) = risk.volumes_by_spares.first() {
-            let message = msg!("class-volumes-without-redundancy", count, class = risk.class_name);
-            concerns.push(message);
+            concerns.push(msg!("class-volumes-without-redundancy", count, class = risk.class_name));
         }
     }
     let away = unreachable::away(rows)?;
@@ -430,12 +419,10 @@ pub(super) fn concerns(
     let voters = nodes.iter().filter(|row| row.voter).count();
     let left = nodes.iter().filter(|row| row.voter && !silent.contains(&row.id)).count();
     if left < voters && 2 * left.saturating_sub(1) <= voters {
-        let message = msg!("voter-quorum-at-risk", reachable = left, voters);
-        concerns.push(message);
+        concerns.push(msg!("voter-quorum-at-risk", reachable = left, voters));
     }
     if voters == 1 && nodes.iter().filter(|row| row.state != NodeState::Removed).count() >= 3 {
-        let message = msg!("health-single-voter");
-        concerns.push(message);
+        concerns.push(msg!("health-single-voter"));
     }
     for id in silent {
         concerns.push(match maintenance::end_of(rows, id, look.now()?)? {
@@ -449,15 +436,13 @@ pub(super) fn concerns(
     concerns.extend(views.cut_concerns(|id| nodes.iter().any(|row| row.id == id && row.state != NodeState::Removed)));
     concerns.extend(views.clock_concerns(jump::recent(rows)?));
     for NodeRow { id, .. } in nodes.iter().filter(|row| row.voter && row.state == NodeState::Draining) {
-        let message = msg!("leaving-node-still-voter", node = id);
-        concerns.push(message);
+        concerns.push(msg!("leaving-node-still-voter", node = id));
     }
     for row in nodes {
         let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else { continue };
         let idle = answer.disks.iter().filter(|disk| !disk.why.is_empty() && disk.state != REMOVED).count();
         if idle > 0 {
-            let message = msg!("node-disks-not-writable", count = idle, node = row.id);
-            concerns.push(message);
+            concerns.push(msg!("node-disks-not-writable", count = idle, node = row.id));
         }
         concerns.extend(running_out(row.id, &answer, node.known_wall(rows)?));
         if !answer.old_metadata.is_empty() && !erasure::pending(rows, Keeper::Replica(row.id), 1)?.is_empty() {
@@ -466,22 +451,18 @@ pub(super) fn concerns(
         concerns.extend(being_searched(rows, row)?);
     }
     if clock::trusted(&clock::read(rows)?).is_err() {
-        let message = msg!("clock-skew-blocks-disposal");
-        concerns.push(message);
+        concerns.push(msg!("clock-skew-blocks-disposal"));
     }
     let waiting = moves::waiting(rows, &jobs::seen(node))?;
     let stuck = waiting.iter().filter(|one| one.is_stuck()).count();
     if stuck > 0 {
-        let message = msg!("slot-moves-without-target", count = stuck);
-        concerns.push(message);
+        concerns.push(msg!("slot-moves-without-target", count = stuck));
     }
     if waiting.len() > stuck {
-        let message = msg!("slot-moves-in-progress", count = waiting.len() - stuck);
-        concerns.push(message);
+        concerns.push(msg!("slot-moves-in-progress", count = waiting.len() - stuck));
     }
     if bad_shards > 0 {
-        let message = msg!("bad-shards-await-repair", count = bad_shards);
-        concerns.push(message);
+        concerns.push(msg!("bad-shards-await-repair", count = bad_shards));
     }
     concerns.extend(super::quota::concerns(look)?);
     concerns.extend(super::archive::concerns(look)?);
@@ -504,17 +485,14 @@ fn running_out(id: NodeId, answer: &PingResponse, now: UnixMillis) -> Vec<Messag
     // Compare free with used bytes, not the total: a disk may share its file system.
     let is_tight = |disk: &&PingDisk| disk.why.is_empty() && disk.free_bytes < disk.used_bytes / 9;
     if let count @ 1.. = answer.disks.iter().filter(is_tight).count() {
-        let message = msg!("node-disks-nearly-full", count, node = id);
-        concerns.push(message);
+        concerns.push(msg!("node-disks-nearly-full", count, node = id));
     }
     if (1..limits::METADATA_ROOM_FOR_UPLOADS).contains(&answer.metadata_free_bytes) {
-        let message = msg!("node-metadata-space-low", node = id);
-        concerns.push(message);
+        concerns.push(msg!("node-metadata-space-low", node = id));
     }
     let end = UnixMillis(answer.certificates_end_unix_ms);
     if end.0 > 0 && end.since_ms(now) < RENEWED_BY_MS {
-        let message = msg!("node-certificate-not-renewed", node = id, time = end);
-        concerns.push(message);
+        concerns.push(msg!("node-certificate-not-renewed", node = id, time = end));
     }
     concerns
 }

@@ -13,6 +13,6 @@ pub(super) use strongroom_types::{
 pub(super) use super::{
     page::{Page, key_end},
     service::service,
-    wire::{item_ids, items, text, texts},
+    wire::{item_ids, items, refusing, role_step, text, texts},
 };
 pub(super) use crate::edge::{Caller, ReadContext, Reading, unexpected};

@@ -21,3 +21,32 @@ pub(super) fn item_ids(items: &[ItemId]) -> Vec<Bytes> {
 pub(super) fn items(ids: &[Bytes]) -> Result<Vec<ItemId>, Refusal> {
     ids.iter().map(|id| convert::fixed("item_ids", id)).collect()
 }
+
+/// A person's step as a message of the type `$wire`. Several wire packages have such a type, with the same fields.
+macro_rules! role_step {
+    ($wire:ident) => {
+        |step: &strongroom_custody::base::step::RoleStepRow| $wire {
+            principal_id: step.by.to_string(),
+            role: step.role.to_string(),
+            taken_at_unix_ms: step.at.0,
+            record_seq: step.seq.0,
+        }
+    };
+}
+pub(super) use role_step;
+
+/// The answer `$rest` of a dry run, with the refusal that the real call would get.
+macro_rules! refusing {
+    ($refusal:ident, $wire:ident { ..$rest:expr }) => {
+        $wire {
+            reason: $refusal.reason.name().to_owned(),
+            rule: $refusal.rule,
+            message: $refusal.message.english(),
+            message_typed: strongroom_proto::typed::one(&$refusal.message),
+            remedy: $refusal.remedy.english(),
+            remedy_typed: strongroom_proto::typed::one(&$refusal.remedy),
+            ..$rest
+        }
+    };
+}
+pub(super) use refusing;

@@ -50,8 +50,7 @@ pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError>
     let mut concerns: Vec<_> = witnesses::all(look.rows)?.iter().filter_map(|(key, row)| trouble(key, row)).collect();
     let now = look.now()?;
     if let Some(late) = time_stamps::authority(look.rows)?.filter(|authority| authority.is_late(now)) {
-        let message = msg!("daily-timestamp-missing", url = late.url);
-        concerns.push(message);
+        concerns.push(msg!("daily-timestamp-missing", url = late.url));
     }
     Ok(concerns)
 }
