@@ -4,16 +4,19 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use indicatif::ProgressBar;
-use serde_json::{Value, json};
 use strongroom_bootstrap::home::{Home, of_node, read_seed};
 use strongroom_client::Failure;
 use strongroom_client::backup::{BackupError, Backups, Stored, size_bytes};
 use strongroom_codec::backup::BackupKey;
 use strongroom_codec::wrap::KeyEncryptionKey;
+use strongroom_i18n::cell::{Cell, Fields};
+use strongroom_i18n::fields;
 use strongroom_node::offline::backup::Source;
 use strongroom_proto::backup::BackupHead;
 use strongroom_terminal::session::Globals;
 use strongroom_types::{UnixMillis, msg};
+
+use crate::show;
 
 /// What was copied out of another cluster lies in folders of its own.
 const DEPTH: usize = 2;
@@ -36,12 +39,10 @@ pub(crate) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> R
     let bar = output.bar("", size_bytes(&stored.head));
     let records = source(&backups, stored, key, &bar)?.load(&config).map_err(of_node)?;
     bar.finish_and_clear();
-    let mut json = shown(&stored.head);
-    (json["node"], json["records"]) = (config.node.to_string().into(), records.into());
-    output.show(&json, |page| {
-        page.thing(&json, &["node", "taken at", "records"]);
-        page.print(msg!("hint-survey-after-backup-staged"));
-    })
+    let json = keys(&stored.head).and(fields![config; node, records: records]).json();
+    let fields =
+        fields![config; node, taken_at: UnixMillis(stored.head.taken_at_unix_ms), records: Cell::Record(records)];
+    show::noted(output, &json, fields, [msg!("hint-survey-after-backup-staged")])
 }
 
 /// The backups in a folder, or beside a file.
@@ -74,11 +75,8 @@ pub(crate) fn source<'a>(
     Ok(Source { key, contents: stored.head.contents.to_vec(), part })
 }
 
-pub(crate) fn shown(head: &BackupHead) -> Value {
-    json!({
-        "taken_at": UnixMillis(head.taken_at_unix_ms).to_string(),
-        "record": head.record_seq,
-        "key": hex::encode(&head.key_id),
-        "size_bytes": size_bytes(head),
-    })
+/// A backup under its keys in JSON.
+pub(crate) fn keys(head: &BackupHead) -> Fields {
+    let (taken_at, record) = (UnixMillis(head.taken_at_unix_ms), head.record_seq);
+    fields![taken_at, record, key: head.key_id, size_bytes: size_bytes(head)]
 }

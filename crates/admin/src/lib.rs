@@ -8,6 +8,7 @@ mod migration;
 mod passphrase;
 mod pasted;
 mod peer_authority;
+mod show;
 mod survey;
 
 pub use commands::{Maintenance, Setup};

@@ -6,6 +6,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use strongroom_bootstrap::home::{Home, of_node};
 use strongroom_client::Failure;
+use strongroom_i18n::{cell, fields};
 use strongroom_node::Config;
 use strongroom_node::offline::migration::{self, Plan};
 use strongroom_terminal::output::Output;
@@ -71,16 +72,10 @@ fn tell(plan: &Plan, output: Output) {
 }
 
 fn shown(plan: &Plan) -> Value {
-    let nodes = plan.steps().map(|step| {
-        json!({ "node": step.node.to_string(), "log_index": step.log_index, "kept": step.kept.display().to_string() })
-    });
-    json!({
-        "source": plan.source.to_string(),
-        "log_index": plan.log_index,
-        "record_seq": plan.migrated.record.0,
-        "dropped": plan.dropped,
-        "recomputes": plan.migrated.recomputes,
-        "nodes": nodes.collect::<Vec<_>>(),
-        "unnamed": plan.unnamed.iter().map(ToString::to_string).collect::<Vec<_>>(),
-    })
+    let nodes: Vec<_> = plan.steps().map(|step| fields![step; node, log_index, kept]).collect();
+    let fields = fields![plan;
+        source, log_index, record_seq: plan.migrated.record, dropped, recomputes: plan.migrated.recomputes,
+        nodes: nodes, unnamed: cell::list(&plan.unnamed, cell::text),
+    ];
+    fields.json()
 }

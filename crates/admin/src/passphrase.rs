@@ -9,7 +9,7 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use strongroom_client::Failure;
 use strongroom_i18n::text_file;
 use strongroom_terminal::output::Output;
-use strongroom_types::{msg, with_causes};
+use strongroom_types::{Message, msg, with_causes};
 use zeroize::Zeroizing;
 
 /// A shorter one can be guessed by whoever copies the file.
@@ -37,13 +37,13 @@ impl std::fmt::Debug for Known {
 impl Passphrase {
     /// A new one.
     pub(crate) fn choose(&self, output: Output) -> Result<&str, Failure> {
-        let chosen = self.given(output, &output.render(&msg!("label-new-ca-passphrase")))?;
+        let chosen = self.given(output, &msg!("label-new-ca-passphrase"))?;
         if chosen.chars().count() < CHARS_LEAST {
             return Err(Failure::usage(msg!("passphrase-too-short", min = CHARS_LEAST))
                 .hint(msg!("hint-use-five-unrelated-words")));
         }
         if self.passphrase_file.is_none() {
-            let again = ask(output, &output.render(&msg!("label-repeat-passphrase")))?;
+            let again = ask(output, &msg!("label-repeat-passphrase"))?;
             if *again != *chosen {
                 return Err(
                     Failure::usage(msg!("passphrase-confirmation-mismatch")).hint(msg!("hint-retry-passphrase"))
@@ -58,7 +58,7 @@ impl Passphrase {
         if let Some(known) = self.known.0.get() {
             return Ok(known);
         }
-        let given = self.given(output, &output.render(&msg!("label-ca-passphrase")))?;
+        let given = self.given(output, &msg!("label-ca-passphrase"))?;
         Ok(self.known.0.get_or_init(|| given))
     }
 
@@ -67,7 +67,7 @@ impl Passphrase {
         move || Ok(Zeroizing::new(self.recall(output)?.to_owned()))
     }
 
-    fn given(&self, output: Output, question: &str) -> Result<Zeroizing<String>, Failure> {
+    fn given(&self, output: Output, question: &Message) -> Result<Zeroizing<String>, Failure> {
         let Some(path) = &self.passphrase_file else { return ask(output, question) };
         let text = Zeroizing::new(text_file::read(path).map_err(Failure::file("read", path))?);
         Ok(Zeroizing::new(text.lines().next().unwrap_or_default().to_owned()))
@@ -75,12 +75,12 @@ impl Passphrase {
 }
 
 /// Asks at the terminal, which does not show what is typed.
-fn ask(output: Output, question: &str) -> Result<Zeroizing<String>, Failure> {
+fn ask(output: Output, question: &Message) -> Result<Zeroizing<String>, Failure> {
     let input = io::stdin();
     if !input.is_terminal() {
         return Err(Failure::usage(msg!("passphrase-needs-terminal")).hint(msg!("hint-pass-passphrase-file")));
     }
-    output.warn(format!("{question}:"));
+    output.warn(format!("{}:", output.lang.render(question)));
     let failed = |error: io::Error| Failure::caused_by(msg!("passphrase-prompt-failed"), with_causes!(error));
     let shown = tcgetattr(&input).map_err(|error| failed(error.into()))?;
     let mut hidden = shown.clone();

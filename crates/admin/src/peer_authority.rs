@@ -11,19 +11,19 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
-use serde_json::json;
 use strongroom_bootstrap::authority::{file_stem, load_authority};
 use strongroom_bootstrap::clock::{self, now};
 use strongroom_bootstrap::home::{HOME, Home, make_folder};
 use strongroom_bootstrap::letter::Letter;
 use strongroom_client::Failure;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{columns, fields, text_file};
 use strongroom_net::pki::{self, Authority, AuthorityKind, IssuedBy};
 use strongroom_terminal::session::Globals;
 use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, NodeId, msg, with_causes};
 
 use crate::passphrase::Passphrase;
+use crate::show;
 
 #[derive(Debug, Args)]
 pub(crate) struct New {
@@ -74,9 +74,10 @@ impl New {
             let carried = Carried { authority: authority.certificate_pem().to_owned(), certificate };
             let file = self.to.join(format!("{node}.authority"));
             Letter::PeerAuthority.write(&file, &[node.to_string()], &encode(&carried))?;
-            written.push(json!({ "node": node.to_string(), "issuer": issuer, "file": file.display().to_string() }));
+            written.push((*node, file));
         }
-        globals.output().things(&written, &["node", "issuer", "file"])
+        let columns = columns![it: (NodeId, PathBuf); node: it.0, issuer: issuer, file: it.1];
+        globals.output().rows_as(&written.iter().map(|row| columns.of(row).json()).collect(), &written, &columns)
     }
 
     /// The authority in the folder; it is made where there is none.
@@ -125,11 +126,8 @@ impl Take {
         if self.step == Step::Finish {
             pki::write_public(&tls.peer_ca, &authority)?;
         }
-        let json = json!({ "node": config.node.to_string(), "issuer": issuer.short() });
-        globals.output().show(&json, |page| {
-            page.thing(&json, &["node", "issuer"]);
-            page.print(msg!("hint-restart-for-peer-authority"));
-        })
+        let fields = fields![node: config.node, issuer: issuer.short()];
+        show::noted(globals.output(), &fields.json(), fields, [msg!("hint-restart-for-peer-authority")])
     }
 }
 

@@ -1,14 +1,20 @@
-//! The survey of a stopped node as JSON.
+//! The survey of a stopped node, as JSON and as columns.
 
-use serde_json::json;
+use strongroom_i18n::cell::{self, Cell, Columns, Fields};
+use strongroom_i18n::{columns, fields};
 use strongroom_node::offline::Survey;
 
-/// A machine that was looked at.
-pub(crate) fn shown(survey: &Survey) -> serde_json::Value {
-    json!({
-        "node": survey.node.to_string(),
-        "records": survey.metadata.map(|held| held.records),
-        "entry": survey.metadata.map(|held| format!("{}-{}", held.end.term, held.end.index)),
-        "trouble": survey.trouble,
-    })
+pub(crate) fn keys(survey: &Survey) -> Fields {
+    fields![survey; node, records: survey.metadata.map(|held| held.records), entry: entry(survey), trouble]
+}
+
+pub(crate) fn columns() -> Columns<'static, Survey> {
+    columns![it: Survey;
+        node, records: it.metadata.map(|held| Cell::Record(held.records)), log_position: entry(it),
+        trouble: cell::code("trouble", &it.trouble),
+    ]
+}
+
+fn entry(survey: &Survey) -> Option<String> {
+    survey.metadata.map(|held| format!("{}-{}", held.end.term, held.end.index))
 }

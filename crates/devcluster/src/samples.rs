@@ -16,6 +16,7 @@ use strongroom_proto::case::{BindCaseRequest, OpenCaseRequest};
 use strongroom_proto::device::{AnswerOfferRequest, IssueDeviceRequest};
 use strongroom_proto::hold::{PlaceHoldRequest, Scope};
 use strongroom_proto::ingest::{IngestOriginalRequest, OriginalDescription};
+use strongroom_proto::request;
 use strongroom_proto::request::{Act, SubmitRequestRequest};
 use strongroom_types::{RequestId, Role, ToMessage as _, UnixMillis, msg, time::HOUR_MS, with_causes};
 
@@ -45,7 +46,7 @@ pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
     for (_, device) in OFFICERS {
         let [device_id, unit_id, device_type, brand_model] = [device, UNIT, "bwc", "示例 A7 型"].map(str::to_owned);
         let device = Some(Device { device_id, unit_id, device_type, brand_model, ..Default::default() });
-        custodian.ask(AddDeviceRequest { device, ..Default::default() }).await?;
+        custodian.ask(request!(AddDeviceRequest { device })).await?;
     }
     let units = custodian.ask(ListUnitsRequest {}).await?.units;
     let name = units.into_iter().find(|unit| unit.unit_id == UNIT).unwrap_or_default().profile;
@@ -61,7 +62,7 @@ pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
     let [hold_id, authority, document, reason] =
         ["周建国行政复议", "市司法局", "复字〔示例〕31号", "复议期间保全证据"].map(str::to_owned);
     let scope = Some(Scope { item_ids: items[2].clone(), ..Default::default() });
-    legal.ask(PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() }).await?;
+    legal.ask(request!(PlaceHoldRequest { hold_id, authority, document, reason, scope })).await?;
     if let Some((id, rule)) = request((&context, &profile), Role::Legal, "随案卷移送法制审核", &items[1]).await?
     {
         let mut given = Vec::new();
@@ -81,9 +82,9 @@ pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
 /// The recorder's camera, with a visit that waits to be confirmed, and somebody's own stick.
 async fn dock(cluster: &DevFolder, context: &Context, film: &Bytes) -> Result<(), Failure> {
     let [device_id, to] = [OFFICERS[0].1, "recorder"].map(str::to_owned);
-    let issue = IssueDeviceRequest { device_id: device_id.clone(), to, ..Default::default() };
+    let issue = request!(IssueDeviceRequest { device_id: device_id.clone(), to });
     Client::connect(context, Some("custodian"))?.ask(issue).await?;
-    Client::connect(context, Some("recorder"))?.ask(AnswerOfferRequest { device_id, ..Default::default() }).await?;
+    Client::connect(context, Some("recorder"))?.ask(request!(AnswerOfferRequest { device_id })).await?;
     // The film is the recorder's only if it begins after the hand-over, and its name has whole seconds.
     let (start, station) = (clock::now()?.plus_ms(1000), StationFolder::of(cluster));
     station.bring_up().await?;
@@ -120,7 +121,7 @@ async fn activity(
         party: party.to_owned(),
         ..Default::default()
     };
-    recorder.ask(OpenActivityRequest { activity: Some(activity), ..Default::default() }).await?;
+    recorder.ask(request!(OpenActivityRequest { activity: Some(activity) })).await?;
     let labels = [("officer", officer), ("content", matter), ("inspect_content", matter)];
     let is_asked =
         |name: &str| profile.labels.iter().flat_map(|labels| &labels.required).any(|label| label.name == name);
@@ -148,14 +149,14 @@ async fn activity(
         items.push(station.ask(asked).await?.item_id);
     }
     let (moment, at_unix_ms) = ("activity_ended".to_owned(), second_ms + CLIP_MS);
-    recorder.ask(SetMomentRequest { activity_id, moment, at_unix_ms, ..Default::default() }).await?;
+    recorder.ask(request!(SetMomentRequest { activity_id, moment, at_unix_ms })).await?;
     Ok(items)
 }
 
 async fn case(legal: &Client, (id, title): (&str, &str), item_ids: Vec<Bytes>) -> Result<(), Failure> {
     let [case_id, unit_id, title] = [id, UNIT, title].map(str::to_owned);
-    legal.ask(OpenCaseRequest { case_id, unit_id, title, ..Default::default() }).await?;
-    legal.ask(BindCaseRequest { case_id: id.to_owned(), item_ids, ..Default::default() }).await?;
+    legal.ask(request!(OpenCaseRequest { case_id, unit_id, title })).await?;
+    legal.ask(request!(BindCaseRequest { case_id: id, item_ids })).await?;
     Ok(())
 }
 

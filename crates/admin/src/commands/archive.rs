@@ -8,18 +8,21 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use serde_json::Value;
+
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::units::length;
+use strongroom_i18n::{columns, fields, json};
 use strongroom_proto::archive::{
-    ApproveArchiveRequest, DiscardHistoryRequest, ListArchivesRequest, ProposeArchiveRequest, VerifyArchiveRequest,
-    WithdrawArchiveRequest,
+    ApproveArchiveRequest, ArchiveProposal, DiscardHistoryRequest, Fork, ListArchivesRequest, ProposeArchiveRequest,
+    VerifyArchiveRequest, WithdrawArchiveRequest,
 };
-use strongroom_proto::typed;
+use strongroom_proto::{request, typed};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{ArchiveSettings, DecisionText, NodeId, RecordSeq, Refusal, msg};
+
+use crate::show;
 
 /// Between two looks at a read-back.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -109,39 +112,28 @@ impl Archive {
                     ..place.settings()?
                 };
                 caution(globals, &settings);
-                propose(
-                    globals,
-                    ProposeArchiveRequest { name, settings: Some(settings.into()), reason, ..Default::default() },
-                )
-                .await
+                let settings: strongroom_proto::archive::ArchiveSettings = settings.into();
+                propose(globals, request!(ProposeArchiveRequest { name, settings, reason })).await
             }
-            Self::Remove { name, reason } => {
-                propose(globals, ProposeArchiveRequest { name, reason, ..Default::default() }).await
-            }
+            Self::Remove { name, reason } => propose(globals, request!(ProposeArchiveRequest { name, reason })).await,
             Self::Approve { record } => approve(globals, RecordSeq(record)).await,
             Self::Withdraw { record } => {
-                let request = WithdrawArchiveRequest { proposal_record_seq: record, ..Default::default() };
+                let request = request!(WithdrawArchiveRequest { proposal_record_seq: record });
                 shown::done(globals, "proposal", record, globals.client(Usual::Ops)?.ask(request).await?.record_seq)
             }
             Self::Status { waiting } => status(globals, waiting.unwrap_or_default()).await,
             Self::Verify { name, no_wait } => {
                 let client = globals.client(Usual::Ops)?;
-                let begun = client.ask(VerifyArchiveRequest { name: name.clone(), ..Default::default() }).await?;
-                if no_wait {
-                    globals.output().thing(&json::of(&begun), &["record"])
-                } else {
-                    follow(globals, &client, &name).await
-                }
+                let begun = client.ask(request!(VerifyArchiveRequest { name: &name })).await?;
+                if no_wait { show::recorded(globals, begun.record_seq) } else { follow(globals, &client, &name).await }
             }
             Self::Drill(drill) => drill.run(globals).await,
             Self::RecordDrill { report } => drill::record(globals, &report).await,
             Self::Discard { name, history, records, reason } => {
-                let request = DiscardHistoryRequest { name, history, records, reason, ..Default::default() };
-                let json = json::of(&globals.client(Usual::Legal)?.decide(request).await?);
-                globals.output().show(&json, |page| {
-                    page.thing(&json, &["record"]);
-                    page.print(msg!("archive-discard-signed"));
-                })
+                let request = request!(DiscardHistoryRequest { name, history, records, reason });
+                let fields =
+                    fields![record: cell::record(globals.client(Usual::Legal)?.decide(request).await?.record_seq)];
+                show::noted(globals.output(), &fields.json(), fields, [msg!("archive-discard-signed")])
             }
             Self::Restore(restore) => restore.run(globals).await,
         }
@@ -173,14 +165,9 @@ fn caution(globals: &Globals, settings: &ArchiveSettings) {
 async fn propose(globals: &Globals, request: ProposeArchiveRequest) -> Result<(), Failure> {
     let has_place = request.settings.is_some();
     let proposed = globals.client(Usual::Ops)?.ask(request).await?;
-    let json = json::of(&proposed);
-    globals.output().show(&json, |page| {
-        page.thing(&json, &["record"]);
-        if has_place && !proposed.tried {
-            page.print(msg!("archive-not-tried"));
-        }
-        page.print(msg!("hint-approve-archive", record = proposed.record_seq));
-    })
+    let untried = (has_place && !proposed.tried).then(|| msg!("archive-not-tried"));
+    let notes = untried.into_iter().chain([msg!("hint-approve-archive", record = proposed.record_seq)]);
+    show::noted(globals.output(), &json::of(&proposed), fields![record: cell::record(proposed.record_seq)], notes)
 }
 
 async fn approve(globals: &Globals, record: RecordSeq) -> Result<(), Failure> {
@@ -190,52 +177,45 @@ async fn approve(globals: &Globals, record: RecordSeq) -> Result<(), Failure> {
     let found = found.ok_or_else(|| Refusal::not_found(msg!("the-archive-proposal", record)))?;
     let settings = found.settings.map(ArchiveSettings::from).inspect(|settings| caution(globals, settings));
     let text = DecisionText::approve_archive(record, &found.name, settings.as_ref());
-    let approved =
-        client.agree(&text, ApproveArchiveRequest { proposal_record_seq: record.0, ..Default::default() }).await?;
+    let approved = client.agree(&text, request!(ApproveArchiveRequest { proposal_record_seq: record })).await?;
     shown::done(globals, "proposal", record.0, approved.record_seq)
 }
 
 async fn status(globals: &Globals, queue_of: String) -> Result<(), Failure> {
     let listed = globals.client(Usual::Ops)?.ask(ListArchivesRequest { queue_of }).await?;
-    let json = json::of(&listed);
-    globals.output().show(&json, |page| {
-        for (archive, shown) in listed.archives.iter().zip(json["archives"].as_array().into_iter().flatten()) {
-            page.thing(
-                shown,
-                &[
-                    "off-site archive=name",
-                    "stored at=settings.place",
-                    "archived items=archived",
-                    "size=copied_bytes",
-                    "not archived yet=waiting",
-                    "lag=lag_ms",
-                    "decisions waiting",
-                    "lost without a good copy=lost",
-                    "secrets withheld=withheld",
-                    "metadata of=metadata_at",
-                    "keys locked until",
-                    "disposals with keys there=erasures_pending",
-                    "read back at=verification.finished_at",
-                    "drill passed at",
+    globals.output().show(&json::of(&listed), |page| {
+        for it in &listed.archives {
+            let settings = ArchiveSettings::from(it.settings.clone().unwrap_or_default());
+            page.fields(fields![it;
+                off_site_archive: it.name, stored_at: settings.place, archived_items: it.archived,
+                size: cell::size(it.copied_bytes), not_archived_yet: it.waiting, lag: cell::span(it.lag_ms),
+                decisions_waiting, lost_without_a_good_copy: it.lost, secrets_withheld: it.withheld,
+                metadata_of: cell::time(it.metadata_at_unix_ms),
+                keys_locked_until: cell::time(it.keys_locked_until_unix_ms),
+                disposals_with_keys_there: it.erasures_pending,
+                read_back_at: cell::time(it.verification.map(|last| last.finished_at_unix_ms)),
+                drill_passed_at: cell::time(it.drill_passed_at_unix_ms),
+            ]);
+            page.sublist(
+                &it.forks,
+                &columns![fork: Fork;
+                    other_history: fork.history, records: Cell::Record(fork.records),
+                    written_at: cell::time(fork.written_at_unix_ms), given_up_by,
                 ],
             );
-            page.things(&shown["forks"], &["other history=history", "records", "written at", "given up by"]);
-            ArchiveSettings::from(archive.settings.clone().unwrap_or_default())
-                .cautions()
-                .into_iter()
-                .for_each(|caution| page.print(caution));
-            typed::read_all(&archive.concerns, &archive.concerns_typed)
-                .into_iter()
-                .for_each(|concern| page.print(concern));
+            let concerns = typed::read_all(&it.concerns, &it.concerns_typed);
+            settings.cautions().into_iter().chain(concerns).for_each(|note| page.print(note));
             page.line("");
         }
         typed::read_all(&listed.concerns, &listed.concerns_typed).into_iter().for_each(|concern| page.print(concern));
-        if !listed.proposals.is_empty() {
-            page.things(
-                &json["proposals"],
-                &["proposal=record", "off-site archive=name", "stored at=settings.place", "reason", "proposed by"],
-            );
-        } else if listed.archives.is_empty() {
+        page.sublist(
+            &listed.proposals,
+            &columns![it: ArchiveProposal;
+                proposal: cell::record(it.record_seq), off_site_archive: it.name,
+                stored_at: it.settings.as_ref().map(|settings| &settings.place), reason, proposed_by,
+            ],
+        );
+        if listed.proposals.is_empty() && listed.archives.is_empty() {
             page.print(msg!("archive-none"));
         }
         listed.queued_item_ids.iter().for_each(|item| page.line(hex::encode(item)));
@@ -260,16 +240,13 @@ async fn follow(globals: &Globals, client: &Client, name: &str) -> Result<(), Fa
         bar.set_length(archive.copied_bytes);
         bar.set_position(progress.verified_bytes);
         let concerns = typed::read_all(&archive.concerns, &archive.concerns_typed);
-        concerns
-            .iter()
-            .filter(|concern| !told.contains(*concern))
-            .for_each(|concern| bar.suspend(|| output.warn(concern)));
+        let new = concerns.iter().filter(|concern| !told.contains(*concern));
+        new.for_each(|concern| bar.suspend(|| output.warn(concern)));
         told = concerns;
         tokio::time::sleep(POLL_INTERVAL).await;
     };
     bar.finish_and_clear();
-    let json: Value = json::of(&found);
-    output.thing(&json, &["verified=verified_bytes", "missing or changed=damaged"])?;
+    output.answer(&found, fields![verified: cell::size(found.verified_bytes), missing_or_changed: found.damaged])?;
     match found.damaged {
         0 if found.unread > 0 => {
             Err(Failure::failed(msg!("archive-packs-unread", archive = name, count = found.unread)))

@@ -6,19 +6,20 @@ use std::os::fd::AsRawFd as _;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use serde_json::{Value, json};
+use serde_json::Value;
 use strongroom_bootstrap::home::of_node;
 use strongroom_client::Failure;
-use strongroom_client::backup::{BackupError, Stored, size_bytes};
-use strongroom_i18n::json;
+use strongroom_client::backup::{BackupError, size_bytes};
 use strongroom_i18n::units::length;
-use strongroom_proto::backup::{ForgetFolderRequest, ListFoldersRequest};
-use strongroom_proto::typed;
+use strongroom_i18n::{cell, columns, fields, json};
+use strongroom_proto::backup::{BackupFolder, BackupHead, ForgetFolderRequest, ListFoldersRequest};
+use strongroom_proto::{request, typed};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::signals;
-use strongroom_types::{Message, NodeId, ToMessage, msg, with_causes};
+use strongroom_types::{Message, NodeId, RecordSeq, ToMessage, UnixMillis, msg, with_causes};
 
-use crate::backups::{around, chosen, shown, source};
+use crate::backups::{around, chosen, keys, source};
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Backup {
@@ -55,22 +56,17 @@ impl Backup {
             }
             Self::List => {
                 let folders = globals.client(Usual::Ops)?.ask(ListFoldersRequest {}).await?.folders;
-                let folders: Vec<_> = folders.iter().map(json::of).collect();
-                output.things(
+                output.rows(
                     &folders,
-                    &[
-                        "folder",
-                        "stored at=place",
-                        "taken at",
-                        "kept for=keep_ms",
-                        "older ones left=holds_older",
-                        "entered by=by",
+                    &columns![it: BackupFolder;
+                        folder: it.folder_id, stored_at: it.place, taken_at: cell::time(it.taken_at_unix_ms),
+                        kept_for: cell::span(it.keep_ms), older_ones_left: it.holds_older, entered_by: it.by,
                     ],
                 )
             }
             Self::Forget { folder, reason } => {
-                let request = ForgetFolderRequest { folder_id: folder, reason, ..Default::default() };
-                output.thing(&json::of(&globals.client(Usual::Ops)?.ask(request).await?), &["record"])
+                let request = request!(ForgetFolderRequest { folder_id: folder, reason });
+                show::recorded(globals, globals.client(Usual::Ops)?.ask(request).await?.record_seq)
             }
         }
     }
@@ -89,12 +85,16 @@ async fn write(globals: &Globals, folder: &Path, keep_ms: i64) -> Result<(), Fai
     let written = client.write_backup(folder, place, keep_ms, &progress).await;
     bar.finish_and_clear();
     let written = written?;
-    let mut json = shown(&written.head);
-    (json["fetched_bytes"], json["backups_deleted"]) = (written.fetched_bytes.into(), written.deleted.into());
-    output.thing(&json, &["taken at", "record", "key", "size=size_bytes", "fetched=fetched_bytes", "backups deleted"])
+    let (head, backups_deleted) = (&written.head, written.deleted);
+    let json = keys(head).and(fields![fetched_bytes: written.fetched_bytes, backups_deleted]).json();
+    let fields = fields![
+        taken_at: UnixMillis(head.taken_at_unix_ms), record: RecordSeq(head.record_seq), key: head.key_id,
+        size: cell::size(size_bytes(head)), fetched: cell::size(written.fetched_bytes), backups_deleted,
+    ];
+    show::noted(output, &json, fields, [])
 }
 
-async fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>) -> Result<(), Failure> {
+async fn check(globals: &Globals, path: &Path, files: Option<(PathBuf, PathBuf)>) -> Result<(), Failure> {
     let (output, backups) = (globals.output(), around(path)?);
     let is_meant = |file: &Path| path.is_dir() || file.file_name() == path.file_name();
     let meant: Vec<_> = backups.all().iter().filter(|stored| is_meant(&stored.path)).collect();
@@ -106,24 +106,30 @@ async fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>)
         bar.inc(size_bytes);
     }
     bar.finish_and_clear();
-    let told = |mut json: Value, file: &Path, trouble: Option<&Message>| {
-        (json["file"], json["trouble"]) = (file.display().to_string().into(), json!(trouble.map(Message::english)));
-        json["trouble_typed"] = trouble.and_then(typed::one).as_ref().map_or(Value::Null, strongroom_i18n::json::of);
-        json
-    };
-    let of_backup = |stored: &&Stored| {
-        told(shown(&stored.head), &stored.path, stored.head.parts.iter().find_map(|part| bad.get(&part.name)))
-    };
-    let of_damaged = |file: &PathBuf| told(json!({}), file, Some(&BackupError::Damaged(file.clone()).to_message()));
+    let whole = meant.iter().map(|stored| {
+        let trouble = stored.head.parts.iter().find_map(|part| bad.get(&part.name)).cloned();
+        Checked { file: &stored.path, head: Some(&stored.head), trouble }
+    });
     let damaged = backups.damaged().iter().filter(|file| is_meant(file));
-    let all: Vec<_> = meant.iter().map(of_backup).chain(damaged.map(of_damaged)).collect();
-    output.things(&all, &["file", "taken at", "record", "key", "size=size_bytes", "trouble"])?;
-    if let count @ 1.. = all.iter().filter(|backup| !backup["trouble"].is_null()).count() {
+    let damaged = damaged.map(|file| Checked {
+        file,
+        head: None,
+        trouble: Some(BackupError::Damaged(file.clone()).to_message()),
+    });
+    let all: Vec<_> = whole.chain(damaged).collect();
+    let columns = columns![it: Checked<'_>;
+        file, taken_at: it.head.map(|head| UnixMillis(head.taken_at_unix_ms)),
+        record: it.head.map(|head| RecordSeq(head.record_seq)), key: it.head.map(|head| &head.key_id),
+        size: cell::size(it.head.map(size_bytes)), trouble,
+    ];
+    output.rows_as(&all.iter().map(Checked::json).collect(), &all, &columns)?;
+    drop(columns);
+    if let count @ 1.. = all.iter().filter(|backup| backup.trouble.is_some()).count() {
         return Err(Failure::failed(msg!("backups-not-restorable", count, total = all.len()))
             .hint(msg!("hint-replace-damaged-backups")));
     }
     let total = size_bytes(&chosen(&backups, path)?.head);
-    let Some((key, genesis)) = keys else {
+    let Some((key, genesis)) = files else {
         output.warn_page(|page| page.print(msg!("backups-all-complete")));
         return Ok(());
     };
@@ -134,6 +140,22 @@ async fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>)
     let records = signals::unless_ended(in_private_folder(unpack)).await?;
     output.warn_page(|page| page.print(msg!("backup-newest-verified", count = records)));
     Ok(())
+}
+
+/// A backup's file, and its head if that can be read.
+struct Checked<'a> {
+    file: &'a Path,
+    head: Option<&'a BackupHead>,
+    trouble: Option<Message>,
+}
+
+impl Checked<'_> {
+    fn json(&self) -> Value {
+        let mut json =
+            self.head.map(keys).unwrap_or_default().and(fields![file: self.file, trouble: self.trouble]).json();
+        json["trouble_typed"] = self.trouble.as_ref().and_then(typed::one).as_ref().map_or(Value::Null, json::of);
+        json
+    }
 }
 
 /// The catalogue lies there unencrypted. The folder is deleted also when this is dropped while `work` still runs.

@@ -19,24 +19,28 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
-use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell, Fields};
+use strongroom_i18n::table::Page;
 use strongroom_i18n::units::{length, length_text, short_size};
+use strongroom_i18n::{Lang, columns, fields, json};
 use strongroom_proto::cluster::{
-    AdvanceClockRequest, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse,
-    ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest,
-    ShowClockRequest, ShowClockResponse, ShowRepairRequest, SteerScrubRequest, WithdrawVoterRequest,
+    AdvanceClockRequest, BadShard, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse,
+    ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest, Sample,
+    ShowClockRequest, ShowClockResponse, ShowRepairRequest, SteerScrubRequest, VolumeStatus, VoterChange,
+    WithdrawVoterRequest,
 };
-use strongroom_proto::typed;
+use strongroom_proto::{request, typed};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{DiskId, Joint, Message, NodeId, RecordSeq, limits, msg, time::DAY_MS};
 
 use admission::Admission;
-use machines::{Machine, Pause, health};
-use risks::show_risks;
+use machines::{Machine, Pause};
+use risks::{lasts, show_risks};
+
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
@@ -137,164 +141,125 @@ const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Cluster {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let this = match self {
-            Self::Create(create) => return create.run(globals),
-            Self::Deploy(deploy) => return Box::pin(deploy.run(globals)).await,
-            Self::Upgrade(upgrade) => return Box::pin(upgrade.run(globals)).await,
-            Self::Keys(keys) => return keys.run(globals).await,
-            Self::Witness(witness) => return witness.run(globals).await,
-            Self::TimeAuthority(authority) => return authority.run(globals).await,
-            Self::Restore(restore) => return restore.run(globals),
-            Self::Orphans { step } => return orphans::run(globals, step).await,
-            Self::TransferDisk(transfer) => return transfer.run(globals).await,
-            Self::Admission(admission) => match admission.run_offline(globals)? {
-                Some(admission) => Self::Admission(admission),
-                None => return Ok(()),
-            },
-            other => other,
-        };
-        let approves = matches!(this, Self::Voter(Voter::Approve { .. }) | Self::Admission(Admission::Approve { .. }));
-        let client = globals.client(if approves { Usual::Security } else { Usual::Ops })?;
-        match this {
-            Self::Create(_)
-            | Self::Deploy(_)
-            | Self::Upgrade(_)
-            | Self::Keys(_)
-            | Self::Witness(_)
-            | Self::TimeAuthority(_)
-            | Self::Restore(_)
-            | Self::TransferDisk(_)
-            | Self::Orphans { .. } => Ok(()),
-            Self::Admit { request, keys_of } => admission::propose(globals, &client, &request, keys_of).await,
-            Self::Admission(admission) => admission.run(globals, &client).await,
-            Self::Voter(voter) => voter.run(globals, &client).await,
-            Self::Machine(machine) => machine.run(globals, &client).await,
-            Self::Quota { step } => quota::run(globals, &client, step).await,
-            Self::Maintenance { step } => maintenance::run(globals, &client, step).await,
-            Self::Status => show_status(globals, &client).await,
-            Self::Clock => show_clock(globals, &client.ask(ShowClockRequest {}).await?),
+        let ops = || globals.client(Usual::Ops);
+        match self {
+            Self::Create(create) => create.run(globals),
+            Self::Deploy(deploy) => Box::pin(deploy.run(globals)).await,
+            Self::Upgrade(upgrade) => Box::pin(upgrade.run(globals)).await,
+            Self::Keys(keys) => keys.run(globals).await,
+            Self::Witness(witness) => witness.run(globals).await,
+            Self::TimeAuthority(authority) => authority.run(globals).await,
+            Self::Restore(restore) => restore.run(globals),
+            Self::Orphans { step } => orphans::run(globals, step).await,
+            Self::TransferDisk(transfer) => transfer.run(globals).await,
+            Self::Admit { request, keys_of } => admission::propose(globals, &ops()?, &request, keys_of).await,
+            Self::Admission(admission) => admission.run(globals).await,
+            Self::Voter(voter) => voter.run(globals).await,
+            Self::Machine(machine) => machine.run(globals, &ops()?).await,
+            Self::Quota { step } => quota::run(globals, &ops()?, step).await,
+            Self::Maintenance { step } => maintenance::run(globals, &ops()?, step).await,
+            Self::Status => show_status(globals.output(), &ops()?).await,
+            Self::Clock => show_clock(globals.output(), &ops()?.ask(ShowClockRequest {}).await?),
             Self::Samples { span_ms } => {
-                let samples = client.ask(ListSamplesRequest { span_ms }).await?.samples;
-                let columns = [
-                    "at",
-                    "shards=used_bytes",
-                    "room left=free_bytes",
-                    "ingest=ingested_bytes",
-                    "still to move=moving_bytes",
-                    "bad shards",
-                    "clock behind wall=clock_lag_ms",
-                    "receipts wait=checkpoint_lag_ms",
-                    "silent nodes",
-                ];
-                globals.output().things(&samples.iter().map(json::of).collect::<Vec<_>>(), &columns)
+                let samples = ops()?.ask(ListSamplesRequest { span_ms }).await?.samples;
+                globals.output().rows(
+                    &samples,
+                    &columns![it: Sample;
+                        at: cell::time(it.at_unix_ms), shards: cell::size(it.used_bytes),
+                        room_left: cell::size(it.free_bytes), ingest: cell::size(it.ingested_bytes),
+                        still_to_move: cell::size(it.moving_bytes), bad_shards,
+                        clock_behind_wall: cell::span(it.clock_lag_ms), receipts_wait: cell::span(it.checkpoint_lag_ms),
+                        silent_nodes,
+                    ],
+                )
             }
-            Self::Scrub { step: None } => show_scrubs(globals, &client.ask(ListScrubsRequest {}).await?),
+            Self::Scrub { step: None } => show_scrubs(globals.output(), &ops()?.ask(ListScrubsRequest {}).await?),
             Self::Scrub { step: Some(step) } => {
-                let (rest_ms, reason) = match step {
-                    Scrub::Start { reason } => (0, reason),
-                    Scrub::Pause(Pause { rest_ms, reason }) => (rest_ms, reason),
+                let request = match step {
+                    Scrub::Start { reason } => request!(SteerScrubRequest { reason }),
+                    Scrub::Pause(Pause { rest_ms, reason }) => request!(SteerScrubRequest { rest_ms, reason }),
                 };
-                let request = SteerScrubRequest { rest_ms, reason, ..Default::default() };
-                let record = client.ask(request).await?.record_seq;
-                globals.output().thing(&json!({ "record": record }), &["record"])
+                show::recorded(globals, ops()?.ask(request).await?.record_seq)
             }
             Self::AdvanceClock { days, reason } => {
-                let advance_ms = i64::from(days) * DAY_MS;
-                let request = AdvanceClockRequest { advance_ms, reason, ..Default::default() };
-                let record = client.ask(request).await?.record_seq;
-                globals.output().thing(&json!({ "days": days, "record": record }), &["record"])
+                let request = request!(AdvanceClockRequest { advance_ms: i64::from(days) * DAY_MS, reason });
+                let record = RecordSeq(ops()?.ask(request).await?.record_seq);
+                show::noted(globals.output(), &fields![days, record].json(), fields![record], [])
             }
         }
     }
 }
 
 impl Voter {
-    async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let (number, record) = match self {
+    async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let client = globals.client(if matches!(self, Self::Approve { .. }) { Usual::Security } else { Usual::Ops })?;
+        let output = globals.output();
+        let plan = async |request: PlanVoterRequest| {
+            let planned = client.ask(request).await?;
+            if !planned.decisive_district.is_empty() {
+                output.warn(msg!("voter-district-concentration-warning", district = planned.decisive_district));
+            }
+            Ok::<_, Failure>(planned)
+        };
+        let request = match self {
             Self::List => {
-                let changes = client.ask(ListVoterChangesRequest {}).await?.changes;
-                let columns = [
-                    "proposal=record",
-                    "old voter=old",
-                    "new voter=new",
-                    "voters=voter_nodes",
-                    "state",
-                    "reason",
-                    "proposed by",
-                    "ended by",
-                ];
-                return globals.output().things(&changes.iter().map(json::of).collect::<Vec<_>>(), &columns);
+                return output.rows(
+                    &client.ask(ListVoterChangesRequest {}).await?.changes,
+                    &columns![it: VoterChange;
+                        proposal: cell::record(it.record_seq), old_voter: cell::node(it.old_node_id),
+                        new_voter: cell::node(it.new_node_id), voters: nodes(&it.voter_node_ids),
+                        state: cell::code("state", &it.state), reason, proposed_by, ended_by,
+                    ],
+                );
+            }
+            Self::Approve { record } => {
+                return shown::done(
+                    globals,
+                    "proposal",
+                    record,
+                    client.approve_voter(RecordSeq(record)).await?.record_seq,
+                );
+            }
+            Self::Withdraw { record, reason } => {
+                let request = request!(WithdrawVoterRequest { proposal_record_seq: record, reason });
+                return shown::done(globals, "proposal", record, client.ask(request).await?.record_seq);
             }
             Self::Replace { old, new, reason, dry_run } => {
-                let (old_node_id, new_node_id) = (old.0, new.0);
-                let planned = client.ask(PlanVoterRequest { old_node_id, new_node_id, ..Default::default() }).await?;
-                if !planned.decisive_district.is_empty() {
-                    globals.output().warn(one_district_decides(globals.output(), &planned.decisive_district));
-                }
+                let planned = plan(request!(PlanVoterRequest { old_node_id: old, new_node_id: new })).await?;
                 if dry_run {
-                    return show_plan(globals, &planned);
+                    return show_plan(output, &planned);
                 }
-                let request = ProposeVoterRequest { old_node_id, new_node_id, reason, ..Default::default() };
-                let record = client.ask(request).await?.record_seq;
-                (record, record)
+                request!(ProposeVoterRequest { old_node_id: old, new_node_id: new, reason })
             }
             Self::Resize { voters, reason, dry_run } => {
-                let planned = client.ask(PlanVoterRequest { voter_count: voters, ..Default::default() }).await?;
-                if !planned.decisive_district.is_empty() {
-                    globals.output().warn(one_district_decides(globals.output(), &planned.decisive_district));
-                }
+                let planned = plan(request!(PlanVoterRequest { voter_count: voters })).await?;
                 if dry_run {
-                    return show_plan(globals, &planned);
+                    return show_plan(output, &planned);
                 }
                 if !planned.reason.is_empty() {
-                    show_plan(globals, &planned)?;
+                    show_plan(output, &planned)?;
                     return Err(Failure::failed(msg!("cluster-change-not-proposed")));
                 }
-                let voter_node_ids = planned.voters_after;
-                let request = ProposeVoterRequest { voter_node_ids, reason, ..Default::default() };
-                let record = client.ask(request).await?.record_seq;
-                (record, record)
-            }
-            Self::Approve { record } => (record, client.approve_voter(RecordSeq(record)).await?.record_seq),
-            Self::Withdraw { record, reason } => {
-                let request = WithdrawVoterRequest { proposal_record_seq: record, reason, ..Default::default() };
-                (record, client.ask(request).await?.record_seq)
+                request!(ProposeVoterRequest { voter_node_ids: planned.voters_after, reason })
             }
         };
-        shown::done(globals, "proposal", number, record)
+        let record = client.ask(request).await?.record_seq;
+        shown::done(globals, "proposal", record, record)
     }
 }
 
-fn one_district_decides(output: Output, district: &str) -> String {
-    output.lang.render(&msg!("voter-district-concentration-warning", district))
-}
-
-fn show_plan(globals: &Globals, planned: &PlanVoterResponse) -> Result<(), Failure> {
+fn show_plan(output: Output, planned: &PlanVoterResponse) -> Result<(), Failure> {
     let mut json = json::of(planned);
     json["possible"] = planned.reason.is_empty().into();
-    let output = globals.output();
+    let rows = [
+        (msg!("label-before-voter-replacement"), nodes(&planned.voters_before), hex::encode(&planned.policy_before)),
+        (msg!("label-after-voter-replacement"), nodes(&planned.voters_after), hex::encode(&planned.policy_after)),
+    ];
     output.show(&json, |page| {
-        let row = |what: &str, voters: &[u64], policy: &[u8]| {
-            vec![what.to_owned(), names(voters).join(" "), hex::encode(policy)]
-        };
-        page.table(
-            &["voter", "nodes", "policy"],
-            &[
-                row(
-                    &output.render(&msg!("label-before-voter-replacement")),
-                    &planned.voters_before,
-                    &planned.policy_before,
-                ),
-                row(
-                    &output.render(&msg!("label-after-voter-replacement")),
-                    &planned.voters_after,
-                    &planned.policy_after,
-                ),
-            ],
-        );
+        page.list(&rows, &columns![it: (Message, Cell, String); voter: it.0, nodes: it.1, policy: it.2]);
         page.line("");
         if planned.reason.is_empty() {
-            page.line(output.render(&msg!("voter-replacement-possible")));
+            page.print(msg!("voter-replacement-possible"));
         } else {
             let message = typed::read(&planned.message, planned.message_typed.as_ref());
             let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());
@@ -303,151 +268,135 @@ fn show_plan(globals: &Globals, planned: &PlanVoterResponse) -> Result<(), Failu
     })
 }
 
-fn names(nodes: &[u64]) -> Vec<String> {
-    nodes.iter().map(|node| NodeId(*node).to_string()).collect()
+fn nodes(ids: &[u64]) -> Cell {
+    cell::list(ids.iter().copied(), cell::node)
 }
 
-async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> {
-    let status = views::status_or_views(globals.output(), client).await?;
-    let mut json = json::of(&status);
+async fn show_status(output: Output, client: &Client) -> Result<(), Failure> {
+    let status = views::status_or_views(output, client).await?;
+    let (mut json, mut left) = (json::of(&status), Fields::default());
     if !status.concerns.is_empty()
         && let Ok(Ok(repair)) = tokio::time::timeout(REPAIR_TIMEOUT, client.ask(ShowRepairRequest {})).await
         && repair.left_bytes > 0
     {
         (json["left_bytes"], json["left_ms"]) = (repair.left_bytes.into(), repair.left_ms.into());
+        left = fields![left_to_move: cell::size(repair.left_bytes), lasts: lasts(repair.left_ms)];
     }
     json["healthy"] = status.concerns.is_empty().into();
-    let output = globals.output();
-    output.show(&json.clone(), |page| {
-        page.line(health(output, &status));
-        if status.checkpoint_lag_ms == 0 {
-            json["checkpoint_lag_ms"] = Value::Null;
-        }
-        page.thing(
-            &json,
-            &[
-                "cluster",
-                "cluster fingerprint=fingerprint",
-                "trial",
-                "leader",
-                "term",
-                "rules version",
-                "rules held back by",
-                "items",
-                "days until full",
-                "ledger=ledger_size",
-                "checkpoint=checkpoint_size",
-                "receipts wait=checkpoint_lag_ms",
-                "compliance clock=clock",
-                "repair queue",
-                "repairing since",
-                "left to move=left_bytes",
-                "lasts=left_ms",
-                "left to re-encode=reencoding.narrow_bytes",
-                "old shards kept of=reencoding.kept_bytes",
-            ],
-        );
+    let fields = fields![status;
+        cluster: status.cluster_id, cluster_fingerprint: status.fingerprint, trial, leader, term, rules_version,
+        rules_held_back_by, items, days_until_full, ledger: status.ledger_size, checkpoint: status.checkpoint_size,
+        receipts_wait: cell::span(Some(status.checkpoint_lag_ms).filter(|ms| *ms != 0)),
+        compliance_clock: cell::time(status.clock_unix_ms), repair_queue,
+        repairing_since: cell::time(status.repairing_since_unix_ms),
+    ];
+    let reencoding = status.reencoding.map(
+        |it| fields![left_to_re_encode: cell::size(it.narrow_bytes), old_shards_kept_of: cell::size(it.kept_bytes)],
+    );
+    output.show(&json, |page| {
+        page.print(match typed::read_all(&status.concerns, &status.concerns_typed) {
+            concerns if concerns.is_empty() => msg!("cluster-healthy"),
+            concerns => msg!("cluster-needs-attention", concerns = Joint::Semicolon.of(concerns)),
+        });
+        page.fields(fields.and(left).and(reencoding));
         if status.reencoding.is_some_and(|reencoding| reencoding.waits) {
             page.print(msg!("reencoding-waits"));
         }
-        for (node, status) in json["nodes"].as_array_mut().into_iter().flatten().zip(&status.nodes) {
-            node["disks"] = output.render(&disks(output, status)).into();
-            let unknown = || output.render(&msg!("label-view-unknown")).into();
-            if !status.view_known {
-                node["unreached_nodes"] = unknown();
-            }
-            node["clock_offset_ms"] = status
-                .clock_offset_ms
-                .map_or_else(unknown, |ms| (ms.saturating_add(ms.signum() * 500) / 1000 * 1000).into());
-            // A build from a source archive.
-            if status.commit == "unknown" {
-                node["commit"] = Value::Null;
-            }
-        }
-        let columns =
-            ["node=name", "district", "state", "raft role", "applied=applied_index", "bad shards", "disks", "address"];
-        page.things(&json["nodes"], &columns);
-        page.things(&json["nodes"], &["node=name", "clock offset=clock_offset_ms", "does not reach=unreached_nodes"]);
-        page.things(&json["nodes"], &["node=name", "version", "commit", "data version", "rules version"]);
-        page.things(&json["maintenances"], &maintenance::COLUMNS);
+        show_nodes(page, &status.nodes);
+        page.sublist(&status.maintenances, &maintenance::columns());
         show_risks(page, &status.risks);
-        let idle = status.nodes.iter().flat_map(idle_disks).collect();
-        page.things(&idle, &["disk", "node", "state", "disk.reason=why"]);
-        page.things(&json["volumes"], &["volume", "scheme", "volume.state", "size=user_bytes", "slots=nodes"]);
-        let columns = [
-            "bad shard=fault",
-            "item",
-            "chunk",
-            "volume",
-            "slot",
-            "node",
-            "disk",
-            "first seen",
-            "not repaired=hindrance",
-        ];
-        page.things(&json["bad_shards"], &columns);
+        page.sublist(
+            &status.nodes.iter().flat_map(idle_disks).collect::<Vec<_>>(),
+            &columns![it: IdleDisk<'_>;
+                disk: cell::code("disk", &it.disk), node, state: cell::code("state", it.state),
+                reason: cell::code("disk_reason", &it.why),
+            ],
+        );
+        page.sublist(
+            &status.volumes,
+            &columns![it: VolumeStatus;
+                volume: it.volume_id, scheme, state: cell::code("volume_state", &it.state),
+                size: cell::size(it.user_bytes), slots: it.nodes,
+            ],
+        );
+        page.sublist(
+            &status.bad_shards,
+            &columns![it: BadShard;
+                bad_shard: cell::code("bad_shard", &it.fault), item: it.item_id, chunk: it.chunk_index,
+                volume: it.volume_id, slot, node, disk: it.disk_id, first_seen: cell::time(it.first_seen_unix_ms),
+                not_repaired: cell::code("not_repaired", &it.hindrance),
+            ],
+        );
     })
 }
 
-fn show_scrubs(globals: &Globals, scrubs: &ListScrubsResponse) -> Result<(), Failure> {
-    let json = json::of(scrubs);
-    globals.output().show(&json.clone(), |page| {
-        page.thing(&json, &["rests until"]);
-        let columns = [
-            "disk",
-            "node",
-            "state",
-            "started=began",
-            "shards read",
-            "shards on disk",
-            "shards missing=missing",
-            "shards corrupt=corrupt",
-            "shards extra=extra",
-            "shards misplaced=misplaced",
-            "last finished",
-        ];
-        page.things(&json["scrubs"], &columns);
+fn show_nodes(page: &mut Page, nodes: &[NodeStatus]) {
+    let (lang, unknown) = (page.lang(), || Cell::Message(msg!("label-view-unknown")));
+    let rounded = |ms: i64| Cell::Span(ms.saturating_add(ms.signum() * 500) / 1000 * 1000);
+    page.sublist(
+        nodes,
+        &columns![it: NodeStatus;
+            node: it.name, district, state: cell::code("state", &it.state),
+            raft_role: cell::code("raft_role", &it.raft_role), applied: it.applied_index, bad_shards,
+            disks: disks(lang, it), address,
+        ],
+    );
+    page.sublist(
+        nodes,
+        &columns![it: NodeStatus;
+            node: it.name, clock_offset: it.clock_offset_ms.map_or_else(unknown, rounded),
+            does_not_reach: if it.view_known { cell::list(&it.unreached_nodes, cell::text) } else { unknown() },
+        ],
+    );
+    // A build from a source archive does not know its commit.
+    page.sublist(
+        nodes,
+        &columns![it: NodeStatus;
+            node: it.name, version, commit: (it.commit != "unknown").then_some(&it.commit), data_version, rules_version,
+        ],
+    );
+}
+
+fn show_scrubs(output: Output, scrubs: &ListScrubsResponse) -> Result<(), Failure> {
+    output.show(&json::of(scrubs), |page| {
+        page.fields(fields![rests_until: cell::time(scrubs.rests_until_unix_ms)]);
+        page.sublist(&scrubs.scrubs, &columns![it: strongroom_proto::cluster::Scrub;
+            disk: it.disk_id, node, state: cell::code("state", &it.state), started: cell::time(it.began_unix_ms),
+            shards_read, shards_on_disk, shards_missing: it.missing, shards_corrupt: it.corrupt, shards_extra: it.extra,
+            shards_misplaced: it.misplaced, last_finished: cell::time(it.last_finished_unix_ms),
+        ]);
     })
 }
 
-fn show_clock(globals: &Globals, clock: &ShowClockResponse) -> Result<(), Failure> {
+fn show_clock(output: Output, clock: &ShowClockResponse) -> Result<(), Failure> {
     let behind_ms = clock.wall_unix_ms.saturating_sub(clock.clock_unix_ms);
     let unexplained_ms = behind_ms.saturating_sub(clock.outages_ms).saturating_sub(clock.corrected_ms);
     let mut json = json::of(clock);
     json["behind_ms"] = behind_ms.into();
     json["unexplained_ms"] = unexplained_ms.into();
-    let output = globals.output();
     output.show(&json, |page| {
-        page.thing(
-            &json,
-            &[
-                "compliance clock=clock",
-                "wall clock=wall",
-                "clock behind wall=behind_ms",
-                "recorded outages=outages_ms",
-                "corrected by=corrected_ms",
-                "unexplained=unexplained_ms",
-                "set ahead=trial_ms",
-                "waiting correction",
+        page.fields(fields![
+            compliance_clock: cell::time(clock.clock_unix_ms), wall_clock: cell::time(clock.wall_unix_ms),
+            clock_behind_wall: cell::span(behind_ms), recorded_outages: cell::span(clock.outages_ms),
+            corrected_by: cell::span(clock.corrected_ms), unexplained: cell::span(unexplained_ms),
+            set_ahead: cell::span(clock.trial_ms), waiting_correction: clock.waiting_correction_id,
+        ]);
+        page.sublist(
+            &clock.outages,
+            &columns![it: Outage;
+                outage: cell::record(it.record_seq), recorded_length: cell::span(it.length_ms),
+                counted_length: cell::span(it.right_ms), compliance_clock: cell::time(it.clock_unix_ms),
+                wall_clock: cell::time(it.wall_unix_ms), correction: it.correction_id,
             ],
         );
-        let columns = [
-            "outage=record",
-            "recorded length=length_ms",
-            "counted length=right_ms",
-            "compliance clock=clock",
-            "wall clock=wall",
-            "correction",
-        ];
-        page.things(&json["outages"], &columns);
         page.line("");
         if !clock.trusted {
-            page.line(output.render(&msg!("clock-untrusted-disposal-frozen")));
+            page.print(msg!("clock-untrusted-disposal-frozen"));
         }
         if unexplained_ms.unsigned_abs() >= strongroom_custody::keeping::jump::JUMP_MS_MIN {
             page.line(what_fixes(output, clock, behind_ms, unexplained_ms));
         }
-        page.line(output.render(&msg!("clock-never-ahead-of-majority")));
+        page.print(msg!("clock-never-ahead-of-majority"));
     })
 }
 
@@ -455,12 +404,12 @@ fn show_clock(globals: &Globals, clock: &ShowClockResponse) -> Result<(), Failur
 fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexplained_ms: i64) -> String {
     let waits = &clock.waiting_correction_id;
     if !waits.is_empty() {
-        return output.render(&msg!("hint-show-pending-correction")).to_owned() + waits;
+        return output.lang.render(&msg!("hint-show-pending-correction")) + waits;
     }
     if behind_ms < -limits::CLOCK_APART_MS_MAX {
-        return output.render(&msg!("hint-fix-lagging-wall-clocks")).to_owned();
+        return output.lang.render(&msg!("hint-fix-lagging-wall-clocks"));
     }
-    let told = output.render(&msg!("hint-fix-clocks-correct-outage"));
+    let told = output.lang.render(&msg!("hint-fix-clocks-correct-outage"));
     // What an outage was recorded too long by, or what no record names.
     let is_false = |outage: &&Outage| outage.right_ms >= -unexplained_ms;
     let which = match clock.outages.iter().find(is_false).filter(|_| unexplained_ms < 0) {
@@ -471,8 +420,8 @@ fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexpla
 }
 
 /// The disks of a node in a few words.
-fn disks(output: Output, node: &NodeStatus) -> Message {
-    let size = |bytes| output.lang.value("size", &short_size(bytes));
+fn disks(lang: Lang, node: &NodeStatus) -> Message {
+    let size = |bytes| Cell::Size(bytes).render(lang);
     let disk = |disk: &DiskStatus| {
         let id = DiskId::try_from(&disk.disk_id[..]).map(|id| id.short()).unwrap_or_default();
         let (used, free) = (size(disk.used_bytes), size(disk.free_bytes));
@@ -481,17 +430,20 @@ fn disks(output: Output, node: &NodeStatus) -> Message {
     Joint::Semicolon.of(node.disks.iter().map(disk))
 }
 
+struct IdleDisk<'a> {
+    disk: String,
+    node: &'a str,
+    state: &'a str,
+    why: String,
+}
+
 /// Disks that take no shards, and that of the metadata where it is nearly full.
-fn idle_disks(node: &NodeStatus) -> Vec<Value> {
-    let idle = node.disks.iter().filter(|disk| !disk.why.is_empty()).map(|disk| {
-        let mut disk = json::of(disk);
-        disk["node"] = node.name.as_str().into();
-        disk
-    });
+fn idle_disks(node: &NodeStatus) -> Vec<IdleDisk<'_>> {
+    let row = |disk, state, why| IdleDisk { disk, node: &node.name, state, why };
+    let idle = node.disks.iter().filter(|disk| !disk.why.is_empty());
+    let idle = idle.map(|disk| row(hex::encode(&disk.disk_id), &disk.state, disk.why.clone()));
     let free = node.metadata_free_bytes;
     let is_short = free > 0 && free < limits::METADATA_ROOM_FOR_UPLOADS;
     let why = || format!("{} free for metadata; make room, or uploads are refused", short_size(free));
-    let metadata =
-        is_short.then(|| json!({ "disk": "metadata", "node": node.name, "state": "nearly full", "why": why() }));
-    idle.chain(metadata).collect()
+    idle.chain(is_short.then(|| row("metadata".to_owned(), "nearly full", why()))).collect()
 }

@@ -159,11 +159,7 @@ impl<'a> Story<'a> {
         let cluster = create::create(&stage.cluster(), &plan, &clock::system()?)?;
         start::bring_up(&cluster, &output).await?;
         for node in cluster.nodes() {
-            let voter = if node.node.voter {
-                output.render(&msg!("label-voter"))
-            } else {
-                output.render(&msg!("label-learner"))
-            };
+            let voter = output.lang.render(&if node.node.voter { msg!("label-voter") } else { msg!("label-learner") });
             output.print(&format!("   {}  {}  {}  {voter}\n", node.node.name, node.node.district, node.node.client))?;
         }
         let context = Some(cluster.context_file());
@@ -213,7 +209,7 @@ impl<'a> Story<'a> {
 
     fn wall_screen(&self) -> String {
         let wall = StationFolder::of(&self.cluster).wall().unwrap_or_default();
-        self.output.lang.pair(self.output.render(&msg!("label-wall-screen")), wall)
+        self.output.lang.pair(self.output.lang.render(&msg!("label-wall-screen")), wall)
     }
 
     fn verify_offline(&mut self) -> Result<(), Failure> {
@@ -280,7 +276,7 @@ impl<'a> Story<'a> {
         let client = archivist.client(Usual::Archivist)?;
         for made in package.make(&client, &self.output, &CustodyRecords, Some(&self.policy), [].into()).await? {
             check_folder(&self.output, &CustodyRecords, &made.folder)?;
-            let recorded = self.output.render(&msg!("demo-package-verified"));
+            let recorded = self.output.lang.render(&msg!("demo-package-verified"));
             self.print(&format!("   {recorded} {}\n   {}\n", made.digest, made.folder.join("核验.html").display()))?;
         }
         Ok(())
@@ -333,7 +329,10 @@ impl<'a> Story<'a> {
             return self.narrate(&msg!("demo-shard-read-around"));
         };
         let (node, fault) = (fact(&found, "node"), fact(&found, "finding"));
-        self.print(&format!("   {}: {node}, {fault}\n", self.output.render(&msg!("label-shard-fault-identified"))))?;
+        self.print(&format!(
+            "   {}: {node}, {fault}\n",
+            self.output.lang.render(&msg!("label-shard-fault-identified"))
+        ))?;
         match self.record_of(item, "shard.mend").await? {
             Some(_) => self.narrate(&msg!("demo-shard-repaired")),
             None => self.narrate(&msg!("demo-shard-being-repaired")),
@@ -368,7 +367,7 @@ impl<'a> Story<'a> {
         auditor.prove_consistency(early, newest.head()).await?;
         self.narrate(&msg!("demo-ledger-consistent", older = early.size, newer = newest.head().size))?;
         let refused = self.refused_records().await?;
-        self.print(&format!("   {} {refused}\n", self.output.render(&msg!("label-recorded-refusal-count"))))?;
+        self.print(&format!("   {} {refused}\n", self.output.lang.render(&msg!("label-recorded-refusal-count"))))?;
         if refused == 0 {
             return Err(Failure::failed(msg!("demo-refusals-not-recorded")));
         }
@@ -425,7 +424,7 @@ impl<'a> Story<'a> {
         self.print(&format!(
             "   {request}: {} {}\n",
             item.path.file_name().unwrap_or_default().to_string_lossy(),
-            self.output.render(&msg!("demo-copy-matches-original"))
+            self.output.lang.render(&msg!("demo-copy-matches-original"))
         ))
     }
 
@@ -441,8 +440,8 @@ impl<'a> Story<'a> {
         let rule = if refused.rule().is_empty() { String::new() } else { format!(" · {}", refused.rule()) };
         self.print(&format!(
             "   ✗ {}\n     {}{why}{rule}\n",
-            self.output.render(action),
-            self.output.render(refused.message())
+            self.output.lang.render(action),
+            self.output.lang.render(refused.message())
         ))
     }
 
@@ -461,7 +460,7 @@ impl<'a> Story<'a> {
     }
 
     fn narrate(&self, text: &Message) -> Result<(), Failure> {
-        self.print(&format!("   {}\n", self.output.render(text)))
+        self.print(&format!("   {}\n", self.output.lang.render(text)))
     }
 
     fn print(&self, text: &str) -> Result<(), Failure> {
@@ -474,7 +473,7 @@ fn has_visitor() -> bool {
 }
 
 fn head(output: Output, step: u32, text: &Message) -> Result<(), Failure> {
-    let text = output.render(text);
+    let text = output.lang.render(text);
     if may_colour() {
         output.print(&format!("\n\u{1b}[1m{step}. {text}\u{1b}[0m\n"))
     } else {

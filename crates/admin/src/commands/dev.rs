@@ -5,7 +5,6 @@ use std::slice;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
 use strongroom_bootstrap::clock;
 use strongroom_client::{Client, Failure};
 use strongroom_devcluster::create::{self, Plan};
@@ -14,6 +13,9 @@ use strongroom_devcluster::process::{self, Signal};
 use strongroom_devcluster::start::{UP_TIMEOUT, bring_up};
 use strongroom_devcluster::station::StationFolder;
 use strongroom_devcluster::{console, health, node, samples};
+use strongroom_i18n::cell::{self, Cell, Fields};
+use strongroom_i18n::table::Page;
+use strongroom_i18n::{columns, fields};
 use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_terminal::output::Output;
@@ -22,6 +24,7 @@ use strongroom_terminal::session::Globals;
 use strongroom_types::{ErasureScheme, msg};
 
 use crate::passphrase::Passphrase;
+use crate::show;
 use crate::{migration, pasted};
 
 /// A node that was told to end gets this long.
@@ -41,22 +44,10 @@ pub(crate) enum Dev {
         #[arg(long)]
         samples: bool,
     },
-    Status {
-        #[command(flatten)]
-        at: At,
-    },
-    Stop {
-        #[command(flatten)]
-        which: Which,
-    },
-    Start {
-        #[command(flatten)]
-        which: Which,
-    },
-    Kill {
-        #[command(flatten)]
-        which: Which,
-    },
+    Status(At),
+    Stop(Which),
+    Start(Which),
+    Kill(Which),
     AddNode {
         #[command(flatten)]
         at: At,
@@ -119,10 +110,10 @@ impl Dev {
                 }
                 show_places(&cluster, output)
             }
-            Self::Status { at } => show_status(&DevFolder::open(&at.dir)?, output).await,
-            Self::Stop { which } => end(&which, Signal::Terminate, STOP_TIMEOUT, output).await,
-            Self::Kill { which } => end(&which, Signal::Kill, KILL_TIMEOUT, output).await,
-            Self::Start { which } => start_again(&which, output).await,
+            Self::Status(at) => show_status(&DevFolder::open(&at.dir)?, output).await,
+            Self::Stop(which) => end(&which, Signal::Terminate, STOP_TIMEOUT, output).await,
+            Self::Kill(which) => end(&which, Signal::Kill, KILL_TIMEOUT, output).await,
+            Self::Start(which) => start_again(&which, output).await,
             Self::AddNode { at, district, can_vote } => {
                 add_node(&at.dir, node::NewNode { district, can_vote }, output).await
             }
@@ -158,7 +149,7 @@ async fn start_again(which: &Which, output: Output) -> Result<(), Failure> {
     }
     if quorum_runs(&cluster) {
         health::wait(&cluster, &which.nodes, UP_TIMEOUT).await?;
-        output.warn(output.lang.pair(output.render(&msg!("label-nodes-in-service")), which.nodes.join(" ")));
+        output.warn(output.lang.pair(output.lang.render(&msg!("label-nodes-in-service")), which.nodes.join(" ")));
     } else {
         health::wait_opened(&cluster, &which.nodes, UP_TIMEOUT).await?;
         output.warn(msg!("dev-nodes-started-without-quorum"));
@@ -177,11 +168,8 @@ async fn add_node(dir: &Path, new: node::NewNode, output: Output) -> Result<(), 
     let name = node::join(&mut cluster, machine, admitted, keys_from, &Passphrase::default().on_demand(output))?;
     process::start(&cluster.node(&name)?)?;
     health::wait(&cluster, slice::from_ref(&name), UP_TIMEOUT).await?;
-    let node = cluster.node(&name)?;
-    let status = health::status(&cluster).await?;
-    output.show(&node_json(&node, status.as_ref()), |page| {
-        page.table(NODE_HEADS, &[node_row(&node, status.as_ref())]);
-    })
+    let node = Seen::of(cluster.node(&name)?, health::status(&cluster).await?.as_ref());
+    output.show(&node.keys().json(), |page| list(page, slice::from_ref(&node)))
 }
 
 fn quorum_runs(cluster: &DevFolder) -> bool {
@@ -194,12 +182,8 @@ async fn end(which: &Which, signal: Signal, patience: Duration, output: Output) 
     let cluster = DevFolder::open(&which.dir)?;
     for name in &which.nodes {
         let ran = process::end(&cluster.node(name)?, signal, patience).await?;
-        let says = if ran {
-            output.render(&msg!("label-node-stopped"))
-        } else {
-            output.render(&msg!("label-node-was-not-running"))
-        };
-        output.warn(output.lang.pair(name, says));
+        let note = if ran { msg!("label-node-stopped") } else { msg!("label-node-was-not-running") };
+        show::warn_about(output, name, &note);
     }
     Ok(())
 }
@@ -223,44 +207,24 @@ async fn down(dir: &Path, delete: bool, output: Output) -> Result<(), Failure> {
     if delete {
         std::fs::remove_dir_all(cluster.root()).map_err(Failure::file("delete", cluster.root()))?;
     }
-    output.warn(if delete {
-        output.render(&msg!("label-cluster-stopped-and-deleted"))
-    } else {
-        output.render(&msg!("label-cluster-stopped"))
-    });
+    output.warn(if delete { msg!("label-cluster-stopped-and-deleted") } else { msg!("label-cluster-stopped") });
     Ok(())
 }
 
 fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
     let context = cluster.context_file().display().to_string();
-    let json = json!({
-        "dir": cluster.root().display().to_string(),
-        "cluster": cluster.file.cluster,
-        "context": context,
-        "policy": cluster.policy_file().display().to_string(),
-        "unit": create::UNIT,
-        "device": create::DEVICE,
-        "consoles": console::origins(cluster),
-        "wall": StationFolder::of(cluster).wall(),
-        "nodes": cluster.nodes().map(|node| node_json(&node, None)).collect::<Vec<_>>(),
-    });
-    output.show(&json, |page| {
-        page.facts(&[
-            ("cluster", cluster.file.cluster.clone()),
-            ("data", cluster.root().display().to_string()),
-            ("policy", cluster.policy_file().display().to_string()),
-            ("unit", create::UNIT.to_owned()),
-            ("device", create::DEVICE.to_owned()),
-        ]);
+    let nodes: Vec<_> = cluster.nodes().map(|node| Seen::of(node, None)).collect();
+    let own = fields![policy: cluster.policy_file(), unit: create::UNIT, device: create::DEVICE];
+    output.show(&places(cluster, &nodes).and(own.clone()).json(), |page| {
+        page.fields(fields![cluster: cluster.file.cluster, data: cluster.root()].and(own));
         page.line("");
-        let rows: Vec<_> = cluster.nodes().map(|node| node_row(&node, None)).collect();
-        page.table(NODE_HEADS, &rows);
+        list(page, &nodes);
         page.line("");
         if let Some(wall) = StationFolder::of(cluster).wall() {
-            page.line(output.lang.pair(output.render(&msg!("label-wall-screen")), wall));
+            page.line(output.lang.pair(output.lang.render(&msg!("label-wall-screen")), wall));
         }
         if let Some(origin) = console::origins(cluster).first() {
-            page.line(output.lang.pair(output.render(&msg!("label-web-console")), origin));
+            page.line(output.lang.pair(output.lang.render(&msg!("label-web-console")), origin));
             page.line(console::way_in(output.lang));
             page.line("");
         }
@@ -270,59 +234,55 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
 
 async fn show_status(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
     let status = health::status(cluster).await?;
-    let json = json!({
-        "dir": cluster.root().display().to_string(),
-        "cluster": cluster.file.cluster,
-        "context": cluster.context_file().display().to_string(),
-        "consoles": console::origins(cluster),
-        "wall": StationFolder::of(cluster).wall(),
-        "leader": status.as_ref().map(|status| status.leader.as_str()).filter(|leader| !leader.is_empty()),
-        "nodes": cluster.nodes().map(|node| node_json(&node, status.as_ref())).collect::<Vec<_>>(),
-    });
-    output.show(&json, |page| {
-        let rows: Vec<_> = cluster.nodes().map(|node| node_row(&node, status.as_ref())).collect();
-        page.table(NODE_HEADS, &rows);
+    let nodes: Vec<_> = cluster.nodes().map(|node| Seen::of(node, status.as_ref())).collect();
+    let leader = status.as_ref().map(|status| &status.leader).filter(|leader| !leader.is_empty());
+    output.show(&places(cluster, &nodes).and(fields![leader]).json(), |page| {
+        list(page, &nodes);
         if status.is_none() {
-            page.line(output.render(&msg!("dev-no-node-reachable")));
+            page.print(msg!("dev-no-node-reachable"));
         }
     })
 }
 
-const NODE_HEADS: &[&str] = &["node", "district", "process", "pid", "state", "raft role", "client port"];
-
-fn seen<'a>(node: &NodeFolder<'_>, status: Option<&'a ShowStatusResponse>) -> Option<(&'a str, &'a str)> {
-    let seen = status?.nodes.iter().find(|seen| seen.name == node.node.name)?;
-    Some((&seen.state, &seen.raft_role))
-}
-
-fn node_json(node: &NodeFolder<'_>, status: Option<&ShowStatusResponse>) -> Value {
-    let pid = process::running(node);
-    let seen = seen(node, status);
-    json!({
-        "name": node.node.name,
-        "district": node.node.district,
-        "voter": node.node.voter,
-        "running": pid.is_some(),
-        "pid": pid,
-        "state": seen.map(|(state, _)| state),
-        "raft_role": seen.map(|(_, role)| role),
-        "client": node.node.client,
-        "peer": node.node.peer,
-        "metrics": node.node.metrics,
-        "log": node.log().display().to_string(),
-    })
-}
-
-fn node_row(node: &NodeFolder<'_>, status: Option<&ShowStatusResponse>) -> Vec<String> {
-    let pid = process::running(node);
-    let (state, role) = seen(node, status).unwrap_or_default();
-    vec![
-        node.node.name.clone(),
-        node.node.district.clone(),
-        if pid.is_some() { "running".to_owned() } else { "down".to_owned() },
-        pid.map(|pid| pid.to_string()).unwrap_or_default(),
-        state.to_owned(),
-        role.to_owned(),
-        node.node.client.clone(),
+/// The keys of JSON that `up` and `status` share.
+fn places(cluster: &DevFolder, nodes: &[Seen<'_>]) -> Fields {
+    fields![
+        dir: cluster.root(), cluster: cluster.file.cluster, context: cluster.context_file(),
+        consoles: console::origins(cluster), wall: StationFolder::of(cluster).wall(),
+        nodes: nodes.iter().map(Seen::keys).collect::<Vec<_>>(),
     ]
+}
+
+/// A node with its process, and with its state if the cluster has answered.
+struct Seen<'a> {
+    folder: NodeFolder<'a>,
+    pid: Option<u32>,
+    state: Option<Cell>,
+    raft_role: Option<Cell>,
+}
+
+impl<'a> Seen<'a> {
+    fn of(folder: NodeFolder<'a>, status: Option<&ShowStatusResponse>) -> Self {
+        let seen = status.and_then(|status| status.nodes.iter().find(|seen| seen.name == folder.node.name));
+        let state = seen.map(|seen| cell::code("state", &seen.state));
+        let raft_role = seen.map(|seen| cell::code("raft_role", &seen.raft_role));
+        Self { pid: process::running(&folder), folder, state, raft_role }
+    }
+
+    fn keys(&self) -> Fields {
+        let (Self { folder, pid, state, raft_role }, node) = (self, self.folder.node);
+        fields![node; name, district, voter, client, peer, metrics]
+            .and(fields![running: pid.is_some(), pid, state, raft_role, log: folder.log()])
+    }
+}
+
+fn list(page: &mut Page, nodes: &[Seen<'_>]) {
+    page.list(
+        nodes,
+        &columns![it: Seen<'_>;
+            node: it.folder.node.name, district: it.folder.node.district,
+            process: cell::code("process", if it.pid.is_some() { "running" } else { "down" }), pid, state, raft_role,
+            client_port: it.folder.node.client,
+        ],
+    );
 }

@@ -63,7 +63,7 @@ impl Doctor {
         let output = globals.output();
         output.show(&report.json(|said| said.english().into()), |page| {
             for (_, verdict, said) in &report.findings {
-                page.line(format!("{} {}", ["✓", "?", "!", "✗"][*verdict as usize], output.render(said)));
+                page.line(format!("{} {}", ["✓", "?", "!", "✗"][*verdict as usize], output.lang.render(said)));
             }
         })?;
         if let Some(path) = &self.bundle {

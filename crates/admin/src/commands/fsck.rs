@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
-use serde_json::{Value, json};
 use strongroom_bootstrap::home::{Home, of_node};
 use strongroom_client::Failure;
-use strongroom_node::offline::fsck::{self, Report};
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, fields};
+use strongroom_node::offline::fsck::{self, Counts};
 use strongroom_terminal::session::Globals;
-use strongroom_types::{ItemId, msg, with_causes};
+use strongroom_types::{Message, msg, with_causes};
 
 /// Items that the text names; JSON names all.
 const NAMED_MAX: usize = 20;
@@ -42,10 +43,24 @@ impl Fsck {
         });
         bar.finish_and_clear();
         let report = report.map_err(of_node)?;
-        let (json, is_good) = (shown(&report), report.troubles.is_empty() && report.damaged.is_empty());
-        output.show(&json, |page| {
-            page.thing(&json, &["records"]);
-            page.things(&json["disks"], &["folder", "shards good", "shards corrupt", "shards missing", "shards extra"]);
+        let is_good = report.troubles.is_empty() && report.damaged.is_empty();
+        let mut disks: Vec<_> = report.disks.iter().collect();
+        disks.sort_by_key(|(_, counts)| counts.path.as_os_str());
+        let columns = columns![it: Counts;
+            folder: it.path, shards_good: it.good, shards_corrupt: it.corrupt, shards_missing: it.missing,
+            shards_extra: it.extra,
+        ];
+        let trouble = |(folder, trouble): &(PathBuf, Message)| fields![folder, trouble];
+        let json = fields![report;
+            records, disks: disks.iter().map(|(disk, it)| fields![disk].and(columns.of(it))).collect::<Vec<_>>(),
+            unchecked_disks: cell::list(&report.unchecked, cell::text),
+            troubles: report.troubles.iter().map(trouble).collect::<Vec<_>>(),
+            damaged_items: cell::list(&report.damaged, cell::text), lost_items: cell::list(&report.lost, cell::text),
+            written_off_items: cell::list(&report.written_off, cell::text),
+        ];
+        output.show(&json.json(), |page| {
+            page.fields(fields![records: report.records.map(Cell::Record)]);
+            page.sublist(disks.iter().map(|(_, counts)| *counts), &columns);
             for (folder, what) in &report.troubles {
                 page.line(format!("{}: {}", folder.display(), output.lang.render(what)));
             }
@@ -72,33 +87,4 @@ impl Fsck {
         Err(Failure::failed(msg!("fsck-faults-found", faults = troubles, damaged, lost))
             .hint(msg!("hint-scrub-to-repair")))
     }
-}
-
-fn shown(report: &Report) -> Value {
-    let named = |items: &BTreeSet<ItemId>| items.iter().map(ToString::to_string).collect::<Vec<_>>();
-    let disks = report.disks.iter().map(|(disk, counts)| {
-        json!({
-            "disk": disk.to_string(),
-            "folder": counts.path.display().to_string(),
-            "shards_good": counts.good,
-            "shards_corrupt": counts.corrupt,
-            "shards_missing": counts.missing,
-            "shards_extra": counts.extra,
-        })
-    });
-    let mut disks: Vec<_> = disks.collect();
-    disks.sort_by_key(|disk| disk["folder"].to_string());
-    let troubles = report
-        .troubles
-        .iter()
-        .map(|(folder, what)| json!({ "folder": folder.display().to_string(), "trouble": what.english() }));
-    json!({
-        "records": report.records,
-        "disks": disks,
-        "unchecked_disks": report.unchecked.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        "troubles": troubles.collect::<Vec<_>>(),
-        "damaged_items": named(&report.damaged),
-        "lost_items": named(&report.lost),
-        "written_off_items": named(&report.written_off),
-    })
 }

@@ -4,14 +4,15 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use serde_json::json;
 use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
+use strongroom_i18n::fields;
 use strongroom_terminal::session::{Globals, own_folder};
-use strongroom_types::{PrincipalId, msg};
+use strongroom_types::{Message, PrincipalId, msg};
 
-use crate::compared::{Compared, same_cluster};
+use crate::compared::Compared;
 use crate::pasted;
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Identity {
@@ -50,39 +51,29 @@ impl Identity {
         match self {
             Self::New { name, at } => {
                 let drawn = welcome::begin(&at.folder()?, name.as_str())?;
-                let json = json!({
-                    "name": name.as_str(),
-                    "request": drawn.request.display().to_string(),
-                    "fingerprint": drawn.fingerprint,
-                });
-                output.show(&json, |page| {
-                    page.thing(&json, &["person=name", "key request=request", "fingerprint"]);
-                    page.line("");
-                    page.line(output.render(&msg!("hint-send-identity-request")));
-                })
+                let (request, fingerprint) = (drawn.request, drawn.fingerprint);
+                let (json, fields) = (
+                    fields![name, request, fingerprint].json(),
+                    fields![person: name, key_request: request, fingerprint],
+                );
+                show::with_steps(output, &json, fields, [msg!("hint-send-identity-request")])
             }
             Self::Accept { file, at, compared } => {
                 let folder = at.folder()?;
                 let is_own = own_folder().as_ref() == Some(&folder);
                 let welcome = Welcome::read(&file)?;
                 let compare = |fingerprint: &str| {
-                    compared.check(globals, "cluster fingerprint", fingerprint, &same_cluster(output))
+                    compared.check(globals, "cluster_fingerprint", fingerprint, &msg!("confirm-cluster-fingerprint"))
                 };
                 let context = welcome.accept(&folder, compare)?.display().to_string();
-                let json = json!({
-                    "name": welcome.name,
-                    "context": context,
-                    "fingerprint": welcome.place.fingerprint()?,
-                });
-                output.show(&json, |page| {
-                    page.thing(&json, &["person=name", "context", "cluster fingerprint=fingerprint"]);
-                    page.line("");
-                    if is_own {
-                        page.line(output.render(&msg!("hint-try-cluster-status")));
-                    } else {
-                        page.line(pasted::export_context(&context));
-                    }
-                })
+                let (name, fingerprint) = (&welcome.name, welcome.place.fingerprint()?);
+                let next = if is_own {
+                    msg!("hint-try-cluster-status")
+                } else {
+                    Message::text(pasted::export_context(&context))
+                };
+                let fields = fields![person: name, context, cluster_fingerprint: fingerprint];
+                show::with_steps(output, &fields![name, context, fingerprint].json(), fields, [next])
             }
         }
     }

@@ -9,7 +9,6 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use serde_json::json;
 use strongroom_bootstrap::clock;
 use strongroom_bootstrap::home::{HOME, Home, Place, make_folder, of_node, put_away, read_request, write_over};
 use strongroom_bootstrap::letter::Letter;
@@ -18,14 +17,13 @@ use strongroom_client::Failure;
 use strongroom_custody::organisation::restore::{RestoreOrder, RestorePlan};
 use strongroom_engine::Genesis;
 use strongroom_engine::restore::log_seed;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{cell, fields, text_file};
 use strongroom_net::pki;
 use strongroom_node::Config;
 use strongroom_node::check::Checked;
 use strongroom_node::config::RawListen;
 use strongroom_node::logging::{self, LogFormat};
 use strongroom_node::offline::{self, Standing};
-use strongroom_proto::typed;
 use strongroom_shardstore::DiskTrust;
 use strongroom_terminal::runtime::on_one_thread;
 use strongroom_terminal::session::Globals;
@@ -34,8 +32,9 @@ use strongroom_types::rows::encode;
 use strongroom_types::{DistrictName, Message, argument, msg, with_causes};
 
 use crate::backups;
-use crate::compared::{Compared, same_cluster};
-use crate::survey::shown;
+use crate::compared::Compared;
+use crate::show;
+use crate::survey;
 
 /// A signed order begins a cluster anew within this time.
 const ORDER_MS: i64 = 7 * 24 * 3600 * 1000;
@@ -156,8 +155,7 @@ impl Node {
             }
             Self::TakeKeys { file, home } => {
                 Home::at(home).take_keys(&file)?;
-                let output = globals.output();
-                output.warn(msg!("hint-restart-with-voter-keys"));
+                globals.output().warn(msg!("hint-restart-with-voter-keys"));
                 Ok(())
             }
             Self::Join { admission, to, no_start, compared } => {
@@ -194,19 +192,15 @@ impl Init {
         let request = home
             .prepare(&place, &[told], &system)
             .map_err(|failure| failure.hint(msg!("hint-init-as-service-user")))?;
-        let file = home.request_file().display().to_string();
-        let json = json!({
-            "request": file,
-            "fingerprint": request.fingerprint(),
-            "district": request.district.as_str(),
-            "address": request.client_address,
-            "disks": request.disks.len(),
-        });
-        output.show(&json, |page| {
-            page.thing(&json, &["address", "district", "disks", "node request=request", "fingerprint"]);
-            page.line("");
-            page.line(output.render(&msg!("hint-send-node-request")));
-        })
+        let (file, fingerprint) = (home.request_file(), request.fingerprint());
+        let place = fields![request; address: request.client_address, district, disks: request.disks.len()];
+        let json = fields![request: file, fingerprint].and(place.clone()).json();
+        show::with_steps(
+            output,
+            &json,
+            place.and(fields![node_request: file, fingerprint]),
+            [msg!("hint-send-node-request")],
+        )
     }
 
     fn place(&self) -> Result<Place, Failure> {
@@ -263,31 +257,25 @@ pub(super) fn on_one_device(disks: &[PathBuf]) -> Vec<(&Path, &Path)> {
 
 fn new_keys(globals: &Globals, home: &Home) -> Result<(), Failure> {
     let (file, request) = home.draw_new_keys(&clock::system()?)?;
-    let json = json!({ "request": file.display().to_string(), "fingerprint": request.fingerprint() });
-    let output = globals.output();
-    output.show(&json, |page| {
-        page.thing(&json, &["node request=request", "fingerprint"]);
-        page.line("");
-        page.line(output.render(&msg!("hint-readmit-with-new-keys")));
-    })
+    let fingerprint = request.fingerprint();
+    let (json, fields) = (fields![request: file, fingerprint].json(), fields![node_request: file, fingerprint]);
+    show::with_steps(globals.output(), &json, fields, [msg!("hint-readmit-with-new-keys")])
 }
 
 fn share_keys(globals: &Globals, request: &Path, to: &Path, home: &Home) -> Result<(), Failure> {
     let (request, keys, output) = (read_request(request)?, home.voter_keys()?, globals.output());
     output.warn(output.lang.pair(&request.client_address, request.fingerprint()));
-    globals.agree(&output.render(&msg!("confirm-sharing-voter-keys")))?;
+    globals.agree(&output.lang.render(&msg!("confirm-sharing-voter-keys")))?;
     keys.write(to, &request, std::slice::from_ref(&request.client_address))?;
-    let json = json!({ "address": request.client_address, "file": to.display().to_string() });
-    output.thing(&json, &["address", "file"])
+    output.fields(fields![address: request.client_address, file: to])
 }
 
 fn survey(globals: &Globals, to: &Path, home: &Home) -> Result<(), Failure> {
     let config = home.load()?;
     let (survey, signed) = offline::survey(&config, *home.receiver_key()?.public()).map_err(of_node)?;
     Letter::Survey.write(to, &[survey.node.to_string()], &signed)?;
-    let mut json = shown(&survey);
-    json["file"] = to.display().to_string().into();
-    globals.output().thing(&json, &["node", "records", "log position=entry", "trouble", "file"])
+    let json = survey::keys(&survey).and(fields![file: to]).json();
+    show::noted(globals.output(), &json, survey::columns().of(&survey).and(fields![file: to]), [])
 }
 
 /// An order that was signed and not needed must not end a cluster that was brought back since.
@@ -391,13 +379,7 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
         offline::backup::take_up(&config).map_err(of_node)?;
     }
     offline::backup::discard(&config).map_err(of_node)?;
-    let output = globals.output();
-    let json = json!({ "node": node.to_string(), "done": done.english() });
-    output.show(&json, |page| {
-        page.thing(&json, &["node"]);
-        page.print(done);
-        page.print(msg!("hint-start-node-now"));
-    })
+    show::noted(globals.output(), &fields![node, done].json(), fields![node], [done, msg!("hint-start-node-now")])
 }
 
 async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compared: &Compared) -> Result<(), Failure> {
@@ -407,7 +389,7 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
     let fingerprint = admission.fingerprint(&genesis)?;
     // One that has joined keeps nothing of what the file brings.
     if !home.has_joined() {
-        compared.check(globals, "cluster fingerprint", &fingerprint, &same_cluster(output))?;
+        compared.check(globals, "cluster_fingerprint", &fingerprint, &msg!("confirm-cluster-fingerprint"))?;
     }
     if renews {
         home.take_new_keys(&admission)?;
@@ -425,7 +407,7 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
         return Err(Failure::failed(problem.clone()).hint(msg!("hint-fix-config-and-rerun")));
     }
     let name = admission.node.to_string();
-    output.warn(output.lang.pair(&name, output.render(&msg!("node-files-installed"))));
+    show::warn_about(output, &name, &msg!("node-files-installed"));
     let by_systemd = service::is_of_systemd();
     if by_systemd && !no_start {
         output.warn(msg!("hint-start-node-with-systemd"));
@@ -436,14 +418,10 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
     if !no_start {
         service::wait(home, output).await?;
     }
-    let json = json!({
-        "node": name,
-        "state": if no_start { "not started" } else { "in service" },
-        "cluster": genesis.create.cluster.cluster.to_string(),
-        "fingerprint": fingerprint,
-        "config": config.display().to_string(),
-    });
-    output.thing(&json, &["node", "state=state", "cluster", "cluster fingerprint=fingerprint", "configuration=config"])
+    let state = cell::code("state", if no_start { "not started" } else { "in service" });
+    let node = fields![node: name, state, cluster: genesis.create.cluster.cluster];
+    let json = node.clone().and(fields![fingerprint, config]).json();
+    show::noted(output, &json, node.and(fields![cluster_fingerprint: fingerprint, configuration: config]), [])
 }
 
 fn run(file: &Path, log: LogFormat) -> Result<(), Failure> {
@@ -462,12 +440,7 @@ fn run(file: &Path, log: LogFormat) -> Result<(), Failure> {
 fn check(globals: &Globals, file: &Path) -> Result<(), Failure> {
     let Checked { problems, warnings } =
         strongroom_node::check(file).map_err(|error| Failure::failed(argument!(error)))?;
-    let json = json!({
-        "file": file.display().to_string(),
-        "good": problems.is_empty(),
-        "problems": typed::english(&problems),
-    "warnings": typed::english(&warnings),
-    });
+    let json = fields![file, good: problems.is_empty(), problems, warnings].json();
     let output = globals.output();
     output.show(&json, |page| {
         for problem in &problems {
@@ -477,7 +450,7 @@ fn check(globals: &Globals, file: &Path) -> Result<(), Failure> {
             page.print(msg!("node-check-warning", warning));
         }
         if problems.is_empty() {
-            let told = output.render(&msg!("node-config-usable"));
+            let told = output.lang.render(&msg!("node-config-usable"));
             page.line(output.lang.pair(format!("✓ {}", file.display()), told));
         }
     })?;

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use serde_json::json;
 use strongroom_bootstrap::admission::RenewalKey;
 use strongroom_bootstrap::authority::{file_stem, load_authority, write_new};
 use strongroom_bootstrap::clock::{self, now};
@@ -12,15 +11,17 @@ use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
 use strongroom_engine::Genesis;
 use strongroom_files::file_name::check_name;
-use strongroom_i18n::text_file;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{fields, text_file};
 use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, Renewal, SERVER_DAYS, Validity,
 };
 use strongroom_terminal::session::Globals;
 use strongroom_types::{ClusterId, Message, NodeId, msg};
 
-use crate::compared::{Compared, machines};
+use crate::compared::Compared;
 use crate::passphrase::Passphrase;
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Pki {
@@ -135,10 +136,7 @@ impl Pki {
                     let key = authority.key_pem().locked(passphrase, system.draw())?;
                     write_new(&to, file_stem(kind), authority.certificate_pem(), &key)?;
                 }
-                let json = json!({ "cluster": cluster.to_string(), "folder": to.display().to_string() });
-                globals.output().show(&json, |page| {
-                    page.facts(&[("cluster", cluster.to_string()), ("data", to.display().to_string())]);
-                })
+                show::noted(globals.output(), &fields![cluster, folder: to].json(), fields![cluster, data: to], [])
             }
             Self::NewPeerAuthority(new) => new.run(globals),
             Self::IssueClient { name, issue } => {
@@ -159,12 +157,11 @@ impl Pki {
             }
             Self::IssueRenewal { request, authorities, to, compared, passphrase } => {
                 let (request, output) = (read_request(&request)?, globals.output());
-                compared.check(globals, "fingerprint", &request.fingerprint(), &machines(output))?;
+                compared.check(globals, "fingerprint", &request.fingerprint(), &msg!("confirm-machine-fingerprint"))?;
                 let clients = load_authority(&authorities, AuthorityKind::Client, &passphrase.on_demand(output))?;
                 let renewal = RenewalKey(Renewal::create(&clients, now()?)?.expose().to_owned());
                 renewal.write(&to, &request, std::slice::from_ref(&request.client_address))?;
-                let json = json!({ "address": request.client_address, "file": to.display().to_string() });
-                output.thing(&json, &["address", "file"])
+                output.fields(fields![address: request.client_address, file: to])
             }
             Self::Inspect { file } => {
                 let bytes = text_file::read_pem(&file).map_err(Failure::file("read", &file))?;
@@ -219,9 +216,8 @@ fn asked(globals: &Globals, request: &Path, compared: &Compared) -> Result<Asked
     let name = asked.name.unwrap_or_else(stem);
     check_name(&name).map_err(Failure::usage)?;
     let output = globals.output();
-    output.warn(output.lang.pair(output.lang.word("person"), &name));
-    let question = output.render(&msg!("confirm-person-fingerprint"));
-    compared.check(globals, "fingerprint", &welcome::fingerprint(&asked.key), &question)?;
+    output.warn(output.lang.pair(output.lang.head("person"), &name));
+    compared.check(globals, "fingerprint", &welcome::fingerprint(&asked.key), &msg!("confirm-person-fingerprint"))?;
     Ok(Asked { name, key: asked.key })
 }
 
@@ -238,7 +234,7 @@ fn welcome(globals: &Globals, authorities: &Path, to: &Path, name: &str, certifi
     let peers = authorities.join(format!("{}.pem", file_stem(AuthorityKind::Peer)));
     let peers = text_file::read(&peers).map_err(Failure::file("read", &peers))?;
     let place = welcome::Cluster::of(&globals.context()?, &genesis, &peers)?;
-    output.warn(output.lang.pair(output.lang.word("cluster fingerprint"), place.fingerprint()?));
+    output.warn(output.lang.pair(output.lang.head("cluster_fingerprint"), place.fingerprint()?));
     let welcome = Welcome { name: name.to_owned(), certificate: certificate.to_owned(), place };
     welcome.write(&to.join(format!("{name}.welcome")), &[name.to_owned()])
 }
@@ -273,26 +269,14 @@ fn show(globals: &Globals, file: &Path, facts: &CertificateFacts) -> Result<(), 
         IssuedBy::Authority { kind: AuthorityKind::Peer, cluster } => msg!("the-issuer-of-peers", cluster),
         IssuedBy::Other(name) => Message::text(name),
     };
-    let json = json!({
-        "file": file.display().to_string(),
-        "subject": facts.subject,
-        "use": usage(facts.usage),
-        "issuer": issuer.english(),
-        "not_before": facts.not_before.to_string(),
-        "not_after": facts.not_after.to_string(),
-        "key_hash": facts.key_hash.to_string(),
-    });
-    globals.output().show(&json, |page| {
-        page.facts(&[
-            ("file", file.display().to_string()),
-            ("subject", facts.subject.clone()),
-            ("certificate.kind", usage(facts.usage).to_owned()),
-            ("issuer", globals.output().render(&issuer)),
-            ("good from", facts.not_before.to_string()),
-            ("good until", facts.not_after.to_string()),
-            ("key", facts.key_hash.to_string()),
-        ]);
-    })
+    let CertificateFacts { subject, not_before, not_after, key_hash, .. } = facts;
+    let mut json = fields![file, subject, issuer, not_before, not_after, key_hash].json();
+    json["use"] = usage(facts.usage).into();
+    let fields = fields![
+        file, subject, kind: cell::code("certificate_kind", usage(facts.usage)), issuer, good_from: not_before,
+        good_until: Cell::End(*not_after), key: key_hash,
+    ];
+    show::noted(globals.output(), &json, fields, [])
 }
 
 const fn usage(usage: CertificateUse) -> &'static str {

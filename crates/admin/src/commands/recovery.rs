@@ -4,22 +4,20 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use serde_json::json;
 use strongroom_bootstrap::shares::key_of;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::Genesis;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{cell, fields, text_file};
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
 use zeroize::Zeroizing;
 
+use crate::show;
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum Recovery {
-    Check {
-        #[command(flatten)]
-        shares: Shares,
-    },
+    Check(Shares),
     Restore {
         #[command(flatten)]
         shares: Shares,
@@ -42,7 +40,7 @@ pub(crate) struct Shares {
 impl Recovery {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (shares, to) = match self {
-            Self::Check { shares } => (shares, None),
+            Self::Check(shares) => (shares, None),
             Self::Restore { shares, to } => (shares, Some(to)),
         };
         let key = key_of(&shares.files)?;
@@ -54,21 +52,14 @@ impl Recovery {
         if let Some(to) = &to {
             write(&key, to)?;
         }
-        let json = json!({
-            "key": key.id().to_string(),
-            "belongs": belongs.is_some() || shares.key.is_some(),
-            "file": to.map(|to| to.display().to_string()),
-        });
-        let output = globals.output();
-        output.show(&json, |page| {
-            page.thing(&json, &["key", "file"]);
-            page.print(msg!("shares-consistent"));
-            page.print(match belongs {
-                Some(()) => msg!("shares-match-genesis-key"),
-                None if shares.key.is_some() => msg!("shares-match-cluster"),
-                None => msg!("hint-check-shares-against-genesis"),
-            });
-        })
+        let fields = fields![key: cell::text(key.id()), file: to];
+        let json = fields.clone().and(fields![belongs: belongs.is_some() || shares.key.is_some()]).json();
+        let verdict = match belongs {
+            Some(()) => msg!("shares-match-genesis-key"),
+            None if shares.key.is_some() => msg!("shares-match-cluster"),
+            None => msg!("hint-check-shares-against-genesis"),
+        };
+        show::noted(globals.output(), &json, fields, [msg!("shares-consistent"), verdict])
     }
 }
 

@@ -10,16 +10,17 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_client::{Client, ClientSettings, Failure};
 use strongroom_engine::receipt::CustodyRecords;
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns};
 use strongroom_node::logging::{self, LogFormat};
-use strongroom_proto::station::{ListStationsRequest, ListUndockedRequest};
+use strongroom_proto::request;
+use strongroom_proto::station::{ListStationsRequest, ListUndockedRequest, UndockedCamera};
 use strongroom_station::board::Tile;
 use strongroom_station::config::{Config, USUAL_PATH};
 use strongroom_station::{Cluster, mounter, wall};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::runtime::{on_one_thread, on_threads};
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, or_empty};
+use strongroom_terminal::shown;
 use strongroom_terminal::{clock, signals};
 use strongroom_types::{Joint, UnitId, msg};
 use strongroom_verify::receipts;
@@ -100,18 +101,14 @@ async fn serve(config: Config, globals: &Globals) -> Result<(), Failure> {
 }
 
 fn status(config: &Config, output: Output) -> Result<(), Failure> {
-    let (lang, status) = (output.data_lang(), wall::status(config, output.data_lang())?);
+    let status = wall::status(config, output.data_lang())?;
     output.show(&json!(status), |page| {
         page.print(Joint::Semicolon.of(wall::header(&status).map(|(words, _)| words)));
         status.error.iter().for_each(|error| page.line(error));
         page.line("");
-        let row = |tile: &Tile| {
-            let [officer, device] = [&tile.officer, &tile.device].map(|name| name.clone().unwrap_or_default());
-            vec![tile.bay.clone(), lang.render(&tile.words()), officer, device, lang.render(&tile.progress())]
-        };
-        page.table(
-            &["bay", "bay.state", "officer", "device", "progress"],
-            &status.bays.iter().map(row).collect::<Vec<_>>(),
+        page.list(
+            &status.bays,
+            &columns![it: Tile; bay, bay_state: it.words(), officer, device, progress: it.progress()],
         );
         let named = |tile: &Tile| format!("{} ({})", tile.bay, tile.device.as_deref().unwrap_or_default());
         let tiles = status
@@ -130,22 +127,23 @@ fn status(config: &Config, output: Output) -> Result<(), Failure> {
 }
 
 async fn list(of: Of, globals: &Globals) -> Result<(), Failure> {
-    let stations =
-        globals.client(Usual::Custodian)?.ask(ListStationsRequest { unit_id: or_empty(of.unit) }).await?.stations;
-    let columns = [
-        "station",
-        "unit",
-        "last heard=heard",
-        "files waiting=backlog_files",
-        "size=backlog_bytes",
-        "spool room=room_bytes",
-        "concerns",
-    ];
-    globals.output().things(&stations.iter().map(json::of).collect::<Vec<_>>(), &columns)
+    let listed = globals.client(Usual::Custodian)?.ask(request!(ListStationsRequest { unit_id: of.unit })).await?;
+    globals.output().rows(
+        &listed.stations,
+        &columns![it: strongroom_proto::station::Station;
+            station, unit: it.report.as_ref().map(|report| &report.unit_id), last_heard: cell::time(it.heard_unix_ms),
+            files_waiting: it.report.as_ref().map(|report| report.backlog_files),
+            size: cell::size(it.report.as_ref().map(|report| report.backlog_bytes)),
+            spool_room: cell::size(it.report.as_ref().map(|report| report.room_bytes)),
+            concerns: cell::sentences(&it.concerns, &it.concerns_typed),
+        ],
+    )
 }
 
 async fn undocked(of: Of, globals: &Globals) -> Result<(), Failure> {
-    let (client, request) =
-        (globals.client(Usual::Custodian)?, ListUndockedRequest { unit_id: or_empty(of.unit), ..Default::default() });
-    shown::list(globals, &client, request, usize::MAX, &["device", "unit", "holder", "since"]).await
+    let request = request!(ListUndockedRequest { unit_id: of.unit });
+    let columns = columns![it: UndockedCamera;
+        device: it.device_id, unit: it.unit_id, holder, since: cell::time(it.since_unix_ms),
+    ];
+    shown::pages(globals, &globals.client(Usual::Custodian)?, request, usize::MAX, &columns).await
 }

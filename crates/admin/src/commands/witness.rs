@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Subcommand;
-use serde_json::json;
 use strongroom_bootstrap::clock;
 use strongroom_client::Failure;
+use strongroom_i18n::{cell, fields};
 use strongroom_ledger::KeyName;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
@@ -66,16 +66,13 @@ impl Witness {
 
 fn show(output: Output, folder: &Folder) -> Result<(), Failure> {
     let (policy, last, refused) = (folder.policy()?, folder.last()?, folder.refused()?);
-    let json = json!({
-        "key": folder.key().to_string(),
-        "ledger": policy.origin().as_str(),
-        "policy": policy.fingerprint().to_string(),
-        "cosigned_size": last.head.size,
-        "cosigned_at": last.at.map(|at| at.to_string()),
-        "refused": refused.iter().map(|(file, why)| json!({ "file": file, "why": why })).collect::<Vec<_>>(),
-    });
-    output.show(&json, |page| {
-        page.thing(&json, &["key", "ledger", "policy", "cosigned size", "cosigned at"]);
+    let fields = fields![
+        key: cell::text(folder.key()), ledger: policy.origin().as_str(), policy: cell::text(policy.fingerprint()),
+        cosigned_size: last.head.size, cosigned_at: last.at,
+    ];
+    let evidence: Vec<_> = refused.iter().map(|(file, why)| fields![file, why]).collect();
+    output.show(&fields.clone().and(fields![refused: evidence]).json(), |page| {
+        page.fields(fields);
         for (file, why) in &refused {
             page.line(format!("\n{file}"));
             page.print(Message::prose(why));
@@ -89,8 +86,7 @@ async fn serve(output: Output, folder: Folder, listen: SocketAddr) -> Result<(),
     let not_listening = |error| Failure::failed(msg!("address-listen-failed", address = listen, error));
     let listener = TcpListener::bind(listen).await.map_err(not_listening)?;
     let address = format!("http://{}", listener.local_addr().map_err(not_listening)?);
-    let json = json!({ "address": address, "ledger": policy.origin().as_str(), "cosigned_size": last.head.size });
-    output.thing(&json, &["address", "ledger", "cosigned size"])?;
+    output.fields(fields![address, ledger: policy.origin().as_str(), cosigned_size: last.head.size])?;
 
     tokio::select! {
         () = folder.serve(listener, system.clock, Arc::new(output)) => {}

@@ -18,7 +18,7 @@ use strongroom_custody::base::check::sha256;
 use strongroom_custody::base::cluster::COUNTERS;
 use strongroom_custody::organisation::restore::possible_signers;
 use strongroom_engine::restore;
-use strongroom_i18n::{json, text_file};
+use strongroom_i18n::{cell, fields, text_file};
 use strongroom_ledger::tree;
 use strongroom_proto::archive::RecordDrillRequest;
 use strongroom_terminal::output::Output;
@@ -29,6 +29,7 @@ use tokio::runtime::Handle;
 
 use super::Place;
 use super::states::{State, States};
+use crate::show;
 
 const FORMAT: &str = "strongroom-drill/1";
 
@@ -95,20 +96,12 @@ impl Drill {
         let written =
             File::create_new(to).and_then(|mut file| writeln!(file, "{json:#}").and_then(|()| file.sync_all()));
         output.show(&json, |page| {
-            page.thing(
-                &json,
-                &[
-                    "off-site archive=name",
-                    "metadata of=taken_at",
-                    "items",
-                    "not archived yet=not_archived",
-                    "items checked=checked",
-                    "size=checked_bytes",
-                    "missing or changed=failed",
-                    "damaged metadata=damaged_parts",
-                    "can sign a restore=signers",
-                ],
-            );
+            page.fields(fields![report;
+                off_site_archive: report.name, metadata_of: report.taken_at.parse::<UnixMillis>().ok(), items,
+                not_archived_yet: report.not_archived, items_checked: report.checked,
+                size: cell::size(report.checked_bytes), missing_or_changed: report.failed,
+                damaged_metadata: report.damaged_parts, can_sign_a_restore: report.signers,
+            ]);
             report.failed_items.iter().for_each(|item| page.line(format!("✗ {item}")));
             if report.passed {
                 page.print(msg!("drill-passed"));
@@ -195,5 +188,5 @@ pub(super) async fn record(globals: &Globals, path: &Path) -> Result<(), Failure
         root: hex::decode(report.root).map_err(|_| unusable())?.into(),
         ..Default::default()
     };
-    globals.output().thing(&json::of(&globals.client(Usual::Ops)?.ask(request).await?), &["record"])
+    show::recorded(globals, globals.client(Usual::Ops)?.ask(request).await?.record_seq)
 }

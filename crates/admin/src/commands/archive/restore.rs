@@ -19,16 +19,18 @@ use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::archive::ArchiveRow;
 use strongroom_custody::organisation::restore::RestorePlan;
 use strongroom_engine::{Genesis, NodeRequest, System, restore};
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, fields};
 use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
 use strongroom_node::offline::archive::{self as offline, Planned, Wanted};
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::signals;
 use strongroom_topology::DurabilityPolicy;
 use strongroom_types::rows::Rows;
-use strongroom_types::{ArchiveSettings, Message, UnixMillis, msg};
+use strongroom_types::{ArchiveSettings, Message, NodeId, UnixMillis, msg};
 
 use super::Place;
-use super::states::{self, Chosen, State, States};
+use super::states::{Chosen, State, States};
 use crate::commands::cluster::create::{refuse_alike, refuse_other_versions, write_authority};
 use crate::passphrase::Passphrase;
 
@@ -124,39 +126,26 @@ impl Restore {
             .write(&draft.path().join("restore.order"))?;
         std::fs::rename(draft.path(), &to).map_err(Failure::file("write", &to))?;
 
-        let node = |((node, _), request): (&(strongroom_types::NodeId, _), &NodeRequest)| {
-            json!({
-                "node": node.to_string(),
-                "district": request.district.as_str(),
-                "address": request.client_address,
-                "votes": plan.voters.contains(node),
-                "fingerprint": request.fingerprint(),
-            })
-        };
-        let archive =
-            |row: &ArchiveRow| json!({ "name": row.name, "items": row.counts.copied, "compared": is_given(row.id) });
-        let json = json!({
-            "head": state.name,
-            "history": state.position.history.to_string(),
-            "states": states.json(),
-            "leaves_behind": leaves_behind,
-            "taken_at": state.head.as_ref().map_or(state.position.at, |head| UnixMillis(head.at_unix_ms)).to_string(),
-            "records": plan.size,
-            "items": items,
-            "archives": archives.iter().map(archive).collect::<Vec<_>>(),
-            "absent_items": absent,
-            "nodes": plan.machines.iter().zip(&requests).map(node).collect::<Vec<_>>(),
-            "fingerprint": fingerprint,
-            "folder": to.display().to_string(),
-        });
+        let nodes: Vec<_> = plan.machines.iter().map(|(node, _)| *node).zip(&requests).collect();
+        let node_columns = columns![it: (NodeId, &NodeRequest);
+            node: it.0, district: it.1.district, address: it.1.client_address, votes: plan.voters.contains(&it.0),
+            fingerprint: it.1.fingerprint(),
+        ];
+        let archive = |row: &ArchiveRow| fields![row; name, items: row.counts.copied, compared: is_given(row.id)];
+        let history = state.position.history.to_string();
+        let taken_at = state.head.as_ref().map_or(state.position.at, |head| UnixMillis(head.at_unix_ms));
+        let mut json = fields![
+            head: state.name, history, states: states.keys(), leaves_behind, taken_at, records: plan.size, items,
+            archives: archives.iter().map(archive).collect::<Vec<_>>(),
+            nodes: cell::list(&nodes, |node| Cell::Named(node_columns.of(node))), fingerprint, folder: to,
+        ]
+        .json();
+        json["absent_items"] = json!(absent);
         output.show(&json, |page| {
-            page.things(&json["states"], &states::COLUMNS);
-            page.things(&json["nodes"], &["node", "district", "address", "votes", "fingerprint"]);
-            page.thing(
-                &json,
-                &["history", "metadata of=taken_at", "items", "cluster fingerprint=fingerprint", "folder"],
-            );
-            page.things(&json["archives"], &["off-site archive=name", "items"]);
+            states.list(page);
+            page.sublist(&nodes, &node_columns);
+            page.fields(fields![history, metadata_of: taken_at, items, cluster_fingerprint: fingerprint, folder: to]);
+            page.sublist(&archives, &columns![it: ArchiveRow; off_site_archive: it.name, items: it.counts.copied]);
             for row in archives.iter().filter(|row| !is_given(row.id)) {
                 page.print(msg!("archive-not-compared", archive = row.name, place = row.settings.place));
             }

@@ -7,7 +7,6 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use serde_json::{Value, json};
 use strongroom_archive::history::{HeadName, Lineage, Position};
 use strongroom_archive::layout::{self, CONTENTS, Head};
 use strongroom_archive::targets::{self, Object, Source};
@@ -20,6 +19,9 @@ use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::archive::Register;
 use strongroom_custody::base::cluster::COUNTERS;
 use strongroom_engine::Genesis;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::table::Page;
+use strongroom_i18n::{columns, fields};
 use strongroom_node::offline::{Held, archive as offline};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::signals;
@@ -30,7 +32,6 @@ use tempfile::TempDir;
 use crate::backups;
 use crate::commands::backup::in_private_folder;
 
-pub(super) const COLUMNS: [&str; 5] = ["stored at=place", "history", "written at", "records", "items"];
 /// Histories in one place that are compared.
 const STATES_MAX: usize = 100;
 
@@ -191,10 +192,10 @@ impl States {
                 Err(error) => drop(failure.get_or_insert(error)),
             }
         }
-        let (failure, json) = (failure.unwrap_or_else(|| Failure::failed(msg!("archive-has-no-head"))), self.json());
+        let failure = failure.unwrap_or_else(|| Failure::failed(msg!("archive-has-no-head")));
         self.output.warn_page(|page| {
             page.print(msg!("archive-states-found"));
-            page.things(&json, &COLUMNS);
+            self.list(page);
             self.all.iter().for_each(|state| {
                 page.line(format!("--head {}", if state.archive.is_some() { &state.name } else { &state.place }))
             });
@@ -202,19 +203,23 @@ impl States {
         Err(failure)
     }
 
-    pub(super) fn json(&self) -> Value {
-        let shown = |state: &State| {
-            let Position { history, records, at } = &state.position;
-            json!({
-                "place": state.place,
-                "head": state.name,
-                "history": history.to_string(),
-                "written_at": at.to_string(),
-                "records": records,
-                "items": state.items,
-            })
-        };
-        self.all.iter().map(shown).collect()
+    pub(super) fn keys(&self) -> Cell {
+        cell::list(&self.all, |it| {
+            let Position { history, records, at } = &it.position;
+            Cell::Named(
+                fields![it; place, head: it.name, history: cell::text(history), written_at: at, records: records, items],
+            )
+        })
+    }
+
+    pub(super) fn list(&self, page: &mut Page) {
+        page.sublist(
+            &self.all,
+            &columns![it: State;
+                stored_at: it.place, history: cell::text(&it.position.history), written_at: it.position.at,
+                records: Cell::Record(it.position.records), items,
+            ],
+        );
     }
 
     /// Fetches a state, verifies it and looks at its rows.

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::Subcommand;
-use serde_json::json;
+use clap::{Args, Subcommand};
+use serde_json::Value;
 use strongroom_bootstrap::admission::Admitting;
 use strongroom_bootstrap::authority::load_authority;
 use strongroom_bootstrap::clock::now;
@@ -12,16 +12,17 @@ use strongroom_bootstrap::home::read_request;
 use strongroom_client::{Client, Failure};
 use strongroom_engine::node_request::Hosts;
 use strongroom_engine::{Genesis, NodeRequest};
-use strongroom_i18n::json;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{cell, columns, fields, json, text_file};
 use strongroom_net::pki::AuthorityKind;
-use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest, WithdrawNodeRequest};
-use strongroom_terminal::session::Globals;
+use strongroom_proto::cluster::{Admission as Listed, ListAdmissionsRequest, ProposeNodeRequest, WithdrawNodeRequest};
+use strongroom_proto::request;
+use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{NodeId, RecordSeq, msg, spoken};
 
 use crate::compared::Compared;
 use crate::passphrase::Passphrase;
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Admission {
@@ -34,19 +35,22 @@ pub(crate) enum Admission {
         reason: String,
     },
     List,
-    Write {
-        request: PathBuf,
-        #[arg(long)]
-        node: NodeId,
-        #[arg(long, value_name = "DIR")]
-        from: PathBuf,
-        #[arg(long, value_name = "FILE")]
-        to: Option<PathBuf>,
-        #[command(flatten)]
-        compared: Compared,
-        #[command(flatten)]
-        passphrase: Passphrase,
-    },
+    Write(Write),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Write {
+    request: PathBuf,
+    #[arg(long)]
+    node: NodeId,
+    #[arg(long, value_name = "DIR")]
+    from: PathBuf,
+    #[arg(long, value_name = "FILE")]
+    to: Option<PathBuf>,
+    #[command(flatten)]
+    compared: Compared,
+    #[command(flatten)]
+    passphrase: Passphrase,
 }
 
 /// Proposes a machine as a node.
@@ -62,32 +66,50 @@ pub(super) async fn propose(
     let record = client.ask(asked).await?.record_seq;
     let listed = client.ask(ListAdmissionsRequest {}).await?.admissions;
     let node = listed.into_iter().find(|admission| admission.record_seq == record).map(|admission| admission.node);
-    let json = json!({
-        "proposal": record,
-        "node": node,
-        "address": request.client_address,
-        "hosts": request.hosts().0,
-        "district": request.district.as_str(),
-        "fingerprint": request.fingerprint(),
-    });
-    let output = globals.output();
-    output.show(&json, |page| {
-        page.thing(&json, &["proposal", "node", "names for clients=hosts", "district", "fingerprint"]);
-        page.line("");
-        page.line(output.render(&msg!("hint-approve-and-write-admission")));
-    })
+    let (hosts, district, fingerprint) = (request.hosts().0, &request.district, request.fingerprint());
+    let json = fields![proposal: record, node, address: request.client_address, hosts, district, fingerprint].json();
+    let fields = fields![proposal: record, node, names_for_clients: hosts, district, fingerprint];
+    show::with_steps(globals.output(), &json, fields, [msg!("hint-approve-and-write-admission")])
 }
 
 impl Admission {
-    /// What needs no cluster is done at once; the rest is handed back.
-    pub(super) fn run_offline(self, globals: &Globals) -> Result<Option<Self>, Failure> {
-        let (request, node, from, to, compared, passphrase) = match self {
-            Self::Write { request, node, from, to, compared, passphrase } => {
-                (request, node, from, to, compared, passphrase)
+    pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let (proposal, record) = match self {
+            Self::Write(write) => return write.run(globals),
+            Self::List => return list(globals).await,
+            Self::Approve { record } => {
+                (record, globals.client(Usual::Security)?.approve_node(RecordSeq(record)).await?.record_seq)
             }
-            other => return Ok(Some(other)),
+            Self::Withdraw { record, reason } => {
+                let request = request!(WithdrawNodeRequest { proposal_record_seq: record, reason });
+                (record, globals.client(Usual::Ops)?.ask(request).await?.record_seq)
+            }
         };
-        let output = globals.output();
+        shown::done(globals, "proposal", proposal, record)
+    }
+}
+
+async fn list(globals: &Globals) -> Result<(), Failure> {
+    let admissions = globals.client(Usual::Ops)?.ask(ListAdmissionsRequest {}).await?.admissions;
+    let fingerprint = |it: &Listed| spoken::fingerprint(spoken::NODE_REQUEST, &it.request);
+    let json = admissions.iter().map(|it| {
+        let mut json = json::of(it);
+        (json["request"], json["fingerprint"]) = (Value::Null, fingerprint(it).into());
+        json
+    });
+    globals.output().rows_as(
+        &json.collect(),
+        &admissions,
+        &columns![it: Listed;
+            proposal: cell::record(it.record_seq), node, district, names_for_clients: it.hosts,
+            state: cell::code("state", &it.state), fingerprint: fingerprint(it), proposed_by, ended_by,
+        ],
+    )
+}
+
+impl Write {
+    fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let (Self { request, node, from, to, compared, passphrase }, output) = (self, globals.output());
         let asked = read_request(&request)?;
         let path = from.join("genesis.cbor");
         let genesis = text_file::read_bytes(&path).map_err(Failure::file("read", &path))?;
@@ -99,56 +121,17 @@ impl Admission {
             );
         }
         refuse_taken(&genesis, node, &asked)?;
-        let shown = json!({ "node": node.to_string(), "hosts": asked.hosts().0 });
-        output.warn_page(|page| page.thing(&shown, &["node", "names for clients=hosts"]));
-        let question = output.render(&msg!("confirm-node-names-and-fingerprint"));
-        compared.check(globals, "fingerprint", &asked.fingerprint(), &question)?;
+        output.warn_page(|page| page.fields(fields![node, names_for_clients: asked.hosts().0]));
+        compared.check(globals, "fingerprint", &asked.fingerprint(), &msg!("confirm-node-names-and-fingerprint"))?;
         let authority = |kind| load_authority(&from.join("authorities"), kind, &passphrase.on_demand(output));
         let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
         let admitting = Admitting { clients: &clients, peers: &peers, genesis: &genesis, now: now()? };
         let to = to.unwrap_or_else(|| format!("{node}.admission").into());
         let admission = admitting.admit(&asked, node, None)?;
         admission.write(&to, &asked, &[format!("{node} {}", asked.client_address)])?;
-        let json = json!({
-            "node": node.to_string(),
-            "file": to.display().to_string(),
-            "fingerprint": asked.fingerprint(),
-            "cluster_fingerprint": admission.fingerprint(&genesis)?,
-        });
-        output.thing(&json, &["node", "file", "cluster fingerprint"])?;
-        Ok(None)
-    }
-
-    pub(super) async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let (number, record) = match self {
-            Self::Write { .. } => return Ok(()),
-            Self::List => {
-                let admissions = client.ask(ListAdmissionsRequest {}).await?.admissions;
-                let told = admissions.iter().map(|admission| {
-                    let mut told = json::of(admission);
-                    told["request"] = json!(null);
-                    told["fingerprint"] = spoken::fingerprint(spoken::NODE_REQUEST, &admission.request).into();
-                    told
-                });
-                let columns = [
-                    "proposal=record",
-                    "node",
-                    "district",
-                    "names for clients=hosts",
-                    "state",
-                    "fingerprint",
-                    "proposed by",
-                    "ended by",
-                ];
-                return globals.output().things(&told.collect::<Vec<_>>(), &columns);
-            }
-            Self::Approve { record } => (record, client.approve_node(RecordSeq(record)).await?.record_seq),
-            Self::Withdraw { record, reason } => {
-                let request = WithdrawNodeRequest { proposal_record_seq: record, reason, ..Default::default() };
-                (record, client.ask(request).await?.record_seq)
-            }
-        };
-        shown::done(globals, "proposal", number, record)
+        let cluster_fingerprint = admission.fingerprint(&genesis)?;
+        let json = fields![node, file: to, fingerprint: asked.fingerprint(), cluster_fingerprint].json();
+        show::noted(output, &json, fields![node, file: to, cluster_fingerprint], [])
     }
 }
 

@@ -6,7 +6,6 @@ use std::net::ToSocketAddrs as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use serde_json::{Value, json};
 use strongroom_bootstrap::authority::file_stem;
 use strongroom_bootstrap::cluster::{Bootstrapped, FirstNode, Terms};
 use strongroom_bootstrap::home::{make_folder, read_request, write_over};
@@ -17,7 +16,7 @@ use strongroom_client::Failure;
 use strongroom_custody::organisation::register::{AddDevice, RegisterPrincipal};
 use strongroom_custody::registers::signature;
 use strongroom_engine::{NodeRequest, System};
-use strongroom_i18n::text_file;
+use strongroom_i18n::{cell, columns, fields, text_file};
 use strongroom_net::pki::{self, Authority, CertificateUse};
 use strongroom_profile::Profile;
 use strongroom_terminal::output::Output;
@@ -29,6 +28,7 @@ use strongroom_types::{
 };
 
 use crate::passphrase::Passphrase;
+use crate::show;
 
 #[derive(Debug, Args)]
 pub(crate) struct Create {
@@ -93,32 +93,26 @@ impl Create {
         let Self { requests, profiles, scheme, voters, name, to, passphrase, .. } = self;
         let founding =
             Founding { requests, profiles: &profiles, people, devices: Vec::new(), scheme, voters, name: &name };
-        let json = founding.make(globals, &to, &passphrase)?;
-        globals.output().show(&json, |page| {
-            page.thing(&json, &["cluster", "cluster fingerprint=fingerprint", "policy fingerprint", "data=folder"]);
-            page.line("");
-            next_steps().into_iter().for_each(|step| page.print(step));
-        })
+        let [cluster, fingerprint, policy_fingerprint] = founding.make(globals, &to, &passphrase)?;
+        let json = fields![cluster, fingerprint, folder: to, policy_fingerprint].json();
+        let fields = fields![cluster, cluster_fingerprint: fingerprint, policy_fingerprint, data: to];
+        show::with_steps(globals.output(), &json, fields, next_steps())
     }
 }
 
 impl Founding<'_> {
-    /// Shows the plan, asks, and writes the folder `to`.
-    pub(super) fn make(&self, globals: &Globals, to: &Path, passphrase: &Passphrase) -> Result<Value, Failure> {
+    /// Shows the plan, asks, and writes the folder `to`. Returns the cluster's id, its fingerprint and its policy's.
+    pub(super) fn make(&self, globals: &Globals, to: &Path, passphrase: &Passphrase) -> Result<[String; 3], Failure> {
         let (output, plan, system) = (globals.output(), self.plan()?, clock::system()?);
         let founder = FirstNode::draw(self.name, &system)?;
         let founded = founder.found(self.terms(&plan), &plan.requests)?;
         founded.genesis.rehearse()?;
         plan.tell(output);
-        globals.agree(&output.render(&msg!("confirm-cluster-creation")))?;
+        globals.agree(&output.lang.render(&msg!("confirm-cluster-creation")))?;
         let made = Made { founder: &founder, founded: &founded, requests: &plan.requests, people: plan.people };
         made.write_whole(to, passphrase.choose(output)?, &system, output)?;
-        Ok(json!({
-            "cluster": founder.cluster.to_string(),
-            "fingerprint": founder.fingerprint(&founded.genesis)?,
-            "folder": to.display().to_string(),
-            "policy_fingerprint": hex::encode(founded.policy.fingerprint().as_bytes()),
-        }))
+        let policy = hex::encode(founded.policy.fingerprint().as_bytes());
+        Ok([founder.cluster.to_string(), founder.fingerprint(&founded.genesis)?, policy])
     }
 
     /// Refuses what `make` would refuse of nodes in these districts, whatever their keys, and answers with its warnings.
@@ -283,38 +277,26 @@ fn unresolved(requests: &[NodeRequest]) -> Vec<Message> {
 
 impl Plan<'_> {
     fn tell(&self, output: Output) {
-        let node = |(position, request): (usize, &NodeRequest)| {
-            json!({
-                "node": NodeId(u64::try_from(position + 1).unwrap_or(0)).to_string(),
-                "district": request.district.as_str(),
-                "address": request.client_address,
-                "names": request.hosts().0[1..].join(" "),
-                "disks": request.disks.len(),
-                "votes": self.voters.contains(&position),
-                "fingerprint": request.fingerprint(),
-            })
+        let nodes: Vec<_> = self.requests.iter().enumerate().collect();
+        let survives = match self.promise {
+            DurabilityPolicy::SurviveNode => "the loss of a node",
+            DurabilityPolicy::SurviveDistrict => "the loss of a district",
         };
-        let person = |person: &Person| {
-            let roles: Vec<_> = person.roles.iter().map(|role| role.name()).collect();
-            json!({ "name": person.id.as_str(), "roles": roles, "fingerprint": welcome::fingerprint(&person.key) })
-        };
-        let nodes: Vec<Value> = self.requests.iter().enumerate().map(node).collect();
-        let people: Vec<Value> = self.people.iter().map(person).collect();
-        let promise = json!({
-            "survives": match self.promise {
-                DurabilityPolicy::SurviveNode => "the loss of a node",
-                DurabilityPolicy::SurviveDistrict => "the loss of a district",
-            },
-            "profiles": self.profiles.iter().map(|(profile, _)| profile.name.as_str()).collect::<Vec<_>>().join(" "),
-        });
+        let profile: Vec<_> = self.profiles.iter().map(|(profile, _)| &profile.name).collect();
         output.warn_page(|page| {
-            page.things(
-                &nodes.into(),
-                &["node", "district", "address", "further names=names", "disks", "votes", "fingerprint"],
+            page.sublist(
+                &nodes,
+                &columns![it: (usize, &NodeRequest);
+                    node: NodeId(it.0 as u64 + 1), district: it.1.district, address: it.1.client_address,
+                    further_names: it.1.hosts().0[1..], disks: it.1.disks.len(), votes: self.voters.contains(&it.0),
+                    fingerprint: it.1.fingerprint(),
+                ],
             );
-            page.things(&people.into(), &["person=name", "role=roles", "fingerprint"]);
+            let people =
+                columns![it: Person; person: it.id, role: it.roles, fingerprint: welcome::fingerprint(&it.key)];
+            page.sublist(self.people, &people);
             page.line("");
-            page.thing(&promise, &["survives", "profile=profiles"]);
+            page.fields(fields![survives: cell::code("survives", survives), profile]);
             for warning in &self.warnings {
                 page.print(msg!("cluster-create-warning", warning));
             }

@@ -16,14 +16,14 @@ pub(super) mod upgrade;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use serde_json::{Value, json};
 use strongroom_bootstrap::admission::Admitting;
 use strongroom_bootstrap::authority::{file_stem, load_authority};
 use strongroom_bootstrap::home::{make_folder, read_request, write_over};
 use strongroom_bootstrap::{clock, welcome};
 use strongroom_client::{Client, Context, Failure};
 use strongroom_engine::{Genesis, NodeRequest};
-use strongroom_i18n::text_file;
+use strongroom_i18n::cell::{Columns, Fields};
+use strongroom_i18n::{columns, fields, text_file};
 use strongroom_net::pki::{self, Authority, AuthorityKind};
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest};
 use strongroom_terminal::output::Output;
@@ -33,8 +33,9 @@ use strongroom_types::{ClusterId, Message, NodeId, Role, msg};
 use super::create::{Person, read_person};
 use crate::passphrase::Passphrase;
 use crate::pasted;
-use compare::{Comparison, Known};
-use host::{left_out, on_each};
+use crate::show;
+use compare::{Comparison, Difference, Known};
+use host::{Host, left_out, on_each};
 use inventory::Inventory;
 use restart::{Restarts, await_node};
 use steps::Steps;
@@ -60,8 +61,6 @@ const AS_CONSOLE: &str = r#"script=$1; shift; cd / && sudo -n -H -u strongroom-c
 const CONSOLE_SETTINGS: &str = r#"printf 'ORIGIN=%s\nLISTEN=0.0.0.0:%s\n' "$1" "$2" > "$HOME/console.env""#;
 const ENABLE: &str = r#"sudo -n systemctl enable --now "$1""#;
 
-const DIFFERENCES: [&str; 2] = ["name", "difference"];
-
 #[derive(Debug, Args)]
 pub(crate) struct Deploy {
     inventory: PathBuf,
@@ -85,7 +84,7 @@ struct Run<'a> {
     /// What people have to do now.
     next_steps: Vec<Message>,
     /// What still differs from the inventory.
-    differences: Value,
+    differences: Vec<Difference>,
 }
 
 impl Deploy {
@@ -111,19 +110,18 @@ impl Deploy {
         let compared = Comparison::of(&inventory, &found, known.as_ref())?;
         tell_plan(output, &open, warnings);
         if self.dry_run || !compared.steps.is_empty() {
-            output.warn_page(|page| page.things(&compared.json(output), &DIFFERENCES));
+            output.warn_page(|page| page.sublist(&compared.differences, &difference_columns()));
         }
         if open.is_empty() && compared.differences.is_empty() && unreached.is_empty() {
             output.warn(msg!("deploy-nothing-to-do"));
         }
         if self.dry_run {
-            return output
-                .show(&open.iter().map(|one| planned(output, one)).collect(), |_| {})
-                .and_then(|()| left_out(&unreached));
+            output.show(&open.iter().map(|one| planned(one).json()).collect(), |_| {})?;
+            return left_out(&unreached);
         }
         let cluster = before.map(|run| run.place.cluster);
         if !open.is_empty() || !compared.steps.is_empty() {
-            globals.agree(&output.render(&msg!("confirm-deploy")))?;
+            globals.agree(&output.lang.render(&msg!("confirm-deploy")))?;
         }
         let requests = tempfile::tempdir().map_err(Failure::file("create", &std::env::temp_dir()))?;
         let asked = on_each(&open, |one| request_of(one, cluster, requests.path()))
@@ -175,7 +173,7 @@ impl<'a> Run<'a> {
             fingerprint: place.fingerprint()?,
             place,
             next_steps: Vec::new(),
-            differences: json!([]),
+            differences: Vec::new(),
         })
     }
 
@@ -219,12 +217,12 @@ impl<'a> Run<'a> {
         for is_last in [false, true] {
             let found = survey::again(inventory);
             let compared = Comparison::of(inventory, &found, Some(&Known::ask(client).await?))?;
-            self.differences = compared.json(output);
+            self.differences.clone_from(&compared.differences);
             if is_last || compared.steps.is_empty() {
                 break;
             }
-            output.warn_page(|page| page.things(&self.differences, &DIFFERENCES));
-            self.globals.agree(&output.render(&msg!("confirm-deploy")))?;
+            output.warn_page(|page| page.sublist(&self.differences, &difference_columns()));
+            self.globals.agree(&output.lang.render(&msg!("confirm-deploy")))?;
             steps.take_all(&compared).await?;
         }
         Ok(())
@@ -255,11 +253,6 @@ impl<'a> Run<'a> {
         )
     }
 
-    fn tell(&self, one: &Found<'_>, done: &Message) {
-        let output = self.globals.output();
-        output.warn(output.lang.pair(one.part.name(), output.render(done)));
-    }
-
     /// Gives a person or a console its certificate. One that the cluster did not begin with is left to a security officer to register.
     fn welcome(&mut self, one: &Found<'_>, request: &Path) -> Result<(), Failure> {
         let (person, folder) = (person(one, request)?, self.deploy.to.join("people"));
@@ -286,7 +279,7 @@ impl<'a> Run<'a> {
                 self.next_steps.push(msg!("hint-deploy-send-welcome", path = file.display(), person = person.id))
             }
         }
-        self.tell(one, &msg!("deploy-has-certificate"));
+        show::warn_about(self.globals.output(), one.part.name(), &msg!("deploy-has-certificate"));
         Ok(())
     }
 
@@ -320,7 +313,7 @@ impl<'a> Run<'a> {
             steps::configure(node, &inventory.settings)?;
         }
         node.host().run(ENABLE, &["strongroom"], None)?;
-        self.tell(one, &msg!("node-started-awaiting-service"));
+        show::warn_about(self.globals.output(), one.part.name(), &msg!("node-started-awaiting-service"));
         Ok(true)
     }
 
@@ -374,46 +367,50 @@ impl<'a> Run<'a> {
     }
 
     fn finish(self, inventory: &Inventory) -> Result<(), Failure> {
-        let json = json!({
-            "cluster": self.place.cluster.to_string(),
-            "fingerprint": self.fingerprint,
-            "folder": self.deploy.to.display().to_string(),
-            "consoles": inventory.consoles.iter().map(|console| console.origin.as_str()).collect::<Vec<_>>(),
-        "differences": self.differences,
-            "next_steps": self.next_steps.iter().map(Message::english).collect::<Vec<_>>(),
-        });
+        let (cluster, fingerprint, folder) = (self.place.cluster, &self.fingerprint, &self.deploy.to);
+        let consoles: Vec<_> = inventory.consoles.iter().map(|console| &console.origin).collect();
+        let differences: Vec<_> = self.differences.iter().map(|one| difference_columns().of(one)).collect();
+        let json = fields![cluster, fingerprint, folder, consoles, differences, next_steps: self.next_steps].json();
         self.globals.output().show(&json, |page| {
-            page.thing(&json, &["cluster", "cluster fingerprint=fingerprint", "data=folder", "console=consoles"]);
-            page.things(&self.differences, &DIFFERENCES);
+            page.fields(fields![cluster, cluster_fingerprint: fingerprint, data: folder, console: consoles]);
+            page.sublist(&self.differences, &difference_columns());
             page.line("");
             self.next_steps.into_iter().for_each(|step| page.print(step));
         })
     }
 }
 
-fn planned(output: Output, one: &Found<'_>) -> Value {
-    let step = match (one.part, &one.host) {
+fn difference_columns() -> Columns<'static, Difference> {
+    columns![it: Difference; name: it.0, difference: it.1]
+}
+
+fn next_step(one: &Found<'_>) -> Message {
+    match (one.part, &one.host) {
         (Part::Node(_), _) => msg!("deploy-step-node"),
         (Part::Console(_), _) => msg!("deploy-step-console"),
         (Part::Person(_), Some(_)) => msg!("deploy-step-person"),
         (Part::Person(_), None) => msg!("deploy-step-request"),
-    };
-    let node = one.node();
-    json!({
-        "name": one.part.name(),
-        "machine": one.host.as_ref().map(host::Host::name),
-        "district": node.map(|node| node.district.0.as_str()),
-        "disks": node.map(|node| &node.disks),
-        "step": output.data_lang().render(&step),
-    })
+    }
+}
+
+fn planned(one: &Found<'_>) -> Fields {
+    fields![
+        name: one.part.name(), machine: one.host.as_ref().map(Host::name),
+        district: one.node().map(|node| &node.district.0), disks: one.node().map(|node| &node.disks),
+        step: next_step(one),
+    ]
 }
 
 fn tell_plan(output: Output, open: &[&Found<'_>], warnings: Vec<Message>) {
-    let is_shared = |one: &&Found<'_>| matches!((one.part, &one.host), (Part::Person(person), Some(host::Host::Ssh(_))) if person.roles.iter().any(|role| role.0 != Role::Station));
+    let is_shared = |one: &&Found<'_>| matches!((one.part, &one.host), (Part::Person(person), Some(Host::Ssh(_))) if person.roles.iter().any(|role| role.0 != Role::Station));
     output.warn_page(|page| {
-        page.things(
-            &open.iter().map(|one| planned(output, one)).collect(),
-            &["name", "machine", "district", "disks", "next step=step"],
+        page.sublist(
+            open.iter().copied(),
+            &columns![it: Found<'_>;
+                name: it.part.name(), machine: it.host.as_ref().map(Host::name),
+                district: it.node().map(|node| &node.district.0), disks: it.node().map(|node| &node.disks),
+                next_step: next_step(it),
+            ],
         );
         for warning in open.iter().flat_map(|one| one.warnings.clone()).chain(warnings) {
             page.print(msg!("cluster-create-warning", warning));

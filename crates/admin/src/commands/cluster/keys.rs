@@ -6,7 +6,6 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use serde_json::json;
 use strongroom_bootstrap::admission::NextKeys;
 use strongroom_bootstrap::clock;
 use strongroom_bootstrap::cluster::{SHARES, SHARES_NEEDED};
@@ -16,15 +15,19 @@ use strongroom_client::Failure;
 use strongroom_codec::shares;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::key_ring;
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_net::pki;
-use strongroom_proto::cluster::{ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest};
+use strongroom_proto::cluster::{
+    KeyRotation, PeerAuthorities, ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest,
+};
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{Message, RecordSeq, msg, with_causes};
 use zeroize::Zeroizing;
 
-use crate::compared::{Compared, machines};
+use crate::compared::Compared;
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Keys {
@@ -67,7 +70,7 @@ impl Keys {
             Self::Draw { to } => draw(globals, &to),
             Self::Seal { shares, request, to, compared } => {
                 let (kek, request) = (key_of(&shares)?, read_request(&request)?);
-                compared.check(globals, "fingerprint", &request.fingerprint(), &machines(globals.output()))?;
+                compared.check(globals, "fingerprint", &request.fingerprint(), &msg!("confirm-machine-fingerprint"))?;
                 NextKeys::write(&to, &request, &kek)?;
                 show(globals, &kek, msg!("hint-take-and-propose-keys"))
             }
@@ -80,9 +83,8 @@ impl Keys {
             }
             Self::Approve { record, compared } => approve(globals, RecordSeq(record), &compared).await,
             Self::Withdraw { record, reason } => {
-                let request = WithdrawKeysRequest { proposal_record_seq: record, reason, ..Default::default() };
-                let done = globals.client(Usual::Ops)?.ask(request).await?.record_seq;
-                shown::done(globals, "proposal", record, done)
+                let request = request!(WithdrawKeysRequest { proposal_record_seq: record, reason });
+                shown::done(globals, "proposal", record, globals.client(Usual::Ops)?.ask(request).await?.record_seq)
             }
             Self::List => list(globals).await,
         }
@@ -109,11 +111,9 @@ fn draw(globals: &Globals, to: &Path) -> Result<(), Failure> {
 }
 
 fn show(globals: &Globals, kek: &KeyEncryptionKey, next: Message) -> Result<(), Failure> {
-    let json = json!({ "key": kek.id().to_string(), "fingerprint": key_ring::public(kek).fingerprint() });
-    globals.output().show(&json, |page| {
-        page.thing(&json, &["key", "fingerprint of the keys=fingerprint"]);
-        page.print(next);
-    })
+    let (key, fingerprint) = (kek.id().to_string(), key_ring::public(kek).fingerprint());
+    let fields = fields![key, fingerprint_of_the_keys: fingerprint];
+    show::noted(globals.output(), &fields![key, fingerprint].json(), fields, [next])
 }
 
 async fn approve(globals: &Globals, proposal: RecordSeq, compared: &Compared) -> Result<(), Failure> {
@@ -122,21 +122,25 @@ async fn approve(globals: &Globals, proposal: RecordSeq, compared: &Compared) ->
     let rotation = rotations.iter().find(|rotation| rotation.record_seq == proposal.0).ok_or_else(|| {
         Failure::failed(msg!("record-not-key-proposal", record = proposal)).hint(msg!("hint-see-keys-list"))
     })?;
-    let question = globals.output().render(&msg!("confirm-new-recovery-shares"));
-    compared.check(globals, "fingerprint of the keys", &rotation.fingerprint, &question)?;
+    compared.check(globals, "fingerprint_of_the_keys", &rotation.fingerprint, &msg!("confirm-new-recovery-shares"))?;
     let record = client.approve_keys(proposal, &rotation.fingerprint).await?.record_seq;
     shown::done(globals, "proposal", proposal.0, record)
 }
 
 async fn list(globals: &Globals) -> Result<(), Failure> {
-    let json = json::of(&globals.client(Usual::Ops)?.ask(ShowKeysRequest {}).await?);
-    globals.output().show(&json, |page| {
-        page.thing(&json, &["key in force=key"]);
-        let columns =
-            ["proposal=record", "key", "state", "wrapped anew", "damaged keys", "reason", "proposed by", "approved by"];
-        page.things(&json["rotations"], &columns);
-        page.things(&json["peer_authorities"], &["node", "trusted authorities=trusts", "issuer"]);
-        if json["rotations"][0]["state"] == "approved" {
+    let keys = globals.client(Usual::Ops)?.ask(ShowKeysRequest {}).await?;
+    globals.output().show(&json::of(&keys), |page| {
+        page.fields(fields![key_in_force: keys.key]);
+        page.sublist(
+            &keys.rotations,
+            &columns![it: KeyRotation;
+                proposal: cell::record(it.record_seq), key, state: cell::code("state", &it.state), wrapped_anew,
+                damaged_keys, reason, proposed_by, approved_by,
+            ],
+        );
+        let authorities = columns![it: PeerAuthorities; node, trusted_authorities: it.trusts, issuer];
+        page.sublist(&keys.peer_authorities, &authorities);
+        if keys.rotations.first().is_some_and(|newest| newest.state == "approved") {
             page.print(msg!("voters-lack-new-keys"));
         }
     })

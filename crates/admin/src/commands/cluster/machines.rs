@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
-use serde_json::json;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
 use strongroom_i18n::units::{length, length_text, short_size};
+use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_proto::cluster::{
-    ChangeMachineRequest, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, PlanStopResponse, ShowRepairRequest,
+    AwayMachine, ChangeMachineRequest, MovingSlot, PlanMachineRequest, PlanStopRequest, PlanStopResponse,
+    ShowRepairRequest,
 };
-use strongroom_proto::typed;
+use strongroom_proto::{request, typed};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::parse::patience;
 use strongroom_terminal::session::Globals;
@@ -20,7 +20,8 @@ use strongroom_terminal::shown;
 use strongroom_types::{DiskId, Joint, NodeId, msg};
 
 use super::plans::{self, Plan};
-use super::risks::{show_plan, show_risks, without_place};
+use super::risks::{lasts, show_plan, show_risks, without_place};
+use crate::show;
 
 /// Between two looks whether nodes can be stopped.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -101,13 +102,10 @@ impl Machine {
 }
 
 async fn spread(globals: &Globals, client: &Client, step: Option<Rebalance>) -> Result<(), Failure> {
+    let plan = request!(PlanMachineRequest { change: "spread" });
     let (change, rest_ms, reason) = match step {
-        None => {
-            let plan = PlanMachineRequest { change: "spread".to_owned(), ..Default::default() };
-            return show_plan(globals, &client.ask(plan).await?);
-        }
+        None => return show_plan(globals, &client.ask(plan).await?),
         Some(Rebalance::Start { reason }) => {
-            let plan = PlanMachineRequest { change: "spread".to_owned(), ..Default::default() };
             if client.ask(plan).await?.moving_volumes == 0 {
                 globals.output().warn(msg!("rebalance-nothing-to-move"));
             }
@@ -116,84 +114,59 @@ async fn spread(globals: &Globals, client: &Client, step: Option<Rebalance>) -> 
         Some(Rebalance::Pause(Pause { rest_ms, reason })) => ("rest-spread", rest_ms, reason),
         Some(Rebalance::End { reason }) => ("end-spread", 0, reason),
     };
-    let request = ChangeMachineRequest {
-        change: change.to_owned(),
-        lost_in_ms: u64::try_from(rest_ms).unwrap_or(0),
-        reason,
-        ..Default::default()
-    };
-    let record = client.ask(request).await?.record_seq;
-    globals.output().thing(&json!({ "record": record }), &["record"])
+    let request = request!(ChangeMachineRequest { change, lost_in_ms: u64::try_from(rest_ms).unwrap_or(0), reason });
+    show::recorded(globals, client.ask(request).await?.record_seq)
 }
 
 impl Which {
     async fn change(self, globals: &Globals, client: &Client, change: &str, lost_in_ms: u64) -> Result<(), Failure> {
-        let (node_id, disk_id) = (self.node.0, self.disk.map(Into::into).unwrap_or_default());
-        let plan = PlanMachineRequest { node_id, disk_id, change: change.to_owned(), ..Default::default() };
-        let planned = client.ask(plan.clone()).await?;
-        if self.dry_run {
+        let Self { node: node_id, disk: disk_id, reason, dry_run } = self;
+        let planned = client.ask(request!(PlanMachineRequest { node_id, disk_id, change })).await?;
+        if dry_run {
             return show_plan(globals, &planned);
         }
         let unreadable: u64 = planned.risks.iter().map(|risk| risk.unreadable_volumes).sum();
         if change == "lost" && lost_in_ms == 0 && unreadable > 0 {
             globals.output().warn(msg!("loss-leaves-volumes-unreadable", count = unreadable));
         } else if planned.reason.is_empty() && planned.moving_bytes > 0 && planned.moving_volumes > 0 {
-            globals.output().warn(told(globals.output(), &planned));
+            let (volumes, size) = (planned.moving_volumes, short_size(planned.moving_bytes));
+            let lasts = length_text(i64::try_from(planned.lasts_ms).unwrap_or(i64::MAX));
+            globals.output().warn(msg!("volumes-move-elsewhere", size, volumes, lasts));
         }
         if planned.stuck_volumes > 0 {
-            globals.output().warn(without_place(globals.output(), planned.stuck_volumes));
+            globals.output().warn(without_place(planned.stuck_volumes));
         }
-        let request = ChangeMachineRequest {
-            node_id,
-            disk_id: plan.disk_id,
-            change: plan.change,
-            lost_in_ms,
-            reason: self.reason,
-            ..Default::default()
-        };
-        let record = client.ask(request).await?.record_seq;
-        shown::done(globals, "node", self.node, record)
+        let request = request!(ChangeMachineRequest { node_id, disk_id, change, lost_in_ms, reason });
+        shown::done(globals, "node", node_id, client.ask(request).await?.record_seq)
     }
-}
-
-/// What a change comes to, in a sentence.
-fn told(output: Output, planned: &PlanMachineResponse) -> String {
-    let (volumes, size) = (planned.moving_volumes, short_size(planned.moving_bytes));
-    let lasts = length_text(i64::try_from(planned.lasts_ms).unwrap_or(i64::MAX));
-    output.render(&msg!("volumes-move-elsewhere", size, volumes, lasts = output.lang.value("lasts", &lasts)))
 }
 
 async fn repair(globals: &Globals, client: &Client) -> Result<(), Failure> {
     let repair = client.ask(ShowRepairRequest {}).await?;
-    let json = json::of(&repair);
-    globals.output().show(&json, |page| {
-        page.thing(
-            &json,
-            &[
-                "volumes that move=waiting_volumes",
-                "without a place=stuck_volumes",
-                "left to move=left_bytes",
-                "bytes a second=rate_bytes",
-                "lasts=left_ms",
-                "spreading",
-                "rests until=spreading_rests_until",
+    globals.output().show(&json::of(&repair), |page| {
+        page.fields(fields![
+            volumes_that_move: repair.waiting_volumes, without_a_place: repair.stuck_volumes,
+            left_to_move: cell::size(repair.left_bytes), bytes_a_second: cell::size(repair.rate_bytes),
+            lasts: lasts(repair.left_ms), spreading: cell::code("spreading", &repair.spreading),
+            rests_until: cell::time(repair.spreading_rests_until_unix_ms),
+        ]);
+        page.sublist(
+            &repair.moves,
+            &columns![it: MovingSlot;
+                volume: it.volume_id, slot, old_node, new_node, move_cause: cell::code("move_cause", &it.cause),
+                move_state: cell::code("move_state", &it.state), size: cell::size(it.size_bytes),
+                move_moved: cell::size(it.done_bytes), not_made: it.unmade_shards,
             ],
         );
-        let columns = [
-            "volume",
-            "slot",
-            "old node",
-            "new node",
-            "move.cause=cause",
-            "move.state=state",
-            "size=size_bytes",
-            "move.moved=done_bytes",
-            "not made=unmade_shards",
-        ];
-        page.things(&json["moves"], &columns);
-        page.things(&json["away"], &["node", "disk", "away.state=state", "since", "lost at=lost"]);
+        page.sublist(
+            &repair.away,
+            &columns![it: AwayMachine;
+                node, disk: it.disk_id, away_state: cell::code("away_state", &it.state),
+                since: cell::time(it.since_unix_ms), lost_at: cell::time(it.lost_unix_ms),
+            ],
+        );
         if repair.stuck_volumes > 0 {
-            page.line(without_place(globals.output(), repair.stuck_volumes));
+            page.print(without_place(repair.stuck_volumes));
         }
     })
 }
@@ -205,8 +178,7 @@ pub(super) fn to_stop(what: &[String]) -> Result<PlanStopRequest, Failure> {
     let ([] | [_]) = districts.as_slice() else {
         return Err(Failure::usage(msg!("hint-name-nodes-or-district")));
     };
-    let district = districts.first().map_or_else(String::new, |name| (*name).clone());
-    Ok(PlanStopRequest { node_ids: nodes.iter().map(|node| node.0).collect(), district })
+    Ok(request!(PlanStopRequest { node_ids: nodes, district: districts.first().map_or("", |name| name.as_str()) }))
 }
 
 /// Asks until nodes can be stopped or the time is over, and says what it waits for.
@@ -249,16 +221,6 @@ async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: D
         show_risks(page, &planned.risks);
     })?;
     if planned.possible { Ok(()) } else { Err(Failure::failed(msg!("hint-keep-nodes-running"))) }
-}
-
-/// The first line of the status: whether anybody has to look, and why.
-pub(crate) fn health(output: Output, status: &strongroom_proto::cluster::ShowStatusResponse) -> String {
-    let concerns = typed::read_all(&status.concerns, &status.concerns_typed);
-    output.render(&if concerns.is_empty() {
-        msg!("cluster-healthy")
-    } else {
-        msg!("cluster-needs-attention", concerns = Joint::Semicolon.of(concerns))
-    })
 }
 
 /// A pause that ends by itself.

@@ -1,16 +1,16 @@
 //! `strongroom cluster maintenance`: times in which nodes may be off without a rebuild.
 
 use clap::{Args, Subcommand};
-use serde_json::json;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::{json, units::length};
-use strongroom_proto::{cluster::AnnounceMaintenanceRequest, typed};
+use strongroom_i18n::cell::{self, Cell, Columns};
+use strongroom_i18n::units::length;
+use strongroom_i18n::{columns, fields};
+use strongroom_proto::cluster::{self, AnnounceMaintenanceRequest};
+use strongroom_proto::{request, typed};
 use strongroom_terminal::{parse::moment, session::Globals};
 use strongroom_types::{Joint, Message, UnixMillis, msg};
 
 use super::machines::to_stop;
-
-pub(super) const COLUMNS: [&str; 5] = ["maintenance=node", "from", "until", "announced by", "reason"];
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Maintenance {
@@ -33,21 +33,25 @@ pub(crate) struct Which {
     reason: String,
 }
 
+pub(super) fn columns() -> Columns<'static, cluster::Maintenance> {
+    columns![it: cluster::Maintenance;
+        maintenance: it.node, from: cell::time(it.from_unix_ms), until: cell::end(it.until_unix_ms), announced_by,
+        reason,
+    ]
+}
+
 pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Maintenance>) -> Result<(), Failure> {
     let output = globals.output();
     let (Which { what, reason }, from_unix_ms, length_ms) = match step {
         Some(Maintenance::Announce { which, length_ms, from }) => (which, from.map(|from| from.0), Some(length_ms)),
         Some(Maintenance::End(which)) => (which, None, None),
-        None => {
-            return output
-                .things(&client.show_status().await?.maintenances.iter().map(json::of).collect::<Vec<_>>(), &COLUMNS);
-        }
+        None => return output.rows(&client.show_status().await?.maintenances, &columns()),
     };
     let planned = client.ask(to_stop(&what)?).await?;
     let node_ids = to_stop(&planned.nodes)?.node_ids;
     let mut replaced = client.show_status().await?.maintenances;
     replaced.retain(|old| length_ms.is_some() && planned.nodes.contains(&old.node));
-    let request = AnnounceMaintenanceRequest { node_ids, from_unix_ms, length_ms, reason, ..Default::default() };
+    let request = request!(AnnounceMaintenanceRequest { node_ids, from_unix_ms, length_ms, reason });
     let record = client.ask(request).await?.record_seq;
     for old in replaced {
         let (from, until) = (UnixMillis(old.from_unix_ms), UnixMillis(old.until_unix_ms));
@@ -59,5 +63,5 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Mainten
         let concerns = Joint::Semicolon.of(typed::read_all(&planned.concerns, &planned.concerns_typed));
         output.warn(msg!("maintenance-would-interrupt", concerns));
     }
-    output.thing(&json!({ "nodes": planned.nodes, "record": record }), &["nodes", "record"])
+    output.fields(fields![nodes: planned.nodes, record: Cell::Record(record)])
 }

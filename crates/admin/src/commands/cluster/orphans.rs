@@ -1,13 +1,18 @@
 //! `strongroom cluster orphans`: shards that are newer than the restored metadata, which two people adopt or erase.
 
 use clap::Subcommand;
-use serde_json::json;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
-use strongroom_proto::backup::{AdoptStraysRequest, DisposeStraysRequest, ListStraysRequest, ListStraysResponse};
+use strongroom_i18n::cell::Cell;
+use strongroom_i18n::{columns, fields, json};
+use strongroom_proto::backup::{
+    AdoptStraysRequest, DisposeStraysRequest, ListStraysRequest, ListStraysResponse, StraySlot,
+};
+use strongroom_proto::request;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{NodeId, msg};
+
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Orphans {
@@ -32,30 +37,23 @@ pub(super) async fn run(globals: &Globals, step: Option<Orphans>) -> Result<(), 
     }
     let (record, waits) = match (step, listed.slots.first().cloned(), listed.item_ids.first().cloned()) {
         (Some(Orphans::Adopt { reason, .. }), Some(first), _) => {
-            let signed =
-                client.decide(AdoptStraysRequest { slots: listed.slots, reason, ..Default::default() }).await?;
+            let signed = client.decide(request!(AdoptStraysRequest { slots: listed.slots, reason })).await?;
             (signed.record_seq, client.ask(ListStraysRequest {}).await?.slots.contains(&first))
         }
         (Some(Orphans::Dispose { reason }), _, Some(first)) => {
-            let request = DisposeStraysRequest { item_ids: listed.item_ids, reason, ..Default::default() };
-            (
-                client.decide(request).await?.record_seq,
-                client.ask(ListStraysRequest {}).await?.item_ids.contains(&first),
-            )
+            let request = request!(DisposeStraysRequest { item_ids: listed.item_ids, reason });
+            let signed = client.decide(request).await?;
+            (signed.record_seq, client.ask(ListStraysRequest {}).await?.item_ids.contains(&first))
         }
         _ => return show(output, &listed),
     };
-    let json = json!({ "record": record, "decided": !waits });
-    output.show(&json, |page| {
-        page.thing(&json, &["record"]);
-        page.print(if waits { msg!("orphans-second-person-pending") } else { msg!("orphans-decision-complete") });
-    })
+    let note = if waits { msg!("orphans-second-person-pending") } else { msg!("orphans-decision-complete") };
+    show::noted(output, &fields![record, decided: !waits].json(), fields![record: Cell::Record(record)], [note])
 }
 
 fn show(output: Output, listed: &ListStraysResponse) -> Result<(), Failure> {
-    let json = json::of(listed);
-    output.show(&json, |page| {
-        page.things(&json["slots"], &["volume", "slot", "node", "disk"]);
+    output.show(&json::of(listed), |page| {
+        page.sublist(&listed.slots, &columns![it: StraySlot; volume, slot, node: NodeId(it.node_id), disk: it.disk_id]);
         page.print(msg!("orphans-adoptable-slot-count", count = listed.slots.len()));
         page.print(msg!("orphans-unknown-item-count", count = listed.item_ids.len()));
         listed.item_ids.iter().for_each(|item| page.line(format!("  {}", hex::encode(item))));

@@ -4,16 +4,18 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use serde_json::json;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
-use strongroom_i18n::text_file;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, fields, text_file};
 use strongroom_proto::ledger::{
-    ListTimeStampsRequest, ListWitnessesRequest, SetTimeAuthorityRequest, SetWitnessRequest,
+    ListTimeStampsRequest, ListWitnessesRequest, SetTimeAuthorityRequest, SetWitnessRequest, TimeStamp,
 };
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{Refusal, UnixMillis, msg};
+
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Witness {
@@ -61,26 +63,27 @@ impl Witness {
         let client = globals.client(if matches!(self, Self::List) { Usual::Ops } else { Usual::Security })?;
         let listed = client.ask(ListWitnessesRequest {}).await?.witnesses;
         let request = match self {
-            Self::Add { key, address, reason } => SetWitnessRequest { key, address, reason, ..Default::default() },
+            Self::Add { key, address, reason } => request!(SetWitnessRequest { key, address, reason }),
             Self::Remove { name, reason } => {
                 let named =
                     listed.iter().filter(|witness| witness.name == name).max_by_key(|witness| witness.record_seq);
                 let key = named.ok_or_else(|| Refusal::not_found(msg!("the-named-witness")))?.key.clone();
-                SetWitnessRequest { key, reason, ..Default::default() }
+                request!(SetWitnessRequest { key, reason })
             }
             Self::List => {
-                let columns = ["name", "address", "state", "cosigned size", "cosigned at", "trouble"];
-                return globals.output().things(&listed.iter().map(json::of).collect::<Vec<_>>(), &columns);
+                return globals.output().rows(
+                    &listed,
+                    &columns![it: strongroom_proto::ledger::Witness;
+                        name, address, state: cell::code("state", &it.state), cosigned_size,
+                        cosigned_at: cell::time(it.cosigned_at_unix_ms),
+                        trouble: cell::sentence(&it.trouble, &it.trouble_typed),
+                    ],
+                );
             }
         };
         let is_step = request.address.is_empty() || listed.iter().all(|witness| witness.key != request.key);
-        let json = json!({ "record": client.decide(request).await?.record_seq });
-        globals.output().show(&json, |page| {
-            page.thing(&json, &["record"]);
-            if is_step {
-                page.print(msg!("hint-distribute-new-policy"));
-            }
-        })
+        let fields = fields![record: Cell::Record(client.decide(request).await?.record_seq)];
+        show::noted(globals.output(), &fields.json(), fields, is_step.then(|| msg!("hint-distribute-new-policy")))
     }
 }
 
@@ -88,14 +91,13 @@ impl TimeAuthority {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let request = match self {
             Self::Show { limit, to } => return show_stamps(globals, limit, to.as_deref()).await,
-            Self::Remove { reason } => SetTimeAuthorityRequest { reason, ..Default::default() },
+            Self::Remove { reason } => request!(SetTimeAuthorityRequest { reason }),
             Self::Set { address, certificate, reason } => {
                 let certificate = text_file::read(&certificate).map_err(Failure::file("read", &certificate))?;
-                SetTimeAuthorityRequest { address, certificate, reason, ..Default::default() }
+                request!(SetTimeAuthorityRequest { address, certificate, reason })
             }
         };
-        let record = globals.client(Usual::Security)?.decide(request).await?.record_seq;
-        globals.output().thing(&json!({ "record": record }), &["record"])
+        show::recorded(globals, globals.client(Usual::Security)?.decide(request).await?.record_seq)
     }
 }
 
@@ -110,24 +112,25 @@ async fn show_stamps(globals: &Globals, limit: usize, to: Option<&Path>) -> Resu
         listed.stamps.extend(older);
     }
     shown::tell_of_more(globals, listed.stamps.len() > limit);
-    let mut stamps = Vec::new();
-    for stamp in listed.stamps.iter().take(limit) {
-        if let Some(to) = to {
+    listed.stamps.truncate(limit);
+    if let Some(to) = to {
+        for stamp in &listed.stamps {
             fs::create_dir_all(to).map_err(Failure::file("write", to))?;
             for (ending, bytes) in [("checkpoint", &stamp.checkpoint), ("tsr", &stamp.reply)] {
                 let file = to.join(format!("{}.{ending}", stamp.size));
                 fs::write(&file, bytes).map_err(Failure::file("write", &file))?;
             }
         }
-        let at = UnixMillis(stamp.at_unix_ms).to_string();
-        stamps.push(json!({ "at": at, "stamped_size": stamp.size, "record": stamp.record_seq }));
     }
-    let json = json!({ "address": listed.address, "stamps": stamps });
-    globals.output().show(&json, |page| {
+    let columns = columns![it: TimeStamp;
+        at: UnixMillis(it.at_unix_ms), stamped_size: it.size, record: Cell::Record(it.record_seq),
+    ];
+    let stamps: Vec<_> = listed.stamps.iter().map(|stamp| columns.of(stamp)).collect();
+    globals.output().show(&fields![address: listed.address, stamps].json(), |page| {
         if listed.address.is_empty() {
             page.print(msg!("time-authority-not-set"));
         }
-        page.thing(&json, &["address"]);
-        page.things(&json["stamps"], &["at", "stamped size", "record"]);
+        page.fields(fields![listed; address]);
+        page.sublist(&listed.stamps, &columns);
     })
 }

@@ -5,18 +5,19 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::text_file;
 use strongroom_node::config::ByteSize;
 use strongroom_proto::cluster::{
     ApplyPlanRequest, NodeStatus, PlanMachineRequest, PlannedChange, PlannedClass, PlannedNodes,
 };
+use strongroom_proto::request;
 use strongroom_terminal::parse::pair;
 use strongroom_terminal::session::Globals;
 use strongroom_types::{DiskId, DistrictName, Message, NodeId, argument, msg};
 
 use super::risks::show_plan;
+use crate::show;
 
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
@@ -93,7 +94,7 @@ impl Plan {
             PlanFile { cluster: client.cluster().to_string(), planned_for: planned.planned_for, changes, classes };
         let text = toml::to_string(&file).map_err(|error| Failure::failed(argument!(error)))?;
         fs::write(&to, text).map_err(Failure::file("write", &to))?;
-        output.warn(output.lang.pair(to.display(), output.render(&msg!("hint-apply-cluster-plan"))));
+        show::warn_about(output, to.display(), &msg!("hint-apply-cluster-plan"));
         Ok(())
     }
 }
@@ -113,8 +114,7 @@ pub(crate) async fn apply(globals: &Globals, client: &Client, file: &Path, reaso
         reason,
         ..Default::default()
     };
-    let record = client.ask(request).await?.record_seq;
-    globals.output().thing(&json!({ "record": record }), &["record"])
+    show::recorded(globals, client.ask(request).await?.record_seq)
 }
 
 /// Whom a name means: a node, a disk of it, or all nodes of a district.
@@ -134,12 +134,12 @@ fn named(name: &str, nodes: &[NodeStatus]) -> Result<Vec<String>, Failure> {
 fn read_change(text: &str) -> Result<PlannedChange, Failure> {
     let wrong = || Failure::usage(msg!("plan-change-invalid", text = Message::quoted(text)));
     let Some((change, whom)) = text.split_once(' ') else {
-        return Ok(PlannedChange { change: text.to_owned(), ..Default::default() });
+        return Ok(request!(PlannedChange { change: text }));
     };
     let (node, disk) = whom.split_once('/').map_or((whom, None), |(node, disk)| (node, Some(disk)));
     let node: NodeId = node.parse().map_err(|_| wrong())?;
     let disk = disk.map(str::parse::<DiskId>).transpose().map_err(|_| wrong())?;
-    Ok(PlannedChange { node_id: node.0, disk_id: disk.map(Into::into).unwrap_or_default(), change: change.to_owned() })
+    Ok(request!(PlannedChange { node_id: node, disk_id: disk, change }))
 }
 
 /// Reads `evidence=6+3`.

@@ -1,12 +1,14 @@
 //! `strongroom cluster quota`: what senders and units use, and how much they may.
 
 use clap::Subcommand;
-use serde_json::json;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
-use strongroom_proto::cluster::{ListQuotasRequest, SetQuotaRequest, set_quota_request::Holder};
+use strongroom_i18n::{cell, columns};
+use strongroom_proto::cluster::{ListQuotasRequest, QuotaUse, SetQuotaRequest, set_quota_request::Holder};
+use strongroom_proto::request;
 use strongroom_terminal::session::Globals;
 use strongroom_types::{msg, quantity::ByteSize};
+
+use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Quota {
@@ -31,18 +33,17 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Quota>)
         if listed.counting {
             output.warn(msg!("quota-still-counting"));
         }
-        let columns = [
-            "quota.kind",
-            "name",
-            "stored=stored_bytes",
-            "may store=stored_max_bytes",
-            "sent today=today_bytes",
-            "may send a day=daily_max_bytes",
-        ];
-        return output.things(&listed.quotas.iter().map(json::of).collect::<Vec<_>>(), &columns);
+        return output.rows(
+            &listed.quotas,
+            &columns![it: QuotaUse;
+                kind: cell::code("quota_kind", &it.kind), name, stored: cell::size(it.stored_bytes),
+                may_store: cell::size(it.stored_max_bytes), sent_today: cell::size(it.today_bytes),
+                may_send_a_day: cell::size(it.daily_max_bytes),
+            ],
+        );
     };
     let holder = principal.map(Holder::PrincipalId).or_else(|| unit.map(Holder::UnitId));
     let [stored_max_bytes, daily_max_bytes] = [stored, daily].map(|size| size.map(|size| size.0));
-    let request = SetQuotaRequest { holder, stored_max_bytes, daily_max_bytes, reason, ..Default::default() };
-    output.thing(&json!({ "record": client.ask(request).await?.record_seq }), &["record"])
+    let request = request!(SetQuotaRequest { holder, stored_max_bytes, daily_max_bytes, reason });
+    show::recorded(globals, client.ask(request).await?.record_seq)
 }

@@ -4,7 +4,6 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use serde_json::json;
 use strongroom_bootstrap::clock;
 use strongroom_bootstrap::home::{HOME, Home, of_node, read_seed};
 use strongroom_bootstrap::letter::Letter;
@@ -12,18 +11,20 @@ use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::context::Signature;
+use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::signing;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{fields, text_file};
 use strongroom_net::pki::OwnKey;
 use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_net::tls::CertificateFiles;
 use strongroom_node::Config;
 use strongroom_node::offline::{self, Planning, Wanted};
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::{Message, NodeId, msg, with_causes};
+use strongroom_types::{NodeId, msg, with_causes};
 use zeroize::Zeroizing;
 
-use crate::survey::shown;
+use crate::show;
+use crate::survey;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Restore {
@@ -95,18 +96,17 @@ impl Plan {
         let file = RestoreFile::new(planned.cluster, planned.order, &kek, &planned.voters)?;
         file.write(&self.to)?;
         let (plan, output) = (&file.order.plan, globals.output());
-        let json = json!({
-            "from": plan.node.to_string(),
-            "records": plan.size,
-            "missing": plan.missing(),
-            "voters": plan.voters.iter().map(ToString::to_string).collect::<Vec<_>>(),
-            "reason": plan.reason,
-            "file": self.to.display().to_string(),
-            "nodes": planned.surveys.iter().map(shown).collect::<Vec<_>>(),
-        });
-        output.show(&json, |page| {
-            page.things(&json["nodes"], &["node", "records", "log position=entry", "trouble"]);
-            page.thing(&json, &["restored from=from", "records", "records missing=missing", "voters", "file"]);
+        let (voters, file) = (cell::list(&plan.voters, cell::text), &self.to);
+        let nodes: Vec<_> = planned.surveys.iter().map(survey::keys).collect();
+        let json = fields![
+            from: plan.node, records: plan.size, missing: plan.missing(), voters, reason: plan.reason, file, nodes,
+        ];
+        output.show(&json.json(), |page| {
+            page.sublist(&planned.surveys, &survey::columns());
+            page.fields(fields![
+                restored_from: plan.node, records: Cell::Record(plan.size), records_missing: plan.missing(), voters,
+                file,
+            ]);
             if let Some(by) = &planned.missed_by {
                 page.print(msg!("restore-loses-known-records", source = by));
             }
@@ -154,7 +154,7 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
     for sentence in signing::told(&text) {
         output.warn(&sentence);
     }
-    globals.agree(&output.render(&msg!("confirm-restore-decision")))?;
+    globals.agree(&output.lang.render(&msg!("confirm-restore-decision")))?;
     let pem = Zeroizing::new(text_file::read(&identity.key).map_err(Failure::file("read", &identity.key))?);
     let files = CertificateFiles::open(&identity.certificate, &identity.key)
         .map_err(|error| Failure::caused_by(msg!("restore-signer-certificate-unusable"), with_causes!(error)))?;
@@ -168,17 +168,11 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
     })?;
     let signers = file.signers();
     file.write(path)?;
-    let json = json!({
-        "signed_by": name,
-        "signed": file.order.signatures.len(),
-        "missing": signers.as_ref().err().map(Message::english),
-        "file": path.display().to_string(),
-    });
-    output.show(&json, |page| {
-        page.thing(&json, &["signed by", "file"]);
-        match &signers {
-            Ok(_) => page.print(msg!("hint-restore-every-machine")),
-            Err(missing) => page.print(msg!("restore-signatures-pending", missing)),
-        }
-    })
+    let json =
+        fields![signed_by: name, signed: file.order.signatures.len(), missing: signers.as_ref().err(), file: path];
+    let note = match signers {
+        Ok(_) => msg!("hint-restore-every-machine"),
+        Err(missing) => msg!("restore-signatures-pending", missing),
+    };
+    show::noted(output, &json.json(), fields![signed_by: name, file: path], [note])
 }

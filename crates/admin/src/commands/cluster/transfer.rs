@@ -1,11 +1,15 @@
 //! `strongroom cluster transfer-disk`: two people give a disk of a lost node to another node.
 
 use clap::Args;
-use serde_json::json;
 use strongroom_client::failure::Failure;
+use strongroom_i18n::cell::Cell;
+use strongroom_i18n::fields;
 use strongroom_proto::loss::TransferDiskRequest;
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{DiskId, NodeId, msg};
+
+use crate::show;
 
 #[derive(Debug, Args)]
 pub(crate) struct TransferDisk {
@@ -19,15 +23,10 @@ pub(crate) struct TransferDisk {
 impl TransferDisk {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let Self { disk, to, reason } = self;
-        let request = TransferDiskRequest { disk_id: disk.into(), node_id: to.0, reason, ..Default::default() };
+        let request = request!(TransferDiskRequest { disk_id: disk, node_id: to, reason });
         let signed = globals.client(Usual::Ops)?.decide(request).await?;
-        let json = json!({ "record": signed.record_seq, "decided": signed.transferred });
-        globals.output().show(&json, |page| {
-            page.thing(&json, &["record"]);
-            page.print(match signed.transferred {
-                true => msg!("disk-transferred", node = to),
-                false => msg!("orphans-second-person-pending"),
-            });
-        })
+        let (record, decided) = (Cell::Record(signed.record_seq), signed.transferred);
+        let note = if decided { msg!("disk-transferred", node = to) } else { msg!("orphans-second-person-pending") };
+        show::noted(globals.output(), &fields![record, decided].json(), fields![record], [note])
     }
 }

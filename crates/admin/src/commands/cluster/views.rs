@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use serde_json::{Value, json};
 use strongroom_client::{Client, ClientError, Failure};
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_proto::cluster::{ShowStatusResponse, ShowViewRequest, ShowViewResponse};
 use strongroom_terminal::output::Output;
 use strongroom_types::{Joint, Message, Reason, Refusal, msg, with_causes};
@@ -65,26 +64,20 @@ impl Views {
 
     fn show(&self, output: Output) -> Result<(), Failure> {
         let silent = self.0.iter().filter_map(|(address, view)| Some((address, view.as_ref().err()?)));
-        let silent: Value = silent
-            .map(|(address, error)| json!({ "address": address, "why": output.data_lang().render(&with_causes!(*error)) }))
-            .collect();
-        let views: Value = self.given().map(json::of).collect();
-        let json = json!({ "healthy": false, "own_views": views, "without_view": silent, "next_step": self.next_step().english() });
+        let silent: Vec<_> = silent.map(|(address, error)| (address.clone(), with_causes!(*error))).collect();
+        let without_view: Vec<_> = silent.iter().map(|(address, why)| fields![address, why]).collect();
+        let mut json = fields![healthy: false, without_view, next_step: self.next_step()].json();
+        json["own_views"] = self.given().map(json::of).collect();
         output.show(&json, |page| {
             page.print(msg!("status-own-views"));
-            page.things(
-                &views,
-                &[
-                    "node",
-                    "leader",
-                    "term",
-                    "applied=applied_index",
-                    "voters",
-                    "does not reach=unreached_nodes",
-                    "wall clock=wall",
+            page.sublist(
+                self.given(),
+                &columns![it: ShowViewResponse;
+                    node, leader, term, applied: it.applied_index, voters, does_not_reach: it.unreached_nodes,
+                    wall_clock: cell::time(it.wall_unix_ms),
                 ],
             );
-            page.things(&silent, &["address", "no view=why"]);
+            page.sublist(&silent, &columns![it: (String, Message); address: it.0, no_view: it.1]);
             page.line("");
             page.print(self.next_step());
         })

@@ -6,11 +6,10 @@ use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use serde_json::json;
 use strongroom_bootstrap::clock;
 use strongroom_client::Failure;
 use strongroom_engine::Genesis;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{fields, text_file};
 use strongroom_node::config::RawDisk;
 use strongroom_node::{Config, RawConfig};
 use strongroom_shardstore::ExpectedMarker;
@@ -83,7 +82,7 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
         raw.disks.push(RawDisk { path, capacity: None, id: Some(disk.to_string()) });
         rewrite(file, &raw, |text| format!("{text}{entry}")).map_err(Failure::file("write", file))?;
     }
-    globals.output().thing(&json!({ "disk": disk.to_string(), "file": file.display().to_string() }), &["disk", "file"])
+    globals.output().fields(fields![disk, file])
 }
 
 /// A node closes a disk that the cluster has removed. So one that it keeps open may still hold footage.
@@ -111,7 +110,7 @@ pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path) -> Result<()
             Failure::failed(msg!("disk-still-in-use", path = folder.display())).hint(msg!("hint-check-hung-disk"))
         );
     }
-    let json = json!({ "folder": folder.display().to_string(), "file": file.display().to_string() });
+    let json = fields![folder, file].json();
     globals.output().show(&json, |page| page.print(msg!("disk-safe-to-unmount", path = folder.display())))
 }
 

@@ -14,6 +14,8 @@ use strongroom_terminal::output::Output;
 use strongroom_types::{Message, msg, with_causes};
 use tokio::time::{Instant, sleep};
 
+use crate::show;
+
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const PAGE_BYTES_MAX: u64 = 64 << 20;
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);
@@ -53,12 +55,7 @@ pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
         match look(address, "/health/ready") {
             Some((true, _)) => return Ok(()),
             Some((false, waits_for)) if waits_for != told => {
-                output.warn(
-                    output.lang.pair(
-                        output.render(&msg!("label-node-waiting")),
-                        output.lang.render(&Message::prose(&waits_for)),
-                    ),
-                );
+                show::warn_about(output, output.lang.render(&msg!("label-node-waiting")), &Message::prose(&waits_for));
                 told = waits_for;
             }
             Some(_) => {}

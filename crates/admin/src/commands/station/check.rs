@@ -3,27 +3,27 @@
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-use serde_json::{Value, json};
 use strongroom_card::Why;
 use strongroom_client::Failure;
+use strongroom_i18n::cell::{self, Cell, Fields};
+use strongroom_i18n::{columns, fields};
 use strongroom_station::config::{Config, USUAL_PATH};
 use strongroom_station::model;
 use strongroom_station::plan::{self, Planned};
 use strongroom_terminal::output::Output;
 use strongroom_types::station::Trouble;
-use strongroom_types::{Joint, Message, msg};
+use strongroom_types::{Joint, Message, UnixMillis, msg};
 
-const COLUMNS: [&str; 9] = [
-    "file",
-    "size=size_bytes",
-    "device",
-    "media type",
-    "recorded start",
-    "start source",
-    "recorded end",
-    "clearable",
-    "findings",
-];
+/// A file that the station would take.
+struct Taken<'a> {
+    planned: &'a Planned,
+    size_bytes: u64,
+    media_type: Option<Cell>,
+    recorded_start: UnixMillis,
+    start_source: Cell,
+    recorded_end: Option<UnixMillis>,
+    findings: Cell,
+}
 
 pub(super) fn run(card: &Path, config: Option<PathBuf>, output: Output) -> Result<(), Failure> {
     let config = config.or_else(|| Some(PathBuf::from(USUAL_PATH)).filter(|path| path.exists()));
@@ -42,51 +42,64 @@ pub(super) fn run(card: &Path, config: Option<PathBuf>, output: Output) -> Resul
     let (mut files, mut unread) =
         (Vec::new(), plan.unread.into_iter().map(|(_, why)| Failure::failed(why)).collect::<Vec<_>>());
     for file in &plan.files {
-        match told(file) {
-            Ok(told) => files.push(told),
+        match Taken::read(file) {
+            Ok(taken) => files.push(taken),
             Err(error) => unread.push(Failure::file("read", &file.found.path)(error)),
         }
     }
     let within = |path: &PathBuf| path.strip_prefix(card).unwrap_or(path).display().to_string();
-    let skipped = plan.skipped.iter().flat_map(|(why, paths)| paths.iter().map(move |path| (why, within(path))));
-    let (model, lang) = (plan.model.map(|model| &model.name), output.data_lang());
-    let json = json!({
-        "model": model,
-        "clears": model.is_some_and(|model| clear.contains(model)),
-        "files": files,
-        "skipped": skipped.map(|(why, file)| json!({ "file": file, "why": lang.render(&if *why == Why::Other { msg!("station-skipped-other") } else { why.told() }) })).collect::<Vec<_>>(),
-        "unread": unread.iter().map(|why| lang.render(why.message())).collect::<Vec<_>>(),
-    });
+    let why = |why: &Why| if *why == Why::Other { msg!("station-skipped-other") } else { why.told() };
+    let skipped = plan.skipped.iter().flat_map(|(kind, paths)| paths.iter().map(move |path| (within(path), why(kind))));
+    let (skipped, model): (Vec<_>, _) = (skipped.collect(), plan.model.map(|model| &model.name));
+    let unread: Vec<_> = unread.iter().map(|why| why.message().clone()).collect();
+    let json = fields![
+        model, clears: model.is_some_and(|model| clear.contains(model)),
+        files: files.iter().map(Taken::keys).collect::<Vec<_>>(),
+        skipped: skipped.iter().map(|(file, why)| fields![file, why]).collect::<Vec<_>>(), unread,
+    ]
+    .json();
     output.show(&json, |page| {
         page.print(match model {
             Some(model) if clear.contains(model) => msg!("station-check-clears", model, count = files.len()),
             Some(model) => msg!("station-check-keeps", model, count = files.len()),
             None => msg!("station-check-empty"),
         });
-        page.things(&json["files"], &COLUMNS);
-        page.things(&json["skipped"], &["not taken=file", "why"]);
+        page.sublist(
+            &files,
+            &columns![it: Taken<'_>;
+                file: it.planned.found.within, size: cell::size(it.size_bytes), device: it.planned.number, media_type,
+                recorded_start, start_source, recorded_end, clearable: it.planned.is_clearable, findings,
+            ],
+        );
+        page.sublist(&skipped, &columns![it: (String, Message); not_taken: it.0, why: it.1]);
     })?;
     if unread.is_empty() {
         return Ok(());
     }
-    let causes: Vec<Message> = unread.iter().map(|why| why.message().clone()).collect();
-    Err(Failure::failed(Joint::Line.of(causes)).hint(msg!("hint-bay-unreadable")))
+    Err(Failure::failed(Joint::Line.of(unread)).hint(msg!("hint-bay-unreadable")))
 }
 
-fn told(planned: &Planned) -> std::io::Result<Value> {
-    let file = File::open(&planned.found.path)?;
-    let metadata = file.metadata()?;
-    let read = planned.describe((&file, None), &metadata);
-    Ok(json!({
-        "file": planned.found.within,
-        "size_bytes": metadata.len(),
-        "device": planned.number,
-        "media_type": read.media_type.map(|kind| kind.name()),
-        "companion": planned.found.is_companion,
-        "recorded_start": read.start.to_string(),
-        "start_source": read.facts.start_source.name(),
-        "recorded_end": (read.end > read.start).then(|| read.end.to_string()),
-        "clearable": planned.is_clearable,
-        "findings": read.facts.findings.iter().map(|finding| finding.name()).collect::<Vec<_>>(),
-    }))
+impl<'a> Taken<'a> {
+    fn read(planned: &'a Planned) -> std::io::Result<Self> {
+        let file = File::open(&planned.found.path)?;
+        let metadata = file.metadata()?;
+        let read = planned.describe((&file, None), &metadata);
+        Ok(Self {
+            planned,
+            size_bytes: metadata.len(),
+            media_type: read.media_type.map(|kind| cell::code("media_type", kind.name())),
+            recorded_start: read.start,
+            start_source: cell::code("start_source", read.facts.start_source.name()),
+            recorded_end: (read.end > read.start).then_some(read.end),
+            findings: cell::codes("findings", read.facts.findings.iter().map(|finding| finding.name())),
+        })
+    }
+
+    fn keys(&self) -> Fields {
+        let (it, Planned { found, number, is_clearable, .. }) = (self, self.planned);
+        fields![it;
+            file: found.within, size_bytes, device: number, media_type, companion: found.is_companion, recorded_start,
+            start_source, recorded_end, clearable: is_clearable, findings,
+        ]
+    }
 }

@@ -7,16 +7,16 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use clap::Args;
-use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_files::file;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{fields, text_file};
 use strongroom_station::config::Config;
 use strongroom_station::{usb, wall};
 use strongroom_terminal::output::Output;
 use strongroom_types::{UnitId, msg};
 
 use super::Settings;
+use crate::show;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const PLUG_TIMEOUT: Duration = Duration::from_secs(300);
@@ -43,11 +43,8 @@ impl Setup {
             }
             (Err(_), None) => return Err(Failure::usage(msg!("station-setup-needs-unit"))),
             (Err(_), Some(unit)) => {
-                format!(
-                    "unit = {}\n# {}\nclear = []\n",
-                    quoted(unit.as_str()),
-                    output.render(&msg!("station-setup-clear-comment"))
-                )
+                let comment = output.lang.render(&msg!("station-setup-clear-comment"));
+                format!("unit = {}\n# {comment}\nclear = []\n", quoted(unit.as_str()))
             }
         };
         let mut config = Config::parse(&text, path)?;
@@ -73,8 +70,9 @@ impl Setup {
             save(path, &text)?;
         }
         let names: Vec<_> = config.names().collect();
-        let json = json!({ "file": path.display().to_string(), "unit": config.unit.as_str(), "bays": names, "wall": format!("http://{}", wall::address(&config)) });
-        output.thing(&json, &["file", "unit", "bays", "wall screen=wall"])?;
+        let wall = format!("http://{}", wall::address(&config));
+        let fields = fields![file: path, unit: config.unit.as_str(), bays: names];
+        show::noted(output, &fields.clone().and(fields![wall]).json(), fields.and(fields![wall_screen: wall]), [])?;
         let services = if config.bays.is_empty() { "strongroom-station" } else { "strongroom-bays strongroom-station" };
         output.warn(msg!("hint-start-station-services", services));
         Ok(())

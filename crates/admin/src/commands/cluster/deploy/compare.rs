@@ -6,11 +6,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
 use strongroom_node::RawConfig;
 use strongroom_proto::cluster::{AwayMachine, ListVoterChangesRequest, NodeStatus, ShowRepairRequest, VoterChange};
-use strongroom_terminal::output::Output;
 use strongroom_types::{Message, NodeId, msg};
 
 use super::inventory::{Inventory, Node};
@@ -36,10 +34,12 @@ pub(super) enum Step<'a> {
     },
 }
 
+/// A machine, and what is or can be done about its difference from the inventory.
+pub(super) type Difference = (String, Message);
+
 #[derive(Default)]
 pub(super) struct Comparison<'a> {
-    /// Each with its machine, and with what is or can be done about it.
-    pub(super) differences: Vec<(String, Message)>,
+    pub(super) differences: Vec<Difference>,
     pub(super) steps: Vec<(&'a Node, Step<'a>)>,
 }
 
@@ -87,13 +87,6 @@ impl<'a> Comparison<'a> {
             compared.differences.push((stray.address.clone(), msg!("deploy-node-not-listed", node = stray.name)));
         }
         Ok(compared)
-    }
-
-    pub(super) fn json(&self, output: Output) -> Value {
-        self.differences
-            .iter()
-            .map(|(name, said)| json!({ "name": name, "difference": output.data_lang().render(said) }))
-            .collect()
     }
 
     fn disks(

@@ -2,6 +2,7 @@
 
 use strongroom_client::{Client, Failure};
 use strongroom_proto::cluster::ProposeVoterRequest;
+use strongroom_proto::request;
 use strongroom_terminal::output::Output;
 use strongroom_types::{NodeId, msg};
 
@@ -9,6 +10,7 @@ use super::compare::{Comparison, Step};
 use super::inventory::Node;
 use super::restart::{NOTICED_AFTER, Restarts, await_node};
 use super::settings::{self, Settings};
+use crate::show;
 
 /// With the folder and its former node. The service's user may have another number after a reinstallation.
 const TAKE_DISK: &str = r#"sudo -n chown -RH strongroom: "$1"
@@ -55,15 +57,13 @@ impl Steps<'_> {
                 node.host().feed(&[TAKE_KEYS, RESTART].concat(), &[], &giver.host().feed(SHARE_KEYS, &[], &request)?)?
             }
             Step::ProposeVoter { old, new } => {
-                let reason = self.output.render(&msg!("deploy-reason-reinstalled", address = node.address));
-                let request =
-                    ProposeVoterRequest { old_node_id: old.0, new_node_id: new.0, reason, ..Default::default() };
+                let reason = self.output.lang.render(&msg!("deploy-reason-reinstalled", address = node.address));
+                let request = request!(ProposeVoterRequest { old_node_id: old, new_node_id: new, reason });
                 return Ok(self.client.ask(request).await.map(drop)?);
             }
         };
         if said.ends_with("restarted\n") {
-            self.output
-                .warn(self.output.lang.pair(&node.address, self.output.render(&msg!("node-started-awaiting-service"))));
+            show::warn_about(self.output, &node.address, &msg!("node-started-awaiting-service"));
             tokio::time::sleep(NOTICED_AFTER).await;
             await_node(self.client, node).await?;
         }

@@ -5,8 +5,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use serde_json::json;
 use strongroom_client::{Client, Failure};
+use strongroom_i18n::{columns, fields};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{msg, with_causes};
@@ -15,6 +15,7 @@ use super::host::{Host, is_unreached, left_out, on_each};
 use super::inventory::Inventory;
 use super::release::{INSTALLED, Release};
 use super::restart::{NOTICED_AFTER, Restarts, await_node};
+use crate::show;
 
 /// With the package's digest and the service.
 const IS_DONE: &str = r#"sudo -n true; if ! systemctl is-active "$2" > /dev/null; then echo down
@@ -80,29 +81,33 @@ impl Upgrade {
         if !open.is_empty() {
             self.refuse_earlier(&client, output, &release, &installed).await?;
         }
-        let steps = installed.iter().map(|(machine, installed)| {
-            json!({ "machine": machine, "from": installed.as_ref().map(Release::to_string), "to": release.to_string() })
-        });
-        let steps: Vec<_> = steps.collect();
-        let json = json!({ "machines": installed.iter().map(|(machine, _)| machine).collect::<Vec<_>>(), "steps": steps, "left_out": unreached });
+        let (from, to) = (|found: &Option<Release>| found.as_ref().map(Release::to_string), release.to_string());
+        let steps: Vec<_> = installed.iter().map(|(machine, found)| fields![machine, from: from(found), to]).collect();
+        let machines: Vec<_> = installed.iter().map(|(machine, _)| machine).collect();
+        let json = fields![machines, steps, left_out: unreached].json();
         output.warn_page(|page| {
             if open.is_empty() && unreached.is_empty() {
                 page.print(msg!("deploy-nothing-to-do"))
             } else {
-                page.things(&json["steps"], &["machine", "installed version=from", "new version=to"])
+                page.sublist(
+                    &installed,
+                    &columns![it: (&str, Option<Release>);
+                        machine: it.0, installed_version: from(&it.1), new_version: to,
+                    ],
+                );
             }
         });
         if self.dry_run || open.is_empty() {
             return output.show(&json, |_| {}).and_then(|()| left_out(&unreached));
         }
-        globals.agree(&output.render(&msg!("confirm-upgrade")))?;
+        globals.agree(&output.lang.render(&msg!("confirm-upgrade")))?;
         let mut needed = None;
         for ((host, service, node), _) in open {
             // A console needs the nodes of its release.
             if needed.is_some() && node.is_none() {
                 continue;
             }
-            output.warn(output.lang.pair(host.name(), output.render(&msg!("upgrade-begins"))));
+            show::warn_about(output, host.name(), &msg!("upgrade-begins"));
             if let Some(node) = node {
                 match self.restarts.await_spare(output, &client, node).await {
                     // While a machine is off, the cluster may need this node and still spare the next.

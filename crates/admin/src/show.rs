@@ -1,0 +1,42 @@
+//! The forms of output that several commands share.
+
+use serde_json::Value;
+use strongroom_client::Failure;
+use strongroom_i18n::cell::Fields;
+use strongroom_i18n::fields;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::Globals;
+use strongroom_types::{Message, RecordSeq};
+
+/// Prints the record of a change.
+pub(crate) fn recorded(globals: &Globals, record_seq: u64) -> Result<(), Failure> {
+    globals.output().fields(fields![record: RecordSeq(record_seq)])
+}
+
+/// Prints `json`, or else the fields and a line for each note.
+pub(crate) fn noted(
+    output: Output,
+    json: &Value,
+    fields: Fields,
+    notes: impl IntoIterator<Item = Message>,
+) -> Result<(), Failure> {
+    output.show(json, |page| {
+        page.fields(fields);
+        notes.into_iter().for_each(|note| page.print(note));
+    })
+}
+
+/// Like [`noted`], with an empty line before the next steps.
+pub(crate) fn with_steps(
+    output: Output,
+    json: &Value,
+    fields: Fields,
+    steps: impl IntoIterator<Item = Message>,
+) -> Result<(), Failure> {
+    noted(output, json, fields, [Message::text("")].into_iter().chain(steps))
+}
+
+/// Writes `subject: message` to stderr.
+pub(crate) fn warn_about(output: Output, subject: impl std::fmt::Display, message: &Message) {
+    output.warn(output.lang.pair(subject, output.lang.render(message)));
+}
