@@ -30,12 +30,9 @@ pub(crate) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> R
         return Err(Failure::from(BackupError::Damaged(file.clone())).hint(hint));
     }
     let stored = chosen(&backups, path)?;
-    stored
-        .head
-        .parts
-        .iter()
-        .try_for_each(|part| backups.verify_part(&part.name))
-        .map_err(|error| Failure::from(error).hint(hint))?;
+    for part in &stored.head.parts {
+        backups.verify_part(&part.name).map_err(|error| Failure::from(error).hint(hint.clone()))?;
+    }
     let bar = output.bar("", size_bytes(&stored.head));
     let records = source(&backups, stored, key, &bar)?.load(&config).map_err(of_node)?;
     bar.finish_and_clear();

@@ -44,9 +44,7 @@ pub(crate) fn where_due(configs: impl Iterator<Item = PathBuf>, output: Output) 
 fn carry_out(plan: Plan, output: Output) -> Result<(), Failure> {
     tell(&plan, output);
     plan.carry_out().map_err(of_node)?;
-    output.warn_page(|page| {
-        page.print(msg!("migration-done"));
-    });
+    output.warn_page(|page| page.print(msg!("migration-done")));
     Ok(())
 }
 

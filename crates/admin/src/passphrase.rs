@@ -15,7 +15,6 @@ use zeroize::Zeroizing;
 /// A shorter one can be guessed by whoever copies the file.
 const CHARS_LEAST: usize = 12;
 
-/// Where it comes from.
 #[derive(Debug, Default, Args)]
 pub(crate) struct Passphrase {
     #[arg(long, env = "STRONGROOM_PASSPHRASE_FILE", value_name = "FILE")]

@@ -13,10 +13,10 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use strongroom_bootstrap::authority::{file_stem, load_authority};
 use strongroom_bootstrap::clock::{self, now};
-use strongroom_bootstrap::home::{HOME, Home, make_folder};
+use strongroom_bootstrap::home::{HOME, Home, make_folder, read_text};
 use strongroom_bootstrap::letter::Letter;
 use strongroom_client::Failure;
-use strongroom_i18n::{columns, fields, text_file};
+use strongroom_i18n::{columns, fields};
 use strongroom_net::pki::{self, Authority, AuthorityKind, IssuedBy};
 use strongroom_terminal::session::Globals;
 use strongroom_types::rows::encode;
@@ -108,15 +108,11 @@ impl Take {
         let issuer = match pki::issuers_among(&authority, &certificate)?.as_slice() {
             [(issuer, true)] if is_own => *issuer,
             _ => {
-                return Err(Failure::failed(msg!(
-                    "peer-authority-wrong-node",
-                    path = self.file.display(),
-                    node = config.node
-                ))
-                .hint(msg!("hint-use-current-certificate-file")));
+                let message = msg!("peer-authority-wrong-node", path = self.file, node = config.node);
+                return Err(Failure::failed(message).hint(msg!("hint-use-current-certificate-file")));
             }
         };
-        let trusted = read(&tls.peer_ca)?;
+        let trusted = read_text(&tls.peer_ca)?;
         if !pki::issuers_among(&trusted, &certificate)?.contains(&(issuer, true)) {
             pki::write_public(&tls.peer_ca, &format!("{}\n{authority}", trusted.trim_end()))?;
         }
@@ -141,7 +137,7 @@ struct Present {
 
 impl Present {
     fn read(path: &Path) -> Result<Self, Failure> {
-        Self::of(&read(path)?).ok_or_else(|| of_no_node(path))
+        Self::of(&read_text(path)?).ok_or_else(|| of_no_node(path))
     }
 
     fn of(pem: &str) -> Option<Self> {
@@ -153,10 +149,6 @@ impl Present {
             key: pki::public_key_of_certificate(pem.as_bytes()).ok()?,
         })
     }
-}
-
-fn read(path: &Path) -> Result<String, Failure> {
-    text_file::read(path).map_err(Failure::file("read", path))
 }
 
 fn of_no_node(path: &Path) -> Failure {

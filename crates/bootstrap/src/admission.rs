@@ -87,15 +87,31 @@ struct Receiver {
     keys: Option<NewKeys>,
 }
 
-/// Writes something to a file that only the machine which made `request` can read.
-fn write_sealed(
-    letter: Letter,
-    path: &Path,
-    request: &NodeRequest,
-    told: &[String],
-    contents: &impl minicbor::Encode<()>,
-) -> Result<(), Failure> {
-    letter.write(path, told, &envelope(request, None, contents)?)
+/// The contents of a letter that only one machine can read.
+pub trait Sealed: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()> {
+    const LETTER: Letter;
+
+    /// Writes it for the machine that made `request`.
+    fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
+        Self::LETTER.write(path, told, &envelope(request, None, self)?)
+    }
+
+    /// Reads it with the key of the machine that made `request`.
+    fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
+        read_sealed(Self::LETTER, path, request, key)
+    }
+}
+
+impl Sealed for Admission {
+    const LETTER: Letter = Letter::Admission;
+}
+
+impl Sealed for VoterKeys {
+    const LETTER: Letter = Letter::VoterKeys;
+}
+
+impl Sealed for RenewalKey {
+    const LETTER: Letter = Letter::RenewalKey;
 }
 
 fn envelope(
@@ -176,28 +192,6 @@ impl Admission {
         let keys = |pem: &str| pki::keys_of_authorities(pem.as_bytes());
         Ok(genesis.trusted(keys(&self.client_ca)?, keys(&self.peer_ca)?).fingerprint())
     }
-
-    /// Writes it for the node that asked.
-    pub fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
-        write_sealed(Letter::Admission, path, request, told, self)
-    }
-
-    /// Reads it with the key of the node that made `request`.
-    pub fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
-        read_sealed(Letter::Admission, path, request, key)
-    }
-}
-
-impl VoterKeys {
-    /// Writes them for another node, which may take a voter's place then.
-    pub fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
-        write_sealed(Letter::VoterKeys, path, request, told, self)
-    }
-
-    /// Reads them with the key of the node that made `request`.
-    pub fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
-        read_sealed(Letter::VoterKeys, path, request, key)
-    }
 }
 
 impl NextKeys {
@@ -217,18 +211,6 @@ impl NextKeys {
         let envelope = minicbor::decode::<Envelope>(&Letter::NextKeys.read(path)?).ok();
         let keys = envelope.and_then(|envelope| minicbor::decode::<Receiver>(&envelope.open).ok()?.keys);
         keys.ok_or_else(|| Failure::failed(msg!("file-damaged-in-transit", path = path.display())))
-    }
-}
-
-impl RenewalKey {
-    /// Writes it for one voter, which shares it with the others.
-    pub fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
-        write_sealed(Letter::RenewalKey, path, request, told, self)
-    }
-
-    /// Reads it with the key of the node that made `request`.
-    pub fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
-        read_sealed(Letter::RenewalKey, path, request, key)
     }
 }
 

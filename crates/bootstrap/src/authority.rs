@@ -4,10 +4,12 @@ use std::path::{Path, PathBuf};
 
 use strongroom_client::Failure;
 use strongroom_files::file_name::check_name;
-use strongroom_i18n::text_file;
+
 use strongroom_net::pki::{self, Authority, AuthorityKind, PrivateKeyPem};
 use strongroom_types::msg;
 use zeroize::Zeroizing;
+
+use crate::home::read_text;
 
 /// Gives the passphrase of a key that is locked.
 pub type AskPassphrase<'a> = dyn Fn() -> Result<Zeroizing<String>, Failure> + Sync + 'a;
@@ -18,10 +20,7 @@ pub fn load_authority(
     kind: AuthorityKind,
     passphrase: &AskPassphrase<'_>,
 ) -> Result<Authority, Failure> {
-    let read = |extension: &str| {
-        let path = folder.join(format!("{}.{extension}", file_stem(kind)));
-        text_file::read(&path).map_err(Failure::file("read", &path))
-    };
+    let read = |extension: &str| read_text(&folder.join(format!("{}.{extension}", file_stem(kind))));
     let (certificate, key) = (read("pem")?, Zeroizing::new(read("key")?));
     if !PrivateKeyPem::is_locked(&key) {
         return Ok(Authority::load(&certificate, &key)?);

@@ -1,7 +1,7 @@
 //! What a cluster begins with: its authorities, the keys that voters share, and the genesis file.
 
 use strongroom_client::Failure;
-use strongroom_codec::shares;
+
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::cluster::ClusterRow;
 use strongroom_custody::organisation::genesis::CreateCluster;
@@ -16,11 +16,7 @@ use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis, msg, with_c
 use zeroize::Zeroizing;
 
 use crate::admission::{Admission, Admitting, VoterKeys, key_failure};
-
-/// So many recovery shares give the key-encryption key.
-pub const SHARES_NEEDED: u8 = 2;
-/// Of so many.
-pub const SHARES: u8 = 3;
+use crate::shares::split;
 
 /// Everything that is drawn for a cluster.
 pub struct FirstNode {
@@ -121,12 +117,8 @@ impl FirstNode {
         Genesis { create, class, nodes, voters, extension: Some(encode(&extension).into()) }
     }
 
-    /// The key-encryption key in parts: [`SHARES_NEEDED`] of them give it back.
     pub fn recovery_shares(&self, system: &System) -> Result<Vec<(u8, Zeroizing<String>)>, Failure> {
-        let shares =
-            shares::split(&self.key_encryption_key(), SHARES_NEEDED, SHARES, |bytes| (system.random)(bytes))
-                .map_err(|error| Failure::caused_by(msg!("recovery-shares-creation-failed"), with_causes!(error)))?;
-        Ok(shares.iter().map(|share| (share.index(), share.to_text())).collect())
+        split(&self.key_encryption_key(), system)
     }
 
     /// What people compare who join it.

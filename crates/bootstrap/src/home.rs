@@ -31,7 +31,7 @@ use strongroom_types::rows::encode;
 use strongroom_types::{DiskId, DistrictName, NodeId, msg, with_causes};
 use zeroize::Zeroizing;
 
-use crate::admission::{Admission, NextKeys, RenewalKey, VoterKeys, key_failure};
+use crate::admission::{Admission, NextKeys, RenewalKey, Sealed as _, VoterKeys, key_failure};
 use crate::letter::Letter;
 
 /// Where a node's folder is, if nobody says it: the home of the service's user.
@@ -76,12 +76,10 @@ impl Home {
         &self.0
     }
 
-    /// The node's configuration.
     pub fn config(&self) -> PathBuf {
         self.0.join("node.toml")
     }
 
-    /// Where its request is.
     pub fn request_file(&self) -> PathBuf {
         self.0.join(REQUEST)
     }
@@ -108,7 +106,7 @@ impl Home {
             sealing_key: *receiver.public(),
             names: place.names.clone(),
         };
-        write_over(&self.config(), configuration(place).to_toml().as_bytes())?;
+        self.write_config(&configuration(place))?;
         let fingerprint = format!("fingerprint {}", request.fingerprint());
         let told: Vec<_> = told.iter().cloned().chain([fingerprint]).collect();
         Letter::NodeRequest.write(&self.request_file(), &told, &request.to_bytes())?;
@@ -159,9 +157,7 @@ impl Home {
 
     /// Puts new keys in the place of the present ones, with what certifies them. Taken again after an interruption, it goes on.
     pub fn take_new_keys(&self, admission: &Admission) -> Result<(), Failure> {
-        let path = self.config();
-        let mut config = RawConfig::read(&path)
-            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
+        let mut config = self.raw_config()?;
         let genesis = self.0.join("genesis.cbor");
         let same = fs::read(&genesis).map_err(Failure::file("read", &genesis))? == *admission.genesis;
         let registration = admission.registration.as_ref().filter(|_| same && config.node_id == admission.node.0);
@@ -179,7 +175,7 @@ impl Home {
         pki::write_public(&self.0.join("tls/peer.pem"), &admission.peer_certificate)?;
         write_over(&self.0.join(REGISTRATION), &encode(registration))?;
         config.registration = Some(REGISTRATION.into());
-        write_over(&path, config.to_toml().as_bytes())?;
+        self.write_config(&config)?;
         next.delete()
     }
 
@@ -193,6 +189,15 @@ impl Home {
         self.refuse_other_user()?;
         Config::load(&self.config())
             .map_err(|error| Failure::caused_by(msg!("node-config-unreadable"), with_causes!(error)))
+    }
+
+    fn raw_config(&self) -> Result<RawConfig, Failure> {
+        RawConfig::read(&self.config())
+            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))
+    }
+
+    fn write_config(&self, config: &RawConfig) -> Result<(), Failure> {
+        write_over(&self.config(), config.to_toml().as_bytes())
     }
 
     /// The request that this machine has written.
@@ -236,22 +241,20 @@ impl Home {
             disk.id = Some(id.to_string());
         }
         config.node_id = admission.node.0;
-        write_over(&self.config(), config.to_toml().as_bytes())
+        self.write_config(&config)
     }
 
     /// Takes the keys that a file holds: a voter's, so that this node may take a voter's place once it was started again, or what voters
     /// renew certificates with.
     pub fn take_keys(&self, file: &Path) -> Result<(), Failure> {
-        let path = self.config();
-        let mut config = RawConfig::read(&path)
-            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
+        let mut config = self.raw_config()?;
         let (request, key) = (self.request()?, self.receiver_key()?);
         if Letter::RenewalKey.is_in(file) {
             self.keep_renewal(&RenewalKey::read(file, &request, &key)?.0, &mut config)?;
         } else {
             self.keep_keys(&VoterKeys::read(file, &request, &key)?, &mut config)?;
         }
-        write_over(&path, config.to_toml().as_bytes())
+        self.write_config(&config)
     }
 
     /// Takes the key of a rotation, beside those that this voter has.
@@ -262,11 +265,9 @@ impl Home {
 
     /// Lets this node vote with keys that it was given, once it is started again.
     pub fn keep_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32]) -> Result<(), Failure> {
-        let path = self.config();
-        let mut config = RawConfig::read(&path)
-            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
+        let mut config = self.raw_config()?;
         self.write_secrets(kek, log_seed, &mut config)?;
-        write_over(&path, config.to_toml().as_bytes())
+        self.write_config(&config)
     }
 
     /// Another key-encryption key that was here is kept beside the new one: backups may need it.
@@ -317,11 +318,10 @@ impl Home {
         let paths = config.keys.voter.ok_or_else(|| {
             Failure::failed(msg!("node-lacks-voter-keys", node = config.node)).hint(msg!("hint-run-on-voter"))
         })?;
-        let read = |path: &PathBuf| text_file::read(path).map_err(Failure::file("read", path));
         Ok(VoterKeys {
             key_encryption_key: *read_seed(&paths.kek)?,
             log_seed: *read_seed(&paths.log)?,
-            renewal: paths.renewal.as_ref().map(read).transpose()?,
+            renewal: paths.renewal.as_deref().map(read_text).transpose()?,
             later: later.iter().map(|kek| *kek.expose()).collect(),
         })
     }
@@ -343,16 +343,11 @@ impl Home {
     }
 
     fn refuse_joined(&self) -> Result<(), Failure> {
-        let path = self.config();
-        if !path.exists() {
+        let number = if self.config().exists() { self.raw_config()?.node_id } else { 0 };
+        if number == 0 {
             return Ok(());
         }
-        let config = RawConfig::read(&path)
-            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
-        if config.node_id == 0 {
-            return Ok(());
-        }
-        let (node, home) = (NodeId(config.node_id), self.0.display());
+        let (node, home) = (NodeId(number), self.0.display());
         Err(Failure::failed(msg!("node-already-joined", path = home, node)).hint(msg!("hint-other-folder-for-node")))
     }
 
@@ -378,15 +373,7 @@ impl Home {
 
     fn format(&self, path: &Path, node: NodeId, disk: DiskId, genesis: &Genesis) -> Result<(), Failure> {
         let path = self.0.join(path);
-        let cluster = &genesis.create.cluster;
-        let marker = DiskMarker {
-            format_version: DiskMarker::FORMAT_VERSION,
-            cluster: cluster.cluster,
-            node,
-            disk,
-            genesis: genesis.digest(),
-            trial: cluster.trial,
-        };
+        let marker = disk_marker(genesis, node, disk);
         match Disk::format(&path, &marker) {
             // By this node, before it was interrupted.
             Err(MarkerError::AlreadyFormatted { .. })
@@ -403,14 +390,7 @@ impl Home {
 
     /// The public half of a key for connections, drawn where there is none.
     fn own_key(&self, name: &str) -> Result<Vec<u8>, Failure> {
-        let path = self.0.join("tls").join(format!("{name}.key"));
-        if path.exists() {
-            let pem = Zeroizing::new(text_file::read(&path).map_err(Failure::file("read", &path))?);
-            return Ok(OwnKey::load(&pem)?.public());
-        }
-        let key = OwnKey::create()?;
-        pki::write_private(&path, &key.private_pem())?;
-        Ok(key.public())
+        Ok(own_key(&self.0.join("tls").join(format!("{name}.key")))?.public())
     }
 
     /// The public half of an Ed25519 key, drawn where there is none.
@@ -434,7 +414,7 @@ impl Home {
                 .map_err(|error| Failure::caused_by(msg!("node-key-generation-failed"), with_causes!(error)))?;
             write_over(&path, key.to_text().as_bytes())?;
         }
-        let text = Zeroizing::new(text_file::read(&path).map_err(Failure::file("read", &path))?);
+        let text = Zeroizing::new(read_text(&path)?);
         ReceiverKey::from_text(&text)
             .ok_or_else(|| Failure::failed(msg!("admission-key-invalid", path = path.display())))
     }
@@ -451,6 +431,30 @@ pub fn put_away(path: &Path, before: &str) -> Result<(), Failure> {
         aside.push("+");
     }
     move_durably(path, Path::new(&aside)).map_err(of_node)
+}
+
+/// The marker of a node's disk in this cluster.
+pub fn disk_marker(genesis: &Genesis, node: NodeId, disk: DiskId) -> DiskMarker {
+    let (cluster, trial) = (genesis.create.cluster.cluster, genesis.create.cluster.trial);
+    DiskMarker { format_version: DiskMarker::FORMAT_VERSION, cluster, node, disk, genesis: genesis.digest(), trial }
+}
+
+/// The key for connections in this file, which is generated if there is none.
+pub(crate) fn own_key(path: &Path) -> Result<OwnKey, Failure> {
+    if path.exists() {
+        return Ok(OwnKey::load(&Zeroizing::new(read_text(path)?))?);
+    }
+    let key = OwnKey::create()?;
+    pki::write_private(path, &key.private_pem())?;
+    Ok(key)
+}
+
+pub fn read_text(path: &Path) -> Result<String, Failure> {
+    text_file::read(path).map_err(Failure::file("read", path))
+}
+
+pub fn read_genesis(path: &Path) -> Result<Genesis, Failure> {
+    Genesis::from_bytes(&text_file::read_bytes(path).map_err(Failure::file("read", path))?).map_err(Failure::failed)
 }
 
 /// Reads the request of a node.
@@ -511,7 +515,7 @@ pub fn write_over(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
 
 /// Reads a secret of 32 bytes.
 pub fn read_seed(path: &Path) -> Result<Zeroizing<[u8; 32]>, Failure> {
-    let text = Zeroizing::new(text_file::read(path).map_err(Failure::file("read", path))?);
+    let text = Zeroizing::new(read_text(path)?);
     let mut seed = Zeroizing::new([0; 32]);
     hex::decode_to_slice(text.trim(), &mut *seed)
         .map_err(|_| Failure::failed(msg!("key-file-not-hex", path = path.display())))?;

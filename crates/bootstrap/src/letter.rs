@@ -54,40 +54,26 @@ impl Letter {
         Self::RestoreKey,
     ];
 
-    /// Stands above the contents.
-    const fn mark(self) -> &'static str {
+    /// The line above the contents, and the name of the kind for people.
+    fn names(self) -> (&'static str, Message) {
         match self {
-            Self::NodeRequest => "STRONGROOM NODE REQUEST",
-            Self::Admission => "STRONGROOM ADMISSION",
-            Self::Welcome => "STRONGROOM WELCOME",
-            Self::VoterKeys => "STRONGROOM VOTER KEYS",
-            Self::NextKeys => "STRONGROOM NEXT KEYS",
-            Self::PeerAuthority => "STRONGROOM PEER AUTHORITY",
-            Self::RenewalKey => "STRONGROOM RENEWAL KEY",
-            Self::Survey => "STRONGROOM SURVEY",
-            Self::RestoreOrder => "STRONGROOM RESTORE ORDER",
-            Self::RestoreKey => "STRONGROOM RESTORE KEY",
-        }
-    }
-
-    fn what(self) -> Message {
-        match self {
-            Self::NodeRequest => msg!("the-node-request-file"),
-            Self::Admission => msg!("the-node-admission-file"),
-            Self::Welcome => msg!("the-welcome-file"),
-            Self::VoterKeys => msg!("the-shared-voter-keys-file"),
-            Self::NextKeys => msg!("the-new-voter-keys-file"),
-            Self::PeerAuthority => msg!("the-peer-authority-file"),
-            Self::RenewalKey => msg!("the-renewal-key-file"),
-            Self::Survey => msg!("the-node-survey-file"),
-            Self::RestoreOrder => msg!("the-restore-order-file"),
-            Self::RestoreKey => msg!("the-restore-plan-key-file"),
+            Self::NodeRequest => ("STRONGROOM NODE REQUEST", msg!("the-node-request-file")),
+            Self::Admission => ("STRONGROOM ADMISSION", msg!("the-node-admission-file")),
+            Self::Welcome => ("STRONGROOM WELCOME", msg!("the-welcome-file")),
+            Self::VoterKeys => ("STRONGROOM VOTER KEYS", msg!("the-shared-voter-keys-file")),
+            Self::NextKeys => ("STRONGROOM NEXT KEYS", msg!("the-new-voter-keys-file")),
+            Self::PeerAuthority => ("STRONGROOM PEER AUTHORITY", msg!("the-peer-authority-file")),
+            Self::RenewalKey => ("STRONGROOM RENEWAL KEY", msg!("the-renewal-key-file")),
+            Self::Survey => ("STRONGROOM SURVEY", msg!("the-node-survey-file")),
+            Self::RestoreOrder => ("STRONGROOM RESTORE ORDER", msg!("the-restore-order-file")),
+            Self::RestoreKey => ("STRONGROOM RESTORE KEY", msg!("the-restore-plan-key-file")),
         }
     }
 
     /// Whether a file is one of this kind.
     pub fn is_in(self, path: &Path) -> bool {
-        text_file::read(path).is_ok_and(|text| text.lines().any(|line| line.trim() == self.mark()))
+        let (mark, _) = self.names();
+        text_file::read(path).is_ok_and(|text| text.lines().any(|line| line.trim() == mark))
     }
 
     /// Writes one, with lines for people above it.
@@ -96,7 +82,7 @@ impl Letter {
         for line in told.iter().flat_map(|line| line.lines()) {
             let _ = writeln!(text, "# {line}");
         }
-        let _ = writeln!(text, "{}", self.mark());
+        let _ = writeln!(text, "{}", self.names().0);
         let digits = hex::encode([contents, &check_sum(contents)].concat());
         for start in (0..digits.len()).step_by(LINE) {
             let _ = writeln!(text, "{}", &digits[start..digits.len().min(start + LINE)]);
@@ -114,11 +100,11 @@ impl Letter {
         let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         let mut lines = lines.peekable();
         let found = lines.next_if(|line| line.starts_with("STRONGROOM "));
-        let kind = found.and_then(|mark| Self::ALL.into_iter().find(|kind| kind.mark() == mark));
+        let kind = found.and_then(|mark| Self::ALL.into_iter().find(|kind| kind.names().0 == mark));
         if kind != Some(self) {
-            let found = kind.map_or_else(|| msg!("the-unknown-file-kind"), Self::what);
+            let found = kind.map_or_else(|| msg!("the-unknown-file-kind"), |kind| kind.names().1);
             let message = msg!("file-kind-mismatch", path = path.display(), kind = found);
-            return Err(Failure::usage(message).hint(msg!("hint-file-kind-needed", kind = self.what())));
+            return Err(Failure::usage(message).hint(msg!("hint-file-kind-needed", kind = self.names().1)));
         }
         let whole = hex::decode(lines.collect::<String>()).ok().and_then(|mut bytes| {
             let sum = bytes.split_off(bytes.len().checked_sub(SUM_BYTES)?);

@@ -2,8 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_client::Failure;
 use strongroom_topology::DurabilityPolicy;
-use strongroom_types::{DistrictName, ErasureScheme};
+use strongroom_types::{DistrictName, ErasureScheme, msg};
+
+/// The [`promise`] of a new cluster, or the refusal of too few nodes.
+pub fn promise_or_refuse(districts: &[DistrictName], scheme: ErasureScheme) -> Result<DurabilityPolicy, Failure> {
+    let (count, min) = (districts.len(), scheme.parity() + 1);
+    promise(districts, scheme).ok_or_else(|| {
+        Failure::usage(msg!("scheme-too-few-nodes", count, scheme)).hint(msg!("hint-scheme-minimum-nodes", scheme, min))
+    })
+}
 
 /// The strongest promise that nodes in these districts can keep, with the scheme or a narrower one of the same parity.
 pub fn promise(districts: &[DistrictName], scheme: ErasureScheme) -> Option<DurabilityPolicy> {
@@ -26,13 +35,10 @@ pub const fn usual_voters(nodes: usize) -> usize {
 
 /// Positions of the nodes that vote: one of each district after the other.
 pub fn voters(districts: &[DistrictName], count: usize) -> Vec<usize> {
-    let mut first_of = Vec::<(usize, Vec<usize>)>::new();
-    for nodes in by_district(districts).into_values() {
-        first_of.push((nodes[0], nodes));
-    }
+    let mut nodes_of: Vec<_> = by_district(districts).into_values().collect();
     // Districts in the order in which the nodes name them.
-    first_of.sort_unstable();
-    let rounds = (0..districts.len()).flat_map(|round| first_of.iter().filter_map(move |(_, nodes)| nodes.get(round)));
+    nodes_of.sort_unstable();
+    let rounds = (0..districts.len()).flat_map(|round| nodes_of.iter().filter_map(move |nodes| nodes.get(round)));
     let mut voters: Vec<_> = rounds.take(count).copied().collect();
     voters.sort_unstable();
     voters

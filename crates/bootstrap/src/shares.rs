@@ -5,34 +5,35 @@ use std::path::PathBuf;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_codec::{recovery, shares};
+use strongroom_engine::System;
 use strongroom_i18n::Lang;
-use strongroom_i18n::text_file;
+
 use strongroom_types::{argument, msg, with_causes};
 use zeroize::Zeroizing;
 
-use crate::cluster::{SHARES, SHARES_NEEDED};
+use crate::home::read_text;
+
+const SHARES: u8 = 3;
+const SHARES_NEEDED: u8 = 2;
+
+/// The key-encryption key as shares, each with its number. Any two give it back.
+pub fn split(kek: &KeyEncryptionKey, system: &System) -> Result<Vec<(u8, Zeroizing<String>)>, Failure> {
+    let shares = shares::split(kek, SHARES_NEEDED, SHARES, |bytes| (system.random)(bytes))
+        .map_err(|error| Failure::caused_by(msg!("recovery-shares-creation-failed"), with_causes!(error)))?;
+    Ok(shares.iter().map(|share| (share.index(), share.to_text())).collect())
+}
 
 /// A recovery share as it is printed.
 pub fn share_page(lang: Lang, index: u8, text: &str) -> String {
+    let head = msg!("recovery-share-page", share_number = index, share_count = SHARES, shares_needed = SHARES_NEEDED);
     // The share is no argument: copies of those are not wiped.
-    [
-        &lang.render(&msg!(
-            "recovery-share-page",
-            share_number = index,
-            share_count = SHARES,
-            shares_needed = SHARES_NEEDED
-        )),
-        "\n\n",
-        text,
-        "\n",
-    ]
-    .concat()
+    [&lang.render(&head), "\n\n", text, "\n"].concat()
 }
 
 /// The key that these pages give.
 pub fn key_of(files: &[PathBuf]) -> Result<KeyEncryptionKey, Failure> {
     let read = |path: &PathBuf| {
-        let page = Zeroizing::new(text_file::read(path).map_err(Failure::file("read", path))?);
+        let page = Zeroizing::new(read_text(path)?);
         recovery::read_page(&page).map_err(|error| {
             Failure::caused_by(msg!("file-unusable", path = path.display()), with_causes!(error))
                 .hint(msg!("hint-compare-share-group"))

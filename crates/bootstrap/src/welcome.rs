@@ -1,20 +1,18 @@
 //! What a person begins with: the certificate for the key that they drew, where the cluster is, and what it is judged by.
 //! Nothing in it is secret.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use strongroom_client::{Context, ContextFile, Failure, IdentityFiles};
 use strongroom_engine::Genesis;
 use strongroom_engine::genesis::Trusted;
-use strongroom_i18n::text_file;
 use strongroom_ledger::Policy;
 use strongroom_net::pki::{self, OwnKey};
 use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, KeyHash, msg, spoken, with_causes};
 use zeroize::Zeroizing;
 
-use super::home::{make_folder, write_over};
+use super::home::{make_folder, own_key, read_text, write_over};
 use super::letter::Letter;
 
 /// Begins what fingerprints of people's keys are made of.
@@ -65,11 +63,10 @@ pub struct Cluster {
 impl Cluster {
     /// Where the nodes are as a context has it, and what the cluster began with.
     pub fn of(context: &Context, genesis: &Genesis, peer_ca: &str) -> Result<Self, Failure> {
-        let read = |path: &Path| text_file::read(path).map_err(Failure::file("read", path));
         Ok(Self {
             cluster: context.cluster,
             endpoints: context.endpoints.clone(),
-            client_ca: read(&context.authority)?,
+            client_ca: read_text(&context.authority)?,
             policy: genesis.create.cluster.policy.clone(),
             genesis: genesis.digest(),
             peers: Some(pki::keys_of_authorities(peer_ca.as_bytes())?),
@@ -94,14 +91,6 @@ impl Cluster {
     pub fn write_context(&self, folder: &Path, first: Option<&str>) -> Result<PathBuf, Failure> {
         write_over(&folder.join(AUTHORITY), self.client_ca.as_bytes())?;
         write_over(&folder.join(POLICY), self.policy.as_bytes())?;
-        let files = |name: &str| {
-            let folder = Path::new(IDENTITIES);
-            let files = IdentityFiles {
-                certificate: folder.join(format!("{name}.pem")),
-                key: folder.join(format!("{name}.key")),
-            };
-            (name.to_owned(), files)
-        };
         let context = ContextFile {
             district: None,
             cluster: self.cluster.to_string(),
@@ -110,12 +99,18 @@ impl Cluster {
             policy: Some(POLICY.into()),
             default_identity: first.map(str::to_owned),
             server_name: None,
-            identities: first.map(files).into_iter().collect::<BTreeMap<_, _>>(),
+            identities: first.map(identity).into_iter().collect(),
         };
         let path = folder.join(CONTEXT);
         write_over(&path, toml::to_string(&context).expect("names and paths have a TOML form").as_bytes())?;
         Ok(path)
     }
+}
+
+/// The entry of a context file for this identity.
+pub fn identity(name: &str) -> (String, IdentityFiles) {
+    let file = |ending| Path::new(IDENTITIES).join(format!("{name}.{ending}"));
+    (name.to_owned(), IdentityFiles { certificate: file("pem"), key: file("key") })
 }
 
 /// A new person's key and request.
@@ -128,14 +123,7 @@ pub struct Drawn {
 pub fn begin(folder: &Path, name: &str) -> Result<Drawn, Failure> {
     let identities = folder.join(IDENTITIES);
     make_folder(&identities)?;
-    let path = identities.join(format!("{name}.key"));
-    let key = if path.exists() {
-        OwnKey::load(&Zeroizing::new(text_file::read(&path).map_err(Failure::file("read", &path))?))?
-    } else {
-        let key = OwnKey::create()?;
-        pki::write_private(&path, &key.private_pem())?;
-        key
-    };
+    let key = own_key(&identities.join(format!("{name}.key")))?;
     let request = folder.join(format!("{name}.request"));
     pki::write_public(&request, &key.request(name)?)?;
     Ok(Drawn { request, fingerprint: fingerprint(&key.public()) })
@@ -180,7 +168,7 @@ impl Welcome {
         for entry in std::fs::read_dir(identities).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.extension().is_some_and(|end| end == "key") {
-                let pem = Zeroizing::new(text_file::read(&path).map_err(Failure::file("read", &path))?);
+                let pem = Zeroizing::new(read_text(&path)?);
                 if OwnKey::load(&pem).is_ok_and(|key| key.public() == wanted) {
                     return Ok(path);
                 }

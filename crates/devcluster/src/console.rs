@@ -5,24 +5,24 @@
 
 use std::ffi::OsString;
 use std::fs;
-use std::net::Ipv4Addr;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use strongroom_bootstrap::authority::{AskPassphrase, load_authority, write_new};
-use strongroom_bootstrap::clock;
 use strongroom_bootstrap::home::{make_folder, write_over};
-use strongroom_client::{Client, Failure, IdentityFiles};
-use strongroom_i18n::Lang;
+use strongroom_bootstrap::{clock, welcome};
+use strongroom_client::{Client, Failure};
+
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::admin::{ListPrincipalsRequest, RegisterPrincipalRequest};
 use strongroom_proto::identity::{Console, SetConsolesRequest, ShowConsolesRequest};
 use strongroom_types::{Role, msg};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
+
 use tokio::time::{sleep, timeout};
 
 use crate::folder::DevFolder;
+use crate::health::answers;
 use crate::process::{self, Process};
 use crate::{node, ports};
 
@@ -53,11 +53,6 @@ pub fn origins(cluster: &DevFolder) -> Vec<String> {
     all(cluster).filter(|console| process::running(console).is_some()).map(|console| console.origin()).collect()
 }
 
-/// How a visitor gets in.
-pub fn way_in(lang: Lang) -> String {
-    lang.render(&msg!("hint-open-trial-console"))
-}
-
 /// Makes and starts the consoles of a cluster that is in service, and returns when they answer.
 pub async fn bring_up(cluster: &DevFolder, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
     for (name, port) in NAMES.into_iter().zip(ports::free(NAMES.len(), &clock::system()?)?) {
@@ -80,15 +75,15 @@ pub async fn bring_up(cluster: &DevFolder, passphrase: &AskPassphrase<'_>) -> Re
 }
 
 async fn register(cluster: &DevFolder, name: &str, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
-    let file = |ending: &str| Path::new("identities").join(format!("{name}.{ending}"));
-    let (root, certificate) = (cluster.root(), cluster.root().join(file("pem")));
+    let (root, (entry, files)) = (cluster.root(), welcome::identity(name));
+    let certificate = root.join(&files.certificate);
     if !certificate.exists() {
         let authority = load_authority(&root.join("pki"), AuthorityKind::Client, passphrase)?;
         let issued = authority.issue_client(name, authority.whole_life(clock::now()?))?;
         write_new(&root.join("identities"), name, &issued.certificate_pem, &issued.key_pem)?;
     }
     let mut context = node::read_context(&cluster.context_file())?;
-    context.identities.insert(name.to_owned(), IdentityFiles { certificate: file("pem"), key: file("key") });
+    context.identities.insert(entry, files);
     node::write_context(&cluster.context_file(), &context)?;
     let security = Client::connect(&cluster.context()?, Some("security"))?;
     if security.ask(ListPrincipalsRequest {}).await?.principals.iter().all(|known| known.principal_id != name) {
@@ -121,14 +116,11 @@ impl ConsoleFolder {
 
     /// Waits until it answers; false where its process ends first.
     async fn comes_up(&self) -> bool {
-        let answers = async || {
-            let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port)).await?;
-            stream.write_all(format!("GET / HTTP/1.0\r\nHost: localhost:{}\r\n\r\n", self.port).as_bytes()).await?;
-            stream.read_u8().await
-        };
+        let address = format!("127.0.0.1:{}", self.port);
+        let request = format!("GET / HTTP/1.0\r\nHost: localhost:{}\r\n\r\n", self.port);
         loop {
             sleep(POLL_INTERVAL).await;
-            let (has_answered, runs) = (answers().await.is_ok(), process::running(self).is_some());
+            let (has_answered, runs) = (answers(&address, &request).await.is_ok(), process::running(self).is_some());
             if has_answered || !runs {
                 return runs;
             }

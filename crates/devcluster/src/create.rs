@@ -4,13 +4,13 @@
 //! folder here. So it is a trial cluster, by its genesis, and says so in every receipt.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use strongroom_bootstrap::authority::{file_stem, write_new};
 use strongroom_bootstrap::cluster::{FirstNode, Terms};
 use strongroom_bootstrap::home::{make_folder, write_over};
-use strongroom_bootstrap::plan;
-use strongroom_client::{ContextFile, Failure, IdentityFiles};
+use strongroom_bootstrap::{plan, welcome};
+use strongroom_client::{ContextFile, Failure};
 use strongroom_custody::organisation::register::{AddDevice, RegisterPrincipal};
 use strongroom_engine::System;
 use strongroom_net::pki;
@@ -30,7 +30,6 @@ pub const UNIT: &str = "U1";
 /// Its device.
 pub const DEVICE: &str = "D1";
 
-/// What to make.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// District of each node.
@@ -60,14 +59,7 @@ impl Plan {
         }
         let district = |node| format!("d{}", node % districts + 1).parse().expect("a name");
         let districts: Vec<_> = (0..nodes).map(district).collect();
-        let promise = plan::promise(&districts, scheme).ok_or_else(|| {
-            let least = scheme.parity() + 1;
-            Failure::usage(msg!("scheme-too-few-nodes", count = nodes, scheme)).hint(msg!(
-                "hint-scheme-minimum-nodes",
-                scheme,
-                min = least
-            ))
-        })?;
+        let promise = plan::promise_or_refuse(&districts, scheme)?;
         Ok(Self { districts, scheme, promise, profiles })
     }
 }
@@ -110,7 +102,17 @@ pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Fa
     }
     voters.into_iter().for_each(|voter| machines[voter].dev.voter = true);
     let nodes: Vec<_> = machines.into_iter().map(|machine| machine.dev).collect();
-    write_context(&root, &founder, &people, nodes.iter().map(|node| node.client.clone()).collect())?;
+    let context = ContextFile {
+        district: None,
+        cluster: founder.cluster.to_string(),
+        endpoints: nodes.iter().map(|node| node.client.clone()).collect(),
+        ca: "pki/client-ca.pem".into(),
+        policy: Some("policy.tlog-policy".into()),
+        default_identity: None,
+        server_name: None,
+        identities: people.iter().map(|(name, _)| welcome::identity(name)).collect(),
+    };
+    node::write_context(&root.join("context.toml"), &context)?;
     let (cluster, scheme) = (founder.cluster.to_string(), plan.scheme.to_string());
     DevFolder::complete(&root, DevFile { cluster, scheme, nodes })
 }
@@ -170,30 +172,6 @@ fn write_shares(root: &Path, founder: &FirstNode, system: &System) -> Result<(),
         write_over(&folder.join(format!("share-{index}.txt")), format!("{}\n", *text).as_bytes())?;
     }
     Ok(())
-}
-
-fn write_context(
-    root: &Path,
-    founder: &FirstNode,
-    people: &[(&str, Role)],
-    endpoints: Vec<String>,
-) -> Result<(), Failure> {
-    let folder = Path::new("identities");
-    let files = |&(name, _): &(&str, Role)| {
-        let certificate = folder.join(format!("{name}.pem"));
-        (name.to_owned(), IdentityFiles { certificate, key: folder.join(format!("{name}.key")) })
-    };
-    let context = ContextFile {
-        district: None,
-        cluster: founder.cluster.to_string(),
-        endpoints,
-        ca: PathBuf::from("pki/client-ca.pem"),
-        policy: Some(PathBuf::from("policy.tlog-policy")),
-        default_identity: None,
-        server_name: None,
-        identities: people.iter().map(files).collect(),
-    };
-    node::write_context(&root.join("context.toml"), &context)
 }
 
 /// The profile of a cluster that is given none.

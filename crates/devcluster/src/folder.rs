@@ -19,11 +19,9 @@ const DEV_FILE: &str = "dev.toml";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct DevFile {
-    /// The cluster's id.
     pub cluster: String,
     /// The widest scheme.
     pub scheme: String,
-    /// The nodes, in order.
     #[serde(rename = "node")]
     pub nodes: Vec<DevNode>,
 }
@@ -34,7 +32,6 @@ pub struct DevFile {
 pub struct DevNode {
     /// Such as `n1`.
     pub name: String,
-    /// Where it stands.
     pub district: String,
     /// Whether it began as a voter.
     pub voter: bool,
@@ -50,7 +47,6 @@ pub struct DevNode {
 #[derive(Clone, Debug)]
 pub struct DevFolder {
     root: PathBuf,
-    /// What the folder's `dev.toml` says.
     pub file: DevFile,
 }
 
@@ -74,39 +70,31 @@ impl DevFolder {
 
     /// Writes `dev.toml`, in place of one that is there: the cluster is complete.
     pub(crate) fn complete(root: &Path, file: DevFile) -> Result<Self, Failure> {
-        let (path, draft) = (root.join(DEV_FILE), root.join("dev.toml.new"));
-        let text = toml::to_string(&file).expect("names and addresses have a TOML form");
-        std::fs::write(&draft, text).map_err(Failure::file("write", &draft))?;
-        std::fs::rename(&draft, &path).map_err(Failure::file("write", &path))?;
+        let (path, text) = (root.join(DEV_FILE), toml::to_string(&file).expect("names and addresses have a TOML form"));
+        strongroom_files::file::replace(&path, text.as_bytes()).map_err(Failure::file("write", &path))?;
         Ok(Self { root: root.to_owned(), file })
     }
 
-    /// The folder.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// The context file.
     pub fn context_file(&self) -> PathBuf {
         self.root.join("context.toml")
     }
 
-    /// The policy file.
     pub fn policy_file(&self) -> PathBuf {
         self.root.join("policy.tlog-policy")
     }
 
-    /// The context.
     pub fn context(&self) -> Result<Context, Failure> {
         Ok(Context::load(&self.context_file())?)
     }
 
-    /// The nodes, in order.
     pub fn nodes(&self) -> impl Iterator<Item = NodeFolder<'_>> {
         self.file.nodes.iter().map(|node| NodeFolder { path: self.root.join("nodes").join(&node.name), node })
     }
 
-    /// The node of this name.
     pub fn node(&self, name: &str) -> Result<NodeFolder<'_>, Failure> {
         self.nodes().find(|node| node.node.name == name).ok_or_else(|| {
             let known: Vec<_> = self.file.nodes.iter().map(|node| node.name.as_str()).collect();
@@ -118,14 +106,11 @@ impl DevFolder {
 /// One node's folder.
 #[derive(Clone, Debug)]
 pub struct NodeFolder<'a> {
-    /// The folder.
     pub path: PathBuf,
-    /// What `dev.toml` says of it.
     pub node: &'a DevNode,
 }
 
 impl NodeFolder<'_> {
-    /// Its configuration.
     pub fn config(&self) -> PathBuf {
         self.path.join("node.toml")
     }
@@ -135,17 +120,19 @@ impl NodeFolder<'_> {
         self.path.join("node.log")
     }
 
-    /// Its disk.
     pub fn disk(&self) -> PathBuf {
         self.path.join("disk0")
     }
 
-    /// The end of its log, for a message.
-    pub fn log_tail(&self) -> String {
+    /// The failure of a node whose process has ended, with the end of its log.
+    pub fn exited(&self) -> Failure {
         let text = std::fs::read(self.log()).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
         let lines: Vec<_> = text.lines().collect();
-        lines[lines.len().saturating_sub(12)..].iter().map(|line| format!("\n  {line}")).collect()
+        let log_tail: String =
+            lines[lines.len().saturating_sub(12)..].iter().map(|line| format!("\n  {line}")).collect();
+        Failure::failed(msg!("node-exited-with-log", node = self.node.name, log_tail))
+            .hint(msg!("hint-see-full-node-log", path = self.log()))
     }
 }
 

@@ -18,13 +18,9 @@ const RANDOM_BYTES: usize = 3 << 20;
 /// A file that looks like a recording.
 #[derive(Clone, Debug)]
 pub struct Recording {
-    /// The file.
     pub path: PathBuf,
-    /// When it begins.
     pub start: UnixMillis,
-    /// When it ends.
     pub end: UnixMillis,
-    /// Whether it is video.
     pub is_video: bool,
 }
 

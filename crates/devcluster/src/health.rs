@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use strongroom_client::{Client, ClientSettings, Context, Failure};
-use strongroom_proto::cluster::NodeStatus;
-use strongroom_proto::cluster::ShowStatusResponse;
+
+use strongroom_proto::cluster::{NodeStatus, ShowStatusResponse};
 use strongroom_types::{Message, msg, with_causes};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, sleep, timeout};
@@ -32,14 +32,8 @@ pub async fn wait(cluster: &DevFolder, names: &[String], patience: Duration) -> 
             };
             ensure_running(cluster, names)?;
             if Instant::now() > deadline {
-                let name = &observer.node.name;
-                return Err(Failure::failed(msg!(
-                    "dev-service-timeout",
-                    node = name,
-                    timeout = patience,
-                    reason = why
-                ))
-                .hint(msg!("hint-see-process-log", path = observer.log().display())));
+                let message = msg!("dev-service-timeout", node = observer.node.name, timeout = patience, reason = why);
+                return Err(Failure::failed(message).hint(msg!("hint-see-process-log", path = observer.log())));
             }
             sleep(POLL_INTERVAL).await;
         }
@@ -52,9 +46,8 @@ pub async fn wait_opened(cluster: &DevFolder, names: &[String], patience: Durati
     let deadline = Instant::now() + patience;
     for name in names {
         let node = cluster.node(name)?;
-        while Instant::now() < deadline
-            && !timeout(LOOK_DEADLINE, answers(&node.node.metrics)).await.is_ok_and(|read| read.is_ok())
-        {
+        let ask = || timeout(LOOK_DEADLINE, answers(&node.node.metrics, "GET /health/ready HTTP/1.0\r\n\r\n"));
+        while Instant::now() < deadline && !ask().await.is_ok_and(|read| read.is_ok()) {
             sleep(POLL_INTERVAL).await;
             ensure_running(cluster, names)?;
         }
@@ -62,10 +55,10 @@ pub async fn wait_opened(cluster: &DevFolder, names: &[String], patience: Durati
     ensure_running(cluster, names)
 }
 
-/// A node binds its ports first of all. It answers there only when it has opened, if only that it is not ready.
-async fn answers(address: &str) -> std::io::Result<u8> {
+/// A process binds its ports first of all. It answers there only when it has opened, if only that it is not ready.
+pub(crate) async fn answers(address: &str, request: &str) -> std::io::Result<u8> {
     let mut stream = tokio::net::TcpStream::connect(address).await?;
-    stream.write_all(b"GET /health/ready HTTP/1.0\r\n\r\n").await?;
+    stream.write_all(request.as_bytes()).await?;
     stream.read_u8().await
 }
 
@@ -73,8 +66,7 @@ fn ensure_running(cluster: &DevFolder, names: &[String]) -> Result<(), Failure> 
     for name in names {
         let node = cluster.node(name)?;
         if process::running(&node).is_none() {
-            return Err(Failure::failed(msg!("node-exited-with-log", node = name, log_tail = node.log_tail()))
-                .hint(msg!("hint-see-full-node-log", path = node.log().display())));
+            return Err(node.exited());
         }
     }
     Ok(())

@@ -108,7 +108,6 @@ pub fn kill_now(processes: impl Iterator<Item = impl Process>) {
     }
 }
 
-/// Signals its process.
 pub fn signal(process: &dyn Process, pid: u32, which: Signal) -> Result<(), Failure> {
     sys::send(pid, which).map_err(|error| {
         Failure::caused_by(msg!("dev-process-signal-failed", process = process.name(), pid), with_causes!(error))

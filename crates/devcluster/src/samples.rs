@@ -81,8 +81,8 @@ pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
 
 /// The recorder's camera, with a visit that waits to be confirmed, and somebody's own stick.
 async fn dock(cluster: &DevFolder, context: &Context, film: &Bytes) -> Result<(), Failure> {
-    let [device_id, to] = [OFFICERS[0].1, "recorder"].map(str::to_owned);
-    let issue = request!(IssueDeviceRequest { device_id: device_id.clone(), to });
+    let device_id = OFFICERS[0].1;
+    let issue = request!(IssueDeviceRequest { device_id, to: "recorder" });
     Client::connect(context, Some("custodian"))?.ask(issue).await?;
     Client::connect(context, Some("recorder"))?.ask(request!(AnswerOfferRequest { device_id })).await?;
     // The film is the recorder's only if it begins after the hand-over, and its name has whole seconds.
@@ -148,14 +148,13 @@ async fn activity(
         let asked = IngestOriginalRequest { original: Some(original), data, ..Default::default() };
         items.push(station.ask(asked).await?.item_id);
     }
-    let (moment, at_unix_ms) = ("activity_ended".to_owned(), second_ms + CLIP_MS);
+    let (moment, at_unix_ms) = ("activity_ended", second_ms + CLIP_MS);
     recorder.ask(request!(SetMomentRequest { activity_id, moment, at_unix_ms })).await?;
     Ok(items)
 }
 
 async fn case(legal: &Client, (id, title): (&str, &str), item_ids: Vec<Bytes>) -> Result<(), Failure> {
-    let [case_id, unit_id, title] = [id, UNIT, title].map(str::to_owned);
-    legal.ask(request!(OpenCaseRequest { case_id, unit_id, title })).await?;
+    legal.ask(request!(OpenCaseRequest { case_id: id, unit_id: UNIT, title })).await?;
     legal.ask(request!(BindCaseRequest { case_id: id, item_ids })).await?;
     Ok(())
 }

@@ -17,10 +17,9 @@ pub async fn bring_up(cluster: &DevFolder, reporter: &dyn Reporter) -> Result<()
     let down: Vec<_> = cluster.nodes().filter(|node| process::running(node).is_none()).collect();
     let names: Vec<_> = cluster.nodes().map(|node| node.node.name.clone()).collect();
     reporter.note(&reporter.render(&msg!("dev-starting-nodes", count = down.len())));
-    let started = down.iter().try_for_each(|node| process::start(node).map(|_| ()));
-    let outcome = match started {
+    let outcome = match down.iter().try_for_each(|node| process::start(node).map(drop)) {
         Ok(()) => health::wait(cluster, &names, UP_TIMEOUT).await,
-        Err(failure) => Err(failure),
+        failed => failed,
     };
     if outcome.is_err() {
         process::kill_now(down.into_iter());

@@ -21,18 +21,14 @@ pub struct Tampered {
     pub path: PathBuf,
     /// Where in it.
     pub offset: u64,
-    /// As it was.
     pub before: u8,
-    /// As it is.
     pub after: u8,
 }
 
 /// Flips one bit in the middle of the item's shard in `slot` on this disk, if the disk holds one.
 pub fn flip(disk: &Path, item: ItemId, slot: u8) -> io::Result<Option<Tampered>> {
-    let mut segments = Vec::new();
-    for entry in fs::read_dir(disk.join("segments"))? {
-        segments.push(entry?.path());
-    }
+    let entries = fs::read_dir(disk.join("segments"))?;
+    let mut segments = entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
     segments.sort();
     for path in segments.into_iter().filter(|path| path.extension().is_some_and(|extension| extension == "seg")) {
         let file = OpenOptions::new().read(true).write(true).open(&path)?;

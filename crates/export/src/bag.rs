@@ -14,6 +14,7 @@ use strongroom_package::check::{self, BagRecords, Folder, Given};
 use strongroom_package::{FileDigests, Receipt, page, stamp, verify_receipt};
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::package::{FetchItemProofsRequest, OpenPackageResponse, RecordPackageRequest};
+use strongroom_proto::request;
 use strongroom_types::{CHINA, RequestId, SessionId, Sha256Digest, UnixMillis, limits, msg, with_causes};
 
 use crate::carrier;
@@ -123,19 +124,13 @@ impl<R: BagRecords> Assembly<'_, R> {
         let bar = self.reporter.bytes(&part.name, part.items.iter().map(|item| item.size_bytes).sum());
         let mut before = 0;
         for item in &part.items {
-            let granted = GrantedItem {
-                item_id: item.item.into(),
-                size_bytes: item.size_bytes,
-                blake3: item.blake3.into(),
-                sha256: item.sha256.into(),
-                ..GrantedItem::default()
-            };
+            let &ContentsItem { size_bytes, blake3, sha256, .. } = item;
+            let granted = request!(GrantedItem { item_id: item.item, size_bytes, blake3, sha256 });
             let path = files.folder.join(&item.path);
             self.outgoing.fetch(self.session, &granted, &path, &mut |done| bar.set_position(before + done)).await?;
             files.listed.insert(item.path.clone(), (item.sha256, item.size_bytes));
             before += item.size_bytes;
         }
-        drop(bar);
         Ok(())
     }
 
@@ -208,14 +203,9 @@ impl<R: BagRecords> Assembly<'_, R> {
 
     /// Has the digest recorded, and believes the proof only after checking it.
     async fn record(&self, part: &Part, digest: Sha256Digest) -> Result<BagProof, Failure> {
-        let asked = RecordPackageRequest {
-            session_id: self.session.into(),
-            digest: digest.into(),
-            item_ids: part.items.iter().map(|item| item.item.into()).collect(),
-            bag: part.number,
-            bags: part.count,
-            ..Default::default()
-        };
+        let (item_ids, bag, bags) =
+            (part.items.iter().map(|item| item.item).collect::<Vec<_>>(), part.number, part.count);
+        let asked = request!(RecordPackageRequest { session_id: self.session, digest, item_ids, bag, bags });
         let proof = BagProof::parse_canonical(&self.client.ask(asked).await?.proof).map_err(unproved)?;
         proof.verify(self.records).map_err(unproved)?;
         let is_in_chain = |text: &str| proof.policies().any(|policy| policy.to_string() == text);

@@ -164,20 +164,14 @@ fn write_whole(path: &Path, write: &dyn Fn(&mut Sink) -> Result<(), Failure>) ->
     to.flush()
         .and_then(|()| to.get_ref().sync_all())
         .and_then(|()| fs::rename(&draft, path))
-        .and_then(|()| File::open(path.with_file_name("."))?.sync_all())
+        .and_then(|()| strongroom_files::file::sync_folder(path))
         .map_err(Failure::file("write", path))
 }
 
 fn zip(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &Progress) -> io::Result<()> {
     let day = CHINA.to_datetime(made_at);
-    let day = zip::DateTime::from_date_and_time(
-        day.year().unsigned_abs(),
-        day.month().unsigned_abs(),
-        day.day().unsigned_abs(),
-        0,
-        0,
-        0,
-    );
+    let (year, month, day) = (day.year().unsigned_abs(), day.month().unsigned_abs(), day.day().unsigned_abs());
+    let day = zip::DateTime::from_date_and_time(year, month, day, 0, 0, 0);
     let stored = SimpleFileOptions::DEFAULT
         .compression_method(CompressionMethod::Stored)
         .last_modified_time(day.unwrap_or_default());

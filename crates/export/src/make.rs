@@ -27,7 +27,6 @@ use crate::stamp;
 /// Which package to make, and on what.
 #[derive(Debug)]
 pub struct Package {
-    /// The approved request.
     pub request: RequestId,
     /// Folder to write to.
     pub to: PathBuf,
@@ -35,9 +34,7 @@ pub struct Package {
     pub disc: Option<u64>,
     /// Archives to write beside each bag.
     pub archives: Vec<Archive>,
-    /// Whether the forms are left out.
     pub no_forms: bool,
-    /// Whether copies for viewing are left out.
     pub no_playable: bool,
     /// Folder with the agency's own templates of forms.
     pub templates: Option<PathBuf>,
@@ -94,19 +91,9 @@ impl Package {
                 let plan = Plan::from_bytes(&opened.plan)?;
                 let (request, templates) = (self.request, self.templates.as_deref());
                 let outgoing = &outgoing;
-                self.assemble(&Assembly {
-                    client,
-                    reporter,
-                    records,
-                    outgoing,
-                    request,
-                    session,
-                    opened,
-                    plan,
-                    templates,
-                    policy,
-                })
-                .await
+                let assembly =
+                    Assembly { client, reporter, records, outgoing, request, session, opened, plan, templates, policy };
+                self.assemble(&assembly).await
             };
             let outcome = Box::pin(attempt).await;
             match outcome {
@@ -115,9 +102,7 @@ impl Package {
                     may_begin_again = false;
                     outgoing.give_up(session).await?;
                 }
-                Err(failure) => {
-                    return Err(failure.hint(msg!("hint-rerun-to-resume-export")));
-                }
+                Err(failure) => return Err(failure.hint(msg!("hint-rerun-to-resume-export"))),
                 Ok(made) => {
                     outgoing.finish(session).await?;
                     return Ok(made);

@@ -33,7 +33,6 @@ const SM3_WAIT_SECONDS: u32 = 120;
 const DISCS: [(&str, u64); 4] =
     [("dvd", 4_700_372_992), ("dvd-dl", 8_543_666_176), ("bd", 24_220_008_448), ("bd-dl", 48_440_016_896)];
 
-/// See the module.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub(crate) items: Vec<ContentsItem>,

@@ -45,5 +45,5 @@ fn put(top: &Path, reply: &[u8]) -> io::Result<()> {
         tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o644)).tempfile_in(top.join(".."))?;
     draft.write_all(reply)?;
     strongroom_files::file::put_new(draft, &top.join(check::stamp_path(reply)))?;
-    folder.ancestors().take(2).try_for_each(|folder| File::open(folder)?.sync_all())
+    strongroom_files::file::sync_folder(&folder)
 }

@@ -11,7 +11,6 @@ use crate::receipts;
 
 /// A reader of the ledger who believes only what a policy from elsewhere confirms.
 pub struct Auditor {
-    /// Asks the cluster.
     pub client: Client,
     /// None where the context names none: then the cluster's own is used, and said to be.
     pub policy: Option<Policy>,
@@ -52,14 +51,11 @@ impl Auditor {
 
     /// Proves that the tree of `new` begins with that of `old`.
     pub async fn prove_consistency(&self, old: TreeHead, new: TreeHead) -> Result<(), Failure> {
-        if new.size < old.size {
-            return Err(Failure::failed(msg!(
-                "checkpoint-smaller-than-earlier",
-                new_size = new.size,
-                old_size = old.size
-            )));
+        let (old_size, new_size) = (old.size, new.size);
+        if new_size < old_size {
+            return Err(Failure::failed(msg!("checkpoint-smaller-than-earlier", new_size, old_size)));
         }
-        self.consistency(ProveConsistencyRequest { old_size: old.size, new_size: new.size })
+        self.consistency(ProveConsistencyRequest { old_size, new_size })
             .await?
             .verify(old, new)
             .map_err(|error| Failure::caused_by(msg!("ledger-consistency-unverified"), with_causes!(error)))

@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use strongroom_client::report::Reporter;
 use strongroom_client::{Failure, ingest};
-use strongroom_i18n::text_file;
-use strongroom_i18n::visible_line;
+use strongroom_i18n::{text_file, visible_line};
 use strongroom_ledger::{PolicyFingerprint, VerifiedCheckpoint};
 use strongroom_package::certificate::Disposal;
 use strongroom_package::check::{BagRecords, Folder, Given, Report};
@@ -27,7 +26,6 @@ const CERTIFICATE: &str = "certificate";
 /// What to verify, and what from elsewhere it is compared with.
 #[derive(Debug, Default)]
 pub struct Verification {
-    /// Files and folders.
     pub paths: Vec<PathBuf>,
     /// Text of the trust policy.
     pub policy: Option<String>,
@@ -245,10 +243,7 @@ fn check(
         None if is(strongroom_package::receipt::FORMAT) => (path.to_owned(), None),
         None => (receipts::path_of(path), Some(path.to_owned())),
     };
-    let verify = |receipt: &Path| {
-        receipts::verify_files(records, receipt, original.as_deref(), policy)
-            .map(|verdict| Found::Receipt(Box::new(verdict)))
-    };
+    let verify = |receipt: &Path| check_receipt(records, receipt, original.as_deref(), policy);
     let beside = if receipt.exists() {
         verify(&receipt)
     } else {
@@ -278,6 +273,15 @@ fn kept_receipt(original: &Path, kept: &Path) -> Result<Option<PathBuf>, Failure
     let mut file = File::open(original).map_err(Failure::file("read", original))?;
     let digests = FileDigests::of(&mut file).map_err(Failure::file("read", original))?;
     ingest::receipt_in(kept, &digests.blake3).map_err(Failure::file("read", kept))
+}
+
+fn check_receipt(
+    records: &impl Reader,
+    receipt: &Path,
+    file: Option<&Path>,
+    policy: Option<&str>,
+) -> Result<Found, Failure> {
+    Ok(Found::Receipt(Box::new(receipts::verify_files(records, receipt, file, policy)?)))
 }
 
 fn check_certificate(records: &impl Reader, path: &Path, policy: Option<&str>) -> Result<Found, Failure> {
@@ -313,16 +317,11 @@ fn check_folder(
         }
         let Some(original) = original_of(receipt) else { continue };
         if ingest::is_kept_apart(receipt) {
-            let verdict = receipts::verify_files(records, receipt, None, policy);
-            all.push(Checked {
-                path: receipt.clone(),
-                outcome: verdict.map(|verdict| Found::Receipt(Box::new(verdict))),
-            });
+            all.push(Checked { path: receipt.clone(), outcome: check_receipt(records, receipt, None, policy) });
             continue;
         }
         let outcome = if original.is_file() {
-            receipts::verify_files(records, receipt, Some(&original), policy)
-                .map(|verdict| Found::Receipt(Box::new(verdict)))
+            check_receipt(records, receipt, Some(&original), policy)
         } else {
             Err(Failure::failed(msg!("receipt-original-missing", path = original.display())))
         };
@@ -369,11 +368,7 @@ fn check_sums(list: &Path, with_receipts: &BTreeSet<PathBuf>, digest: Digest) ->
             Digest::Blake3 => digests.blake3.to_string(),
         };
         if found != listed {
-            return Err(Failure::failed(msg!(
-                "listed-file-digest-mismatch",
-                path = path.display(),
-                list = list.display()
-            )));
+            return Err(Failure::failed(msg!("listed-file-digest-mismatch", path, list)));
         }
         count += 1;
     }

@@ -1,6 +1,7 @@
 //! `strongroom cluster`: the machines, for operators. Never footage.
 
 mod admission;
+mod arguments;
 pub(super) mod create;
 mod deploy;
 mod keys;
@@ -37,7 +38,8 @@ use strongroom_terminal::shown;
 use strongroom_types::{DiskId, Joint, Message, NodeId, RecordSeq, limits, msg, time::DAY_MS};
 
 use admission::Admission;
-use machines::{Machine, Pause};
+use arguments::{Pause, Why, Withdrawal};
+use machines::Machine;
 use risks::{lasts, show_risks};
 
 use crate::show;
@@ -100,10 +102,7 @@ pub(crate) enum Cluster {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Scrub {
-    Start {
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Start(Why),
     Pause(Pause),
 }
 
@@ -128,11 +127,7 @@ pub(crate) enum Voter {
     Approve {
         record: u64,
     },
-    Withdraw {
-        record: u64,
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Withdraw(Withdrawal),
     List,
 }
 
@@ -176,7 +171,7 @@ impl Cluster {
             Self::Scrub { step: None } => show_scrubs(globals.output(), &ops()?.ask(ListScrubsRequest {}).await?),
             Self::Scrub { step: Some(step) } => {
                 let request = match step {
-                    Scrub::Start { reason } => request!(SteerScrubRequest { reason }),
+                    Scrub::Start(Why { reason }) => request!(SteerScrubRequest { reason }),
                     Scrub::Pause(Pause { rest_ms, reason }) => request!(SteerScrubRequest { rest_ms, reason }),
                 };
                 show::recorded(globals, ops()?.ask(request).await?.record_seq)
@@ -220,7 +215,7 @@ impl Voter {
                     client.approve_voter(RecordSeq(record)).await?.record_seq,
                 );
             }
-            Self::Withdraw { record, reason } => {
+            Self::Withdraw(Withdrawal { record, reason }) => {
                 let request = request!(WithdrawVoterRequest { proposal_record_seq: record, reason });
                 return shown::done(globals, "proposal", record, client.ask(request).await?.record_seq);
             }

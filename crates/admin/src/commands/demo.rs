@@ -5,6 +5,7 @@
 //! ends with the web console, for as long as the visitor likes.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::fs;
 use std::io::{self, IsTerminal as _};
 use std::ops::RangeInclusive;
@@ -16,17 +17,19 @@ use strongroom_bootstrap::clock;
 use strongroom_client::ingest::receipt_in;
 use strongroom_client::{Client, Context, CopiedOut, Failure, ReceiptFacts, delete};
 use strongroom_devcluster::create::{self, Plan};
-use strongroom_devcluster::folder::DevFolder;
+use strongroom_devcluster::folder::{DevFolder, NodeFolder};
 use strongroom_devcluster::footage::{self, Recording};
 use strongroom_devcluster::process::{self, Signal};
 use strongroom_devcluster::station::{self, StationFolder};
-use strongroom_devcluster::{console, health, samples, start, tamper};
+use strongroom_devcluster::tamper::{self, Tampered};
+use strongroom_devcluster::{console, health, samples, start};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_export::Package;
 use strongroom_i18n::units::short_size;
 use strongroom_ledger::TreeHead;
 use strongroom_proto::catalog::{ListItemRecordsRequest, Record};
 use strongroom_proto::ledger::ListRecordsRequest;
+use strongroom_proto::request;
 use strongroom_proto::request::{Act, SubmitRequestRequest};
 use strongroom_terminal::output::{Output, may_colour};
 use strongroom_terminal::session::{Globals, Usual};
@@ -48,7 +51,6 @@ const RECORDINGS: u32 = 3;
 const BACK_TIMEOUT: Duration = Duration::from_secs(60);
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How to show it.
 #[derive(Debug, Args)]
 pub(crate) struct Demo {
     #[arg(long)]
@@ -173,7 +175,7 @@ impl<'a> Story<'a> {
         self.next(&msg!("demo-step-ingest"))?;
         let station = StationFolder::of(&self.cluster);
         station.bring_up().await?;
-        self.print(&format!("   {}\n", self.wall_screen()))?;
+        self.print(self.wall_screen())?;
         self.dock(1, 1..=RECORDINGS).await?;
         self.narrate(&msg!("demo-receipts-verified"))
     }
@@ -201,7 +203,7 @@ impl<'a> Story<'a> {
             let copied = found.and_then(|receipt| fs::copy(receipt.ok_or(io::ErrorKind::NotFound)?, &beside));
             copied.map_err(Failure::file("read", &folder))?;
             let item = verify(&read(&beside)?).map_err(Failure::failed)?;
-            self.print(&format!("   {name}  {}  →  {}  #{}\n", short_size(item.size_bytes), item.item, item.record.0))?;
+            self.print(format!("{name}  {}  →  {}  #{}", short_size(item.size_bytes), item.item, item.record.0))?;
             self.ingested.push((recording, item));
         }
         self.narrate(&told)
@@ -218,24 +220,17 @@ impl<'a> Story<'a> {
         let receipt = receipts::path_of(&recording.path);
         let verdict = receipts::verify_files(&CustodyRecords, &receipt, Some(&recording.path), Some(&self.policy))?;
         let cosigners = verdict.checkpoint.cosigned_by().len();
-        self.print(&format!(
-            "   SHA-256 {}\n   {}\n",
-            item.sha256,
-            receipts::trust_text(self.output.lang, verdict.trust)
-        ))?;
-        self.narrate(&msg!(
-            "demo-receipt-in-ledger",
-            record = verdict.seq.0,
-            size = verdict.checkpoint.head().size,
-            cosigners
-        ))?;
+        self.print(format!("SHA-256 {}", item.sha256))?;
+        self.print(receipts::trust_text(self.output.lang, verdict.trust))?;
+        let (record, size) = (verdict.seq.0, verdict.checkpoint.head().size);
+        self.narrate(&msg!("demo-receipt-in-ledger", record, size, cosigners))?;
         let forged = self.stage.root.join("forged.bin");
-        let mut bytes = fs::read(&recording.path).map_err(Failure::file("read", &recording.path))?;
+        let mut bytes = read(&recording.path)?;
         let middle = bytes.len() / 2;
         bytes[middle] ^= 1;
         fs::write(&forged, &bytes).map_err(Failure::file("write", &forged))?;
         let refused = receipts::verify_files(&CustodyRecords, &receipt, Some(&forged), Some(&self.policy));
-        self.said_no(&msg!("demo-try-flipped-bit"), refused.map(|_| ()), None)
+        self.said_no(&msg!("demo-try-flipped-bit"), refused, None)
     }
 
     /// What is refused, and the request that comes of it.
@@ -246,26 +241,19 @@ impl<'a> Story<'a> {
         let request = submit(&legal, item).await?;
         let to = self.stage.root.join("copy-refused");
         let refused = self.client("archivist")?.copy_out(request, &BTreeMap::new(), &to, |_| {}).await;
-        self.said_no(
-            &msg!("demo-try-copy-unapproved"),
-            refused.map(|_| ()).map_err(Failure::from),
-            Some(Reason::ApprovalMissing),
-        )?;
+        self.said_no(&msg!("demo-try-copy-unapproved"), refused, Some(Reason::ApprovalMissing))?;
         let refused = legal.approve_request(request).await;
-        self.said_no(&msg!("demo-try-approve-own"), refused.map(|_| ()).map_err(Failure::from), None)?;
+        self.said_no(&msg!("demo-try-approve-own"), refused, None)?;
         let refused = delete::attempt(&self.context, Some("security"), item).await?;
-        self.said_no(&msg!("demo-try-delete"), Err(refused), Some(Reason::NoSuchAct))?;
+        self.said_no(&msg!("demo-try-delete"), Err::<(), _>(refused), Some(Reason::NoSuchAct))?;
         Ok(request)
     }
 
     async fn approved_copy(&mut self, request: RequestId) -> Result<(), Failure> {
         self.next(&msg!("demo-step-copy"))?;
         let approved = self.client("approver")?.approve_request(request).await?.request.unwrap_or_default();
-        self.print(&format!(
-            "   {request}: {} → {}\n",
-            approved.requester,
-            approved.approvals.iter().map(|by| by.approver.as_str()).collect::<Vec<_>>().join(", ")
-        ))?;
+        let approvers: Vec<_> = approved.approvals.iter().map(|by| by.approver.as_str()).collect();
+        self.print(format!("{request}: {} → {}", approved.requester, approvers.join(", ")))?;
         self.copy_and_compare(request, 0, "copy").await
     }
 
@@ -277,7 +265,7 @@ impl<'a> Story<'a> {
         for made in package.make(&client, &self.output, &CustodyRecords, Some(&self.policy), [].into()).await? {
             check_folder(&self.output, &CustodyRecords, &made.folder)?;
             let recorded = self.output.lang.render(&msg!("demo-package-verified"));
-            self.print(&format!("   {recorded} {}\n   {}\n", made.digest, made.folder.join("核验.html").display()))?;
+            self.print(format!("{recorded} {}\n   {}", made.digest, made.folder.join("核验.html").display()))?;
         }
         Ok(())
     }
@@ -289,12 +277,10 @@ impl<'a> Story<'a> {
         for node in &lost {
             process::end(node, Signal::Kill, KILL_TIMEOUT).await?;
         }
-        self.print(&format!("   kill -9: {} ({LOST_DISTRICT})\n", names.join(" ")))?;
+        self.print(format!("kill -9: {} ({LOST_DISTRICT})", names.join(" ")))?;
         self.dock(2, RECORDINGS + 1..=RECORDINGS + 1).await?;
         for (index, folder) in [(0, "copy-old-item"), (self.ingested.len() - 1, "copy-new-item")] {
-            let request = submit(&self.client("legal")?, self.ingested[index].1.item).await?;
-            self.client("approver")?.approve_request(request).await?;
-            self.copy_and_compare(request, index, folder).await?;
+            self.request_and_copy(index, folder).await?;
         }
         for node in self.cluster.nodes().filter(|node| names.contains(&node.node.name)) {
             process::start(&node)?;
@@ -306,33 +292,19 @@ impl<'a> Story<'a> {
     async fn flip_a_byte(&mut self) -> Result<(), Failure> {
         self.next(&msg!("demo-step-tamper"))?;
         let item = self.first().1.item;
-        let (node, tampered) = self
-            .cluster
-            .nodes()
-            .find_map(|node| {
-                let tampered = tamper::flip(&node.disk(), item, 0).ok().flatten()?;
-                Some((node.node.name.clone(), tampered))
-            })
-            .ok_or_else(|| Failure::failed(msg!("demo-shard-not-found")))?;
-        self.print(&format!(
-            "   {node}: {} @ {}: {:02x} → {:02x}\n",
-            tampered.path.strip_prefix(self.stage.cluster()).unwrap_or(&tampered.path).display(),
-            tampered.offset,
-            tampered.before,
-            tampered.after
-        ))?;
-        let request = submit(&self.client("legal")?, item).await?;
-        self.client("approver")?.approve_request(request).await?;
-        self.copy_and_compare(request, 0, "copy-after-tampering").await?;
+        let flip = |node: NodeFolder<'_>| Some((node.node.name.clone(), tamper::flip(&node.disk(), item, 0).ok()??));
+        let flipped = self.cluster.nodes().find_map(flip);
+        let (node, Tampered { path, offset, before, after }) =
+            flipped.ok_or_else(|| Failure::failed(msg!("demo-shard-not-found")))?;
+        let path = path.strip_prefix(self.stage.cluster()).unwrap_or(&path).display();
+        self.print(format!("{node}: {path} @ {offset}: {before:02x} → {after:02x}"))?;
+        self.request_and_copy(0, "copy-after-tampering").await?;
         let fact = |record: &Record, name: &str| record.facts.get(name).cloned().unwrap_or_default();
         let Some(found) = self.record_of(item, "shard.fault").await? else {
             return self.narrate(&msg!("demo-shard-read-around"));
         };
         let (node, fault) = (fact(&found, "node"), fact(&found, "finding"));
-        self.print(&format!(
-            "   {}: {node}, {fault}\n",
-            self.output.lang.render(&msg!("label-shard-fault-identified"))
-        ))?;
+        self.print(format!("{}: {node}, {fault}", self.output.lang.render(&msg!("label-shard-fault-identified"))))?;
         match self.record_of(item, "shard.mend").await? {
             Some(_) => self.narrate(&msg!("demo-shard-repaired")),
             None => self.narrate(&msg!("demo-shard-being-repaired")),
@@ -367,7 +339,7 @@ impl<'a> Story<'a> {
         auditor.prove_consistency(early, newest.head()).await?;
         self.narrate(&msg!("demo-ledger-consistent", older = early.size, newer = newest.head().size))?;
         let refused = self.refused_records().await?;
-        self.print(&format!("   {} {refused}\n", self.output.lang.render(&msg!("label-recorded-refusal-count"))))?;
+        self.print(format!("{} {refused}", self.output.lang.render(&msg!("label-recorded-refusal-count"))))?;
         if refused == 0 {
             return Err(Failure::failed(msg!("demo-refusals-not-recorded")));
         }
@@ -390,24 +362,31 @@ impl<'a> Story<'a> {
         samples::add(&self.cluster).await?;
         console::bring_up(&self.cluster, &Passphrase::default().on_demand(self.output)).await?;
         let origin = console::origins(&self.cluster).into_iter().next().unwrap_or_default();
-        self.print(&format!("   {origin}\n   {}\n", console::way_in(self.output.lang)))?;
+        self.print(origin)?;
+        self.narrate(&msg!("hint-open-trial-console"))?;
         self.narrate(&msg!("demo-console-people"))?;
-        self.print(&format!("   {}\n", self.wall_screen()))
+        self.print(self.wall_screen())
     }
 
     fn end(&self, took: Duration) -> Result<(), Failure> {
         head(self.output, self.step + 1, &msg!("demo-step-next"))?;
         if self.stage.keep {
-            self.print(&format!("   {}\n", pasted::export_context(&self.cluster.context_file().to_string_lossy())))?;
+            self.print(pasted::export_context(&self.cluster.context_file().to_string_lossy()))?;
             for line in ["strongroom item list", "strongroom cluster status", "strongroom ledger records"] {
-                self.print(&format!("   {line}\n"))?;
+                self.print(line)?;
             }
             let down = pasted::command(["dev", "down", "--delete", "--dir", &self.cluster.root().to_string_lossy()]);
-            self.print(&format!("   {down}\n"))?;
+            self.print(down)?;
         } else {
             self.narrate(&msg!("demo-how-to-keep"))?;
         }
-        self.print(&format!("   {:.1} s\n", took.as_secs_f64()))
+        self.print(format!("{:.1} s", took.as_secs_f64()))
+    }
+
+    async fn request_and_copy(&self, index: usize, folder: &str) -> Result<(), Failure> {
+        let request = submit(&self.client("legal")?, self.ingested[index].1.item).await?;
+        self.client("approver")?.approve_request(request).await?;
+        self.copy_and_compare(request, index, folder).await
     }
 
     /// Copies out and compares with what was ingested, byte by byte.
@@ -421,16 +400,18 @@ impl<'a> Story<'a> {
         if read(original)? != read(&item.path)? {
             return Err(Failure::failed(msg!("demo-copy-differs", path = item.path.display())));
         }
-        self.print(&format!(
-            "   {request}: {} {}\n",
-            item.path.file_name().unwrap_or_default().to_string_lossy(),
-            self.output.lang.render(&msg!("demo-copy-matches-original"))
-        ))
+        let name = item.path.file_name().unwrap_or_default().to_string_lossy();
+        self.print(format!("{request}: {name} {}", self.output.lang.render(&msg!("demo-copy-matches-original"))))
     }
 
     /// Shows a refusal, which must have come, and for the reason that was expected.
-    fn said_no(&self, action: &Message, outcome: Result<(), Failure>, expected: Option<Reason>) -> Result<(), Failure> {
-        let Err(refused) = outcome else {
+    fn said_no<T>(
+        &self,
+        action: &Message,
+        outcome: Result<T, impl Into<Failure>>,
+        expected: Option<Reason>,
+    ) -> Result<(), Failure> {
+        let Err(refused) = outcome.map_err(Into::<Failure>::into) else {
             return Err(Failure::failed(msg!("demo-action-not-refused", action)));
         };
         if expected.is_some() && refused.reason() != expected {
@@ -438,11 +419,8 @@ impl<'a> Story<'a> {
         }
         let why = refused.reason().map(|reason| format!(" · {reason}")).unwrap_or_default();
         let rule = if refused.rule().is_empty() { String::new() } else { format!(" · {}", refused.rule()) };
-        self.print(&format!(
-            "   ✗ {}\n     {}{why}{rule}\n",
-            self.output.lang.render(action),
-            self.output.lang.render(refused.message())
-        ))
+        self.print(format!("✗ {}", self.output.lang.render(action)))?;
+        self.print(format!("  {}{why}{rule}", self.output.lang.render(refused.message())))
     }
 
     fn first(&self) -> (&Recording, &ReceiptFacts) {
@@ -460,11 +438,12 @@ impl<'a> Story<'a> {
     }
 
     fn narrate(&self, text: &Message) -> Result<(), Failure> {
-        self.print(&format!("   {}\n", self.output.lang.render(text)))
+        self.print(self.output.lang.render(text))
     }
 
-    fn print(&self, text: &str) -> Result<(), Failure> {
-        self.output.print(text)
+    /// Prints an indented line of the current step.
+    fn print(&self, text: impl Display) -> Result<(), Failure> {
+        self.output.print(&format!("   {text}\n"))
     }
 }
 
@@ -483,13 +462,9 @@ fn head(output: Output, step: u32, text: &Message) -> Result<(), Failure> {
 
 async fn submit(legal: &Client, item: ItemId) -> Result<RequestId, Failure> {
     let fields = BTreeMap::from([("reason".to_owned(), "案件办理需要（演示）".to_owned())]);
-    let request =
-        SubmitRequestRequest { act: Act::Copy.into(), item_ids: vec![item.into()], fields, ..Default::default() };
-    let request = legal.ask(request).await?.request.unwrap_or_default();
-    request
-        .request_id
-        .parse()
-        .map_err(|error| Failure::caused_by(msg!("request-number-unreadable"), with_causes!(error)))
+    let request = request!(SubmitRequestRequest { act: i32::from(Act::Copy), item_ids: vec![item], fields });
+    let id = legal.ask(request).await?.request.unwrap_or_default().request_id;
+    id.parse().map_err(|error| Failure::caused_by(msg!("request-number-unreadable"), with_causes!(error)))
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {

@@ -64,14 +64,12 @@ pub(crate) enum Dev {
     },
 }
 
-/// Where the cluster is.
 #[derive(Debug, Args)]
 pub(crate) struct At {
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
 }
 
-/// Which nodes of it.
 #[derive(Debug, Args)]
 pub(crate) struct Which {
     #[arg(required = true, value_name = "NODE")]
@@ -225,7 +223,7 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
         }
         if let Some(origin) = console::origins(cluster).first() {
             page.line(output.lang.pair(output.lang.render(&msg!("label-web-console")), origin));
-            page.line(console::way_in(output.lang));
+            page.print(msg!("hint-open-trial-console"));
             page.line("");
         }
         page.line(pasted::export_context(&context));

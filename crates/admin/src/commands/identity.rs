@@ -30,7 +30,6 @@ pub(crate) enum Identity {
     },
 }
 
-/// Where identities are.
 #[derive(Debug, Args)]
 pub(crate) struct At {
     #[arg(long, value_name = "DIR")]

@@ -9,15 +9,18 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
+use strongroom_bootstrap::admission::Sealed as _;
 use strongroom_bootstrap::clock;
-use strongroom_bootstrap::home::{HOME, Home, Place, make_folder, of_node, put_away, read_request, write_over};
+use strongroom_bootstrap::home::{
+    HOME, Home, Place, make_folder, of_node, put_away, read_genesis, read_request, write_over,
+};
 use strongroom_bootstrap::letter::Letter;
 use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_client::Failure;
 use strongroom_custody::organisation::restore::{RestoreOrder, RestorePlan};
 use strongroom_engine::Genesis;
 use strongroom_engine::restore::log_seed;
-use strongroom_i18n::{cell, fields, text_file};
+use strongroom_i18n::{cell, fields};
 use strongroom_net::pki;
 use strongroom_node::Config;
 use strongroom_node::check::Checked;
@@ -170,12 +173,7 @@ impl Node {
             Self::Run { config, log_json } => run(&config, if log_json { LogFormat::Json } else { LogFormat::Text }),
             Self::CheckConfig { file } => check(globals, &file),
             Self::AddDisk { folder, config, from } => disks::add(globals, &folder, &config, from),
-            Self::RemoveDisk { folder, config, failed } => {
-                if !failed {
-                    disks::refuse_in_use(&folder)?;
-                }
-                disks::remove(globals, &folder, &config)
-            }
+            Self::RemoveDisk { folder, config, failed } => disks::remove(globals, &folder, &config, failed),
         }
     }
 }
@@ -302,8 +300,7 @@ fn release_disks(config: &Config, plan: &RestorePlan, standing: Standing, set_as
 
 fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Result<(), Failure> {
     let config = home.load()?;
-    let genesis = text_file::read_bytes(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
-    let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
+    let genesis = read_genesis(&config.genesis)?;
     let file = RestoreFile::read(path)?;
     let (plan, node) = (&file.order.plan, config.node);
     if file.cluster != genesis.create.cluster.cluster {
@@ -425,7 +422,7 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
 }
 
 fn run(file: &Path, log: LogFormat) -> Result<(), Failure> {
-    let config = Config::load(file).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
+    let config = service::load(file)?;
     logging::start(log);
     let threads = std::thread::available_parallelism().map_or(THREADS_LEAST, usize::from);
     let runtime = tokio::runtime::Builder::new_multi_thread()

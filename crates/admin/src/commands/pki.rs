@@ -3,13 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use strongroom_bootstrap::admission::RenewalKey;
+use strongroom_bootstrap::admission::{RenewalKey, Sealed as _};
 use strongroom_bootstrap::authority::{file_stem, load_authority, write_new};
 use strongroom_bootstrap::clock::{self, now};
-use strongroom_bootstrap::home::read_request;
+use strongroom_bootstrap::home::{read_genesis, read_request, read_text};
 use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
-use strongroom_engine::Genesis;
 use strongroom_files::file_name::check_name;
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::{fields, text_file};
@@ -110,7 +109,6 @@ impl Life {
     }
 }
 
-/// How to issue.
 #[derive(Debug, Args)]
 pub(crate) struct Issue {
     #[arg(long, value_name = "DIR")]
@@ -140,20 +138,15 @@ impl Pki {
             }
             Self::NewPeerAuthority(new) => new.run(globals),
             Self::IssueClient { name, issue } => {
-                let authority = issue.authority(globals, AuthorityKind::Client)?;
-                let issued = authority.issue_client(&name, issue.life.of(CertificateUse::Client, &authority)?)?;
-                issue.write(globals, &name, &issued)
+                issue.run(globals, &name, CertificateUse::Client, |by, life| Ok(by.issue_client(&name, life)?))
             }
             Self::IssueServer { name, hosts, issue } => {
-                let authority = issue.authority(globals, AuthorityKind::Client)?;
-                let issued =
-                    authority.issue_server(&name, &hosts, issue.life.of(CertificateUse::Server, &authority)?)?;
-                issue.write(globals, &name, &issued)
+                issue.run(globals, &name, CertificateUse::Server, |by, life| Ok(by.issue_server(&name, &hosts, life)?))
             }
             Self::IssuePeer { node, hosts, issue } => {
-                let authority = issue.authority(globals, AuthorityKind::Peer)?;
-                let issued = authority.issue_peer(node, &hosts, issue.life.of(CertificateUse::Peer, &authority)?)?;
-                issue.write(globals, &node.to_string(), &issued)
+                issue.run(globals, &node.to_string(), CertificateUse::Peer, |by, life| {
+                    Ok(by.issue_peer(node, &hosts, life)?)
+                })
             }
             Self::IssueRenewal { request, authorities, to, compared, passphrase } => {
                 let (request, output) = (read_request(&request)?, globals.output());
@@ -168,48 +161,42 @@ impl Pki {
                 show(globals, &file, &pki::inspect(&bytes)?)
             }
             Self::Sign { request, authorities, to, life, compared, passphrase } => {
-                let asked = asked(globals, &request, &compared)?;
-                let authority =
-                    load_authority(&authorities, AuthorityKind::Client, &passphrase.on_demand(globals.output()))?;
-                let certificate = authority.certify(
-                    &asked.key,
-                    CertificateUse::Client,
-                    &asked.name,
-                    &[],
-                    life.of(CertificateUse::Client, &authority)?,
-                )?;
+                let ((name, key), output) = (asked(globals, &request, &compared)?, globals.output());
+                let authority = load_authority(&authorities, AuthorityKind::Client, &passphrase.on_demand(output))?;
+                let validity = life.of(CertificateUse::Client, &authority)?;
+                let certificate = authority.certify(&key, CertificateUse::Client, &name, &[], validity)?;
                 create_folder(&to)?;
-                let path = to.join(format!("{}.pem", asked.name));
+                let path = to.join(format!("{name}.pem"));
                 pki::write_public(&path, &certificate)?;
-                welcome(globals, &authorities, &to, &asked.name, &certificate)?;
+                welcome(globals, &authorities, &to, &name, &certificate)?;
                 show(globals, &path, &pki::inspect(certificate.as_bytes())?)
             }
-            Self::Renew { file, authorities, life, passphrase } => renew(globals, &file, life, |kind| {
-                load_authority(&authorities, kind, &passphrase.on_demand(globals.output()))
-            }),
+            Self::Renew { file, authorities, life, passphrase } => {
+                renew(globals, &file, &authorities, life, &passphrase)
+            }
         }
     }
 }
 
 impl Issue {
-    fn authority(&self, globals: &Globals, kind: AuthorityKind) -> Result<Authority, Failure> {
-        load_authority(&self.authorities, kind, &self.passphrase.on_demand(globals.output()))
-    }
-
-    fn write(&self, globals: &Globals, name: &str, issued: &Issued) -> Result<(), Failure> {
+    fn run(
+        &self,
+        globals: &Globals,
+        name: &str,
+        usage: CertificateUse,
+        issue: impl FnOnce(&Authority, Validity) -> Result<Issued, Failure>,
+    ) -> Result<(), Failure> {
+        let kind = if matches!(usage, CertificateUse::Peer) { AuthorityKind::Peer } else { AuthorityKind::Client };
+        let authority = load_authority(&self.authorities, kind, &self.passphrase.on_demand(globals.output()))?;
+        let issued = issue(&authority, self.life.of(usage, &authority)?)?;
         create_folder(&self.to)?;
         let path = write_new(&self.to, name, &issued.certificate_pem, &issued.key_pem)?;
         show(globals, &path, &pki::inspect(issued.certificate_pem.as_bytes())?)
     }
 }
 
-/// Somebody who asks for a certificate, and whose fingerprint was compared.
-struct Asked {
-    name: String,
-    key: Vec<u8>,
-}
-
-fn asked(globals: &Globals, request: &Path, compared: &Compared) -> Result<Asked, Failure> {
+/// The name and the key in a request for a certificate, once its fingerprint was compared.
+fn asked(globals: &Globals, request: &Path, compared: &Compared) -> Result<(String, Vec<u8>), Failure> {
     let pem = text_file::read_pem(request).map_err(Failure::file("read", request))?;
     let asked = pki::asked(&pem)?;
     let stem = || request.file_stem().unwrap_or_default().to_string_lossy().into_owned();
@@ -218,7 +205,7 @@ fn asked(globals: &Globals, request: &Path, compared: &Compared) -> Result<Asked
     let output = globals.output();
     output.warn(output.lang.pair(output.lang.head("person"), &name));
     compared.check(globals, "fingerprint", &welcome::fingerprint(&asked.key), &msg!("confirm-person-fingerprint"))?;
-    Ok(Asked { name, key: asked.key })
+    Ok((name, asked.key))
 }
 
 /// Writes what somebody needs besides their key, where the context is the founder's: the genesis file lies beside it.
@@ -229,23 +216,16 @@ fn welcome(globals: &Globals, authorities: &Path, to: &Path, name: &str, certifi
         output.warn(msg!("welcome-needs-bootstrap-context"));
         return Ok(());
     }
-    let genesis = text_file::read_bytes(&path).map_err(Failure::file("read", &path))?;
-    let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
-    let peers = authorities.join(format!("{}.pem", file_stem(AuthorityKind::Peer)));
-    let peers = text_file::read(&peers).map_err(Failure::file("read", &peers))?;
+    let genesis = read_genesis(&path)?;
+    let peers = read_text(&authorities.join(format!("{}.pem", file_stem(AuthorityKind::Peer))))?;
     let place = welcome::Cluster::of(&globals.context()?, &genesis, &peers)?;
     output.warn(output.lang.pair(output.lang.head("cluster_fingerprint"), place.fingerprint()?));
     let welcome = Welcome { name: name.to_owned(), certificate: certificate.to_owned(), place };
     welcome.write(&to.join(format!("{name}.welcome")), &[name.to_owned()])
 }
 
-fn renew(
-    globals: &Globals,
-    file: &Path,
-    life: Life,
-    authority: impl FnOnce(AuthorityKind) -> Result<Authority, Failure>,
-) -> Result<(), Failure> {
-    let pem = text_file::read(file).map_err(Failure::file("read", file))?;
+fn renew(globals: &Globals, file: &Path, folder: &Path, life: Life, passphrase: &Passphrase) -> Result<(), Failure> {
+    let pem = read_text(file)?;
     let facts = pki::inspect(pem.as_bytes())?;
     let kind = match facts.issuer {
         IssuedBy::Authority { kind, .. } => kind,
@@ -253,7 +233,7 @@ fn renew(
             return Err(Failure::failed(msg!("certificate-foreign-issuer", path = file.display(), issuer = name)));
         }
     };
-    let authority = authority(kind)?;
+    let authority = load_authority(folder, kind, &passphrase.on_demand(globals.output()))?;
     let renewed = authority.renew(&pem, life.of(facts.usage, &authority)?)?;
     pki::write_public(file, &renewed)?;
     show(globals, file, &pki::inspect(renewed.as_bytes())?)

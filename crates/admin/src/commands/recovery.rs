@@ -4,11 +4,11 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
+use strongroom_bootstrap::home::read_genesis;
 use strongroom_bootstrap::shares::key_of;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
-use strongroom_engine::Genesis;
-use strongroom_i18n::{cell, fields, text_file};
+use strongroom_i18n::{cell, fields};
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
 use zeroize::Zeroizing;
@@ -65,9 +65,9 @@ impl Recovery {
 
 /// Refuses the key of another cluster.
 fn belongs(key: &KeyEncryptionKey, path: &Path) -> Result<(), Failure> {
-    let genesis = text_file::read_bytes(path).map_err(Failure::file("read", path))?;
-    let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
-    let expected = genesis.kek().ok_or_else(|| Failure::failed(msg!("genesis-names-no-key", path = path.display())))?;
+    let expected = read_genesis(path)?
+        .kek()
+        .ok_or_else(|| Failure::failed(msg!("genesis-names-no-key", path = path.display())))?;
     if key.id() == expected {
         return Ok(());
     }

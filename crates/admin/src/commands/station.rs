@@ -44,14 +44,12 @@ pub(crate) enum Station {
     Undocked(Of),
 }
 
-/// Which station.
 #[derive(Debug, Args)]
 pub(crate) struct Settings {
     #[arg(long, env = "STRONGROOM_STATION", default_value = USUAL_PATH, value_name = "FILE")]
     config: PathBuf,
 }
 
-/// Which stations.
 #[derive(Debug, Args)]
 pub(crate) struct Of {
     #[arg(long)]
@@ -111,11 +109,8 @@ fn status(config: &Config, output: Output) -> Result<(), Failure> {
             &columns![it: Tile; bay, bay_state: it.words(), officer, device, progress: it.progress()],
         );
         let named = |tile: &Tile| format!("{} ({})", tile.bay, tile.device.as_deref().unwrap_or_default());
-        let tiles = status
-            .bays
-            .iter()
-            .map(|tile| (tile.bay.clone(), tile))
-            .chain(status.departed.iter().map(|tile| (named(tile), tile)));
+        let docked = status.bays.iter().map(|tile| (tile.bay.clone(), tile));
+        let tiles = docked.chain(status.departed.iter().map(|tile| (named(tile), tile)));
         for (bay, told) in tiles.flat_map(|(bay, tile)| tile.troubles.iter().map(move |told| (bay.clone(), told))) {
             page.line("");
             page.print(msg!("station-bay-red", bay, cause = told.cause, remedy = told.remedy));

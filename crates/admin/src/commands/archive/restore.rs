@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use strongroom_archive::{drill, layout::Head};
-use strongroom_bootstrap::admission::{Admission, Admitting, VoterKeys};
-use strongroom_bootstrap::home::{make_folder, of_node, read_request};
+use strongroom_bootstrap::admission::{Admission, Admitting, Sealed as _, VoterKeys};
+use strongroom_bootstrap::home::of_node;
 use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_bootstrap::shares::key_of;
 use strongroom_bootstrap::{clock, plan, welcome};
@@ -31,7 +31,7 @@ use strongroom_types::{ArchiveSettings, Message, NodeId, UnixMillis, msg};
 
 use super::Place;
 use super::states::{Chosen, State, States};
-use crate::commands::cluster::create::{refuse_alike, refuse_other_versions, write_authority};
+use crate::commands::cluster::create::{draft_in, read_requests, write_authorities};
 use crate::passphrase::Passphrase;
 
 /// Beside the order: `strongroom node restore` looks for it there.
@@ -80,19 +80,13 @@ impl Restore {
         if self.reason.trim().is_empty() {
             return Err(Failure::usage(msg!("archive-restore-needs-reason")));
         }
-        let requests = self.requests.iter().map(|path| read_request(path)).collect::<Result<Vec<_>, _>>()?;
-        refuse_alike(&self.requests, &requests)?;
-        refuse_other_versions(&requests)?;
+        let requests = read_requests(&self.requests)?;
         let places = settings_of(self.places, &self.credentials, &self.regions)?;
         let mut states = States::find(places, self.head, &kek, output).await?;
         let genesis = states.genesis.clone();
         let (voters, passphrase) = (voters(&genesis, &requests)?, self.passphrase.choose(output)?);
 
-        let parent = to.parent().unwrap_or(&to);
-        let draft = tempfile::Builder::new()
-            .prefix(".strongroom-")
-            .tempdir_in(parent)
-            .map_err(Failure::file("write", parent))?;
+        let draft = draft_in(to.parent().unwrap_or(&to))?;
         for backup in &self.backups {
             signals::unless_ended(states.add_backup(backup, draft.path())).await?;
         }
@@ -204,10 +198,7 @@ impl Made<'_> {
         let (cluster, now) = (genesis.create.cluster.cluster, system.clock.wall());
         let clients = Authority::create(AuthorityKind::Client, cluster, now)?;
         let peers = Authority::create(AuthorityKind::Peer, cluster, now)?;
-        make_folder(&folder.join("authorities"))?;
-        for authority in [&clients, &peers] {
-            write_authority(&folder.join("authorities"), authority, passphrase, system)?;
-        }
+        write_authorities(folder, [&clients, &peers], passphrase, system)?;
         let client_ca = format!("{}{}", clients.certificate_pem(), head.client_ca);
         // The CA administrator admits later machines from this folder, and they must trust both too.
         pki::write_public(&folder.join("authorities/client-ca.pem"), &client_ca)?;
@@ -221,11 +212,8 @@ impl Made<'_> {
         for ((node, _), request) in plan.machines.iter().zip(requests) {
             let admitted = admitting.admit(request, *node, plan.voters.contains(node).then(|| keys.clone()))?;
             let told = format!("{node} {}", request.client_address);
-            Admission { client_ca: client_ca.clone(), ..admitted }.write(
-                &folder.join(format!("{node}.admission")),
-                request,
-                &[told],
-            )?;
+            let admission = Admission { client_ca: client_ca.clone(), ..admitted };
+            admission.write(&folder.join(format!("{node}.admission")), request, &[told])?;
         }
         let place = welcome::Cluster {
             cluster,

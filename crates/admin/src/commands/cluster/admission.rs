@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::Value;
-use strongroom_bootstrap::admission::Admitting;
+use strongroom_bootstrap::admission::{Admitting, Sealed as _};
 use strongroom_bootstrap::authority::load_authority;
 use strongroom_bootstrap::clock::now;
-use strongroom_bootstrap::home::read_request;
+use strongroom_bootstrap::home::{read_genesis, read_request};
 use strongroom_client::{Client, Failure};
 use strongroom_engine::node_request::Hosts;
 use strongroom_engine::{Genesis, NodeRequest};
-use strongroom_i18n::{cell, columns, fields, json, text_file};
+use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::cluster::{Admission as Listed, ListAdmissionsRequest, ProposeNodeRequest, WithdrawNodeRequest};
 use strongroom_proto::request;
@@ -20,20 +20,15 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{NodeId, RecordSeq, msg, spoken};
 
+use super::arguments::Withdrawal;
 use crate::compared::Compared;
 use crate::passphrase::Passphrase;
 use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Admission {
-    Approve {
-        record: u64,
-    },
-    Withdraw {
-        record: u64,
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Approve { record: u64 },
+    Withdraw(Withdrawal),
     List,
     Write(Write),
 }
@@ -80,7 +75,7 @@ impl Admission {
             Self::Approve { record } => {
                 (record, globals.client(Usual::Security)?.approve_node(RecordSeq(record)).await?.record_seq)
             }
-            Self::Withdraw { record, reason } => {
+            Self::Withdraw(Withdrawal { record, reason }) => {
                 let request = request!(WithdrawNodeRequest { proposal_record_seq: record, reason });
                 (record, globals.client(Usual::Ops)?.ask(request).await?.record_seq)
             }
@@ -111,9 +106,7 @@ impl Write {
     fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (Self { request, node, from, to, compared, passphrase }, output) = (self, globals.output());
         let asked = read_request(&request)?;
-        let path = from.join("genesis.cbor");
-        let genesis = text_file::read_bytes(&path).map_err(Failure::file("read", &path))?;
-        let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
+        let genesis = read_genesis(&from.join("genesis.cbor"))?;
         // The same disks are the same machine, with new keys.
         if genesis.nodes.iter().any(|first| first.id == node && first.disks != asked.disks) {
             return Err(

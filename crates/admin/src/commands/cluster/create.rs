@@ -6,6 +6,7 @@ use std::net::ToSocketAddrs as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use strongroom_bootstrap::admission::Sealed as _;
 use strongroom_bootstrap::authority::file_stem;
 use strongroom_bootstrap::cluster::{Bootstrapped, FirstNode, Terms};
 use strongroom_bootstrap::home::{make_folder, read_request, write_over};
@@ -26,6 +27,7 @@ use strongroom_topology::DurabilityPolicy;
 use strongroom_types::{
     DistrictName, ErasureScheme, Joint, Message, NodeId, PrincipalId, Role, UnitId, argument, msg, with_causes,
 };
+use tempfile::TempDir;
 
 use crate::passphrase::Passphrase;
 use crate::show;
@@ -135,21 +137,13 @@ impl Founding<'_> {
     }
 
     fn plan(&self) -> Result<Plan<'_>, Failure> {
-        let requests = self.requests.iter().map(|path| read_request(path)).collect::<Result<Vec<_>, _>>()?;
-        refuse_alike(&self.requests, &requests)?;
-        refuse_other_versions(&requests)?;
+        let requests = read_requests(&self.requests)?;
         let districts: Vec<_> = requests.iter().map(|request| request.district.clone()).collect();
         self.plan_for(&districts, requests)
     }
 
     fn plan_for(&self, districts: &[DistrictName], requests: Vec<NodeRequest>) -> Result<Plan<'_>, Failure> {
-        let promise = plan::promise(districts, self.scheme).ok_or_else(|| {
-            Failure::usage(msg!("scheme-too-few-nodes", count = districts.len(), scheme = self.scheme)).hint(msg!(
-                "hint-scheme-minimum-nodes",
-                scheme = self.scheme,
-                min = self.scheme.parity() + 1
-            ))
-        })?;
+        let promise = plan::promise_or_refuse(districts, self.scheme)?;
         let count = self.voters.unwrap_or_else(|| plan::usual_voters(districts.len()));
         if ![1, 3, 5].contains(&count) || count > districts.len() {
             return Err(Failure::usage(msg!("cluster-voter-count-invalid", voters = count, nodes = districts.len())));
@@ -224,8 +218,19 @@ pub(super) fn read_person(file: &Path, roles: Vec<Role>) -> Result<Person, Failu
     Ok(Person { id, roles, unit: None, key: asked.key })
 }
 
+/// Reads the requests of machines that are to be one cluster, and so must differ from each other and have our version.
+pub(crate) fn read_requests(files: &[PathBuf]) -> Result<Vec<NodeRequest>, Failure> {
+    let requests = files.iter().map(|path| read_request(path)).collect::<Result<Vec<_>, _>>()?;
+    refuse_alike(files, &requests)?;
+    let own_version = env!("CARGO_PKG_VERSION");
+    let Some(other) = requests.iter().find(|request| request.version != own_version) else { return Ok(requests) };
+    let (address, version) = (&other.client_address, &other.version);
+    Err(Failure::failed(msg!("node-request-version-mismatch", address, version, own_version))
+        .hint(msg!("hint-install-one-version")))
+}
+
 /// A machine that was copied with its keys would be two nodes with one name, and so would a request that is named twice.
-pub(crate) fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failure> {
+fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failure> {
     let mut known = BTreeMap::<&[u8], &Path>::new();
     for (file, request) in files.iter().zip(requests) {
         for key in [&request.peer_key[..], &request.cosigner_key, &request.sealing_key] {
@@ -246,18 +251,6 @@ pub(crate) fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Resul
         }
     }
     Ok(())
-}
-
-pub(crate) fn refuse_other_versions(requests: &[NodeRequest]) -> Result<(), Failure> {
-    let ours = env!("CARGO_PKG_VERSION");
-    let Some(other) = requests.iter().find(|request| request.version != ours) else { return Ok(()) };
-    let message = msg!(
-        "node-request-version-mismatch",
-        address = other.client_address,
-        version = other.version,
-        own_version = ours
-    );
-    Err(Failure::failed(message).hint(msg!("hint-install-one-version")))
 }
 
 /// Names that this machine cannot resolve. It may be kept apart from the network, so this is only said. All are looked up at
@@ -318,10 +311,7 @@ impl Made<'_> {
         let to = std::path::absolute(to).map_err(Failure::file("find", to))?;
         let parent = to.parent().unwrap_or(&to);
         std::fs::create_dir_all(parent).map_err(Failure::file("create", parent))?;
-        let draft = tempfile::Builder::new()
-            .prefix(".strongroom-")
-            .tempdir_in(parent)
-            .map_err(Failure::file("write", parent))?;
+        let draft = draft_in(parent)?;
         self.write(draft.path(), passphrase, system, output)?;
         std::fs::rename(draft.path(), &to).map_err(Failure::file("write", &to))
     }
@@ -338,11 +328,7 @@ impl Made<'_> {
             peers: Some(pki::keys_of_authorities(founder.peers.certificate_pem().as_bytes())?),
         };
         place.write_context(folder, None)?;
-        let authorities = folder.join("authorities");
-        make_folder(&authorities)?;
-        for authority in [&founder.clients, &founder.peers] {
-            write_authority(&authorities, authority, passphrase, system)?;
-        }
+        write_authorities(folder, [&founder.clients, &founder.peers], passphrase, system)?;
         let shares = folder.join("recovery-shares");
         make_folder(&shares)?;
         for (index, text) in founder.recovery_shares(system)? {
@@ -363,15 +349,25 @@ impl Made<'_> {
     }
 }
 
-pub(crate) fn write_authority(
+/// A hidden folder that is renamed once it is complete.
+pub(crate) fn draft_in(parent: &Path) -> Result<TempDir, Failure> {
+    tempfile::Builder::new().prefix(".strongroom-").tempdir_in(parent).map_err(Failure::file("write", parent))
+}
+
+/// Writes `authorities/` into a cluster's folder, with the keys locked.
+pub(crate) fn write_authorities(
     folder: &Path,
-    authority: &Authority,
+    both: [&Authority; 2],
     passphrase: &str,
     system: &System,
 ) -> Result<(), Failure> {
-    let stem = file_stem(authority.kind());
-    pki::write_private(&folder.join(format!("{stem}.key")), &authority.key_pem().locked(passphrase, system.draw())?)?;
-    Ok(pki::write_public(&folder.join(format!("{stem}.pem")), authority.certificate_pem())?)
+    make_folder(&folder.join("authorities"))?;
+    for authority in both {
+        let file = |ending| folder.join(format!("authorities/{}.{ending}", file_stem(authority.kind())));
+        pki::write_private(&file("key"), &authority.key_pem().locked(passphrase, system.draw())?)?;
+        pki::write_public(&file("pem"), authority.certificate_pem())?;
+    }
+    Ok(())
 }
 
 fn next_steps() -> [Message; 5] {

@@ -16,14 +16,14 @@ pub(super) mod upgrade;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use strongroom_bootstrap::admission::Admitting;
+use strongroom_bootstrap::admission::{Admitting, Sealed as _};
 use strongroom_bootstrap::authority::{file_stem, load_authority};
-use strongroom_bootstrap::home::{make_folder, read_request, write_over};
+use strongroom_bootstrap::home::{make_folder, read_genesis, read_request, read_text, write_over};
 use strongroom_bootstrap::{clock, welcome};
 use strongroom_client::{Client, Context, Failure};
 use strongroom_engine::{Genesis, NodeRequest};
 use strongroom_i18n::cell::{Columns, Fields};
-use strongroom_i18n::{columns, fields, text_file};
+use strongroom_i18n::{columns, fields};
 use strongroom_net::pki::{self, Authority, AuthorityKind};
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest};
 use strongroom_terminal::output::Output;
@@ -124,10 +124,8 @@ impl Deploy {
             globals.agree(&output.lang.render(&msg!("confirm-deploy")))?;
         }
         let requests = tempfile::tempdir().map_err(Failure::file("create", &std::env::temp_dir()))?;
-        let asked = on_each(&open, |one| request_of(one, cluster, requests.path()))
-            .into_iter()
-            .collect::<Result<Vec<_>, _>>()?;
-        let open: Vec<_> = open.into_iter().zip(asked).collect();
+        let asked = on_each(&open, |one| Ok((*one, request_of(one, cluster, requests.path())?)));
+        let open = asked.into_iter().collect::<Result<Vec<_>, Failure>>()?;
         if is_new {
             self.found(globals, &inventory, &open)?;
         }
@@ -145,12 +143,10 @@ impl Deploy {
     }
 
     fn found(&self, globals: &Globals, inventory: &Inventory, open: &[(&Found<'_>, PathBuf)]) -> Result<(), Failure> {
-        let (nodes, people): (Vec<_>, Vec<_>) = open.iter().partition(|(one, _)| matches!(one.part, Part::Node(_)));
-        let founding = inventory.founding(
-            nodes.into_iter().map(|(_, request)| request.clone()).collect(),
-            people.into_iter().map(|(one, request)| person(one, request)).collect::<Result<_, _>>()?,
-        );
-        founding.make(globals, &self.to, &self.passphrase).map(drop)
+        let (nodes, people): (Vec<_>, Vec<_>) = open.iter().partition(|(one, _)| one.node().is_some());
+        let requests = nodes.into_iter().map(|(_, request)| request.clone()).collect();
+        let people = people.into_iter().map(|(one, request)| person(one, request)).collect::<Result<_, _>>()?;
+        inventory.founding(requests, people).make(globals, &self.to, &self.passphrase).map(drop)
     }
 
     fn welcome_of(&self, name: &str) -> PathBuf {
@@ -160,21 +156,11 @@ impl Deploy {
 
 impl<'a> Run<'a> {
     fn open(deploy: &'a Deploy, globals: &'a Globals) -> Result<Self, Failure> {
-        let [genesis, peers] = ["genesis.cbor", &format!("authorities/{}.pem", file_stem(AuthorityKind::Peer))]
-            .map(|name| deploy.to.join(name));
-        let genesis = Genesis::from_bytes(&text_file::read_bytes(&genesis).map_err(Failure::file("read", &genesis))?)
-            .map_err(Failure::failed)?;
-        let peers = text_file::read(&peers).map_err(Failure::file("read", &peers))?;
+        let genesis = read_genesis(&deploy.to.join("genesis.cbor"))?;
+        let peers = read_text(&deploy.to.join(format!("authorities/{}.pem", file_stem(AuthorityKind::Peer))))?;
         let place = welcome::Cluster::of(&Context::load(&deploy.to.join("context.toml"))?, &genesis, &peers)?;
-        Ok(Self {
-            deploy,
-            globals,
-            genesis,
-            fingerprint: place.fingerprint()?,
-            place,
-            next_steps: Vec::new(),
-            differences: Vec::new(),
-        })
+        let fingerprint = place.fingerprint()?;
+        Ok(Self { deploy, globals, genesis, fingerprint, place, next_steps: Vec::new(), differences: Vec::new() })
     }
 
     async fn set_up(
@@ -238,19 +224,15 @@ impl<'a> Run<'a> {
 
     /// A first run that broke off may have left no cluster that answers.
     async fn known(&self) -> Option<Known> {
-        let (output, asked) = (self.globals.output(), async { Known::ask(&self.client()?).await });
-        asked
-            .await
-            .inspect_err(|failure| output.warn(msg!("deploy-cluster-not-compared", error = failure.message())))
-            .ok()
+        let warn = |failure: &Failure| {
+            self.globals.output().warn(msg!("deploy-cluster-not-compared", error = failure.message()))
+        };
+        async { Known::ask(&self.client()?).await }.await.inspect_err(warn).ok()
     }
 
     fn authority(&self, kind: AuthorityKind) -> Result<Authority, Failure> {
-        load_authority(
-            &self.deploy.to.join("authorities"),
-            kind,
-            &self.deploy.passphrase.on_demand(self.globals.output()),
-        )
+        let passphrase = self.deploy.passphrase.on_demand(self.globals.output());
+        load_authority(&self.deploy.to.join("authorities"), kind, &passphrase)
     }
 
     /// Gives a person or a console its certificate. One that the cluster did not begin with is left to a security officer to register.
@@ -293,20 +275,20 @@ impl<'a> Run<'a> {
     ) -> Result<bool, Failure> {
         if !one.has_joined {
             let request = read_request(file)?;
-            let admission =
-                match self.genesis.nodes.iter().find(|first| first.peer_key == pki::key_hash(&request.peer_key)) {
-                    Some(first) => self.deploy.to.join(format!("admissions/{}.admission", first.id)),
-                    None => {
-                        let Some(id) = self.admitted(client, node, &request).await? else { return Ok(false) };
-                        let (clients, peers) =
-                            (self.authority(AuthorityKind::Client)?, self.authority(AuthorityKind::Peer)?);
-                        let admitting =
-                            Admitting { clients: &clients, peers: &peers, genesis: &self.genesis, now: clock::now()? };
-                        let path = file.with_extension("admission");
-                        admitting.admit(&request, id, None)?.write(&path, &request, &[id.to_string()])?;
-                        path
-                    }
-                };
+            let first = self.genesis.nodes.iter().find(|first| first.peer_key == pki::key_hash(&request.peer_key));
+            let admission = match first {
+                Some(first) => self.deploy.to.join(format!("admissions/{}.admission", first.id)),
+                None => {
+                    let Some(id) = self.admitted(client, node, &request).await? else { return Ok(false) };
+                    let (clients, peers) =
+                        (self.authority(AuthorityKind::Client)?, self.authority(AuthorityKind::Peer)?);
+                    let admitting =
+                        Admitting { clients: &clients, peers: &peers, genesis: &self.genesis, now: clock::now()? };
+                    let path = file.with_extension("admission");
+                    admitting.admit(&request, id, None)?.write(&path, &request, &[id.to_string()])?;
+                    path
+                }
+            };
             node.host().run(JOIN, &[&self.fingerprint], Some(&admission))?;
         }
         if !one.has_joined || restart::is_down(node)? {
@@ -338,12 +320,8 @@ impl<'a> Run<'a> {
                 client.ask(ProposeNodeRequest { request: bytes.into(), ..Default::default() }).await?.record_seq
             }
         };
-        self.next_steps.push(msg!(
-            "hint-deploy-approve-node",
-            address = request.client_address,
-            fingerprint = request.fingerprint(),
-            record
-        ));
+        let (address, fingerprint) = (&request.client_address, request.fingerprint());
+        self.next_steps.push(msg!("hint-deploy-approve-node", address, fingerprint, record));
         Ok(None)
     }
 
@@ -402,7 +380,10 @@ fn planned(one: &Found<'_>) -> Fields {
 }
 
 fn tell_plan(output: Output, open: &[&Found<'_>], warnings: Vec<Message>) {
-    let is_shared = |one: &&Found<'_>| matches!((one.part, &one.host), (Part::Person(person), Some(Host::Ssh(_))) if person.roles.iter().any(|role| role.0 != Role::Station));
+    let is_shared = |one: &&Found<'_>| match (one.part, &one.host) {
+        (Part::Person(person), Some(Host::Ssh(_))) => person.roles.iter().any(|role| role.0 != Role::Station),
+        _ => false,
+    };
     output.warn_page(|page| {
         page.sublist(
             open.iter().copied(),
@@ -450,14 +431,9 @@ fn person(one: &Found<'_>, request: &Path) -> Result<Person, Failure> {
         Part::Person(person) => person.rights(),
         Part::Console(_) | Part::Node(_) => (vec![Role::Console], None),
     };
-    let person = Person { unit, ..read_person(request, roles)? };
-    if person.id.as_str() == one.part.name() {
+    let (person, name) = (Person { unit, ..read_person(request, roles)? }, one.part.name());
+    if person.id.as_str() == name {
         return Ok(person);
     }
-    Err(Failure::usage(msg!(
-        "deploy-request-of-other",
-        path = request.display(),
-        person = one.part.name(),
-        other = person.id
-    )))
+    Err(Failure::usage(msg!("deploy-request-of-other", path = request, person = name, other = person.id)))
 }

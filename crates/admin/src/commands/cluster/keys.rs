@@ -8,11 +8,10 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use strongroom_bootstrap::admission::NextKeys;
 use strongroom_bootstrap::clock;
-use strongroom_bootstrap::cluster::{SHARES, SHARES_NEEDED};
+
 use strongroom_bootstrap::home::{make_folder, read_request};
-use strongroom_bootstrap::shares::{key_of, share_page};
+use strongroom_bootstrap::shares::{key_of, share_page, split};
 use strongroom_client::Failure;
-use strongroom_codec::shares;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::key_ring;
 use strongroom_i18n::{cell, columns, fields, json};
@@ -23,9 +22,10 @@ use strongroom_proto::cluster::{
 use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{Message, RecordSeq, msg, with_causes};
+use strongroom_types::{Message, RecordSeq, msg};
 use zeroize::Zeroizing;
 
+use super::arguments::Withdrawal;
 use crate::compared::Compared;
 use crate::show;
 
@@ -56,11 +56,7 @@ pub(crate) enum Keys {
         #[command(flatten)]
         compared: Compared,
     },
-    Withdraw {
-        record: u64,
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Withdraw(Withdrawal),
     List,
 }
 
@@ -82,7 +78,7 @@ impl Keys {
                 shown::done(globals, "proposal", record, record)
             }
             Self::Approve { record, compared } => approve(globals, RecordSeq(record), &compared).await,
-            Self::Withdraw { record, reason } => {
+            Self::Withdraw(Withdrawal { record, reason }) => {
                 let request = request!(WithdrawKeysRequest { proposal_record_seq: record, reason });
                 shown::done(globals, "proposal", record, globals.client(Usual::Ops)?.ask(request).await?.record_seq)
             }
@@ -100,11 +96,9 @@ fn draw(globals: &Globals, to: &Path) -> Result<(), Failure> {
     }
     let system = clock::system()?;
     let kek = KeyEncryptionKey::generate(system.draw());
-    let shares = shares::split(&kek, SHARES_NEEDED, SHARES, |bytes| (system.random)(bytes))
-        .map_err(|error| Failure::caused_by(msg!("recovery-shares-creation-failed"), with_causes!(error)))?;
-    for share in &shares {
-        let page = Zeroizing::new(share_page(globals.output().lang, share.index(), &share.to_text()));
-        pki::write_secret(&to.join(format!("share-{}.txt", share.index())), page.as_bytes())?;
+    for (index, text) in split(&kek, &system)? {
+        let page = Zeroizing::new(share_page(globals.output().lang, index, &text));
+        pki::write_secret(&to.join(format!("share-{index}.txt")), page.as_bytes())?;
     }
     File::open(to.join("..")).and_then(|above| above.sync_all()).map_err(Failure::file("write", to))?;
     show(globals, &kek, msg!("hint-print-shares-seal-key"))

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::units::{length, length_text, short_size};
+use strongroom_i18n::units::{length_text, short_size};
 use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_proto::cluster::{
     AwayMachine, ChangeMachineRequest, MovingSlot, PlanMachineRequest, PlanStopRequest, PlanStopResponse,
@@ -19,6 +19,7 @@ use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
 use strongroom_types::{DiskId, Joint, NodeId, msg};
 
+use super::arguments::{Pause, Why};
 use super::plans::{self, Plan};
 use super::risks::{lasts, show_plan, show_risks, without_place};
 use crate::show;
@@ -59,15 +60,9 @@ pub(crate) enum Machine {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Rebalance {
-    Start {
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Start(Why),
     Pause(Pause),
-    End {
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    End(Why),
 }
 
 /// A node or one disk of it.
@@ -105,14 +100,14 @@ async fn spread(globals: &Globals, client: &Client, step: Option<Rebalance>) -> 
     let plan = request!(PlanMachineRequest { change: "spread" });
     let (change, rest_ms, reason) = match step {
         None => return show_plan(globals, &client.ask(plan).await?),
-        Some(Rebalance::Start { reason }) => {
+        Some(Rebalance::Start(Why { reason })) => {
             if client.ask(plan).await?.moving_volumes == 0 {
                 globals.output().warn(msg!("rebalance-nothing-to-move"));
             }
             ("spread", 0, reason)
         }
         Some(Rebalance::Pause(Pause { rest_ms, reason })) => ("rest-spread", rest_ms, reason),
-        Some(Rebalance::End { reason }) => ("end-spread", 0, reason),
+        Some(Rebalance::End(Why { reason })) => ("end-spread", 0, reason),
     };
     let request = request!(ChangeMachineRequest { change, lost_in_ms: u64::try_from(rest_ms).unwrap_or(0), reason });
     show::recorded(globals, client.ask(request).await?.record_seq)
@@ -221,13 +216,4 @@ async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: D
         show_risks(page, &planned.risks);
     })?;
     if planned.possible { Ok(()) } else { Err(Failure::failed(msg!("hint-keep-nodes-running"))) }
-}
-
-/// A pause that ends by itself.
-#[derive(Debug, Args)]
-pub(crate) struct Pause {
-    #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
-    pub(crate) rest_ms: i64,
-    #[arg(long, value_name = "TEXT")]
-    pub(crate) reason: String,
 }

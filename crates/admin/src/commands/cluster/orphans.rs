@@ -12,6 +12,7 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{NodeId, msg};
 
+use super::arguments::Why;
 use crate::show;
 
 #[derive(Debug, Subcommand)]
@@ -22,14 +23,11 @@ pub(crate) enum Orphans {
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    Dispose {
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Dispose(Why),
 }
 
 pub(super) async fn run(globals: &Globals, step: Option<Orphans>) -> Result<(), Failure> {
-    let usual = if matches!(step, Some(Orphans::Dispose { .. })) { Usual::Legal } else { Usual::Ops };
+    let usual = if matches!(step, Some(Orphans::Dispose(_))) { Usual::Legal } else { Usual::Ops };
     let (client, output) = (globals.client(usual)?, globals.output());
     let mut listed = client.ask(ListStraysRequest {}).await?;
     if let Some(Orphans::Adopt { without, .. }) = &step {
@@ -40,7 +38,7 @@ pub(super) async fn run(globals: &Globals, step: Option<Orphans>) -> Result<(), 
             let signed = client.decide(request!(AdoptStraysRequest { slots: listed.slots, reason })).await?;
             (signed.record_seq, client.ask(ListStraysRequest {}).await?.slots.contains(&first))
         }
-        (Some(Orphans::Dispose { reason }), _, Some(first)) => {
+        (Some(Orphans::Dispose(Why { reason })), _, Some(first)) => {
             let request = request!(DisposeStraysRequest { item_ids: listed.item_ids, reason });
             let signed = client.decide(request).await?;
             (signed.record_seq, client.ask(ListStraysRequest {}).await?.item_ids.contains(&first))

@@ -15,6 +15,7 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{Refusal, UnixMillis, msg};
 
+use super::arguments::Why;
 use crate::show;
 
 #[derive(Debug, Subcommand)]
@@ -46,10 +47,7 @@ pub(crate) enum TimeAuthority {
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    Remove {
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Remove(Why),
     Show {
         #[arg(long, default_value_t = 10, value_name = "COUNT")]
         limit: usize,
@@ -91,7 +89,7 @@ impl TimeAuthority {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let request = match self {
             Self::Show { limit, to } => return show_stamps(globals, limit, to.as_deref()).await,
-            Self::Remove { reason } => request!(SetTimeAuthorityRequest { reason }),
+            Self::Remove(Why { reason }) => request!(SetTimeAuthorityRequest { reason }),
             Self::Set { address, certificate, reason } => {
                 let certificate = text_file::read(&certificate).map_err(Failure::file("read", &certificate))?;
                 request!(SetTimeAuthorityRequest { address, certificate, reason })

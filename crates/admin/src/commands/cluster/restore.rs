@@ -84,12 +84,8 @@ impl Plan {
             Planning::Here(planned) => *planned,
             Planning::There(node, key) => {
                 write_key(&self.to, &kek, &key)?;
-                return Err(Failure::failed(msg!(
-                    "restore-newer-metadata-elsewhere",
-                    newer_node = node,
-                    local_node = config.node
-                ))
-                .hint(msg!("hint-restore-on-newer-node", node, path = self.to)));
+                let message = msg!("restore-newer-metadata-elsewhere", newer_node = node, local_node = config.node);
+                return Err(Failure::failed(message).hint(msg!("hint-restore-on-newer-node", node, path = self.to)));
             }
         };
         let kek = KeyEncryptionKey::from_bytes(*kek);

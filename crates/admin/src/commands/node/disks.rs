@@ -1,22 +1,22 @@
 //! `strongroom node add-disk` and `remove-disk` change `node.toml`, and a node that runs follows the file. Both can be said again.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use strongroom_bootstrap::clock;
+use strongroom_bootstrap::{clock, home};
 use strongroom_client::Failure;
 use strongroom_engine::Genesis;
 use strongroom_i18n::{fields, text_file};
 use strongroom_node::config::RawDisk;
 use strongroom_node::{Config, RawConfig};
-use strongroom_shardstore::ExpectedMarker;
-use strongroom_shardstore::{Disk, DiskMarker};
+
+use strongroom_shardstore::{Disk, DiskMarker, ExpectedMarker, MarkerError};
 use strongroom_terminal::session::Globals;
-use strongroom_types::NodeId;
-use strongroom_types::{DiskId, msg, with_causes};
+
+use strongroom_types::{DiskId, NodeId, msg, with_causes};
 
 /// A node closes a disk within this time after the cluster has removed it.
 const NOTICED: Duration = Duration::from_secs(5);
@@ -29,14 +29,9 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
     let genesis = text_file::read_bytes(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
     let genesis = Genesis::from_bytes(&genesis)
         .map_err(|error| Failure::failed(msg!("file-unusable-with-error", path = config.genesis.display(), error)))?;
-    let cluster = &genesis.create.cluster;
-    let marker = |disk| DiskMarker {
-        format_version: DiskMarker::FORMAT_VERSION,
-        cluster: cluster.cluster,
-        node: config.node,
-        disk,
-        genesis: genesis.digest(),
-        trial: cluster.trial,
+    let marker = |disk| home::disk_marker(&genesis, config.node, disk);
+    let unusable = |error: MarkerError| {
+        Failure::caused_by(msg!("disk-setup-failed", path = folder.display()), with_causes!(error))
     };
     refuse_nested(&config, folder)?;
     let is_named = position(&config, folder).is_some();
@@ -50,9 +45,7 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
                 return Err(Failure::failed(message).hint(msg!("hint-transfer-disk", disk, node, owner)));
             }
             let expected = ExpectedMarker { cluster: found.cluster, node: owner, genesis: found.genesis };
-            Disk::reassign(folder, &expected, node).map_err(|error| {
-                Failure::caused_by(msg!("disk-setup-failed", path = folder.display()), with_causes!(error))
-            })?;
+            Disk::reassign(folder, &expected, node).map_err(unusable)?;
             disk
         }
         _ if from.is_some() => {
@@ -62,9 +55,7 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
         _ if is_named => return Err(named_already(folder)),
         _ => {
             let disk = DiskId::new(clock::system()?.draw());
-            Disk::format(folder, &marker(disk)).map_err(|error| {
-                Failure::caused_by(msg!("disk-setup-failed", path = folder.display()), with_causes!(error))
-            })?;
+            Disk::format(folder, &marker(disk)).map_err(unusable)?;
             disk
         }
     };
@@ -85,30 +76,21 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
     globals.output().fields(fields![disk, file])
 }
 
-/// A node closes a disk that the cluster has removed. So one that it keeps open may still hold footage.
-pub(super) fn refuse_in_use(folder: &Path) -> Result<(), Failure> {
-    if is_closed_within(folder, NOTICED) {
-        return Ok(());
+pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path, has_failed: bool) -> Result<(), Failure> {
+    let in_use = || Failure::failed(msg!("disk-still-in-use", path = folder.display()));
+    // A node closes a disk that the cluster has removed. So one that it keeps open may still hold footage.
+    if !has_failed && !is_closed_within(folder, NOTICED) {
+        return Err(in_use().hint(msg!("hint-drain-and-remove-disk")));
     }
-    Err(Failure::failed(msg!("disk-still-in-use", path = folder.display())).hint(msg!("hint-drain-and-remove-disk")))
-}
-
-pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path) -> Result<(), Failure> {
     let (mut raw, config) = load(file)?;
     if let Some(index) = position(&config, folder) {
         raw.disks.remove(index);
         rewrite(file, &raw, |text| without_disk(text, index)).map_err(Failure::file("write", file))?;
     } else if !Disk::read_marker(folder).is_ok_and(|marker| marker.node == config.node) {
-        return Err(Failure::failed(msg!(
-            "disk-not-configured",
-            config_path = file.display(),
-            disk_path = folder.display()
-        )));
+        return Err(Failure::failed(msg!("disk-not-configured", config_path = file, disk_path = folder)));
     }
     if !is_closed_within(folder, CLOSED) {
-        return Err(
-            Failure::failed(msg!("disk-still-in-use", path = folder.display())).hint(msg!("hint-check-hung-disk"))
-        );
+        return Err(in_use().hint(msg!("hint-check-hung-disk")));
     }
     let json = fields![folder, file].json();
     globals.output().show(&json, |page| page.print(msg!("disk-safe-to-unmount", path = folder.display())))
@@ -181,5 +163,5 @@ fn rewrite(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -
     draft.as_file().set_permissions(before.permissions())?;
     draft.as_file().sync_all()?;
     draft.persist(&file)?;
-    File::open(folder)?.sync_all()
+    strongroom_files::file::sync_folder(&file)
 }

@@ -33,6 +33,11 @@ pub(crate) fn is_of_systemd() -> bool {
     Path::new("/run/systemd/system").exists() && UNITS.iter().any(|unit| Path::new(unit).exists())
 }
 
+/// The configuration of a node that is to start.
+pub(super) fn load(file: &Path) -> Result<Config, Failure> {
+    Config::load(file).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))
+}
+
 /// Starts the node's process, unless it runs.
 pub(crate) fn start(home: &Home) -> Result<(), Failure> {
     let path = home.path().canonicalize().map_err(Failure::file("open", home.path()))?;
@@ -41,8 +46,7 @@ pub(crate) fn start(home: &Home) -> Result<(), Failure> {
 
 /// Waits until the node is in service, and says what it waits for whenever that changes.
 pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
-    let config =
-        Config::load(&home.config()).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
+    let config = load(&home.config())?;
     let Some(address) = config.listen.metrics else {
         output.warn(msg!("node-readiness-needs-metrics"));
         return Ok(());
@@ -59,14 +63,7 @@ pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
                 told = waits_for;
             }
             Some(_) => {}
-            None if !is_of_systemd() && process::running(&folder).is_none() => {
-                return Err(Failure::failed(msg!(
-                    "node-exited-with-log",
-                    node = node.name,
-                    log_tail = folder.log_tail()
-                ))
-                .hint(msg!("hint-see-full-node-log", path = folder.log().display())));
-            }
+            None if !is_of_systemd() && process::running(&folder).is_none() => return Err(folder.exited()),
             None if started.elapsed() > START_TIMEOUT => {
                 return Err(Failure::failed(msg!("node-service-not-answering", node = node.name, address))
                     .hint(msg!("hint-check-systemd-status")));
@@ -90,8 +87,7 @@ pub(crate) fn look(address: SocketAddr, path: &str) -> Option<(bool, String)> {
 
 /// The node as the commands that run processes know it.
 fn described(home: &Home) -> Result<DevNode, Failure> {
-    let config =
-        Config::load(&home.config()).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
+    let config = load(&home.config())?;
     let request = home.request()?;
     Ok(DevNode {
         name: config.node.to_string(),

@@ -121,10 +121,9 @@ impl<'a> Comparison<'a> {
         let (new, mut said) = (NodeId(config.node_id), Vec::new());
         for here in known.nodes.iter().filter(|known| node.is_at(&known.address)) {
             let Some(old) = here.name.parse::<NodeId>().ok().filter(|old| *old != new) else {
-                said.extend(
-                    (here.district != node.district.0.as_str())
-                        .then(|| msg!("deploy-district-differs", district = here.district)),
-                );
+                if here.district != node.district.0.as_str() {
+                    said.push(msg!("deploy-district-differs", district = here.district));
+                }
                 said.extend((here.state == "unreachable").then(|| msg!("health-node-unreachable", node = new)));
                 continue;
             };
@@ -139,11 +138,9 @@ impl<'a> Comparison<'a> {
                     said.push(msg!("deploy-vote-proposed", old, record = change.record_seq))
                 }
                 None if here.raft_role != "learner" => {
-                    let votes = |giver: &&Node| {
-                        known.nodes.iter().any(|one| {
-                            giver.is_at(&one.address) && one.raft_role != "learner" && one.state != "unreachable"
-                        })
-                    };
+                    let is_voting = |one: &&NodeStatus| one.raft_role != "learner" && one.state != "unreachable";
+                    let votes =
+                        |giver: &&Node| known.nodes.iter().filter(is_voting).any(|one| giver.is_at(&one.address));
                     let giver = found.iter().filter_map(Found::node).find(votes);
                     self.steps.extend(giver.map(|giver| (node, Step::TakeKeys(giver, new))));
                     self.steps.push((node, Step::ProposeVoter { old, new }));

@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use clap::Args;
 use strongroom_client::{Client, Failure};
-use strongroom_proto::{
-    cluster::{NodeStatus, ShowRepairRequest},
-    typed,
-};
+use strongroom_proto::cluster::{NodeStatus, ShowRepairRequest};
+use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
 use strongroom_types::{Joint, Message, msg};
 use tokio::time::{Instant, sleep};
@@ -23,6 +21,9 @@ const START_TIMEOUT: Duration = Duration::from_secs(180);
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// Concerns that pass by themselves.
 const REPAIRS: [&str; 2] = ["bad-shards-await-repair", "disk-lacks-shards-scrub-unfinished"];
+
+/// Concerns that forbid a restart even if uploads may pause.
+const OUTAGES: [&str; 3] = ["health-line-cut", "health-node-in-maintenance", "health-node-unreachable"];
 
 const IS_DOWN: &str = "systemctl is-active strongroom > /dev/null || echo down";
 
@@ -57,13 +58,10 @@ impl Restarts {
         }
         let request = to_stop(std::slice::from_ref(&known.name))?;
         let mut planned = await_stop(output, client, request.clone(), Duration::ZERO).await?;
-        let only_repairs = typed::read_all(&planned.concerns, &planned.concerns_typed)
-            .iter()
-            .all(|one| REPAIRS.contains(&one.id().unwrap_or_default()));
+        let first = typed::read_all(&planned.concerns, &planned.concerns_typed);
+        let only_repairs = first.iter().all(|one| REPAIRS.contains(&one.id().unwrap_or_default()));
         // Waiting brings no voter back.
-        let lacks_voters = typed::read_all(&planned.concerns, &planned.concerns_typed)
-            .iter()
-            .any(|one| one.id() == Some("voter-quorum-lost"));
+        let lacks_voters = first.iter().any(|one| one.id() == Some("voter-quorum-lost"));
         if !planned.possible && !self.pause_uploads && !lacks_voters && (nodes.len() > 3 || only_repairs) {
             planned = await_stop(output, client, request.clone(), REPAIR_TIMEOUT).await?;
         }
@@ -82,14 +80,9 @@ impl Restarts {
         }
         let is_of_lost =
             |one: &Message| lost.iter().any(|node| one.english() == msg!("health-node-unreachable", node).english());
-        concerns.retain(|one| {
-            !self.pause_uploads
-                || !is_of_lost(one)
-                    && matches!(
-                        one.id(),
-                        Some("health-line-cut" | "health-node-in-maintenance" | "health-node-unreachable")
-                    )
-        });
+        if self.pause_uploads {
+            concerns.retain(|one| !is_of_lost(one) && OUTAGES.contains(&one.id().unwrap_or_default()));
+        }
         if concerns.is_empty() {
             return Ok(());
         }

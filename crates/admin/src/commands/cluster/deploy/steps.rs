@@ -74,10 +74,8 @@ impl Steps<'_> {
     async fn refuse_unapproved(&self, node: NodeId, request: &str) -> Result<(), Failure> {
         let request = strongroom_bootstrap::home::read_request(super::host::file_with(request)?.path())?;
         let listed = self.client.ask(strongroom_proto::cluster::ListAdmissionsRequest {}).await?.admissions;
-        if listed
-            .iter()
-            .any(|one| one.request == request.to_bytes() && one.state == "approved" && one.node == node.to_string())
-        {
+        let mut approved = listed.iter().filter(|one| one.state == "approved");
+        if approved.any(|one| one.request == request.to_bytes() && one.node == node.to_string()) {
             return Ok(());
         }
         Err(Failure::failed(msg!("node-admission-pending", node = request.client_address))

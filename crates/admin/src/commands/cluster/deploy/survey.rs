@@ -173,20 +173,16 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
         ("no-file", path) => Some(msg!("deploy-no-web-certificate", path)),
         _ => None,
     };
-    let failure = |said: Message| Failure::failed(msg!("deploy-machine-failed", machine = host.name(), said));
+    let of_machine = |said: Message| msg!("deploy-machine-failed", machine = host.name(), said);
     // What is set up may be in the middle of an upgrade or a repair, and that must not keep another machine out.
-    let problems: Vec<_> =
-        said.lines().filter(|line| !is_done || *line == "no-sudo").filter_map(problem).map(failure).collect();
+    let problems = said.lines().filter(|line| !is_done || *line == "no-sudo").filter_map(problem);
+    let problems: Vec<_> = problems.map(of_machine).map(Failure::failed).collect();
     let warning = |line: &str| match line.split_once(' ')? {
         ("shared", disk) => Some(msg!("deploy-disk-shared", disk)),
         ("outside", disk) => Some(msg!("deploy-disk-outside-srv", disk)),
         _ => None,
     };
-    let warnings = said
-        .lines()
-        .filter_map(warning)
-        .map(|said| msg!("deploy-machine-failed", machine = host.name(), said))
-        .collect();
+    let warnings = said.lines().filter_map(warning).map(of_machine).collect();
     let differences = said.lines().filter_map(problem).collect();
     let config = said.lines().filter_map(|line| line.strip_prefix("config ")).collect::<Vec<_>>().join("\n");
     let marker = |line: &str| {

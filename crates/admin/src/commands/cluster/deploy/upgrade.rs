@@ -51,10 +51,9 @@ impl Upgrade {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (output, inventory, client) =
             (globals.output(), Inventory::read(&self.inventory)?, globals.client(Usual::Ops)?);
-        let digest = blake3::Hasher::new()
-            .update_reader(std::fs::File::open(&self.package).map_err(Failure::file("read", &self.package))?)
-            .map(|hasher| hasher.finalize().to_string())
-            .map_err(Failure::file("read", &self.package))?;
+        let hashed = std::fs::File::open(&self.package)
+            .and_then(|file| Ok(blake3::Hasher::new().update_reader(file)?.finalize()));
+        let digest = hashed.map_err(Failure::file("read", &self.package))?.to_string();
         let nodes = inventory.nodes.iter().map(|node| (node.host(), "strongroom", Some(node)));
         let all: Vec<_> = nodes
             .chain(inventory.consoles.iter().map(|console| (console.host(), "strongroom-console", None)))
