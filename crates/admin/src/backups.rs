@@ -18,7 +18,7 @@ use strongroom_types::{UnixMillis, msg};
 
 use crate::show;
 
-/// What was copied out of another cluster lies in folders of its own.
+/// Backups copied from another cluster lie in folders of its own.
 const DEPTH: usize = 2;
 
 /// `strongroom node load-backup`.

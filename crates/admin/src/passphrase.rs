@@ -20,16 +20,16 @@ pub(crate) struct Passphrase {
     #[arg(long, env = "STRONGROOM_PASSPHRASE_FILE", value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
     #[arg(skip)]
-    known: Known,
+    known: Entered,
 }
 
-/// What was asked for; never shown by `Debug`.
+/// The passphrase once it was entered. `Debug` never shows it.
 #[derive(Default)]
-struct Known(OnceLock<Zeroizing<String>>);
+struct Entered(OnceLock<Zeroizing<String>>);
 
-impl std::fmt::Debug for Known {
+impl std::fmt::Debug for Entered {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Known(..)")
+        f.write_str("Entered(..)")
     }
 }
 

@@ -51,7 +51,7 @@ enum Step {
     Finish,
 }
 
-/// What is carried to a node, in PEM. Nothing in it is secret.
+/// The certificates for one node, in PEM. Nothing in it is secret.
 #[derive(minicbor::Encode, minicbor::Decode)]
 struct Carried {
     #[n(0)]
@@ -127,7 +127,7 @@ impl Take {
     }
 }
 
-/// What the certificate of a node says, and its next one has to say as well.
+/// The facts of a node's certificate that its next one must keep.
 #[derive(PartialEq, Eq)]
 struct Present {
     cluster: ClusterId,

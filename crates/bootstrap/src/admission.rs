@@ -1,4 +1,4 @@
-//! The admission of a node: everything that it joins with, sealed for the key that it drew. Whoever finds the file on its
+//! The admission of a node: everything that it joins with, sealed for the key that it drew. Anybody who finds the file on its
 //! way learns where the node is, and nothing else.
 
 use std::path::Path;
@@ -17,12 +17,10 @@ use zeroize::{ZeroizeOnDrop, Zeroizing};
 
 use super::letter::Letter;
 
-/// What a node joins with.
 #[derive(minicbor::Encode, minicbor::Decode)]
 pub struct Admission {
     #[n(0)]
     pub node: NodeId,
-    /// The cluster's genesis file.
     #[n(1)]
     pub genesis: ByteVec,
     #[n(2)]
@@ -33,10 +31,10 @@ pub struct Admission {
     pub server_certificate: String,
     #[n(5)]
     pub peer_certificate: String,
-    /// What voters hold, and whoever may take a voter's place.
+    /// For voters, and for nodes that may replace one.
     #[n(6)]
     pub voter_keys: Option<VoterKeys>,
-    /// What the cluster registered of it; none where the genesis file says it.
+    /// `None` for a node that the genesis file lists.
     #[n(7)]
     pub registration: Option<Registration>,
 }
@@ -48,7 +46,7 @@ pub struct VoterKeys {
     pub key_encryption_key: [u8; 32],
     #[cbor(n(1), with = "minicbor::bytes")]
     pub log_seed: [u8; 32],
-    /// What voters renew nodes' certificates with: certificate and key, in PEM.
+    /// The certificate and key with which voters renew nodes' certificates, in PEM.
     #[n(2)]
     pub renewal: Option<String>,
     /// Key-encryption keys that came with rotations.
@@ -61,7 +59,7 @@ pub struct VoterKeys {
 #[derive(minicbor::Encode, minicbor::Decode, ZeroizeOnDrop)]
 pub struct NextKeys(#[cbor(n(0), with = "minicbor::bytes")] [u8; 32]);
 
-/// What voters renew certificates with, alone: certificate and key, in PEM.
+/// [`VoterKeys::renewal`] by itself.
 #[derive(minicbor::Encode, minicbor::Decode, ZeroizeOnDrop)]
 pub struct RenewalKey(#[n(0)] pub String);
 
@@ -74,7 +72,6 @@ struct Envelope {
     sealed: ByteVec,
 }
 
-/// Who a letter is for.
 #[derive(minicbor::Encode, minicbor::Decode)]
 struct Receiver {
     #[n(0)]
@@ -82,7 +79,7 @@ struct Receiver {
     /// Fingerprint of its request.
     #[n(1)]
     request: String,
-    /// What is public of the keys in it, where they are those of a rotation.
+    /// The public part of the keys in it, if they are those of a rotation.
     #[n(2)]
     keys: Option<NewKeys>,
 }
@@ -187,7 +184,7 @@ impl Admitting<'_> {
 }
 
 impl Admission {
-    /// What people compare before a machine joins with it.
+    /// People compare this before a machine joins.
     pub fn fingerprint(&self, genesis: &Genesis) -> Result<String, Failure> {
         let keys = |pem: &str| pki::keys_of_authorities(pem.as_bytes());
         Ok(genesis.trusted(keys(&self.client_ca)?, keys(&self.peer_ca)?).fingerprint())
@@ -206,7 +203,7 @@ impl NextKeys {
         read_sealed(Letter::NextKeys, path, request, key).map(|next: Self| KeyEncryptionKey::from_bytes(next.0))
     }
 
-    /// What anybody can read of it.
+    /// Reads the part of the letter that is not encrypted.
     pub fn public(path: &Path) -> Result<NewKeys, Failure> {
         let envelope = minicbor::decode::<Envelope>(&Letter::NextKeys.read(path)?).ok();
         let keys = envelope.and_then(|envelope| minicbor::decode::<Receiver>(&envelope.open).ok()?.keys);

@@ -1,4 +1,4 @@
-//! What a cluster begins with: its authorities, the keys that voters share, and the genesis file.
+//! The beginning of a cluster: its authorities, the keys that voters share, and the genesis file.
 
 use strongroom_client::Failure;
 
@@ -28,7 +28,7 @@ pub struct FirstNode {
     keys: VoterKeys,
 }
 
-/// What is decided about it.
+/// The choices made for a new cluster.
 pub struct Terms {
     /// Whether all its keys lie in one place: nothing in it is evidence then.
     pub trial: bool,
@@ -121,7 +121,7 @@ impl FirstNode {
         split(&self.key_encryption_key(), system)
     }
 
-    /// What people compare who join it.
+    /// People compare this before they join.
     pub fn fingerprint(&self, genesis: &Genesis) -> Result<String, Failure> {
         let keys = |authority: &Authority| pki::keys_of_authorities(authority.certificate_pem().as_bytes());
         Ok(genesis.trusted(keys(&self.clients)?, keys(&self.peers)?).fingerprint())

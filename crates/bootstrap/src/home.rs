@@ -41,7 +41,7 @@ const REQUEST: &str = "node.request";
 const REGISTRATION: &str = "registration.cbor";
 /// Folder of keys that were drawn anew.
 const NEXT: &str = "next";
-/// What is in it, the request last: it says whose admissions can be read.
+/// Its files, the request last: it says whose admissions can be read.
 const NEW_KEYS: [&str; 6] =
     ["tls/peer.key", "tls/server.key", "keys/cosigner.seed", "keys/clock.seed", "keys/sealing.key", REQUEST];
 const KEK: &str = "keys/kek";
@@ -63,7 +63,6 @@ pub struct Place {
     pub disks: Vec<PathBuf>,
 }
 
-/// A node's folder.
 #[derive(Clone, Debug)]
 pub struct Home(PathBuf);
 
@@ -125,7 +124,7 @@ impl Home {
             return Err(Failure::failed(msg!("node-not-joined", path = self.0.display()))
                 .hint(msg!("hint-node-keys-already-new")));
         }
-        // What an interruption left of keys that are in use, or that nobody was told of.
+        // An interruption left copies of keys that are in use, or keys that no request names.
         if next.0.exists() && !next.request_file().exists() {
             next.delete()?;
         }
@@ -464,7 +463,7 @@ pub fn read_request(path: &Path) -> Result<NodeRequest, Failure> {
         .map_err(|error| Failure::failed(msg!("file-unusable-with-error", path = path.display(), error)))
 }
 
-/// What the node runs with, but for its number, which it gets when it joins.
+/// The node's configuration without its number, which it gets when it joins.
 fn configuration(place: &Place) -> RawConfig {
     RawConfig {
         node_id: 0,

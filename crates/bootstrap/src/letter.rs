@@ -10,28 +10,24 @@ use strongroom_i18n::text_file;
 use strongroom_net::pki;
 use strongroom_types::{Message, msg};
 
-/// What a letter is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Letter {
     /// A machine asks to become a node.
     NodeRequest,
-    /// What a node joins with.
     Admission,
-    /// What a person begins with.
     Welcome,
-    /// What voters share, for a node that may take a voter's place.
+    /// The voters' keys, for a node that may take a voter's place.
     VoterKeys,
     /// The keys that voters are to share next.
     NextKeys,
     /// A new authority of nodes, with its certificate for one of them.
     PeerAuthority,
-    /// What voters renew certificates with, where the authority that signed it was replaced.
+    /// A new key for renewing certificates, after the authority was replaced.
     RenewalKey,
-    /// What a machine holds that does not run.
+    /// The state of a stopped node.
     Survey,
-    /// By which a cluster begins anew.
     RestoreOrder,
-    /// The key for whoever has to make its plan.
+    /// The key for the node that must make the restore plan.
     RestoreKey,
 }
 

@@ -1,4 +1,4 @@
-//! What the nodes of a new cluster can promise together, and which of them vote.
+//! The durability policy that the nodes of a new cluster can keep, and which of them vote.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! What a person begins with: the certificate for the key that they drew, where the cluster is, and what it is judged by.
+//! A person's welcome: the certificate for their key, the cluster's addresses and its trust policy.
 //! Nothing in it is secret.
 
 use std::path::{Path, PathBuf};
@@ -22,7 +22,6 @@ const AUTHORITY: &str = "client-ca.pem";
 const POLICY: &str = "policy.tlog-policy";
 const IDENTITIES: &str = "identities";
 
-/// What people compare of a key.
 pub fn fingerprint(key: &[u8]) -> String {
     spoken::fingerprint(DOMAIN, key)
 }
@@ -73,7 +72,7 @@ impl Cluster {
         })
     }
 
-    /// What people compare before they believe any of it.
+    /// People compare this before they trust a welcome.
     pub fn fingerprint(&self) -> Result<String, Failure> {
         let policy = Policy::parse_canonical(&self.policy)
             .map_err(|error| Failure::caused_by(msg!("welcome-policy-unreadable"), with_causes!(error)))?;

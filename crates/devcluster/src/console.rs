@@ -31,7 +31,6 @@ const PORT_FILE: &str = "port";
 const UP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// One console's folder.
 pub struct ConsoleFolder {
     name: &'static str,
     path: PathBuf,

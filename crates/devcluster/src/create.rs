@@ -23,7 +23,6 @@ use super::folder::{DevFile, DevFolder};
 use super::node::{self, Machine, PORTS};
 use super::ports;
 
-/// The built-in profile.
 const DEFAULT_PROFILE: &str = include_str!("../../../profiles/dev.toml");
 /// The unit that every local cluster begins with.
 pub const UNIT: &str = "U1";

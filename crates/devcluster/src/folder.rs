@@ -26,7 +26,6 @@ pub struct DevFile {
     pub nodes: Vec<DevNode>,
 }
 
-/// A node of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct DevNode {
@@ -103,7 +102,6 @@ impl DevFolder {
     }
 }
 
-/// One node's folder.
 #[derive(Clone, Debug)]
 pub struct NodeFolder<'a> {
     pub path: PathBuf,
@@ -115,7 +113,7 @@ impl NodeFolder<'_> {
         self.path.join("node.toml")
     }
 
-    /// What it says on stdout and stderr.
+    /// The file that takes its stdout and stderr.
     pub fn log(&self) -> PathBuf {
         self.path.join("node.log")
     }

@@ -1,6 +1,6 @@
 //! A cluster of real node processes on this machine: its folder, its creation, its processes and their health.
 //!
-//! What it starts it can stop again from another process: pids are in the folder, and no process is ever signalled
+//! Another process can stop what this one starts: pids are in the folder, and no process is ever signalled
 //! that does not carry this folder's configuration file on its command line. It never looks for processes by name.
 
 pub mod console;

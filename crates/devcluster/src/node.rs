@@ -67,7 +67,6 @@ impl Machine {
     }
 }
 
-/// A node to add.
 pub struct NewNode {
     /// District that it stands in; the one with the fewest nodes where none is named.
     pub district: Option<String>,

@@ -25,7 +25,7 @@ pub trait Process {
     fn name(&self) -> &str;
     /// Where it runs, and where its process id is kept.
     fn folder(&self) -> &Path;
-    /// What it says on stdout and stderr.
+    /// The file that takes its stdout and stderr.
     fn log(&self) -> PathBuf;
     /// Its command line, which names a file of this cluster.
     fn arguments(&self) -> Vec<OsString>;

@@ -1,4 +1,4 @@
-//! What an intruder with root on one machine could do: change one byte of a stored shard, behind the store's back.
+//! Acts as an intruder with root on one machine: changes one byte of a stored shard, behind the store's back.
 //!
 //! It reads segments as their documented format says (`docs/formats/shardstore.md`), not through the store's code.
 

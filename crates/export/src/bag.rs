@@ -22,7 +22,7 @@ use crate::part::{Made, Part};
 use crate::plan::Plan;
 use crate::playable;
 
-/// What all bags of a package are made from.
+/// The inputs that all bags of a package share.
 pub(crate) struct Assembly<'a, R> {
     pub(crate) client: &'a Client,
     pub(crate) reporter: &'a dyn Reporter,

@@ -1,4 +1,4 @@
-//! What carries a bag: an archive, or the image of a disc. Each gets its name only when it is whole and durable.
+//! The carriers of a bag: an archive, or the image of a disc. Each gets its name only when it is whole and durable.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

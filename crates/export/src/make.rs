@@ -151,7 +151,7 @@ impl Package {
         Ok(())
     }
 
-    /// What the folder holds of this request.
+    /// The folder's entries that belong to this request.
     fn own_entries(&self) -> impl Iterator<Item = PathBuf> {
         let request = self.request.to_string();
         let is_own = move |entry: &fs::DirEntry| {
@@ -171,7 +171,7 @@ impl Package {
         if self.disc.is_some() { carrier::find_imager() } else { Ok(()) }
     }
 
-    /// What an earlier run wrote is credited. A finished carrier is written again beside itself, so the largest needs room.
+    /// The files of an earlier run are credited. A finished carrier is written again beside itself, so the largest needs room.
     fn still_needed(&self, total_bytes: u64) -> Result<u64, Failure> {
         let (mut written, mut largest) = (0_u64, 0_u64);
         for path in self.own_entries() {

@@ -14,7 +14,7 @@ type Said = BTreeMap<String, String>;
 /// Names and bytes.
 type Files = Vec<(String, Vec<u8>)>;
 
-/// What the forms are filled from.
+/// The sources from which the forms are filled.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Papers {
     dossier: Dossier,
@@ -29,7 +29,7 @@ impl Papers {
         Ok(Self { dossier, said })
     }
 
-    /// What goes into the register: what is said now, or else what was said at first.
+    /// The fields for the register: those given now, or else those of the first run.
     pub(crate) fn registered(&self, said: &Said) -> Said {
         self.dossier.registered(&self.said.clone().into_iter().chain(said.clone()).collect())
     }

@@ -6,7 +6,7 @@ use strongroom_ledger::PolicyFingerprint;
 use strongroom_package::bag::ContentsItem;
 use strongroom_types::{RecordSeq, Sha256Digest};
 
-/// What goes into one bag.
+/// The contents of one bag.
 #[derive(Debug)]
 pub(crate) struct Part {
     /// Name of its folder.

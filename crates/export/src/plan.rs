@@ -40,7 +40,7 @@ pub(crate) struct Plan {
     pub(crate) papers: Option<Papers>,
 }
 
-/// What the package would hold. Waits a while for SM3 digests that are under way.
+/// Asks for the package's contents. Waits a while for SM3 digests that are under way.
 pub(crate) async fn preview(
     client: &Client,
     reporter: &dyn Reporter,

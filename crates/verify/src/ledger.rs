@@ -1,4 +1,4 @@
-//! What `verify` checks of the ledger itself: a lone `.tlog-proof`, and that there is only one ledger.
+//! The checks of the ledger itself: a lone `.tlog-proof`, and that there is only one ledger.
 
 use std::path::{Path, PathBuf};
 

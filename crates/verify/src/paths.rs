@@ -23,7 +23,7 @@ use crate::{ledger, package};
 /// How the name of a certificate ends.
 const CERTIFICATE: &str = "certificate";
 
-/// What to verify, and what from elsewhere it is compared with.
+/// The paths to verify, and the independent data to compare them with.
 #[derive(Debug, Default)]
 pub struct Verification {
     pub paths: Vec<PathBuf>,
@@ -68,7 +68,7 @@ impl Checked {
     }
 }
 
-/// What was found good.
+/// A thing that passed its check.
 pub enum Found {
     /// A receipt, with its file or without.
     Receipt(Box<ReceiptVerdict>),
@@ -201,7 +201,7 @@ fn packages_at(path: &Path) -> Vec<PathBuf> {
     inside
 }
 
-/// What else lies in a folder of packages, other than their letters, labels and carriers. A reader would take it for checked.
+/// Files beside packages, other than their letters, labels and carriers. A reader would take them for checked.
 fn beside(folder: &Path, packages: &[PathBuf]) -> Vec<PathBuf> {
     if packages.is_empty() || Folder::is_package(folder) {
         return Vec::new();

@@ -32,7 +32,7 @@ pub fn policy_of(context: &Context) -> Result<Option<String>, Failure> {
     context.policy.as_deref().map(read_policy).transpose()
 }
 
-/// What a client accepts as a receipt: one that verifies under `policy`.
+/// Accepts only a receipt that verifies under `policy`.
 pub fn verifier(
     records: impl RecordFacts + Send + Sync + 'static,
     policy: Option<String>,

@@ -36,7 +36,6 @@ const FORK: &str = "fork";
 /// Has a file of its own, because strangers can cause the other two by sending real checkpoints again.
 const TWO_ROOTS: &str = "two-roots";
 
-/// The folder of a witness.
 pub struct Folder {
     path: PathBuf,
     key: CosignerKey,
@@ -44,7 +43,7 @@ pub struct Folder {
     told: String,
 }
 
-/// What a witness cosigned last.
+/// The checkpoint that a witness cosigned last.
 pub struct Last {
     pub head: TreeHead,
     pub at: Option<UnixMillis>,
@@ -193,7 +192,7 @@ pub fn read_policy(file: &Path) -> Result<Policy, Failure> {
         .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = file.display()), with_causes!(error)))
 }
 
-/// What has happened, and its kind where evidence of it is kept.
+/// The objection as a message, and its kind if evidence of it is kept.
 fn explained(objection: Objection, seen: u64) -> (Message, Option<&'static str>) {
     match objection {
         Objection::Malformed | Objection::OtherOldSize => (msg!("witness-protocol-violation"), None),

@@ -395,7 +395,7 @@ fn show_clock(output: Output, clock: &ShowClockResponse) -> Result<(), Failure> 
     })
 }
 
-/// What thaws a clock that is not trusted, if the wall clocks are right as they are now.
+/// The step that makes the clock trusted again, if the wall clocks are right as they are now.
 fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexplained_ms: i64) -> String {
     let waits = &clock.waiting_correction_id;
     if !waits.is_empty() {
@@ -405,7 +405,7 @@ fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexpla
         return output.lang.render(&msg!("hint-fix-lagging-wall-clocks"));
     }
     let told = output.lang.render(&msg!("hint-fix-clocks-correct-outage"));
-    // What an outage was recorded too long by, or what no record names.
+    // Either an outage was recorded too long, or one was not recorded.
     let is_false = |outage: &&Outage| outage.right_ms >= -unexplained_ms;
     let which = match clock.outages.iter().find(is_false).filter(|_| unexplained_ms < 0) {
         Some(outage) => format!("{}={}", outage.record_seq, length_text(outage.right_ms + unexplained_ms)),

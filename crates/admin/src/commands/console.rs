@@ -79,7 +79,7 @@ impl Console {
     }
 }
 
-/// What systemd gives the service, or else the user's.
+/// The cache folder that systemd gives the service, or else the user's.
 fn cache_folder() -> PathBuf {
     let named = |name| std::env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
     let users = || {

@@ -117,7 +117,7 @@ impl Drop for Stage {
             process::kill_now(console::all(&cluster));
             process::kill_now(cluster.nodes());
         }
-        // What cannot be deleted stays: there is nobody left to tell.
+        // Files that cannot be deleted stay: there is nobody left to tell.
         let _ = fs::remove_dir_all(&self.root);
     }
 }
@@ -131,7 +131,7 @@ struct Story<'a> {
     context: Context,
     policy: String,
     step: u32,
-    /// What was made and what became of it.
+    /// Each recording with its receipt.
     ingested: Vec<(Recording, ReceiptFacts)>,
 }
 
@@ -233,7 +233,7 @@ impl<'a> Story<'a> {
         self.said_no(&msg!("demo-try-flipped-bit"), refused, None)
     }
 
-    /// What is refused, and the request that comes of it.
+    /// Shows the refusals, and returns the request that still needs approval.
     async fn refusals(&mut self) -> Result<RequestId, Failure> {
         self.next(&msg!("demo-step-refusals"))?;
         let item = self.first().1.item;
@@ -311,7 +311,7 @@ impl<'a> Story<'a> {
         }
     }
 
-    /// What was recorded of an item's shards a moment ago, or is about to be.
+    /// Waits briefly for a record of this act on the item.
     async fn record_of(&self, item: ItemId, act: &str) -> Result<Option<Record>, Failure> {
         let legal = self.client("legal")?;
         for _ in 0..50 {

@@ -317,7 +317,7 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
         offline::archive::source(&metadata, &kek).and_then(|source| source.load(&config)).map_err(of_node)?;
     }
     let standing = match offline::standing(&config, plan) {
-        // What does not open is put away by somebody who says so.
+        // Metadata that does not open is set aside only on request.
         Err(_) if set_aside => Standing::Ahead,
         standing => standing.map_err(of_node)?,
     };

@@ -71,7 +71,7 @@ struct Report {
     signers: Vec<String>,
 }
 
-/// What the thread with the rows needs.
+/// The inputs of the thread that reads the rows.
 #[derive(Clone)]
 struct Check {
     kek: KeyEncryptionKey,

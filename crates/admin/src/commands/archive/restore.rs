@@ -61,7 +61,7 @@ pub(crate) struct Restore {
     passphrase: Passphrase,
 }
 
-/// What is written for the machines.
+/// The contents of the folder for the new machines.
 struct Made<'a> {
     head: &'a Head,
     genesis: &'a Genesis,

@@ -54,7 +54,7 @@ pub(crate) struct Create {
     passphrase: Passphrase,
 }
 
-/// What a cluster is made of, from the command line or from an inventory.
+/// The parts of a new cluster, from the command line or from an inventory.
 pub(super) struct Founding<'a> {
     pub(super) requests: Vec<PathBuf>,
     pub(super) profiles: &'a [PathBuf],
@@ -73,7 +73,7 @@ pub(super) struct Person {
     pub(super) key: Vec<u8>,
 }
 
-/// What was read and found good.
+/// The inputs, read and checked.
 struct Plan<'a> {
     requests: Vec<NodeRequest>,
     people: &'a [Person],

@@ -34,7 +34,7 @@ use super::create::{Person, read_person};
 use crate::passphrase::Passphrase;
 use crate::pasted;
 use crate::show;
-use compare::{Comparison, Difference, Known};
+use compare::{ClusterView, Comparison, Difference};
 use host::{Host, left_out, on_each};
 use inventory::Inventory;
 use restart::{Restarts, await_node};
@@ -81,9 +81,8 @@ struct Run<'a> {
     genesis: Genesis,
     place: welcome::Cluster,
     fingerprint: String,
-    /// What people have to do now.
     next_steps: Vec<Message>,
-    /// What still differs from the inventory.
+    /// The differences from the inventory that remain.
     differences: Vec<Difference>,
 }
 
@@ -202,7 +201,7 @@ impl<'a> Run<'a> {
         steps.take_all(planned).await?;
         for is_last in [false, true] {
             let found = survey::again(inventory);
-            let compared = Comparison::of(inventory, &found, Some(&Known::ask(client).await?))?;
+            let compared = Comparison::of(inventory, &found, Some(&ClusterView::ask(client).await?))?;
             self.differences.clone_from(&compared.differences);
             if is_last || compared.steps.is_empty() {
                 break;
@@ -223,11 +222,11 @@ impl<'a> Run<'a> {
     }
 
     /// A first run that broke off may have left no cluster that answers.
-    async fn known(&self) -> Option<Known> {
+    async fn known(&self) -> Option<ClusterView> {
         let warn = |failure: &Failure| {
             self.globals.output().warn(msg!("deploy-cluster-not-compared", error = failure.message()))
         };
-        async { Known::ask(&self.client()?).await }.await.inspect_err(warn).ok()
+        async { ClusterView::ask(&self.client()?).await }.await.inspect_err(warn).ok()
     }
 
     fn authority(&self, kind: AuthorityKind) -> Result<Authority, Failure> {
@@ -313,7 +312,7 @@ impl<'a> Run<'a> {
             }
             Some(one) => one.record_seq,
             None => {
-                if let Some(old) = Known::ask(client).await?.holder_of_name(node) {
+                if let Some(old) = ClusterView::ask(client).await?.holder_of_name(node) {
                     self.next_steps.push(msg!("hint-deploy-declare-lost", address = node.address, old));
                     return Ok(None);
                 }

@@ -129,7 +129,7 @@ impl Plan {
     }
 }
 
-/// What the key is sealed with that goes to where the plan has to be made.
+/// Associated data of the key that is sent to the node that must make the plan.
 const KEY_FOR_PLAN: &[u8] = b"strongroom key for a restore plan";
 
 fn write_key(path: &Path, kek: &[u8; 32], receiver: &[u8; 32]) -> Result<(), Failure> {

@@ -1,4 +1,4 @@
-//! What a change of machines would move, and what each class risks.
+//! The moves that a change of machines would cause, and the risks of each class.
 
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell};
@@ -40,7 +40,7 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
     })
 }
 
-/// What the volumes of each class survive.
+/// Shows how many more losses the volumes of each class survive.
 pub(crate) fn show_risks(page: &mut Page, risks: &[ClassRisk]) {
     let volumes = |risk: &ClassRisk| {
         Joint::Comma.of(by_spares(risk.unreadable_volumes, &risk.volumes_by_spares, |count, spares| {

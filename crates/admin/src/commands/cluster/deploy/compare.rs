@@ -14,8 +14,8 @@ use strongroom_types::{Message, NodeId, msg};
 use super::inventory::{Inventory, Node};
 use super::survey::Found;
 
-/// What the cluster says of its nodes.
-pub(super) struct Known {
+/// The nodes as the cluster sees them.
+pub(super) struct ClusterView {
     nodes: Vec<NodeStatus>,
     away: Vec<AwayMachine>,
     changes: Vec<VoterChange>,
@@ -43,7 +43,7 @@ pub(super) struct Comparison<'a> {
     pub(super) steps: Vec<(&'a Node, Step<'a>)>,
 }
 
-impl Known {
+impl ClusterView {
     pub(super) async fn ask(client: &Client) -> Result<Self, Failure> {
         Ok(Self {
             nodes: client.show_status().await?.nodes,
@@ -65,7 +65,11 @@ impl Known {
 
 impl<'a> Comparison<'a> {
     /// Without `known`, only the machines are compared.
-    pub(super) fn of(inventory: &Inventory, found: &'a [Found<'a>], known: Option<&Known>) -> Result<Self, Failure> {
+    pub(super) fn of(
+        inventory: &Inventory,
+        found: &'a [Found<'a>],
+        known: Option<&ClusterView>,
+    ) -> Result<Self, Failure> {
         let mut compared = Self::default();
         for one in found.iter().filter(|one| one.is_done) {
             let mut said = one.differences.clone();
@@ -93,7 +97,7 @@ impl<'a> Comparison<'a> {
         &mut self,
         (one, node): (&Found<'_>, &'a Node),
         config: &RawConfig,
-        known: Option<&Known>,
+        known: Option<&ClusterView>,
     ) -> Vec<Message> {
         let (id, mut said) = (NodeId(config.node_id), Vec::new());
         let mut configured: BTreeSet<_> = config.disks.iter().map(|disk| disk.path.as_path()).collect();
@@ -117,7 +121,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// The node's district, and the nodes that this machine was before.
-    fn place(&mut self, node: &'a Node, config: &RawConfig, known: &Known, found: &[Found<'a>]) -> Vec<Message> {
+    fn place(&mut self, node: &'a Node, config: &RawConfig, known: &ClusterView, found: &[Found<'a>]) -> Vec<Message> {
         let (new, mut said) = (NodeId(config.node_id), Vec::new());
         for here in known.nodes.iter().filter(|known| node.is_at(&known.address)) {
             let Some(old) = here.name.parse::<NodeId>().ok().filter(|old| *old != new) else {
@@ -127,7 +131,7 @@ impl<'a> Comparison<'a> {
                 said.extend((here.state == "unreachable").then(|| msg!("health-node-unreachable", node = new)));
                 continue;
             };
-            // What security has withdrawn is not proposed again.
+            // A change that security has withdrawn is not proposed again.
             let change = known.changes.iter().find(|change| {
                 change.old_node_id == old.0
                     && (change.new_node_id == new.0 || ["waits", "approved"].contains(&change.state.as_str()))

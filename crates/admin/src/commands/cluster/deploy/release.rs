@@ -11,7 +11,7 @@ pub(super) const INSTALLED: &str = r#"echo "version $("$0" --version 2> /dev/nul
 /// Two are equal only if they are the same build.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Release {
-    /// What `--version` prints after the program's name.
+    /// The output of `--version` after the program's name.
     line: String,
     number: Version,
     /// The newest rules version that it knows.

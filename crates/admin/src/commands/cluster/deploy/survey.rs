@@ -40,7 +40,7 @@ sudo -n -u strongroom-console test -r "$file" || echo "no-file $file"; done"#;
 const PERSON: &str =
     r#"if [ -e "${XDG_CONFIG_HOME:-$HOME/.config}/strongroom/identities/$1.pem" ]; then echo done; fi"#;
 
-/// What the inventory has on one machine.
+/// The inventory's entry for one machine.
 #[derive(Clone, Copy)]
 pub(super) enum Part<'a> {
     Node(&'a Node),
@@ -58,7 +58,7 @@ pub(super) struct Found<'a> {
     pub(super) has_joined: bool,
     /// It has begun to take it.
     pub(super) is_joining: bool,
-    /// What may be meant so, and is shown with the plan.
+    /// Oddities that may be intended. They are shown with the plan.
     pub(super) warnings: Vec<Message>,
     /// Of a machine that is set up: what is not as the inventory wants it.
     pub(super) differences: Vec<Message>,
@@ -174,7 +174,7 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
         _ => None,
     };
     let of_machine = |said: Message| msg!("deploy-machine-failed", machine = host.name(), said);
-    // What is set up may be in the middle of an upgrade or a repair, and that must not keep another machine out.
+    // A machine that is set up may be in the middle of an upgrade or a repair, and that must not keep another machine out.
     let problems = said.lines().filter(|line| !is_done || *line == "no-sudo").filter_map(problem);
     let problems: Vec<_> = problems.map(of_machine).map(Failure::failed).collect();
     let warning = |line: &str| match line.split_once(' ')? {

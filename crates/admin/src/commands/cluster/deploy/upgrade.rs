@@ -74,7 +74,7 @@ impl Upgrade {
         let release = self.release_on(first)?;
         let is_done = |said: &str| has_line(said, "done") && Release::in_output(said).as_ref() == Some(&release);
         open.retain(|(_, said)| !is_done(said));
-        // What the last run left broken comes first: no other node can be spared before it is back.
+        // A machine that the last run left down comes first: no other node can be spared before it is back.
         open.sort_by_key(|(_, said)| !has_line(said, "down"));
         let installed: Vec<_> = open.iter().map(|((host, ..), said)| (host.name(), Release::in_output(said))).collect();
         if !open.is_empty() {
