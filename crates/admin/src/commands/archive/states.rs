@@ -206,9 +206,8 @@ impl States {
     pub(super) fn keys(&self) -> Cell {
         cell::list(&self.all, |it| {
             let Position { history, records, at } = &it.position;
-            Cell::Named(
-                fields![it; place, head: it.name, history: cell::text(history), written_at: at, records: records, items],
-            )
+            let (place, head, items) = (&it.place, &it.name, it.items);
+            Cell::Named(fields![place, head, history: cell::text(history), written_at: at, records, items])
         })
     }
 
