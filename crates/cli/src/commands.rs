@@ -36,113 +36,64 @@ mod ledger;
 mod stamp;
 mod verify;
 
+use std::convert::identity;
+
 use clap::Subcommand;
 use strongroom_client::Failure;
 use strongroom_terminal::runtime::{on_one_thread, on_threads};
 use strongroom_terminal::session::Globals;
 
-#[derive(Debug, Subcommand)]
-#[allow(private_interfaces, reason = "callers only parse it and run it")]
-pub enum Command {
-    #[command(subcommand)]
-    Principal(principal::Principal),
-    #[command(subcommand)]
-    Passkey(passkey::Passkey),
-    #[command(subcommand)]
-    Unit(unit::Unit),
-    #[command(subcommand)]
-    Device(device::Device),
-    #[command(subcommand)]
-    Activity(activity::Activity),
-    #[command(subcommand)]
-    Register(register::Register),
-    #[command(subcommand)]
-    Form(form::Form),
-    #[command(subcommand)]
-    Report(report::Report),
-    #[command(subcommand)]
-    Trail(trail::Trail),
-    #[command(subcommand)]
-    Profile(profile::Profile),
-    Ingest(ingest::Ingest),
-    #[command(subcommand)]
-    Receipt(receipt::Receipt),
-    Inbox(inbox::Inbox),
-    #[command(subcommand)]
-    Item(item::Item),
-    #[command(subcommand)]
-    Case(case::Case),
-    #[command(subcommand)]
-    Hold(hold::Hold),
-    #[command(subcommand)]
-    Loss(loss::Loss),
-    #[command(subcommand)]
-    Holder(holder::Holder),
-    #[command(subcommand)]
-    Correction(correction::Correction),
-    #[command(subcommand)]
-    Request(request::Request),
-    #[command(subcommand)]
-    Mandate(mandate::Mandate),
-    #[command(subcommand)]
-    ViewList(view_list::ViewList),
-    #[command(subcommand)]
-    Disposal(disposal::Disposal),
-    #[command(subcommand)]
-    Secret(secret::Secret),
-    #[command(subcommand)]
-    Draw(draw::Draw),
-    #[command(subcommand)]
-    Inspection(inspection::Inspection),
-    #[command(subcommand)]
-    Package(package::Package),
-    CopyOut(copy_out::CopyOut),
-    #[command(subcommand)]
-    Derive(derive::Derive),
-    View(view::View),
-    Verify(verify::Verify),
-    Stamp(stamp::StampPackage),
-    #[command(subcommand)]
-    Ledger(ledger::Ledger),
+/// Declares each command once: its arguments, whether they are a further `subcommand`, and the runtime that it gets.
+macro_rules! commands {
+    ($($name:ident($module:ident::$arguments:ident) $($nested:ident)? => $runtime:ident;)*) => {
+        #[derive(Debug, Subcommand)]
+        #[allow(private_interfaces, reason = "callers only parse it and run it")]
+        pub enum Command {
+            $($(#[command($nested)])? $name($module::$arguments),)*
+        }
+
+        impl Command {
+            pub fn run(self, globals: &Globals) -> Result<(), Failure> {
+                match self {
+                    $(Self::$name(command) => $runtime(command.run(globals)),)*
+                }
+            }
+        }
+    };
 }
 
-impl Command {
-    /// Runs the command.
-    pub fn run(self, globals: &Globals) -> Result<(), Failure> {
-        match self {
-            Self::Principal(command) => on_one_thread(command.run(globals)),
-            Self::Passkey(command) => on_one_thread(command.run(globals)),
-            Self::Unit(command) => on_one_thread(command.run(globals)),
-            Self::Device(command) => on_one_thread(command.run(globals)),
-            Self::Activity(command) => on_one_thread(command.run(globals)),
-            Self::Form(command) => on_one_thread(command.run(globals)),
-            Self::Register(command) => on_one_thread(command.run(globals)),
-            Self::Report(command) => on_one_thread(command.run(globals)),
-            Self::Trail(command) => on_one_thread(command.run(globals)),
-            Self::Profile(command) => on_one_thread(command.run(globals)),
-            Self::Ingest(command) => on_threads(command.run(globals)),
-            Self::Receipt(command) => on_one_thread(command.run(globals)),
-            Self::Inbox(command) => on_one_thread(command.run(globals)),
-            Self::Item(command) => on_one_thread(command.run(globals)),
-            Self::Case(command) => on_one_thread(command.run(globals)),
-            Self::Hold(command) => on_one_thread(command.run(globals)),
-            Self::Holder(command) => on_one_thread(command.run(globals)),
-            Self::Loss(command) => on_one_thread(command.run(globals)),
-            Self::Correction(command) => on_one_thread(command.run(globals)),
-            Self::Request(command) => on_one_thread(command.run(globals)),
-            Self::Mandate(command) => on_one_thread(command.run(globals)),
-            Self::ViewList(command) => on_one_thread(command.run(globals)),
-            Self::Disposal(command) => on_one_thread(command.run(globals)),
-            Self::Secret(command) => on_one_thread(command.run(globals)),
-            Self::Draw(command) => on_one_thread(command.run(globals)),
-            Self::Inspection(command) => on_one_thread(command.run(globals)),
-            Self::Package(command) => on_threads(command.run(globals)),
-            Self::CopyOut(command) => on_threads(command.run(globals)),
-            Self::Derive(command) => on_threads(command.run(globals)),
-            Self::View(command) => on_threads(command.run(globals)),
-            Self::Verify(command) => command.run(globals),
-            Self::Stamp(command) => on_one_thread(command.run(globals)),
-            Self::Ledger(command) => on_one_thread(command.run(globals)),
-        }
-    }
+commands! {
+    Principal(principal::Principal) subcommand => on_one_thread;
+    Passkey(passkey::Passkey) subcommand => on_one_thread;
+    Unit(unit::Unit) subcommand => on_one_thread;
+    Device(device::Device) subcommand => on_one_thread;
+    Activity(activity::Activity) subcommand => on_one_thread;
+    Register(register::Register) subcommand => on_one_thread;
+    Form(form::Form) subcommand => on_one_thread;
+    Report(report::Report) subcommand => on_one_thread;
+    Trail(trail::Trail) subcommand => on_one_thread;
+    Profile(profile::Profile) subcommand => on_one_thread;
+    Ingest(ingest::Ingest) => on_threads;
+    Receipt(receipt::Receipt) subcommand => on_one_thread;
+    Inbox(inbox::Inbox) => on_one_thread;
+    Item(item::Item) subcommand => on_one_thread;
+    Case(case::Case) subcommand => on_one_thread;
+    Hold(hold::Hold) subcommand => on_one_thread;
+    Loss(loss::Loss) subcommand => on_one_thread;
+    Holder(holder::Holder) subcommand => on_one_thread;
+    Correction(correction::Correction) subcommand => on_one_thread;
+    Request(request::Request) subcommand => on_one_thread;
+    Mandate(mandate::Mandate) subcommand => on_one_thread;
+    ViewList(view_list::ViewList) subcommand => on_one_thread;
+    Disposal(disposal::Disposal) subcommand => on_one_thread;
+    Secret(secret::Secret) subcommand => on_one_thread;
+    Draw(draw::Draw) subcommand => on_one_thread;
+    Inspection(inspection::Inspection) subcommand => on_one_thread;
+    Package(package::Package) subcommand => on_threads;
+    CopyOut(copy_out::CopyOut) => on_threads;
+    Derive(derive::Derive) subcommand => on_threads;
+    View(view::View) => on_threads;
+    Verify(verify::Verify) => identity;
+    Stamp(stamp::StampPackage) => on_one_thread;
+    Ledger(ledger::Ledger) subcommand => on_one_thread;
 }
