@@ -1,4 +1,4 @@
-//! What all commands share: the common options, the client that they lead to, and how things are shown. Data goes to stdout,
+//! Shared by all commands: the common options, the client that they lead to, and output. Data goes to stdout,
 //! messages to stderr.
 
 pub mod clock;

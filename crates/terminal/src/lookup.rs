@@ -8,6 +8,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Error, Parser};
 use strongroom_client::{Client, Failure};
 use strongroom_proto::catalog::{Item, ListItemsRequest};
+use strongroom_proto::request;
 use strongroom_types::{Joint, Message, msg};
 
 use crate::session::{Globals, Usual, apart};
@@ -24,10 +25,8 @@ struct Early {
     globals: Globals,
 }
 
-/// The command line with the number of the item in place of what it was refused for; none where that names no item.
-///
-/// # Errors
-/// [`Failure`] with all of them where it names several.
+/// The command line with an item's id in place of the refused value; none if that names no item. If it names several,
+/// the failure lists them.
 pub fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>, Failure> {
     let wants_item = error.source().is_some_and(|source| source.to_string().contains("ItemId takes"));
     if error.kind() != ErrorKind::ValueValidation || !wants_item {
@@ -54,7 +53,7 @@ pub fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>
     }
 }
 
-/// The items that are called so, as whoever acts may see them.
+/// The items that are called so, as far as the caller may see them.
 fn ask(line: &[OsString], name: &str) -> Option<Vec<Item>> {
     let is_option = |word: &OsString| ["--context", "--as"].iter().any(|option| *word == **option);
     let mut early = vec![OsString::from("strongroom")];
@@ -73,7 +72,7 @@ fn ask(line: &[OsString], name: &str) -> Option<Vec<Item>> {
 
 async fn called(client: &Client, name: &str) -> Option<Vec<Item>> {
     let list = async |text: &str| {
-        let request = ListItemsRequest { text: text.to_owned(), ..Default::default() };
+        let request = request!(ListItemsRequest { text });
         let found = client.list(request, FOUND_MAX).await.ok()?;
         // Among those that were not looked at, another may be called the same: then the name is not enough.
         (!found.is_cut).then_some(found.rows)

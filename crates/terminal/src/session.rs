@@ -9,6 +9,7 @@ use std::time::Duration;
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use strongroom_client::{Client, ClientSettings, Confirm, Context, Failure, MetNodes};
+use strongroom_i18n::cell::Cell;
 use strongroom_i18n::offices::office;
 use strongroom_i18n::{Lang, agency, signing};
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
@@ -76,7 +77,7 @@ pub fn own_folder() -> Option<PathBuf> {
     Some(config.join("strongroom"))
 }
 
-/// What an identity is needed for, where none is named: the role that usually does it.
+/// The role that usually runs a command. It picks the identity if none is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Usual {
     /// Sends originals.
@@ -144,7 +145,6 @@ impl Globals {
         let _ = Context::add_endpoints(path, nodes.answered.as_deref(), &nodes.named);
     }
 
-    /// How to show things.
     pub fn output(&self) -> Output {
         let lang = self.lang.unwrap_or_else(|| Lang::of_environment(|name| std::env::var(name).ok()));
         Output { format: self.output, lang }
@@ -159,7 +159,6 @@ impl Globals {
         self
     }
 
-    /// The context.
     pub fn context(&self) -> Result<Context, Failure> {
         let path = self
             .context
@@ -182,7 +181,7 @@ impl Globals {
         }
         let confirm = Some(self.confirm(context.clone(), identity.map(str::to_owned)));
         let (met_trial, changed) = (Arc::clone(&self.met_trial), Arc::clone(&self.changed));
-        // Whoever names a context may mean one node by it. A station goes on with any.
+        // A context that was named may stand for one node. A station goes on with any.
         let goes_on = self.has_own_context || usual == Usual::Station;
         let nodes = goes_on.then(|| Arc::clone(&self.nodes));
         let settings = ClientSettings {
@@ -264,7 +263,7 @@ impl Globals {
     pub fn identity_in<'a>(&'a self, context: &Context, usual: Usual) -> Option<&'a str> {
         let has = |name: &str| context.identity_names().any(|known| known == name);
         match self.identity.as_deref() {
-            // Whoever has an office alone is known by it too.
+            // The only holder of an office can also be named by the office.
             Some(said) if !has(said) => Some(office(said).filter(|role| has(role)).unwrap_or(said)),
             Some(said) => Some(said),
             None => Some(usual.name()).filter(|name| has(name)),
@@ -272,7 +271,7 @@ impl Globals {
     }
 }
 
-/// What the agencies of a cluster call things.
+/// The vocabulary of the cluster's agencies.
 fn words_of(context: &Context, identity: Option<&str>) -> Option<Vec<AgencyWords>> {
     apart(context, identity, async |client| Some(client.ask(ListWordsRequest {}).await.ok()?.agencies))
 }
@@ -280,7 +279,7 @@ fn words_of(context: &Context, identity: Option<&str>) -> Option<Vec<AgencyWords
 /// The footage that somebody is about to decide on: with which device it was recorded, when, and as which file.
 fn footage(context: &Context, identity: Option<&str>, items: &[ItemId], lang: Lang) -> Vec<String> {
     let told = |item: Item| {
-        let start = lang.value("when", &UnixMillis(item.recorded_start_unix_ms).to_string());
+        let start = Cell::Time(UnixMillis(item.recorded_start_unix_ms)).render(lang);
         let name = if item.display_name.is_empty() { item.file_name } else { item.display_name };
         format!("· {} {start} {name}", item.device_id)
     };
