@@ -1,10 +1,10 @@
 //! Conditions by which several commands select items: an item must meet all of them.
 
-use std::collections::BTreeMap;
-
 use clap::Args;
+use strongroom_proto::hold::Query;
+use strongroom_proto::request;
 use strongroom_terminal::parse;
-use strongroom_terminal::shown::or_empty;
+
 use strongroom_types::{ActivityId, DeviceId, UnitId};
 
 /// Conditions of a command line; none of them means everything.
@@ -20,34 +20,22 @@ pub(crate) struct Conditions {
     labels: Vec<(String, String)>,
 }
 
-/// Conditions as messages carry them: empty where nothing is asked.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct WireConditions {
-    pub(crate) unit_id: String,
-    pub(crate) device_id: String,
-    pub(crate) activity_id: String,
-    pub(crate) labels: BTreeMap<String, String>,
-}
-
 impl Conditions {
     #[cfg(test)]
     pub(crate) fn of_unit(unit: &str) -> Self {
         Self { unit: Some(unit.parse().expect("a unit")), ..Self::default() }
     }
 
-    /// For a message.
-    pub(crate) fn wire(self) -> WireConditions {
-        WireConditions {
-            unit_id: or_empty(self.unit),
-            device_id: or_empty(self.device),
-            activity_id: or_empty(self.activity),
-            labels: self.labels.into_iter().collect(),
-        }
+    /// The conditions as a query that has no period yet.
+    pub(crate) fn wire(self) -> Query {
+        request!(Query { unit_id: self.unit, device_id: self.device, activity_id: self.activity, labels: self.labels })
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use clap::Parser;
 
     use super::*;
@@ -61,7 +49,7 @@ mod tests {
     #[test]
     fn what_is_not_said_is_no_condition_and_the_last_value_of_a_label_counts() {
         let wire = |words: &[&str]| Asked::try_parse_from(words).expect("parses").conditions.wire();
-        assert_eq!(wire(&["x"]), WireConditions::default());
+        assert_eq!(wire(&["x"]), Query::default());
         let asked = wire(&["x", "--unit", "U1", "--label", "place=gate", "--label", "place=yard"]);
         assert_eq!((asked.unit_id.as_str(), asked.device_id.as_str()), ("U1", ""));
         assert_eq!(asked.labels, BTreeMap::from([("place".to_owned(), "yard".to_owned())]));

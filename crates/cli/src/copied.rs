@@ -1,12 +1,14 @@
 //! How files that are copied out are shown: their bars, their columns and their JSON.
 
 use indicatif::ProgressBar;
-use serde_json::{Value, json};
 use strongroom_client::{CopiedItem, CopyOutProgress};
+use strongroom_i18n::cell::{self, Cell, Columns};
+use strongroom_i18n::{columns, fields};
 use strongroom_terminal::output::Output;
 
-/// Columns of what was written.
-pub(crate) const ITEMS: [&str; 3] = ["item", "size=size_bytes", "file=path"];
+pub(crate) fn columns() -> Columns<'static, CopiedItem> {
+    columns![it: CopiedItem; item, size: cell::size(it.size_bytes), file: it.path]
+}
 
 /// A bar for each file, one after another.
 pub(crate) struct Bars {
@@ -41,13 +43,7 @@ impl Bars {
     }
 }
 
-pub(crate) fn item_json(item: &CopiedItem) -> Value {
-    json!({
-        "item": item.item.to_string(),
-        "path": item.path.display().to_string(),
-        "size_bytes": item.size_bytes,
-        "blake3": item.blake3.to_string(),
-        "sha256": item.sha256.to_string(),
-        "receipt": item.receipt.as_ref().map(|path| path.display().to_string()),
-    })
+/// The files that were written, for JSON.
+pub(crate) fn files(items: &[CopiedItem]) -> Cell {
+    cell::list(items, |it| Cell::Named(fields![it; item, path, size_bytes, blake3, sha256, receipt]))
 }

@@ -1,12 +1,11 @@
-//! What `device import`, `case import` and `principal import` share.
+//! The common part of `device import`, `case import` and `principal import`.
 
 use std::path::PathBuf;
 
 use clap::Args;
-use serde_json::json;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::text_file;
-use strongroom_import::{Plan, Register, State};
+use strongroom_i18n::{cell, columns, text_file};
+use strongroom_import::{Plan, Register, Row, State};
 use strongroom_terminal::{parse, session::Globals};
 use strongroom_types::{Joint, UnitId, msg};
 
@@ -41,11 +40,11 @@ impl Import {
             }
         }
         bar.finish_and_clear();
-        let shown = rows.iter().map(|row| {
-            let problem = row.state.problem().map(|problem| output.render(problem));
-            json!({ "row": row.place, "name": row.name, "details": row.details, "plan": row.state.name(), "problem": problem })
-        });
-        output.things(&shown.collect::<Vec<_>>(), &["row", "name", "details", "plan", "problem"])?;
+        let columns = columns![it: Row;
+            row: it.place, name, details, plan: cell::code("plan", it.state.name()),
+            problem: it.state.problem().map(|problem| output.lang.render(problem)),
+        ];
+        output.rows_as(&rows.iter().map(|row| columns.of(row).json()).collect(), &rows, &columns)?;
         note.iter().for_each(|note| output.warn(note));
         if let Some((word, choices)) = unknown.first_key_value() {
             let (code, words) = (choices.first().map_or("", |(code, _)| code), Joint::Comma.of(unknown.keys()));

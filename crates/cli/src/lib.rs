@@ -3,6 +3,7 @@
 mod commands;
 
 mod act;
+mod cells;
 mod conditions;
 mod copied;
 mod import;

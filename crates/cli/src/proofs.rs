@@ -1,14 +1,37 @@
-//! Cosignatures and time-stamps as JSON.
+//! Shared by the commands that check proofs: their trust policy, and the parts of their JSON.
 
-use serde_json::{Value, json};
+use std::path::Path;
+
+use strongroom_client::Failure;
+use strongroom_i18n::cell::{self, Cell, Fields};
+use strongroom_i18n::fields;
 use strongroom_ledger::VerifiedCheckpoint;
+use strongroom_package::Trust;
 use strongroom_package::stamp::Stamp;
+use strongroom_terminal::session::Globals;
+use strongroom_verify::receipts;
 
-pub(crate) fn cosigned_json(checkpoint: &VerifiedCheckpoint) -> Value {
-    let all = checkpoint.cosigned_by().iter();
-    all.map(|by| json!({ "name": by.name.as_str(), "time": by.time.to_string(), "voter": by.is_voter })).collect()
+/// The policy in the named file, or else that of the context. A check needs neither.
+pub(crate) fn policy(globals: &Globals, file: Option<&Path>) -> Result<Option<String>, Failure> {
+    Ok(match (file, &globals.context) {
+        (Some(path), _) => Some(receipts::read_policy(path)?),
+        (None, Some(_)) => receipts::policy_of(&globals.context()?)?,
+        (None, None) => None,
+    })
 }
 
-pub(crate) fn stamp_json(stamp: &Stamp) -> Value {
-    json!({ "time": stamp.time.to_string(), "signer": stamp.signer, "trusted": stamp.is_trusted })
+/// The keys that JSON has for every verified proof.
+pub(crate) fn verified(path: &str, kind: &str, trust: Trust, checkpoint: &VerifiedCheckpoint) -> Fields {
+    let (trust, policy) = (receipts::trust_name(trust), cell::text(checkpoint.policy()));
+    fields![path, verified: true, kind, trust, policy, checkpoint_size: checkpoint.head().size]
+}
+
+pub(crate) fn cosigners(checkpoint: &VerifiedCheckpoint) -> Cell {
+    cell::list(checkpoint.cosigned_by(), |by| {
+        Cell::Named(fields![name: by.name.as_str(), time: by.time, voter: by.is_voter])
+    })
+}
+
+pub(crate) fn stamp(stamp: &Stamp) -> Cell {
+    Cell::Named(fields![stamp; time, signer, trusted: stamp.is_trusted])
 }

@@ -11,7 +11,7 @@ use strongroom_files::file_name;
 use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::request::ShowRequestRequest;
 use strongroom_terminal::session::Globals;
-use strongroom_types::{DeviceId, ItemId, MediaType, RequestId, UnitId, msg, with_causes};
+use strongroom_types::{DeviceId, ItemId, MediaType, RequestId, UnitId, UnixMillis, msg, with_causes};
 use strongroom_verify::receipts;
 
 /// Brings in a paper that was scanned at a desk, and answers with its item.
@@ -26,22 +26,28 @@ pub(crate) async fn paper(
     let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
     let options = IngestOptions { receipt: ReceiptPlace::Nowhere, ..IngestOptions::new(Arc::new(station)) };
     let at = std::fs::metadata(scan).and_then(|metadata| metadata.modified()).map_err(Failure::file("read", scan))?;
-    let (file_name, file_name_bytes) = file_name::of(scan);
-    let original = Original {
+    let (at, (file_name, file_name_bytes)) = (unix_millis(at), file_name::of(scan));
+    let original =
+        Original { file_name, file_name_bytes, recorded_start: at, recorded_end: at, labels, ..at_desk(unit) };
+    Ok(client.ingest_file(scan, &original, &options, &verify, |_| {}).await?.item)
+}
+
+/// A paper at a desk of this unit, without a name or a time.
+pub(crate) fn at_desk(unit: UnitId) -> Original {
+    Original {
         device: DeviceId::DESK.parse().expect("it is a name"),
         unit,
-        file_name,
-        file_name_bytes,
-        recorded_start: unix_millis(at),
-        recorded_end: unix_millis(at),
+        file_name: String::new(),
+        file_name_bytes: None,
+        recorded_start: UnixMillis(0),
+        recorded_end: UnixMillis(0),
         activity: None,
-        labels,
+        labels: BTreeMap::new(),
         media_type: Some(MediaType::Document),
         device_proof: None,
         derived: None,
         facts: None,
-    };
-    Ok(client.ingest_file(scan, &original, &options, &verify, |_| {}).await?.item)
+    }
 }
 
 /// The unit whose footage is asked for: papers of the request are kept with it.

@@ -14,7 +14,6 @@ pub(crate) struct StationFolder {
 }
 
 impl StationFolder {
-    /// The station.
     pub(crate) fn station(&self) -> Result<Station, Failure> {
         let folder = self.state.clone().or_else(|| Station::usual_folder(|name| std::env::var_os(name)));
         folder

@@ -4,14 +4,18 @@ mod shown;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
-use serde_json::Value;
 use strongroom_client::{Client, Failure};
 use strongroom_custody::field::activity::row::Moment;
 use strongroom_custody::field::exemption::ConsentOffice;
-use strongroom_proto::activity::{self, ListActivitiesRequest, ShowActivityRequest};
+use strongroom_proto::activity::{
+    self, ActivityReport, AddPhaseRequest, AnswerDelayRequest, AttachItemRequest, CorrectActivityRequest,
+    FileStatementRequest, ListActivitiesRequest, ListLateRequest, ListVisitsRequest, OpenActivityRequest,
+    RecordExemptionRequest, RecordInterruptionRequest, SetMomentRequest, ShowActivityRequest, TriggerActivityRequest,
+};
+use strongroom_proto::request;
 use strongroom_terminal::clock::at;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{done, or_empty};
+use strongroom_terminal::shown::{done, fetch};
 use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis, argument, message::MessageError, msg};
 
 #[derive(Debug, Subcommand)]
@@ -159,7 +163,6 @@ pub(crate) struct List {
     limit: usize,
 }
 
-/// An interruption.
 #[derive(Debug, Args)]
 pub(crate) struct Interruption {
     activity: ActivityId,
@@ -181,7 +184,6 @@ pub(crate) struct Interruption {
     kept_by: Option<PrincipalId>,
 }
 
-/// An exemption.
 #[derive(Debug, Args)]
 pub(crate) struct Exempt {
     activity: ActivityId,
@@ -215,111 +217,68 @@ impl Activity {
         let (activity, record_seq) = match self {
             Self::Show { activity } => return shown::show(globals, &report(&client, &activity).await?),
             Self::List(list) => {
-                let (request, limit) = list.request();
-                return strongroom_terminal::shown::list(globals, &client, request, limit, &shown::LIST).await;
+                return shown::list(globals, &fetch(globals, &client, list.request(), list.limit).await?);
             }
             Self::Proposed => {
-                let listed = client.ask(activity::ListVisitsRequest {}).await?;
+                let listed = client.ask(ListVisitsRequest {}).await?;
                 let output = globals.output();
                 if listed.cut {
                     output.warn(msg!("visits-cut"));
                 }
-                let visits: Vec<_> = listed.visits.iter().map(strongroom_i18n::json::of).collect();
-                return output.things(
-                    &visits,
-                    &["recorded start=start", "recorded end=end", "devices", "important=marked", "activity", "items"],
-                );
+                return output.rows(&listed.visits, &shown::visits());
             }
             Self::Gaps { activity: Some(activity), .. } => {
                 return shown::gaps(globals, &[report(&client, &activity).await?], true);
             }
             Self::Gaps { activity: None, list } => {
-                let (request, limit) = list.request();
-                let request = ListActivitiesRequest { with_gaps: true, ..request };
-                return shown::gaps(globals, &reports(globals, &client, request, limit).await?, false);
+                let request = ListActivitiesRequest { with_gaps: true, ..list.request() };
+                return shown::gaps(globals, &fetch(globals, &client, request, list.limit).await?, false);
             }
             Self::Overdue(list) => {
-                let (request, limit) = list.request();
-                let request = ListActivitiesRequest { overdue: true, ..request };
-                return shown::overdue(globals, &reports(globals, &client, request, limit).await?);
+                let request = ListActivitiesRequest { overdue: true, ..list.request() };
+                return shown::overdue(globals, &fetch(globals, &client, request, list.limit).await?);
             }
             Self::Late { month, unit, limit } => {
-                let request = activity::ListLateRequest { unit_id: or_empty(unit), month, ..Default::default() };
-                return strongroom_terminal::shown::list(globals, &client, request, limit, &shown::late(globals)).await;
+                let request = request!(ListLateRequest { unit_id: unit, month });
+                return shown::late(globals, &fetch(globals, &client, request, limit).await?);
             }
-            Self::Open(open) => (open.activity.clone(), client.ask(open.request()?).await?.record_seq),
+            Self::Open(open) => (open.activity.clone(), client.ask(open.request()).await?.record_seq),
             Self::Phase { activity, name, place, started, ended } => {
-                let phase = activity::Phase {
-                    name,
-                    place,
-                    started_unix_ms: started.0,
-                    ended_unix_ms: ended.map(|ended| ended.0),
-                    ..Default::default()
-                };
-                let (activity_id, phase) = (activity.to_string(), Some(phase));
-                let request = activity::AddPhaseRequest { activity_id, phase, ..Default::default() };
+                let phase = request!(activity::Phase { name, place, started_unix_ms: started, ended_unix_ms: ended });
+                let request = request!(AddPhaseRequest { activity_id: &activity, phase });
                 (activity, client.ask(request).await?.record_seq)
             }
-            Self::End { activity, at: when, what, reason } => {
-                let request = activity::SetMomentRequest {
-                    activity_id: activity.to_string(),
-                    moment: what,
-                    at_unix_ms: at(when),
-                    reason,
-                    ..Default::default()
-                };
+            Self::End { activity, at: when, what: moment, reason } => {
+                let request =
+                    request!(SetMomentRequest { activity_id: &activity, moment, at_unix_ms: at(when), reason });
                 (activity, client.ask(request).await?.record_seq)
             }
             Self::Return { activity, at: when, delay, reason } => {
-                let request = activity::SetMomentRequest {
-                    activity_id: activity.to_string(),
-                    moment: Moment::ReturnedToUnit.name().to_owned(),
-                    at_unix_ms: at(when),
-                    delay: delay.unwrap_or_default(),
-                    reason,
-                    ..Default::default()
-                };
+                let (moment, at_unix_ms) = (Moment::ReturnedToUnit.name(), at(when));
+                let request = request!(SetMomentRequest { activity_id: &activity, moment, at_unix_ms, delay, reason });
                 (activity, client.ask(request).await?.record_seq)
             }
-            Self::ConfirmDelay { activity, record, refuse } => {
-                let request = activity::AnswerDelayRequest {
-                    activity_id: activity.to_string(),
-                    number: record,
-                    refuse: refuse.is_some(),
-                    reason: refuse.unwrap_or_default(),
-                    ..Default::default()
-                };
+            Self::ConfirmDelay { activity, record: number, refuse: reason } => {
+                let refuse = reason.is_some();
+                let request = request!(AnswerDelayRequest { activity_id: &activity, number, refuse, reason });
                 (activity, client.ask(request).await?.record_seq)
             }
             Self::Correct(correct) => (correct.activity.clone(), client.ask(correct.request()?).await?.record_seq),
-            Self::Attach { activity, item, phase, angle, detach } => {
-                let request = activity::AttachItemRequest {
-                    activity_id: activity.to_string(),
-                    item_id: item.into(),
-                    phase,
-                    angle,
-                    detach: detach.is_some(),
-                    reason: detach.unwrap_or_default(),
-                    ..Default::default()
-                };
+            Self::Attach { activity, item: item_id, phase, angle, detach: reason } => {
+                let detach = reason.is_some();
+                let request =
+                    request!(AttachItemRequest { activity_id: &activity, item_id, phase, angle, detach, reason });
                 (activity, client.ask(request).await?.record_seq)
             }
             Self::Trigger { activity, code, basis } => {
-                let activity_id = activity.to_string();
-                let request = activity::TriggerActivityRequest { activity_id, code, basis, ..Default::default() };
+                let request = request!(TriggerActivityRequest { activity_id: &activity, code, basis });
                 (activity, client.ask(request).await?.record_seq)
             }
             Self::Interruption(told) => (told.activity.clone(), client.ask(told.request()).await?.record_seq),
-            Self::Exempt(told) => (told.activity.clone(), client.ask(told.request()?).await?.record_seq),
-            Self::File { activity, number, item, reported_to, exemption } => {
-                let request = activity::FileStatementRequest {
-                    activity_id: activity.to_string(),
-                    exemption,
-                    number,
-                    item_id: item.into(),
-                    reported_to,
-                    ..Default::default()
-                };
+            Self::Exempt(told) => (told.activity.clone(), client.ask(told.request()).await?.record_seq),
+            Self::File { activity, number, item: item_id, reported_to, exemption } => {
+                let request =
+                    request!(FileStatementRequest { activity_id: &activity, exemption, number, item_id, reported_to });
                 (activity, client.ask(request).await?.record_seq)
             }
         };
@@ -328,11 +287,11 @@ impl Activity {
 }
 
 impl Open {
-    fn request(self) -> Result<activity::OpenActivityRequest, Failure> {
+    fn request(self) -> OpenActivityRequest {
         let (start, end) = (self.document_start, self.document_end);
-        let told = activity::Activity {
-            activity_id: self.activity.to_string(),
-            unit_id: self.unit.to_string(),
+        let told = request!(activity::Activity {
+            activity_id: &self.activity,
+            unit_id: &self.unit,
             kind: self.kind,
             officers: officers(self.officers),
             place: self.place,
@@ -340,15 +299,14 @@ impl Open {
             matter: self.matter,
             party: self.party,
             document: self.document.map(|name| document(name, start, end)),
-            angles: self.angles,
-            ..Default::default()
-        };
-        Ok(activity::OpenActivityRequest { activity: Some(told), ..Default::default() })
+            angles: self.angles
+        });
+        request!(OpenActivityRequest { activity: told })
     }
 }
 
 impl Correct {
-    fn request(self) -> Result<activity::CorrectActivityRequest, Failure> {
+    fn request(self) -> Result<CorrectActivityRequest, Failure> {
         let started = match self.field.as_str() {
             "started_at" => {
                 let at = self.value.parse::<UnixMillis>().map_err(|error| Failure::usage(argument!(error)))?;
@@ -357,78 +315,61 @@ impl Correct {
             _ => None,
         };
         let named = (self.field == "document").then(|| self.value.clone());
-        Ok(activity::CorrectActivityRequest {
-            activity_id: self.activity.to_string(),
+        Ok(request!(CorrectActivityRequest {
+            activity_id: &self.activity,
             document: named.map(|name| document(name, self.document_start, self.document_end)),
             started_unix_ms: started,
             officers: officers(self.officers),
             field: self.field,
             value: self.value,
-            reason: self.reason,
-            ..Default::default()
-        })
+            reason: self.reason
+        }))
     }
 }
 
 impl Interruption {
-    fn request(self) -> activity::RecordInterruptionRequest {
-        let told = activity::Interruption {
-            activity_id: self.activity.to_string(),
-            from_unix_ms: self.from.0,
-            to_unix_ms: self.to.0,
+    fn request(self) -> RecordInterruptionRequest {
+        let told = request!(activity::Interruption {
+            activity_id: &self.activity,
+            from_unix_ms: self.from,
+            to_unix_ms: self.to,
             cause: self.cause,
             text: self.text,
-            voice_note_item_id: self.voice_note.map(|(item, _)| item.into()).unwrap_or_default(),
+            voice_note_item_id: self.voice_note.map(|(item, _)| item),
             voice_note_offset_ms: self.voice_note.map_or(0, |(_, offset_ms)| offset_ms),
-            statement_item_id: self.statement.map(Into::into).unwrap_or_default(),
+            statement_item_id: self.statement,
             reported_to: self.reported_to,
-            kept_by: or_empty(self.kept_by),
-            ..Default::default()
-        };
-        activity::RecordInterruptionRequest { interruption: Some(told), ..Default::default() }
+            kept_by: self.kept_by
+        });
+        request!(RecordInterruptionRequest { interruption: told })
     }
 }
 
 impl Exempt {
-    fn request(self) -> Result<activity::RecordExemptionRequest, Failure> {
-        let told = activity::Exemption {
-            activity_id: self.activity.to_string(),
+    fn request(self) -> RecordExemptionRequest {
+        let told = request!(activity::Exemption {
+            activity_id: &self.activity,
             cause: self.cause,
             text: self.text,
             legal_basis: self.legal_basis,
             consented_by: self.consented_by,
             consent_office: self.office,
             consented_unix_ms: at(self.consented),
-            work_record_item_id: self.work_record.map(Into::into).unwrap_or_default(),
-            reported_to: self.reported_to,
-            ..Default::default()
-        };
-        Ok(activity::RecordExemptionRequest { exemption: Some(told), ..Default::default() })
+            work_record_item_id: self.work_record,
+            reported_to: self.reported_to
+        });
+        request!(RecordExemptionRequest { exemption: told })
     }
 }
 
 impl List {
-    /// What to ask for, and how many.
-    fn request(self) -> (ListActivitiesRequest, usize) {
-        let request = ListActivitiesRequest { unit_id: or_empty(self.unit), person: self.person, ..Default::default() };
-        (request, self.limit)
+    fn request(&self) -> ListActivitiesRequest {
+        request!(ListActivitiesRequest { unit_id: self.unit.clone(), person: &self.person })
     }
 }
 
-async fn report(client: &Client, activity: &ActivityId) -> Result<Value, Failure> {
-    let request = ShowActivityRequest { activity_id: activity.to_string() };
-    Ok(shown::report(&client.ask(request).await?.report.unwrap_or_default()))
-}
-
-async fn reports(
-    globals: &Globals,
-    client: &Client,
-    request: ListActivitiesRequest,
-    limit: usize,
-) -> Result<Vec<Value>, Failure> {
-    let listed = client.list(request, limit).await?;
-    strongroom_terminal::shown::tell_of_more(globals, listed.is_cut);
-    Ok(listed.rows.iter().map(shown::report).collect())
+async fn report(client: &Client, activity: &ActivityId) -> Result<ActivityReport, Failure> {
+    Ok(client.ask(request!(ShowActivityRequest { activity_id: activity })).await?.report.unwrap_or_default())
 }
 
 fn officers(officers: Vec<(String, String)>) -> Vec<activity::Officer> {

@@ -5,17 +5,19 @@ use std::collections::BTreeSet;
 use clap::{Subcommand, ValueEnum};
 use serde_json::json;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell, Columns};
+use strongroom_i18n::{columns, fields};
 use strongroom_import::Register;
 use strongroom_proto::activity::ShowActivityRequest;
 use strongroom_proto::case::{
-    AnswerCaseRequest, ArchiveCaseRequest, BindCaseRequest, CloseCaseRequest, ListCaseItemsRequest, ListCasesRequest,
-    ListTransfersRequest, OfferCaseRequest, OpenCaseRequest, Outcome as WireOutcome, RenumberCaseRequest,
-    ReopenCaseRequest, ShowCaseRequest,
+    self as wire, AnswerCaseRequest, ArchiveCaseRequest, BindCaseRequest, Binding, CloseCaseRequest,
+    ListCaseItemsRequest, ListCasesRequest, ListTransfersRequest, OfferCaseRequest, OpenCaseRequest,
+    Outcome as WireOutcome, RenumberCaseRequest, ReopenCaseRequest, ShowCaseRequest, Transfer, TransferStep,
 };
 use strongroom_proto::catalog::ListItemsRequest;
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, ids, or_empty};
+use strongroom_terminal::shown::{self, ids};
 use strongroom_types::{ActivityId, CaseId, ItemId, UnitId, UnixMillis, limits};
 
 use crate::import::Import;
@@ -142,7 +144,7 @@ impl Case {
                     let reported = client.ask(request).await?.report.unwrap_or_default().items;
                     let reported =
                         reported.iter().filter(|item| item.detached_because.is_empty()).map(|item| &item.item_id);
-                    let request = ListItemsRequest { activity_id: activity.to_string(), ..Default::default() };
+                    let request = request!(ListItemsRequest { activity_id: &activity });
                     let listed = client.list(request, usize::MAX).await?.rows;
                     let of_it: BTreeSet<_> = reported.chain(listed.iter().map(|item| &item.item_id)).collect();
                     let of_it = of_it.into_iter().filter_map(|item| ItemId::try_from(&item[..]).ok());
@@ -152,65 +154,63 @@ impl Case {
             }
             Self::Show { case } => {
                 let shown = client.ask(ShowCaseRequest { case_id: case.to_string() }).await?.case;
-                return globals.output().thing(&json::of(&shown.unwrap_or_default()), &CASE);
+                return show(globals, &shown.unwrap_or_default());
             }
             Self::Items { case } => {
-                let request = ListCaseItemsRequest { case_id: case.to_string(), ..Default::default() };
-                let columns = ["item", "bound by=by", "record", "correction", "not here=gone"];
-                return shown::list(globals, &client, request, usize::MAX, &columns).await;
+                let request = request!(ListCaseItemsRequest { case_id: &case });
+                let columns = columns![it: Binding;
+                    item: it.item_id, bound_by: it.by, record: cell::record(it.record_seq),
+                    correction: it.correction_id, not_here: cell::sentence(&it.gone, &it.gone_typed),
+                ];
+                return shown::pages(globals, &client, request, usize::MAX, &columns).await;
             }
             Self::List => {
-                let columns = ["case", "case.state", "unit", "title", "items", "kept until"];
-                return shown::list(globals, &client, ListCasesRequest::default(), usize::MAX, &columns).await;
+                let columns = columns![it: wire::Case;
+                    case: it.case_id, state: cell::variant("case_state", it.state()), unit: it.unit_id, title, items,
+                    kept_until: cell::kept_until(it.kept_until_unix_ms),
+                ];
+                return shown::pages(globals, &client, ListCasesRequest::default(), usize::MAX, &columns).await;
             }
             Self::Transfers { case } => {
-                let transfers = client.ask(ListTransfersRequest { case_id: or_empty(case) }).await?.transfers;
-                let transfers: Vec<_> = transfers.iter().map(json::of).collect();
-                return globals.output().things(&transfers, &TRANSFER);
+                let transfers = client.ask(request!(ListTransfersRequest { case_id: case })).await?.transfers;
+                return globals.output().rows(&transfers, &transfer_columns());
             }
             Self::Open { case, unit, title } => {
-                let (case_id, unit_id) = (case.to_string(), unit.to_string());
-                let request = OpenCaseRequest { case_id, unit_id, title, ..Default::default() };
+                let request = request!(OpenCaseRequest { case_id: &case, unit_id: &unit, title });
                 (case, client.ask(request).await?.record_seq)
             }
             Self::Close { case, outcome, reason } => {
-                let (case_id, outcome) = (case.to_string(), outcome.wire().into());
-                let request = CloseCaseRequest { case_id, outcome, reason, ..Default::default() };
+                let request = request!(CloseCaseRequest { case_id: &case, outcome: i32::from(outcome.wire()), reason });
                 (case, client.ask(request).await?.record_seq)
             }
             Self::Archive { case, date, term_months, permanent } => {
-                let request = ArchiveCaseRequest {
-                    case_id: case.to_string(),
-                    date_unix_ms: date.0,
+                let request = request!(ArchiveCaseRequest {
+                    case_id: &case,
+                    date_unix_ms: date,
                     term_months: term_months.unwrap_or_default(),
-                    permanent,
-                    ..Default::default()
-                };
+                    permanent
+                });
                 (case, client.decide(request).await?.record_seq)
             }
             Self::Reopen { case, reason } => {
-                let request = ReopenCaseRequest { case_id: case.to_string(), reason, ..Default::default() };
+                let request = request!(ReopenCaseRequest { case_id: &case, reason });
                 (case, client.ask(request).await?.record_seq)
             }
             Self::Renumber { case, number, reason } => {
-                let (case_id, right) = (case.to_string(), number.to_string());
-                let request = RenumberCaseRequest { case_id, number: right, reason, ..Default::default() };
+                let request = request!(RenumberCaseRequest { case_id: case, number: &number, reason });
                 (number, client.ask(request).await?.record_seq)
             }
             Self::Transfer { case, to, reason, document } => {
-                let (case_id, to_unit_id) = (case.to_string(), to.to_string());
-                let request = OfferCaseRequest { case_id, to_unit_id, reason, document, ..Default::default() };
+                let request = request!(OfferCaseRequest { case_id: &case, to_unit_id: to, reason, document });
                 (case, client.ask(request).await?.record_seq)
             }
             Self::Accept { case, record } => {
-                let (case_id, offer_record_seq) = (case.to_string(), record);
-                let request = AnswerCaseRequest { case_id, offer_record_seq, ..Default::default() };
+                let request = request!(AnswerCaseRequest { case_id: &case, offer_record_seq: record });
                 (case, client.ask(request).await?.record_seq)
             }
             Self::Decline { case, record, reason } => {
-                let (case_id, offer_record_seq) = (case.to_string(), record);
                 let request =
-                    AnswerCaseRequest { case_id, offer_record_seq, declined: true, reason, ..Default::default() };
+                    request!(AnswerCaseRequest { case_id: &case, offer_record_seq: record, declined: true, reason });
                 (case, client.ask(request).await?.record_seq)
             }
         };
@@ -218,37 +218,43 @@ impl Case {
     }
 }
 
-const CASE: [&str; 11] = [
-    "case",
-    "former numbers",
-    "case.state",
-    "outcome",
-    "unit",
-    "title",
-    "opened by",
-    "record",
-    "items",
-    "archived=archives",
-    "kept until",
-];
-const TRANSFER: [&str; 9] = [
-    "case",
-    "state",
-    "giving unit=from",
-    "receiving unit=to",
-    "giver=offered",
-    "answered by=answered",
-    "reason",
-    "letter=document",
-    "profile",
-];
+fn show(globals: &Globals, case: &wire::Case) -> Result<(), Failure> {
+    let former = |it: &wire::FormerNumber| {
+        cell::step(&it.by, "", it.at_unix_ms, it.record_seq).with(fields![case: it.case_id, reason: it.reason])
+    };
+    let archive = |it: &wire::Archive| {
+        let filing = fields![it;
+            correction: it.correction_id, date: cell::time(it.date_unix_ms), entered: cell::time(it.entered_unix_ms),
+            permanent,
+            term_months: Some(it.term_months).filter(|months| *months > 0),
+        ];
+        cell::step(&it.by, "", 0, it.record_seq).with(filing)
+    };
+    let fields = fields![case;
+        case: case.case_id, former_numbers: cell::list(&case.former_numbers, former),
+        state: cell::variant("case_state", case.state()), outcome: cell::variant("outcome", case.outcome()),
+        unit: case.unit_id, title, opened_by, record: cell::record(case.record_seq), items,
+        archived: cell::list(&case.archives, archive), kept_until: cell::kept_until(case.kept_until_unix_ms),
+    ];
+    globals.output().answer(case, fields)
+}
+
+fn transfer_columns() -> Columns<'static, Transfer> {
+    fn step(it: &TransferStep) -> Cell {
+        cell::step(&it.by, &it.role, it.at_unix_ms, it.record_seq).with(fields![items: it.item_count])
+    }
+    columns![it: Transfer;
+        case: it.case_id, state: cell::code("state", &it.state), giving_unit: it.from_unit_id,
+        receiving_unit: it.to_unit_id, giver: it.offered.as_ref().map(step),
+        answered_by: it.answered.as_ref().map(step), reason, letter: it.document, profile,
+    ]
+}
 
 async fn bind(globals: &Globals, client: &Client, case: &CaseId, items: Vec<ItemId>) -> Result<(), Failure> {
     let bar = globals.output().counter("case", items.len() as u64);
     let (mut records, mut gone, mut refused) = (Vec::new(), Vec::new(), None);
     for (index, part) in items.chunks(limits::BATCH_ITEMS_MAX).enumerate() {
-        let request = BindCaseRequest { case_id: case.to_string(), item_ids: ids(part), ..Default::default() };
-        match client.ask(request).await {
+        match client.ask(request!(BindCaseRequest { case_id: case, item_ids: part })).await {
             Ok(answer) => {
                 records.push(answer.record_seq);
                 gone.extend(answer.gone_item_ids);
@@ -268,5 +274,7 @@ async fn bind(globals: &Globals, client: &Client, case: &CaseId, items: Vec<Item
     crate::items::tell_of_gone(globals, &gone);
     let (count, gone) = (items.len() - gone.len(), gone.iter().map(hex::encode).collect::<Vec<_>>());
     let json = json!({ "case": case.to_string(), "items": count, "gone_items": gone, "records": records });
-    globals.output().thing(&json, &["case", "items", "record=records"])
+    globals
+        .output()
+        .show(&json, |page| page.fields(fields![case, items: count, record: cell::list(records, Cell::Record)]))
 }

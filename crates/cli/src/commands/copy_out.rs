@@ -3,15 +3,13 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use serde_json::json;
-use strongroom_client::CopyOutError;
-use strongroom_client::Failure;
+use strongroom_client::{CopyOutError, Failure};
+use strongroom_i18n::{cell, fields};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::RequestId;
-use strongroom_types::{Reason, msg};
+use strongroom_types::{Reason, RequestId, msg};
 
-use crate::copied::{Bars, ITEMS, item_json};
+use crate::copied::{Bars, columns, files};
 
 #[derive(Debug, Args)]
 pub(crate) struct CopyOut {
@@ -34,13 +32,9 @@ impl CopyOut {
             output.warn(msg!("copy-out-others-copied", request = self.request));
         }
         let copied = copied?;
-        let json = json!({
-            "request": copied.request.to_string(),
-            "session": copied.session.to_string(),
-            "begun": copied.begun.0,
-            "ended": copied.ended.0,
-            "items": copied.items.iter().map(item_json).collect::<Vec<_>>(),
-        });
-        output.show(&json, |page| page.things(&json["items"], &ITEMS))
+        let json = fields![copied;
+            request, session: cell::text(copied.session), begun, ended, items: files(&copied.items),
+        ];
+        output.show(&json.json(), |page| page.sublist(&copied.items, &columns()))
     }
 }

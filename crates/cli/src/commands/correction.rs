@@ -3,20 +3,24 @@
 
 use bytes::Bytes;
 use clap::Subcommand;
-use serde_json::{Value, json};
+use serde_json::Value;
 use strongroom_client::Failure;
-use strongroom_i18n::units::{self, length_text};
-use strongroom_i18n::{Lang, json};
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::units;
+use strongroom_i18n::{Lang, columns, fields};
 use strongroom_proto::correction::mistake::Kind;
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, Archive, Binding, Correction as WireCorrection, ListCorrectionsRequest, Mark, Mistake,
     Outages, PlanOutagesRequest, PlanOutagesResponse, ProposeCorrectionRequest, RightOutage, ShowCorrectionRequest,
-    WithdrawCorrectionRequest,
+    Step, WithdrawCorrectionRequest,
 };
+use strongroom_proto::request;
 use strongroom_proto::typed;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
 use strongroom_types::{CaseId, CorrectionId, ItemId, Joint, Message, UnixMillis, msg};
+
+use crate::cells;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Correction {
@@ -85,25 +89,25 @@ pub(crate) enum Propose {
 
 impl Propose {
     fn wire(self) -> (Kind, String) {
+        let mark = |item: ItemId, record_seq| Mark { item_id: item.into(), record_seq };
         match self {
-            Self::Extension { item, record, reason } => {
-                (Kind::Extension(Mark { item_id: item.into(), record_seq: record }), reason)
-            }
-            Self::Trigger { item, record, reason } => {
-                (Kind::Trigger(Mark { item_id: item.into(), record_seq: record }), reason)
-            }
+            Self::Extension { item, record, reason } => (Kind::Extension(mark(item, record)), reason),
+            Self::Trigger { item, record, reason } => (Kind::Trigger(mark(item, record)), reason),
             Self::Binding { case, item, reason } => {
-                (Kind::Binding(Binding { case_id: case.to_string(), item_id: item.into() }), reason)
+                (Kind::Binding(request!(Binding { case_id: case, item_id: item })), reason)
             }
-            Self::Archive { case, record, date, term_months, permanent, reason } => {
-                let archive = Archive {
-                    case_id: case.to_string(),
-                    record_seq: record,
-                    date_unix_ms: date.0,
-                    term_months: term_months.unwrap_or_default(),
-                    permanent,
-                };
-                (Kind::Archive(archive), reason)
+            Self::Archive { case: case_id, record: record_seq, date, term_months, permanent, reason } => {
+                let term_months = term_months.unwrap_or_default();
+                (
+                    Kind::Archive(request!(Archive {
+                        case_id,
+                        record_seq,
+                        date_unix_ms: date,
+                        term_months,
+                        permanent
+                    })),
+                    reason,
+                )
             }
             Self::Outages { outages, unrecorded, reason, dry_run: _ } => {
                 (Kind::Outages(wire_outages(&outages, unrecorded)), reason)
@@ -114,7 +118,7 @@ impl Propose {
 
 impl Correction {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let client = globals.client(Usual::Legal)?;
+        let (client, lang) = (globals.client(Usual::Legal)?, globals.output().lang);
         let correction = match self {
             Self::Propose(Propose::Outages { outages, unrecorded, dry_run: true, .. }) => {
                 let request = PlanOutagesRequest { outages: Some(wire_outages(&outages, unrecorded)) };
@@ -122,47 +126,53 @@ impl Correction {
             }
             Self::Propose(propose) => {
                 let (mistake, reason) = propose.wire();
-                let mistake = Some(Mistake { kind: Some(mistake) });
-                client.decide(ProposeCorrectionRequest { mistake, reason, ..Default::default() }).await?.correction
+                let mistake = Mistake { kind: Some(mistake) };
+                client.decide(request!(ProposeCorrectionRequest { mistake, reason })).await?.correction
             }
             Self::Approve { correction } => {
-                let correction_id = correction.to_string();
-                client.decide(ApproveCorrectionRequest { correction_id, ..Default::default() }).await?.correction
+                client.decide(request!(ApproveCorrectionRequest { correction_id: correction })).await?.correction
             }
             Self::Withdraw { correction, reason } => {
-                let correction_id = correction.to_string();
-                client.ask(WithdrawCorrectionRequest { correction_id, reason, ..Default::default() }).await?.correction
+                client.ask(request!(WithdrawCorrectionRequest { correction_id: correction, reason })).await?.correction
             }
             Self::Show { correction } => {
                 client.ask(ShowCorrectionRequest { correction_id: correction.to_string() }).await?.correction
             }
             Self::List => {
-                let columns = ["correction", "state", "mistake", "proposed by=proposed", "in force from=in_force"];
-                let told = |correction: &WireCorrection| told(globals.output().data_lang(), correction);
-                return shown::list_as(globals, &client, ListCorrectionsRequest::default(), usize::MAX, &columns, told)
-                    .await;
+                let all = shown::fetch(globals, &client, ListCorrectionsRequest::default(), usize::MAX).await?;
+                let columns = columns![it: WireCorrection;
+                    correction: it.correction_id, state: cell::variant("state", it.state()), mistake: mistake(lang, it),
+                    proposed_by: it.proposed.as_ref().map(step), in_force_from: cell::time(it.in_force_unix_ms),
+                ];
+                return shown::rows(globals, &all, &columns, correction_json);
             }
         };
-        let facts = [
-            "correction",
-            "state",
-            "mistake",
-            "reason",
-            "proposed by=proposed",
-            "approved by=approved",
-            "withdrawn by=withdrawn",
-            "in force from=in_force",
+        let it = correction.unwrap_or_default();
+        let fields = fields![it;
+            correction: it.correction_id, state: cell::variant("state", it.state()), mistake: mistake(lang, &it),
+            reason, proposed_by: it.proposed.as_ref().map(step), approved_by: it.approved.as_ref().map(step),
+            withdrawn_by: it.withdrawn.as_ref().map(step), in_force_from: cell::time(it.in_force_unix_ms),
         ];
-        globals.output().thing(&told(globals.output().data_lang(), &correction.unwrap_or_default()), &facts)
+        globals.output().show(&correction_json(&it), |page| page.fields(fields))
     }
 }
 
-/// A correction, with its mistake in words.
-fn told(lang: Lang, correction: &WireCorrection) -> Value {
-    let mut told = json::of(correction);
-    let kind = correction.mistake.as_ref().and_then(|mistake| mistake.kind.as_ref());
-    told["mistake"] = kind.map(|kind| lang.render(&mistake_message(lang, kind))).into();
-    told
+fn step(step: &Step) -> Cell {
+    cell::step(&step.principal_id, &step.role, step.taken_at_unix_ms, step.record_seq)
+}
+
+/// JSON has the mistake in words too.
+fn correction_json(correction: &WireCorrection) -> Value {
+    cells::json_with(correction, "mistake", mistake(Lang::En, correction).map(|mistake| mistake.english()))
+}
+
+fn mistake(lang: Lang, correction: &WireCorrection) -> Option<Message> {
+    Some(mistake_message(lang, correction.mistake.as_ref()?.kind.as_ref()?))
+}
+
+/// A length of time, in whole seconds.
+fn seconds(ms: i64) -> Cell {
+    Cell::Span(ms - ms % 1000)
 }
 
 fn mistake_message(lang: Lang, mistake: &Kind) -> Message {
@@ -173,7 +183,7 @@ fn mistake_message(lang: Lang, mistake: &Kind) -> Message {
         Kind::Binding(binding) => msg!("mistaken-binding", case = binding.case_id, item = item(&binding.item_id)),
         Kind::Archive(archive) => {
             let (record, case) = (archive.record_seq, &archive.case_id);
-            let date = lang.value("date", &shown::time(archive.date_unix_ms));
+            let date = Cell::Time(UnixMillis(archive.date_unix_ms)).render(lang);
             if archive.permanent {
                 msg!("mistaken-archive-permanent", record, case, date)
             } else {
@@ -181,7 +191,7 @@ fn mistake_message(lang: Lang, mistake: &Kind) -> Message {
             }
         }
         Kind::Outages(wrong) => Joint::Comma.of(wrong.outages.iter().map(|right| {
-            let length = lang.value("corrected by", &length_text(right.right_ms));
+            let length = seconds(right.right_ms).render(lang);
             match right.record_seq {
                 Some(record) => msg!("mistaken-outage", record, length),
                 None => msg!("mistaken-outage-unrecorded", length),
@@ -200,32 +210,24 @@ fn wire_outages(outages: &[(u64, i64)], unrecorded: Option<i64>) -> Outages {
 fn show_plan(globals: &Globals, planned: &PlanOutagesResponse) -> Result<(), Failure> {
     let left_ms = |explained_ms: i64| planned.apart_ms.saturating_sub(explained_ms);
     let (before_ms, after_ms) = (planned.explained_before_ms, planned.explained_after_ms);
-    let state = |explained_ms: i64| json!({ "explained_ms": explained_ms, "unexplained_ms": left_ms(explained_ms) });
-    let json = json!({
-        "behind_ms": planned.apart_ms,
-        "before": state(before_ms),
-        "after": state(after_ms),
-        "fits": planned.reason.is_empty(),
-        "reason": shown::some(&planned.reason),
-        "rule": shown::some(&planned.rule),
-        "message": shown::some(&planned.message),
-        "remedy": shown::some(&planned.remedy),
-    });
+    let state = |explained_ms: i64| fields![explained_ms, unexplained_ms: left_ms(explained_ms)];
+    let json = fields![
+        behind_ms: planned.apart_ms, before: state(before_ms), after: state(after_ms), fits: planned.reason.is_empty(),
+        reason: shown::some(&planned.reason), rule: shown::some(&planned.rule), message: shown::some(&planned.message),
+        remedy: shown::some(&planned.remedy),
+    ]
+    .json();
     let output = globals.output();
     output.show(&json, |page| {
-        page.facts(&[("clock behind wall", length_text(planned.apart_ms))]);
-        page.line("");
-        let row = |what: &str, explained_ms: i64| {
-            vec![what.to_owned(), length_text(explained_ms), length_text(left_ms(explained_ms))]
-        };
-        let rows = [
-            row(&output.render(&msg!("label-before-correction")), before_ms),
-            row(&output.render(&msg!("label-after-correction")), after_ms),
+        page.fields(fields![clock_behind_wall: seconds(planned.apart_ms)]);
+        let rows = [(msg!("label-before-correction"), before_ms), (msg!("label-after-correction"), after_ms)];
+        let columns = columns![it: (Message, i64);
+            correction: it.0, explained_by_outages: seconds(it.1), unexplained: seconds(left_ms(it.1)),
         ];
-        page.table(&["correction", "explained by outages", "unexplained"], &rows);
+        page.sublist(&rows, &columns);
         page.line("");
         if planned.reason.is_empty() {
-            page.line(output.render(&msg!("outage-correction-possible")));
+            page.print(msg!("outage-correction-possible"));
         } else {
             let message = typed::read(&planned.message, planned.message_typed.as_ref());
             let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());

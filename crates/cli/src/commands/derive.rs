@@ -10,16 +10,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
 use strongroom_client::{Client, Failure, IngestOptions, IngestProgress};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_film::ffmpeg::{Choice, Film, Made, Mask, MovingBox, Offset, Stretch, Work, digest_of};
+use strongroom_i18n::{cell, columns, fields};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::request::ShowRequestRequest;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::signals;
+use strongroom_terminal::{shown, signals};
 use strongroom_types::{ItemId, Reason, RequestId, msg};
 use strongroom_verify::receipts;
 
@@ -96,6 +96,16 @@ pub(crate) struct Grant {
     state: StationFolder,
 }
 
+/// A derived file that is sealed.
+struct Derived {
+    item: ItemId,
+    original: Bytes,
+    method: String,
+    part: Option<(Offset, Offset)>,
+    size_bytes: u64,
+    file: PathBuf,
+}
+
 impl Derive {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(Usual::Archivist)?;
@@ -122,12 +132,12 @@ impl Derive {
                 let draft =
                     Box::pin(async { Film::open(&source.file, &original, choice).await?.recognise(&source.to).await });
                 let made = signals::unless_ended(draft).await?.made(&original.file_name, &source.to)?;
-                return show(globals.output(), &[source.grant.bring_in(globals, &client, &original, made).await?]);
+                return show(globals, &[source.grant.bring_in(globals, &client, &original, made).await?]);
             }
             Self::Import { file, from, method, tool, grant } => {
                 let (original, made) =
                     (item(&client, from.into()).await?, Made { file, method, tool, part: None, notes: Vec::new() });
-                return show(globals.output(), &[grant.bring_in(globals, &client, &original, made).await?]);
+                return show(globals, &[grant.bring_in(globals, &client, &original, made).await?]);
             }
         };
         let original = source.original(globals.output(), &client).await?;
@@ -141,7 +151,7 @@ impl Derive {
             }
             Ok(items)
         });
-        show(globals.output(), &signals::unless_ended(all).await?)
+        show(globals, &signals::unless_ended(all).await?)
     }
 }
 
@@ -177,11 +187,9 @@ impl Grant {
         client: &Client,
         original: &Item,
         made: Made,
-    ) -> Result<Value, Failure> {
+    ) -> Result<Derived, Failure> {
         let (about, Made { file, method, part, .. }) = (made.about(original, self.request)?, made);
-        let mut json = json!({ "file": file.display().to_string(), "derived_from": hex::encode(&original.item_id), "method": method });
-        (json["start"], json["end"]) =
-            (part.map(|(from, _)| from.to_string()).into(), part.map(|(_, to)| to.to_string()).into());
+
         let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
         // Somebody sits in front of it, unlike a station.
         let patience = std::time::Duration::from_secs(120);
@@ -201,8 +209,14 @@ impl Grant {
             let message = msg!("derivation-was-withdrawn", record);
             return Err(Failure::failed(message).hint(msg!("hint-change-derived-item")));
         }
-        (json["item"], json["size_bytes"]) = (done.item.to_string().into(), done.size_bytes.into());
-        Ok(json)
+        Ok(Derived {
+            item: done.item,
+            original: original.item_id.clone(),
+            method,
+            part,
+            size_bytes: done.size_bytes,
+            file,
+        })
     }
 }
 
@@ -210,6 +224,17 @@ async fn item(client: &Client, item_id: Bytes) -> Result<Item, Failure> {
     Ok(client.ask(ShowItemRequest { item_id }).await?.item.unwrap_or_default())
 }
 
-fn show(output: Output, items: &[Value]) -> Result<(), Failure> {
-    output.things(items, &["item", "method", "start", "end", "size=size_bytes", "file"])
+fn show(globals: &Globals, items: &[Derived]) -> Result<(), Failure> {
+    let start = |it: &Derived| it.part.map(|(start, _)| start.to_string());
+    let end = |it: &Derived| it.part.map(|(_, end)| end.to_string());
+    let columns = columns![it: Derived;
+        item, method: cell::code("method", &it.method), start: start(it), end: end(it), size: cell::size(it.size_bytes),
+        file,
+    ];
+    shown::rows(globals, items, &columns, |it| {
+        fields![it;
+            item, derived_from: it.original, method, start: start(it), end: end(it), size_bytes, file,
+        ]
+        .json()
+    })
 }

@@ -4,15 +4,22 @@
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use strongroom_client::Failure;
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns, facts, fields};
 use strongroom_import::Register;
 use strongroom_profile::equipment::DeviceType;
-use strongroom_proto::{admin, device};
+use strongroom_proto::device::{
+    AnswerOfferRequest, ClearPersonRequest, ConfirmFaultRequest, CorrectEntryRequest, DockDeviceRequest,
+    HandOverDeviceRequest, IssueDeviceRequest, ListDeviceStatesRequest, ListEntriesRequest, ListProvisionsRequest,
+    ListTiesRequest, NumberDeviceRequest, ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest,
+    ReturnDeviceRequest, SendToRepairRequest, ShowDeviceRequest,
+};
+use strongroom_proto::{admin, device, request};
 use strongroom_terminal::clock::at;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, or_empty};
-use strongroom_types::{DeviceId, PrincipalId, UnitId, UnixMillis};
+use strongroom_terminal::shown;
+use strongroom_types::{DeviceId, Message, PrincipalId, UnitId, UnixMillis, msg};
 
+use crate::cells;
 use crate::import::Import;
 
 #[derive(Debug, Subcommand)]
@@ -194,154 +201,113 @@ impl Device {
             Self::Import(import) => return import.run(globals, &client, Register::Devices).await,
             Self::List => {
                 let devices = client.ask(admin::ListDevicesRequest {}).await?.devices;
-                let columns = ["device", "unit", "device.kind=type", "brand and model=model", "asset number=asset"];
-                return globals.output().things(&devices.iter().map(json::of).collect::<Vec<_>>(), &columns);
+                let columns = columns![it: admin::Device;
+                    device: it.device_id, unit: it.unit_id, kind: cell::code("device_kind", &it.device_type),
+                    brand_and_model: it.brand_model, asset_number: it.asset_no,
+                ];
+                return globals.output().rows(&devices, &columns);
             }
             Self::Equipment { unit } => {
-                let request = device::ListProvisionsRequest { unit_id: or_empty(unit) };
-                let told = client.ask(request).await?.provisions;
-                let columns = ["unit", "device.kind=types", "devices", "officers", "one for", "at least", "article"];
-                return globals.output().things(&told.iter().map(json::of).collect::<Vec<_>>(), &columns);
+                let request = request!(ListProvisionsRequest { unit_id: unit });
+                let columns = columns![it: device::Provision;
+                    unit: it.unit_id, kind: cell::codes("device_kind", &it.device_types), devices, officers, one_for,
+                    at_least, article,
+                ];
+                return globals.output().rows(&client.ask(request).await?.provisions, &columns);
             }
             Self::Show { device } => {
-                let shown = client.ask(device::ShowDeviceRequest { device_id: device.to_string() }).await?.device;
-                return globals.output().thing(&json::of(&shown.unwrap_or_default()), &DEVICE);
+                let shown = client.ask(ShowDeviceRequest { device_id: device.to_string() }).await?.device;
+                return show(globals, &shown.unwrap_or_default());
             }
             Self::Ledger { device, limit } => {
-                let request = device::ListEntriesRequest { device_id: device.to_string(), ..Default::default() };
-                let columns = [
-                    "entry",
-                    "when=at",
-                    "actor=by",
-                    "what",
-                    "device.place=place",
-                    "holder",
-                    "facts=details",
-                    "findings",
+                let request = request!(ListEntriesRequest { device_id: &device });
+                let columns = columns![it: device::DeviceEntry;
+                    entry: it.number, when: cell::time(it.at_unix_ms), actor: it.by, what: cell::code("what", &it.kind),
+                    place: cell::code("device_place", &it.place), holder,
+                    facts: facts::details(&it.details, &Default::default()),
+                    findings: cell::codes("findings", &it.findings),
                 ];
-                return shown::list(globals, &client, request, limit, &columns).await;
+                return shown::pages(globals, &client, request, limit, &columns).await;
             }
             Self::NotCollected { unit } => {
-                let request = device::ListDeviceStatesRequest {
-                    unit_id: or_empty(unit),
-                    uncollected: true,
-                    ..Default::default()
-                };
-                let columns =
-                    ["device", "unit", "holder", "since", "collected=collected_at", "not ingested=un_ingested"];
-                return shown::list(globals, &client, request, usize::MAX, &columns).await;
+                let request = request!(ListDeviceStatesRequest { unit_id: unit, uncollected: true });
+                let columns = columns![it: device::DeviceState;
+                    device: it.device_id, unit: it.unit_id, holder, since: cell::time(it.since_unix_ms),
+                    collected: cell::time(it.collected_unix_ms), not_ingested: it.un_ingested,
+                ];
+                return shown::pages(globals, &client, request, usize::MAX, &columns).await;
             }
             Self::Clearance { person, check: true } => {
-                let request = device::ListTiesRequest { principal_id: person.to_string() };
-                let mut ties = json::of(&client.ask(request).await?);
-                ties["person"] = person.as_str().into();
-                return globals.output().show(&ties, |page| {
-                    page.thing(&ties, &["person", "cleared=cleared_at"]);
-                    page.things(&ties["devices"], &["device", "state"]);
+                let ties = client.ask(ListTiesRequest { principal_id: person.to_string() }).await?;
+                let columns = columns![it: device::Tie; device: it.device_id, state: cell::code("state", &it.kind)];
+                return globals.output().show(&cells::json_with(&ties, "person", person.as_str()), |page| {
+                    page.fields(fields![person, cleared: cell::time(ties.cleared_unix_ms)]);
+                    page.sublist(&ties.ties, &columns);
                 });
             }
             Self::Clearance { person, check: false } => {
-                let request = device::ClearPersonRequest { principal_id: person.to_string(), ..Default::default() };
+                let request = request!(ClearPersonRequest { principal_id: &person });
                 return shown::done(globals, "cleared", person, client.ask(request).await?.record_seq);
             }
             Self::Add { device, unit, kind, model, asset, accessories, custodian } => {
-                let added = admin::Device {
-                    device_id: device.to_string(),
-                    unit_id: unit.to_string(),
+                let added = request!(admin::Device {
+                    device_id: &device,
+                    unit_id: unit,
                     device_type: kind,
                     brand_model: model,
                     asset_no: asset,
                     accessories,
-                    custodian: or_empty(custodian),
-                };
-                let request = admin::AddDeviceRequest { device: Some(added), ..Default::default() };
+                    custodian
+                });
+                let request = request!(admin::AddDeviceRequest { device: added });
                 (device, client.ask(request).await?.record_seq)
             }
-            Self::Issue { device, to, along } => {
-                let request = device::IssueDeviceRequest {
-                    device_id: device.to_string(),
-                    to: to.to_string(),
-                    accessories: along.accessories,
-                    content: along.content,
-                    ..Default::default()
-                };
+            Self::Issue { device, to, along: Along { accessories, content } } => {
+                let request = request!(IssueDeviceRequest { device_id: &device, to, accessories, content });
                 (device, client.ask(request).await?.record_seq)
             }
-            Self::HandOver { device, to, un_ingested, along } => {
-                let request = device::HandOverDeviceRequest {
-                    device_id: device.to_string(),
-                    to: to.to_string(),
-                    accessories: along.accessories,
-                    content: along.content,
-                    un_ingested: Some(un_ingested),
-                    ..Default::default()
-                };
+            Self::HandOver { device, to, un_ingested, along: Along { accessories, content } } => {
+                let request =
+                    request!(HandOverDeviceRequest { device_id: &device, to, accessories, content, un_ingested });
                 (device, client.ask(request).await?.record_seq)
             }
-            Self::Return { device, un_ingested, along } => {
-                let request = device::ReturnDeviceRequest {
-                    device_id: device.to_string(),
-                    accessories: along.accessories,
-                    content: along.content,
-                    un_ingested: Some(un_ingested),
-                    ..Default::default()
-                };
+            Self::Return { device, un_ingested, along: Along { accessories, content } } => {
+                let request = request!(ReturnDeviceRequest { device_id: &device, accessories, content, un_ingested });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::Accept { device } => {
-                let request = device::AnswerOfferRequest { device_id: device.to_string(), ..Default::default() };
+                let request = request!(AnswerOfferRequest { device_id: &device });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::Decline { device, reason } => {
-                let request = device::AnswerOfferRequest {
-                    device_id: device.to_string(),
-                    declined: true,
-                    reason,
-                    ..Default::default()
-                };
+                let request = request!(AnswerOfferRequest { device_id: &device, declined: true, reason });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::ReportLoss { device, noticed, circumstances } => {
-                let request = device::ReportLossRequest {
-                    device_id: device.to_string(),
-                    noticed_unix_ms: at(noticed),
-                    circumstances,
-                    ..Default::default()
-                };
+                let request =
+                    request!(ReportLossRequest { device_id: &device, noticed_unix_ms: at(noticed), circumstances });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::ReportFault { device, found, fault, reported_to } => {
-                let request = device::ReportFaultRequest {
-                    device_id: device.to_string(),
-                    found_unix_ms: at(found),
-                    fault,
-                    reported_to,
-                    ..Default::default()
-                };
+                let request =
+                    request!(ReportFaultRequest { device_id: &device, found_unix_ms: at(found), fault, reported_to });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::ConfirmFault { device } => {
-                let request = device::ConfirmFaultRequest { device_id: device.to_string(), ..Default::default() };
+                let request = request!(ConfirmFaultRequest { device_id: &device });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::Repair { device, repairer, un_ingested, explanation } => {
-                let request = device::SendToRepairRequest {
-                    device_id: device.to_string(),
-                    repairer,
-                    un_ingested,
-                    explanation,
-                    ..Default::default()
-                };
+                let request = request!(SendToRepairRequest { device_id: &device, repairer, un_ingested, explanation });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::Restore { device, note } => {
-                let request =
-                    device::RestoreDeviceRequest { device_id: device.to_string(), note, ..Default::default() };
+                let request = request!(RestoreDeviceRequest { device_id: &device, note });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::DockCheck { device, offset_ms, against, battery, free_bytes, un_ingested, shows_time } => {
-                let request = device::DockDeviceRequest {
-                    device_id: device.to_string(),
+                let request = request!(DockDeviceRequest {
+                    device_id: &device,
                     offset_ms: offset_ms.unwrap_or(0),
                     clock_unmeasured: offset_ms.is_none(),
                     // An earlier release refuses this, and would otherwise record an offset of 0.
@@ -349,25 +315,16 @@ impl Device {
                     battery_percent: battery,
                     free_bytes,
                     un_ingested,
-                    shows_time,
-                    ..Default::default()
-                };
+                    shows_time
+                });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::Numbers { device, numbers, .. } => {
-                let request =
-                    device::NumberDeviceRequest { device_id: device.to_string(), numbers, ..Default::default() };
+                let request = request!(NumberDeviceRequest { device_id: &device, numbers });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::Correct { device, entry, field, value, reason } => {
-                let request = device::CorrectEntryRequest {
-                    device_id: device.to_string(),
-                    entry,
-                    field,
-                    value,
-                    reason,
-                    ..Default::default()
-                };
+                let request = request!(CorrectEntryRequest { device_id: &device, entry, field, value, reason });
                 (device, client.ask(request).await?.record_seq)
             }
         };
@@ -375,23 +332,18 @@ impl Device {
     }
 }
 
-const DEVICE: [&str; 18] = [
-    "device",
-    "unit",
-    "device.kind=type",
-    "brand and model=model",
-    "asset number=asset",
-    "accessories",
-    "numbers",
-    "custodian",
-    "device.place=place",
-    "holder",
-    "since",
-    "on its way=offer",
-    "fault=fault_open",
-    "confirmed fault=fault_confirmed",
-    "clock offset=clock_offset_ms",
-    "not ingested=un_ingested",
-    "owing",
-    "collected=collected_at",
-];
+fn show(globals: &Globals, it: &device::DeviceState) -> Result<(), Failure> {
+    let output = globals.output();
+    let offer = (!it.offer_way.is_empty()).then(|| {
+        let to = shown::some(&it.offer_to).map_or_else(|| msg!("device-offer-to-store"), Message::text);
+        msg!("device-offer", way = cell::code("way", &it.offer_way).render(output.lang), from = it.offer_by, to)
+    });
+    let fields = fields![it;
+        device: it.device_id, unit: it.unit_id, kind: cell::code("device_kind", &it.device_type),
+        brand_and_model: it.brand_model, asset_number: it.asset_no, accessories, numbers, custodian,
+        place: cell::code("device_place", &it.place), holder, since: cell::time(it.since_unix_ms), on_its_way: offer,
+        fault: it.fault_open, confirmed_fault: it.fault_confirmed, clock_offset: cell::span(it.clock_offset_ms),
+        not_ingested: it.un_ingested, owing, collected: cell::time(it.collected_unix_ms),
+    ];
+    output.answer(it, fields)
+}

@@ -6,23 +6,26 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde_json::json;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::table::Page;
+use strongroom_i18n::{columns, fields, json};
 use strongroom_proto::catalog::ListItemsRequest;
 use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
-    self, CloseLostRequest, DueItems, ExecuteDisposalRequest, FetchCertificateRequest, ListDisposalsRequest,
-    PlanDisposalRequest, PlannedItem, ProposeDisposalRequest, ProposedItem, ReplacePersonRequest, ShowDisposalRequest,
-    SignDisposalRequest, WithdrawDisposalRequest,
+    self, CloseLostRequest, DisposalItem, DisposalPart, DueItems, ExecuteDisposalRequest, FetchCertificateRequest,
+    ListDisposalsRequest, PlanDisposalRequest, PlannedItem, ProposeDisposalRequest, ProposedItem, ReplacePersonRequest,
+    ShowDisposalRequest, SignDisposalRequest, Step, Verdict, WithdrawDisposalRequest,
 };
 use strongroom_proto::loss::{ResumeDisposalRequest, ShowFreezeRequest};
+use strongroom_proto::request;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, or_empty, tell_of_more};
+use strongroom_terminal::shown::{self, tell_of_more};
 use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, UnitId, UnixMillis, id::IdError, limits, msg};
 
+use crate::cells;
 use crate::items;
 
 #[derive(Debug, Subcommand)]
@@ -67,9 +70,9 @@ pub(crate) enum Disposal {
     Replace {
         matter: String,
         #[arg(long, value_name = "NAME")]
-        person: strongroom_types::PrincipalId,
+        person: PrincipalId,
         #[arg(long, value_name = "NAME")]
-        successor: strongroom_types::PrincipalId,
+        successor: PrincipalId,
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -79,7 +82,6 @@ pub(crate) enum Disposal {
     },
 }
 
-/// A proposal.
 #[derive(Debug, Args)]
 pub(crate) struct Propose {
     #[arg(long = "item", required_unless_present_any = ["items_from", "dry_run", "due"], value_parser = item_with_basis,
@@ -123,8 +125,8 @@ impl Propose {
 
     /// The selected items that are due, with what the rules say to each.
     async fn due(&self, globals: &Globals, client: &Client) -> Result<Vec<PlannedItem>, Failure> {
-        let (from_unix_ms, to_unix_ms) = self.month.map(|(from, to)| (from.0, to.0)).unzip();
-        let due = DueItems { unit_id: or_empty(self.unit.as_ref()), from_unix_ms, to_unix_ms };
+        let (from_unix_ms, to_unix_ms) = self.month.unzip();
+        let due = request!(DueItems { unit_id: self.unit.clone(), from_unix_ms, to_unix_ms });
         let bar = globals.output().counter("items", 0);
         let planned = client
             .plan_due(due, |count| {
@@ -147,18 +149,13 @@ impl Propose {
             self.named()?.into_iter().map(|(item, basis)| ProposedItem { item_id: item.into(), basis }).collect()
         };
         let bar = output.counter("proposed", items.len() as u64);
-        let request = ProposeDisposalRequest {
-            items,
-            basis: or_empty(self.basis),
-            series_id: or_empty(self.add_to),
-            ..Default::default()
-        };
+        let request = request!(ProposeDisposalRequest { items, basis: self.basis, series_id: self.add_to });
         let proposed = client.propose_disposal(request, |count| bar.set_position(count as u64)).await;
         bar.finish_and_clear();
         Ok(proposed?)
     }
 
-    /// What the rules say to each item; to everything that is due where none is named.
+    /// Shows the rules' verdict on each named item, or else on everything that is due.
     async fn plan(mut self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         if self.due {
             let planned = self.due(globals, client).await?;
@@ -166,20 +163,18 @@ impl Propose {
             let count = strongroom_client::disposable(&planned).map_or(0, |items| items.len());
             output.warn(msg!("disposal-due-found", count, kept = planned.len() - count));
             tell_of_more(globals, planned.len() > self.limit);
-            return output.things(&shown::planned(&planned[..planned.len().min(self.limit)]), &shown::PLANNED);
+            return show_plan(globals, &planned[..planned.len().min(self.limit)]);
         }
         let mut items: Vec<Bytes> = self.named()?.into_iter().map(|(item, _)| item.into()).collect();
         if items.is_empty() {
-            let due = client.list(ListItemsRequest { due: true, ..Default::default() }, self.limit).await?;
-            tell_of_more(globals, due.is_cut);
-            items = due.rows.into_iter().map(|item| item.item_id).collect();
+            let due = shown::fetch(globals, client, request!(ListItemsRequest { due: true }), self.limit).await?;
+            items = due.into_iter().map(|item| item.item_id).collect();
         }
         let mut planned = Vec::new();
         for part in items.chunks(limits::DISPOSAL_ITEMS_MAX) {
-            planned
-                .extend(client.ask(PlanDisposalRequest { item_ids: part.to_vec(), ..Default::default() }).await?.items);
+            planned.extend(client.ask(request!(PlanDisposalRequest { item_ids: part.to_vec() })).await?.items);
         }
-        globals.output().things(&shown::planned(&planned), &shown::PLANNED)
+        show_plan(globals, &planned)
     }
 }
 
@@ -211,25 +206,21 @@ impl Disposal {
             Self::Items { batch, to } => return series::write_items(globals, &client, batch, &to).await,
             Self::Approve { batch } => client.approve_disposal(batch).await?.disposal,
             Self::Withdraw { batch, reason } => {
-                let disposal_id = batch.to_string();
-                client.ask(WithdrawDisposalRequest { disposal_id, reason, ..Default::default() }).await?.disposal
+                client.ask(request!(WithdrawDisposalRequest { disposal_id: batch, reason })).await?.disposal
             }
             Self::Execute { batch, supervisors } => {
-                let supervisors = supervisors.iter().map(ToString::to_string).collect();
-                let disposal_id = batch.to_string();
-                let request = ExecuteDisposalRequest { disposal_id, supervisors, ..Default::default() };
-                client.decide(request).await?.disposal
+                client.decide(request!(ExecuteDisposalRequest { disposal_id: batch, supervisors })).await?.disposal
             }
-            Self::Sign { batch } => {
-                let disposal_id = batch.to_string();
-                client.decide(SignDisposalRequest { disposal_id, ..Default::default() }).await?.disposal
-            }
+            Self::Sign { batch } => client.decide(request!(SignDisposalRequest { disposal_id: batch })).await?.disposal,
             Self::Show { batch } => return show(globals, &client, batch).await,
             Self::List { open, limit } => {
-                let request = ListDisposalsRequest { open_only: open, ..Default::default() };
-                let columns =
-                    ["batch", "state", "proposed by=proposal.principal", "items=item_count", "units", "disposal.basis"];
-                return shown::list(globals, &client, request, limit, &columns).await;
+                let request = request!(ListDisposalsRequest { open_only: open });
+                let columns = columns![it: disposal::Disposal;
+                    batch: it.disposal_id, state: cell::variant("state", it.state()),
+                    proposed_by: it.proposal.as_ref().map(|step| &step.principal),
+                    items: it.item_count, units, basis,
+                ];
+                return shown::pages(globals, &client, request, limit, &columns).await;
             }
             Self::Certificate { batch, to } => {
                 let batches = client.ask(ShowDisposalRequest { disposal_id: batch.to_string() }).await?.batches;
@@ -245,23 +236,21 @@ impl Disposal {
             }
             Self::Resume { reason } => return resume(globals, &client, reason).await,
             Self::Replace { matter, person, successor, reason } => {
-                let (person, successor) = (person.to_string(), successor.to_string());
-                let request =
-                    ReplacePersonRequest { matter_id: matter, person, successor, reason, ..Default::default() };
+                let request = request!(ReplacePersonRequest { matter_id: matter, person, successor, reason });
                 let answer = client.decide(request).await?;
                 let json = json!({ "record": answer.record_seq, "replaced": answer.replaced });
                 return globals.output().show(&json, |page| {
-                    page.thing(&json, &["record"]);
+                    page.fields(fields![record: Cell::Record(answer.record_seq)]);
                     page.print(if answer.replaced { msg!("person-replaced") } else { msg!("replacement-signed") });
                 });
             }
             Self::CloseLost(lost) => {
                 let record = client.decide(lost.request()?).await?.record_seq;
-                return globals.output().thing(&json!({ "record": record }), &["record"]);
+                return globals.output().fields(fields![record: Cell::Record(record)]);
             }
         };
-        let batch = json::of(&batch.unwrap_or_default());
-        globals.output().show(&batch, |page| batch_page(page, &batch))
+        let batch = batch.unwrap_or_default();
+        globals.output().show(&json::of(&batch), |page| batch_page(page, &batch))
     }
 }
 
@@ -272,57 +261,68 @@ impl CloseLost {
             (None, Some(node)) => Lost::ReplicaNodeId(node.0),
             (Some(_), Some(_)) | (None, None) => return Err(Failure::usage(msg!("hint-name-disk-or-replica"))),
         };
-        Ok(CloseLostRequest { lost: Some(lost), reason: self.reason, ..Default::default() })
+        Ok(request!(CloseLostRequest { lost, reason: self.reason }))
     }
 }
 
 async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), Failure> {
-    let batch = json::of(&client.ask(ShowDisposalRequest { disposal_id: batch.to_string() }).await?);
-    globals.output().show(&batch, |page| {
-        batch_page(page, &batch);
-        page.things(&batch["items"], &["item", "unit", "fate", "disposal.basis", "verdict.why=dropped.message"]);
-        let kept = batch["items"].as_array().into_iter().flatten().filter(|item| !item["kept"].is_null());
-        page.things(&kept.cloned().collect(), &["item", "must stay=kept.message"]);
-        let columns = [
-            "batch",
-            "state",
-            "items=item_count",
-            "disposed=execution.disposed",
-            "dropped out=execution.dropped",
-            "withdrawn=withdrawn_reason",
-        ];
-        page.things(&batch["batches"], &columns);
-        shown::parts(page, &batch["parts"]);
+    let shown = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await?;
+    let items = columns![it: DisposalItem;
+        item: it.item_id, unit: it.unit_id, fate: cell::code("fate", &it.fate), basis,
+        why: it.dropped.as_ref().map(why),
+    ];
+    let kept = columns![it: DisposalItem; item: it.item_id, must_stay: it.kept.as_ref().map(why)];
+    let batches = columns![it: disposal::Disposal;
+        batch: it.disposal_id, state: cell::variant("state", it.state()), items: it.item_count,
+        disposed: it.execution.as_ref().map(|done| done.disposed_count),
+        dropped_out: it.execution.as_ref().map(|done| done.dropped_count),
+        withdrawn: it.withdrawn_reason,
+    ];
+    let parts = columns![it: DisposalPart;
+        node: cell::node(it.node_id), disk: cells::disk(&it.disk_id), state: cell::code("state", &it.state), shards,
+        record: cell::record(it.record_seq),
+    ];
+    globals.output().show(&json::of(&shown), |page| {
+        batch_page(page, &shown.disposal.clone().unwrap_or_default());
+        page.sublist(&shown.items, &items);
+        page.sublist(shown.items.iter().filter(|item| item.kept.is_some()), &kept);
+        page.sublist(&shown.batches, &batches);
+        page.sublist(&shown.parts, &parts);
     })
 }
 
-fn batch_page(page: &mut Page, batch: &Value) {
-    page.thing(
-        batch,
-        &[
-            "batch",
-            "state",
-            "disposal.basis",
-            "items=item_count",
-            "series",
-            "units",
-            "proposed=proposal",
-            "not before",
-            "approved=approvals",
-            "withdrawn by",
-            "withdrawn=withdrawn_reason",
-            "executed=execution.step",
-            "supervisors=execution.supervisors",
-            "disposed=execution.disposed",
-            "dropped out=execution.dropped",
-            "disks to erase=execution.disks_pending",
-            "replicas with keys=execution.replicas_pending",
-            "signed=execution.signatures",
-        ],
-    );
-    if batch["batch_count"] != 0 {
-        page.thing(batch, &["batches=batch_count", "batches waiting", "list digest=list_sha256"]);
+fn batch_page(page: &mut Page, batch: &disposal::Disposal) {
+    let step = |step: &Step| cell::step(&step.principal, "", step.at_unix_ms, step.record_seq);
+    let proposed = fields![batch;
+        batch: batch.disposal_id, state: cell::variant("state", batch.state()), basis, items: batch.item_count,
+        series: batch.series_id, units, proposed: batch.proposal.as_ref().map(step),
+        not_before: cell::time(batch.not_before_unix_ms), approved: cell::list(&batch.approvals, step), withdrawn_by,
+        withdrawn: batch.withdrawn_reason,
+    ];
+    page.fields(proposed.and(batch.execution.as_ref().map(|it| {
+        fields![it;
+            executed: it.step.as_ref().map(step), supervisors, disposed: it.disposed_count,
+            dropped_out: it.dropped_count, disks_to_erase: it.disks_pending, replicas_with_keys: it.replicas_pending,
+            signed: cell::list(&it.signatures, step),
+        ]
+    })));
+    if batch.batch_count != 0 {
+        page.fields(fields![batch; batches: batch.batch_count, batches_waiting, list_digest: batch.list_sha256]);
     }
+}
+
+fn show_plan(globals: &Globals, planned: &[PlannedItem]) -> Result<(), Failure> {
+    let is_eligible = |it: &PlannedItem| it.verdict.as_ref().is_none_or(|verdict| verdict.reason.is_empty());
+    let columns = columns![it: PlannedItem;
+        item: it.item_id, may_go: cells::flag("may_go", is_eligible(it)),
+        verdict: it.verdict.as_ref().map(|verdict| cell::code("verdict", &verdict.reason)),
+        rule: it.verdict.as_ref().map(|verdict| &verdict.rule), why: it.verdict.as_ref().map(why),
+    ];
+    shown::rows(globals, planned, &columns, |it| cells::json_with(it, "eligible", is_eligible(it)))
+}
+
+fn why(verdict: &Verdict) -> Cell {
+    cell::sentence(&verdict.message, &verdict.message_typed)
 }
 
 async fn resume(globals: &Globals, client: &Client, reason: String) -> Result<(), Failure> {
@@ -330,12 +330,12 @@ async fn resume(globals: &Globals, client: &Client, reason: String) -> Result<()
     if !freeze.frozen {
         return Err(Failure::failed(msg!("disposal-is-not-frozen")));
     }
-    let request = ResumeDisposalRequest { restore_record_seq: freeze.restore_record_seq, reason, ..Default::default() };
+    let request = request!(ResumeDisposalRequest { restore_record_seq: freeze.restore_record_seq, reason });
     let record = client.decide(request).await?.record_seq;
     let frozen = client.ask(ShowFreezeRequest {}).await?.frozen;
     let json = serde_json::json!({ "record": record, "frozen": frozen });
     globals.output().show(&json, |page| {
-        page.thing(&json, &["record"]);
+        page.fields(fields![record: Cell::Record(record)]);
         page.print(if frozen { msg!("disposal-resume-signed") } else { msg!("disposal-resumed") });
     })
 }

@@ -5,22 +5,27 @@ use std::str::FromStr;
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde_json::Value;
 use strongroom_client::{Client, Failure};
 use strongroom_engine::receipt::CustodyRecords;
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{columns, facts, fields, json, text_file};
 use strongroom_package::{DrawVerdict, Trust};
+use strongroom_profile::words::Of;
+use strongroom_proto::hold::Query;
 use strongroom_proto::inspection::{
-    DrawQuery, FetchDrawProofRequest, ListDrawsRequest, PreviewDrawRequest, RecordDrawRequest, ShowDrawRequest,
+    Draw as WireDraw, DrawQuery, DrawVoter, FetchDrawProofRequest, ListDrawsRequest, PreviewDrawRequest,
+    RecordDrawRequest, ShowDrawRequest,
 };
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
-use strongroom_types::{DrawId, Message, NodeId, UnixMillis, msg};
+use strongroom_types::{DrawId, Message, RecordSeq, UnixMillis, msg};
 use strongroom_verify::receipts;
 
-use crate::conditions::{Conditions, WireConditions};
+use crate::conditions::Conditions;
+use crate::{cells, proofs};
 
 /// How the name of a proof ends.
 const PROOF: &str = "draw";
@@ -48,7 +53,7 @@ pub(crate) enum Draw {
     },
 }
 
-/// What is verified.
+/// The argument of `draw verify`.
 #[derive(Clone, Debug)]
 pub(crate) enum Verified {
     /// A draw, whose proof is fetched.
@@ -88,19 +93,14 @@ impl Draw {
             Self::Record(record) => record.run(globals, &globals.client(Usual::Inspector)?).await,
             Self::Show { draw } => show(globals, &globals.client(Usual::Inspector)?, draw).await,
             Self::List { limit } => {
-                let columns = [
-                    "draw",
-                    "state",
-                    "inspector",
-                    "covers=query",
-                    "ratio=ratio_percent",
-                    "items",
-                    "sample=sample_size",
-                    "repeats",
-                    "missing",
+                let columns = columns![it: WireDraw;
+                    draw: it.draw_id, state: cell::variant("state", it.state()), inspector,
+                    covers: it.query.as_ref().map(query), ratio: cells::percent(it.ratio_percent), items: it.item_count,
+                    sample: it.sample_count, repeats: it.repeats_draw_id,
+                    missing: cell::list(it.missing_node_ids.iter().copied(), cell::node),
                 ];
                 let client = globals.client(Usual::Inspector)?;
-                shown::list(globals, &client, ListDrawsRequest::default(), limit, &columns).await
+                shown::pages(globals, &client, ListDrawsRequest::default(), limit, &columns).await
             }
             Self::Export { draw, to } => {
                 let proof = fetch_proof(&globals.client(Usual::Inspector)?, draw).await?;
@@ -114,54 +114,54 @@ impl Draw {
 
 impl Record {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let WireConditions { unit_id, device_id, activity_id, labels } = self.conditions.wire();
-        let query = DrawQuery {
-            unit_id,
-            device_id,
-            activity_id,
-            labels,
-            from_unix_ms: Some(self.from.0),
-            to_unix_ms: Some(self.to.0),
-        };
+        let Query { unit_id, device_id, activity_id, labels, .. } = self.conditions.wire();
+        let (from_unix_ms, to_unix_ms) = (Some(self.from.0), Some(self.to.0));
+        let query = DrawQuery { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms };
         let (query, ratio_percent) = (Some(query), self.ratio.unwrap_or_default());
         if self.dry_run {
-            let preview = json::of(&client.ask(PreviewDrawRequest { query, ratio_percent }).await?);
-            let facts =
-                ["items", "sample=sample_size", "ratio=ratio_percent", "profile", "rule", "roles=role", "repeats"];
-            return globals.output().thing(&preview, &facts);
+            let it = client.ask(PreviewDrawRequest { query, ratio_percent }).await?;
+            let fields = fields![it;
+                items: it.item_count, sample: it.sample_count, ratio: cells::percent(it.ratio_percent), profile, rule,
+                roles: cell::code("role", &it.role), repeats: it.repeats_draw_id,
+            ];
+            return globals.output().answer(&it, fields);
         }
-        let request = RecordDrawRequest { query, ratio_percent, reason: self.reason, ..Default::default() };
-        globals.output().thing(&json::of(&client.ask(request).await?.draw.unwrap_or_default()), &DRAW)
+        let request = request!(RecordDrawRequest { query, ratio_percent, reason: self.reason });
+        let draw = client.ask(request).await?.draw.unwrap_or_default();
+        globals.output().answer(&draw, draw_fields(&draw))
     }
 }
 
-const DRAW: [&str; 16] = [
-    "draw",
-    "state",
-    "inspector",
-    "office=role",
-    "covers=query",
-    "ratio=ratio_percent",
-    "rule",
-    "items",
-    "sample=sample_size",
-    "repeats",
-    "reason",
-    "recorded=recorded_at",
-    "record",
-    "draw.missing",
-    "waits until=until",
-    "seed",
-];
+fn draw_fields(it: &WireDraw) -> Fields {
+    fields![it;
+        draw: it.draw_id, state: cell::variant("state", it.state()), inspector, office: cell::code("role", &it.role),
+        covers: it.query.as_ref().map(query), ratio: cells::percent(it.ratio_percent), rule, items: it.item_count,
+        sample: it.sample_count, repeats: it.repeats_draw_id, reason, recorded: cell::time(it.recorded_at_unix_ms),
+        record: cell::record(it.record_seq),
+        draw_missing: cell::list(it.missing_node_ids.iter().copied(), cell::node),
+        waits_until: cell::time(it.until_unix_ms), seed,
+    ]
+}
+
+fn query(it: &DrawQuery) -> Fields {
+    fields![
+        activity: it.activity_id, device: it.device_id, from: cell::time(it.from_unix_ms),
+        labels: facts::given(Of::Label, &it.labels), to: cell::time(it.to_unix_ms), unit: it.unit_id,
+    ]
+}
 
 async fn show(globals: &Globals, client: &Client, draw: DrawId) -> Result<(), Failure> {
-    let draw = json::of(&client.ask(ShowDrawRequest { draw_id: draw.to_string() }).await?);
-    globals.output().show(&draw, |page| {
-        page.thing(&draw, &DRAW);
-        page.things(&draw["voters"], &["voter=node", "committed=commitment_record", "revealed=share_record"]);
-        let row = |(item, rank): (&Value, u32)| json!({ "rank": rank, "item": item });
-        let sample = draw["sample"].as_array().into_iter().flatten().zip(1..).map(row).collect();
-        page.things(&sample, &["rank", "item"]);
+    let shown = client.ask(request!(ShowDrawRequest { draw_id: draw })).await?;
+    let (json, draw) = (json::of(&shown), shown.draw.unwrap_or_default());
+    let voters = columns![it: DrawVoter;
+        voter: cell::node(it.node_id), committed: cell::record(it.commitment_record_seq),
+        revealed: cell::record(it.share_record_seq),
+    ];
+    let sample: Vec<_> = (1..).zip(shown.sample_item_ids).collect();
+    globals.output().show(&json, |page| {
+        page.fields(draw_fields(&draw));
+        page.sublist(&draw.voters, &voters);
+        page.sublist(&sample, &columns![it: (u32, Bytes); rank: it.0, item: it.1]);
     })
 }
 
@@ -170,11 +170,7 @@ async fn fetch_proof(client: &Client, draw: DrawId) -> Result<Bytes, Failure> {
 }
 
 async fn verify(globals: &Globals, what: Verified, policy: Option<&Path>) -> Result<(), Failure> {
-    let policy = match (policy, &globals.context) {
-        (Some(path), _) => Some(receipts::read_policy(path)?),
-        (None, Some(_)) => receipts::policy_of(&globals.context()?)?,
-        (None, None) => None,
-    };
+    let policy = proofs::policy(globals, policy)?;
     let (name, bytes) = match what {
         Verified::Draw(draw) => (draw.to_string(), fetch_proof(&globals.client(Usual::Inspector)?, draw).await?),
         Verified::File(path) => (
@@ -189,57 +185,32 @@ async fn verify(globals: &Globals, what: Verified, policy: Option<&Path>) -> Res
         receipts::verify_proof::<strongroom_package::draw::Draw>(&CustodyRecords, &name, &bytes, policy.as_deref())?;
     let output = globals.output();
     output.show(&verdict_json(&name, &verdict, trust), |page| {
-        let told = output.render(&msg!("draw-sample-reproduced"));
+        let told = output.lang.render(&msg!("draw-sample-reproduced"));
         page.line(output.lang.pair(format!("✓ {name}"), told));
         verdict_page(page, &verdict);
         page.line(receipts::trust_text(output.lang, trust));
-        page.line(output.render(&msg!("draw-proof-scope")));
+        page.print(msg!("draw-proof-scope"));
     })
 }
 
 fn verdict_json(name: &str, verdict: &DrawVerdict, trust: Trust) -> Value {
     let recorded = &verdict.recorded;
-    let step = |(step, at, seq): &(Message, UnixMillis, strongroom_types::RecordSeq)| json!({ "step": step.english(), "at": at.to_string(), "record": seq.0 });
-    json!({
-        "path": name,
-        "verified": true,
-        "kind": "draw",
-        "trust": receipts::trust_name(trust),
-        "policy": verdict.checkpoint.policy().to_string(),
-        "draw": verdict.draw.to_string(),
-        "cluster": recorded.cluster.to_string(),
-        "inspector": recorded.inspector.as_str(),
-        "rule": recorded.rule,
-        "query": recorded.query,
-        "ratio_percent": recorded.ratio_percent,
-        "items": recorded.items,
-        "repeats": recorded.repeats.map(|draw| draw.to_string()),
-        "voters": recorded.voters.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        "shares": verdict.shares.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        "seed": verdict.seed.to_string(),
-        "sample": verdict.sample.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        "steps": verdict.steps.iter().map(step).collect::<Vec<_>>(),
-        "checkpoint_size": verdict.checkpoint.head().size,
-    })
+    let step = |(step, at, record): &(Message, UnixMillis, RecordSeq)| Cell::Named(fields![step, at, record]);
+    let drawn = fields![recorded;
+        draw: verdict.draw, cluster, inspector, rule, query, ratio_percent, items, repeats, voters,
+        shares: verdict.shares, seed: cell::text(verdict.seed), sample: verdict.sample,
+        steps: cell::list(&verdict.steps, step),
+    ];
+    proofs::verified(name, "draw", trust, &verdict.checkpoint).and(drawn).json()
 }
 
 fn verdict_page(page: &mut Page, verdict: &DrawVerdict) {
     let recorded = &verdict.recorded;
-    let names = |nodes: &[NodeId]| nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
-    page.facts(&[
-        ("draw", verdict.draw.to_string()),
-        ("inspector", recorded.inspector.to_string()),
-        ("covers", recorded.query.clone()),
-        ("ratio", format!("{} %", recorded.ratio_percent)),
-        ("rule", recorded.rule.clone()),
-        ("items", recorded.items.to_string()),
-        ("sample", verdict.sample.len().to_string()),
-        ("repeats", recorded.repeats.map(|draw| draw.to_string()).unwrap_or_default()),
-        ("voter", names(&recorded.voters)),
-        ("revealed", names(&verdict.shares)),
-        ("seed", verdict.seed.to_string()),
-        ("checkpoint", verdict.checkpoint.head().size.to_string()),
-        ("cluster", recorded.cluster.to_string()),
+    page.fields(fields![recorded;
+        draw: verdict.draw, inspector, covers: cell::code("covers", &recorded.query),
+        ratio: format!("{} %", recorded.ratio_percent), rule, items, sample: verdict.sample.len(), repeats,
+        voter: recorded.voters, revealed: verdict.shares, seed: cell::text(verdict.seed),
+        checkpoint: verdict.checkpoint.head().size, cluster,
     ]);
     for (step, at, seq) in &verdict.steps {
         page.print(msg!("draw-step-line", step, time = at, record = seq.0));

@@ -5,11 +5,13 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_forms::{About, Kind, Printer, Source, TEMPLATES, Values};
+use strongroom_i18n::{columns, fields};
 use strongroom_proto::case::BindCaseRequest;
 use strongroom_proto::convert;
+use strongroom_proto::request;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
@@ -114,11 +116,9 @@ impl Attach {
         let (unit, labels) = (convert::parsed("unit", &facts.unit)?, [("content".to_owned(), content.clone())].into());
         let item = scans::paper(globals, &client, self.state.station()?, &self.scan, unit, labels).await?;
         // Told first: the item is there, even if the case refuses it.
-        globals.output().thing(&json!({ "item": item.to_string(), "content": content }), &["item", "content"])?;
+        globals.output().fields(fields![item, content])?;
         if let Some(case) = self.case {
-            client
-                .ask(BindCaseRequest { case_id: case.to_string(), item_ids: vec![item.into()], ..Default::default() })
-                .await?;
+            client.ask(request!(BindCaseRequest { case_id: &case, item_ids: vec![item] })).await?;
         }
         Ok(())
     }
@@ -126,24 +126,20 @@ impl Attach {
 
 fn list(output: Output) -> Result<(), Failure> {
     let source = |kind: Kind| match kind.source() {
-        Source::Request => output.render(&msg!("label-form-source-request")),
-        Source::Case => output.render(&msg!("label-form-source-case")),
-        Source::Unit => output.render(&msg!("label-form-source-unit")),
-        Source::Device => output.render(&msg!("label-form-source-device")),
-        Source::Activity => output.render(&msg!("label-form-source-activity")),
-        Source::Inspection => output.render(&msg!("label-form-source-inspection")),
-        Source::Disposal => output.render(&msg!("label-form-source-batch")),
-        Source::Transcript => output.render(&msg!("label-form-source-transcript")),
-        Source::Hold => output.render(&msg!("label-form-source-hold")),
+        Source::Request => msg!("label-form-source-request"),
+        Source::Case => msg!("label-form-source-case"),
+        Source::Unit => msg!("label-form-source-unit"),
+        Source::Device => msg!("label-form-source-device"),
+        Source::Activity => msg!("label-form-source-activity"),
+        Source::Inspection => msg!("label-form-source-inspection"),
+        Source::Disposal => msg!("label-form-source-batch"),
+        Source::Transcript => msg!("label-form-source-transcript"),
+        Source::Hold => msg!("label-form-source-hold"),
     };
-    let kinds = || Kind::ALL.iter().copied();
-    let json: Value = kinds()
-        .map(|kind| json!({ "kind": kind, "title": kind.title(), "about": kind.source(), "rule": kind.rule() }))
-        .collect();
-    let rows: Vec<_> = kinds()
-        .map(|kind| [kind.name(), kind.title(), &source(kind), kind.rule()].map(str::to_owned).to_vec())
-        .collect();
-    output.list(&json, &["code", "name", "about", "rule"], &rows)
+    let json =
+        |kind: &Kind| json!({ "kind": kind, "title": kind.title(), "about": kind.source(), "rule": kind.rule() });
+    let columns = columns![it: Kind; code: it.name(), name: it.title(), about: source(*it), rule: it.rule()];
+    output.rows_as(&Kind::ALL.iter().map(json).collect(), &Kind::ALL[..], &columns)
 }
 
 /// Replaces no file: the one that is there may have been signed, or changed by the agency.
@@ -163,6 +159,6 @@ fn write(output: Output, folder: &Path, files: &[(String, Vec<u8>)]) -> Result<(
         });
         written.map_err(Failure::file("write", path))?;
     }
-    let written: Vec<_> = files.iter().map(|(path, _)| json!({ "file": path.display().to_string() })).collect();
-    output.things(&written, &["file"])
+    let columns = columns![it: (PathBuf, &Vec<u8>); file: it.0];
+    output.rows_as(&files.iter().map(|file| columns.of(file).json()).collect(), &files, &columns)
 }

@@ -2,15 +2,20 @@
 
 use clap::{Args, Subcommand};
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell, Fields};
+use strongroom_i18n::{columns, facts, fields, json};
+use strongroom_profile::words::Of;
 use strongroom_proto::hold::{
-    Counts, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope, ShowHoldRequest,
+    Counts, Hold as WireHold, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest,
+    RemovedItem, Scope, ShowHoldRequest, Step,
 };
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
 use strongroom_types::{CaseId, HoldId, UnixMillis, limits, msg};
 
-use crate::conditions::{Conditions, WireConditions};
+use crate::cells;
+use crate::conditions::Conditions;
 use crate::items::Items;
 
 #[derive(Debug, Subcommand)]
@@ -69,60 +74,59 @@ impl Hold {
             Self::Place(place) if place.dry_run => return preview(globals, &client, place.covers).await,
             Self::Place(place) => return place.run(globals, &client).await,
             Self::Release { hold, reason } => {
-                let request = ReleaseHoldRequest { hold_id: hold.to_string(), reason, ..Default::default() };
-                client.decide(request).await?.hold
+                client.decide(request!(ReleaseHoldRequest { hold_id: hold, reason })).await?.hold
             }
             Self::Show { hold } => client.ask(ShowHoldRequest { hold_id: hold.to_string() }).await?.hold,
             Self::List { all } => {
-                let request = ListHoldsRequest { released_too: all, ..Default::default() };
-                let columns =
-                    ["hold", "state", "authority", "placed at", "items", "case=cases", "covers=queries", "missing"];
-                return shown::list(globals, &client, request, usize::MAX, &columns).await;
+                let request = request!(ListHoldsRequest { released_too: all });
+                let columns = columns![it: WireHold;
+                    hold: it.hold_id, state: cell::variant("state", it.state()), authority,
+                    placed_at: cell::time(it.placed_at_unix_ms), items, case: it.case_ids,
+                    covers: cell::list(&it.queries, query), missing: cell::sentences(&it.missing, &it.missing_typed),
+                ];
+                return shown::pages(globals, &client, request, usize::MAX, &columns).await;
             }
         };
-        globals.output().thing(&json::of(&hold.unwrap_or_default()), &HOLD)
+        let hold = hold.unwrap_or_default();
+        globals.output().answer(&hold, hold_fields(&hold))
     }
 }
 
-const HOLD: [&str; 16] = [
-    "hold",
-    "state",
-    "authority",
-    "document",
-    "reason",
-    "placed by",
-    "placed at",
-    "record",
-    "items",
-    "activities",
-    "case=cases",
-    "covers=queries",
-    "released by=release_steps",
-    "release reason",
-    "missing for release=missing",
-    "removed",
-];
-const COUNTS: [&str; 4] = ["matched", "already held", "newly held", "at least"];
+fn hold_fields(it: &WireHold) -> Fields {
+    let step = |it: &Step| cell::step(&it.principal_id, &it.role, it.taken_at_unix_ms, it.record_seq);
+    let removed = |it: &RemovedItem| Cell::Named(fields![item: it.item_id, removal: it.removal_id]);
+    fields![it;
+        hold: it.hold_id, state: cell::variant("state", it.state()), authority, document, reason, placed_by,
+        placed_at: cell::time(it.placed_at_unix_ms), record: cell::record(it.record_seq), items, activities,
+        case: it.case_ids, covers: cell::list(&it.queries, query), released_by: cell::list(&it.release_steps, step),
+        release_reason,
+        missing_for_release: cell::sentences(&it.missing, &it.missing_typed),
+        removed: cell::list(&it.removed_items, removed),
+    ]
+}
+
+fn query(it: &Query) -> Cell {
+    Cell::Named(fields![
+        activity: it.activity_id, device: it.device_id, from: cell::time(it.from_unix_ms),
+        labels: facts::given(Of::Label, &it.labels), to: cell::time(it.to_unix_ms), unit: it.unit_id,
+    ])
+}
+
+fn count_fields(counts: &Counts) -> Fields {
+    fields![counts; matched, already_held, newly_held, at_least]
+}
 
 impl Covers {
-    /// What is to be covered, in calls that each take so many items.
+    /// The scope of the hold, split into calls of a limited number of items.
     fn scopes(self) -> Result<Vec<Scope>, Failure> {
-        let WireConditions { unit_id, device_id, activity_id, labels } = self.conditions.wire();
-        let query = Query {
-            unit_id,
-            device_id,
-            activity_id,
-            labels,
-            from_unix_ms: self.from.map(|from| from.0),
-            to_unix_ms: self.to.map(|to| to.0),
-        };
+        let (from_unix_ms, to_unix_ms) = (self.from.map(|from| from.0), self.to.map(|to| to.0));
+        let query = Query { from_unix_ms, to_unix_ms, ..self.conditions.wire() };
         let queries: Vec<_> = Some(query).filter(|query| *query != Query::default()).into_iter().collect();
-        let case_ids = self.cases.iter().map(ToString::to_string).collect();
-        let first = Scope { case_ids, queries, ..Scope::default() };
+        let first = request!(Scope { case_ids: self.cases, queries });
         let items = self.items.read_if_any()?;
         let mut scopes: Vec<_> = items
             .chunks(limits::BATCH_ITEMS_MAX)
-            .map(|part| Scope { item_ids: shown::ids(part), only_items: self.only_this, ..Scope::default() })
+            .map(|part| request!(Scope { item_ids: part, only_items: self.only_this }))
             .collect();
         if first != Scope::default() {
             match scopes.first_mut() {
@@ -139,19 +143,13 @@ impl Covers {
 
 impl Place {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let scopes = self.covers.scopes()?;
+        let Self { ref hold, ref authority, ref document, ref reason, covers, .. } = self;
+        let scopes = covers.scopes()?;
         let bar = globals.output().counter("hold", scopes.len() as u64);
         let (mut placed, mut refused, mut counts) = (None, None, Counts::default());
         let total = scopes.iter().map(|scope| scope.item_ids.len()).sum();
         for (index, scope) in scopes.into_iter().enumerate() {
-            let request = PlaceHoldRequest {
-                hold_id: self.hold.to_string(),
-                authority: self.authority.clone(),
-                document: self.document.clone(),
-                reason: self.reason.clone(),
-                scope: Some(scope),
-                ..Default::default()
-            };
+            let request = request!(PlaceHoldRequest { hold_id: hold, authority, document, reason, scope });
             let partly = |error| Failure::from(error).after(index * limits::BATCH_ITEMS_MAX, total);
             let answer = match client.ask(request.clone()).await {
                 Err(error) if total > limits::BATCH_ITEMS_MAX && crate::items::is_gone(&error) => {
@@ -170,11 +168,10 @@ impl Place {
             return Err(error.into());
         }
         warn_if_empty(globals, &counts);
-        let (mut hold, counts) = (json::of(&placed.unwrap_or_default()), json::of(&counts));
-        hold["counts"] = counts.clone();
-        globals.output().show(&hold, |page| {
-            page.thing(&hold, &HOLD);
-            page.thing(&counts, &COUNTS);
+        let hold = placed.unwrap_or_default();
+        globals.output().show(&cells::json_with(&hold, "counts", json::of(&counts)), |page| {
+            page.fields(hold_fields(&hold));
+            page.fields(count_fields(&counts));
         })
     }
 }
@@ -193,7 +190,7 @@ async fn preview(globals: &Globals, client: &Client, covers: Covers) -> Result<(
         add(&mut counts, &answer.counts.unwrap_or_default());
     }
     warn_if_empty(globals, &counts);
-    globals.output().thing(&json::of(&counts), &COUNTS)
+    globals.output().answer(&counts, count_fields(&counts))
 }
 
 fn add(sum: &mut Counts, more: &Counts) {

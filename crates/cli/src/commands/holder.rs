@@ -2,19 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_client::Failure;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, fields};
 use strongroom_proto::holder::{
-    CloseHolderRequest, EraseCopiesRequest, ListCopiesRequest, ListHoldersRequest, ReleaseCopiesRequest,
-    ResendCopiesRequest,
+    CloseHolderRequest, EraseCopiesRequest, Holder as WireHolder, ListCopiesRequest, ListHoldersRequest,
+    RegisteredCopy, ReleaseCopiesRequest, ResendCopiesRequest,
 };
+use strongroom_proto::request;
 use strongroom_terminal::{
     session::{Globals, Usual},
     shown,
 };
-use strongroom_types::{ItemDigest, msg};
+use strongroom_types::{ItemDigest, UnixMillis, msg};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Holder {
@@ -53,65 +55,49 @@ impl Holder {
             globals.client(if matches!(self, Self::Close { .. }) { Usual::Legal } else { Usual::Custodian })?;
         let (holder, record, next) = match self {
             Self::List => {
-                let columns = [
-                    "holder.name=holder",
-                    "holder.kind=kind",
-                    "unit",
-                    "copies",
-                    "to erase",
-                    "last change=reported",
-                    "given up=closed",
-                    "given up by=closed_by",
+                let columns = columns![it: WireHolder;
+                    holder_name: it.holder_id, kind: cell::code("holder_kind", &it.kind), unit: it.unit_id, copies,
+                    to_erase, last_change: cell::time(it.reported_unix_ms), given_up: it.closed,
+                    given_up_by: it.closed_by,
                 ];
-                return shown::list(globals, &client, ListHoldersRequest::default(), usize::MAX, &columns).await;
+                return shown::pages(globals, &client, ListHoldersRequest::default(), usize::MAX, &columns).await;
             }
             Self::Copies { holder, ordered } => {
-                let request = ListCopiesRequest { holder_id: holder, ordered_only: ordered, ..Default::default() };
-                let columns = [
-                    "blake3",
-                    "device",
-                    "recorded start",
-                    "size=size_bytes",
-                    "item",
-                    "copy.standing=standing",
-                    "copy.order=order",
-                    "erasure signed by",
+                let request = request!(ListCopiesRequest { holder_id: holder, ordered_only: ordered });
+                let columns = columns![it: RegisteredCopy;
+                    blake3, device: it.device_id, recorded_start: UnixMillis(it.recorded_start_unix_ms),
+                    size: cell::size(it.size_bytes), item: it.item_id,
+                    copy_standing: cell::code("copy_standing", &it.standing),
+                    copy_order: cell::variant("copy_order", it.order()), erasure_signed_by,
                 ];
-                return shown::list(globals, &client, request, usize::MAX, &columns).await;
+                return shown::pages(globals, &client, request, usize::MAX, &columns).await;
             }
-            Self::Release(named) => {
-                let (holder_id, copies, reason) = named.fields();
-                let request = ReleaseCopiesRequest { holder_id, copies, reason, ..Default::default() };
-                (named.holder, client.decide(request).await?.record_seq, msg!("holder-follows-order"))
+            Self::Release(Copies { holder, copies, reason }) => {
+                let request = request!(ReleaseCopiesRequest { holder_id: &holder, copies: sorted(copies), reason });
+                (holder, client.decide(request).await?.record_seq, msg!("holder-follows-order"))
             }
-            Self::Resend(named) => {
-                let (holder_id, copies, reason) = named.fields();
-                let request = ResendCopiesRequest { holder_id, copies, reason, ..Default::default() };
-                (named.holder, client.ask(request).await?.record_seq, msg!("holder-follows-order"))
+            Self::Resend(Copies { holder, copies, reason }) => {
+                let request = request!(ResendCopiesRequest { holder_id: &holder, copies: sorted(copies), reason });
+                (holder, client.ask(request).await?.record_seq, msg!("holder-follows-order"))
             }
-            Self::Erase(named) => {
-                let (holder_id, copies, reason) = named.fields();
-                let request = EraseCopiesRequest { holder_id, copies, reason, ..Default::default() };
-                (named.holder, client.decide(request).await?.record_seq, msg!("holder-erases-after-both"))
+            Self::Erase(Copies { holder, copies, reason }) => {
+                let request = request!(EraseCopiesRequest { holder_id: &holder, copies: sorted(copies), reason });
+                (holder, client.decide(request).await?.record_seq, msg!("holder-erases-after-both"))
             }
             Self::Close { holder, reason } => {
-                let request = CloseHolderRequest { holder_id: holder.clone(), reason, ..Default::default() };
-                let answer = client.decide(request).await?;
+                let answer = client.decide(request!(CloseHolderRequest { holder_id: holder.clone(), reason })).await?;
                 let next = if answer.closed { msg!("holder-closed") } else { msg!("holder-closing-signed") };
                 (holder, answer.record_seq, next)
             }
         };
-        let json = json!({ "holder": holder, "record": record });
-        globals.output().show(&json, |page| {
-            page.thing(&json, &["holder.name=holder", "record"]);
+        globals.output().show(&json!({ "holder": holder, "record": record }), |page| {
+            page.fields(fields![holder_name: holder, record: Cell::Record(record)]);
             page.print(next);
         })
     }
 }
 
-impl Copies {
-    fn fields(&self) -> (String, Vec<Bytes>, String) {
-        let copies: Vec<_> = BTreeSet::from_iter(self.copies.iter().copied()).into_iter().collect();
-        (self.holder.clone(), shown::ids(&copies), self.reason.clone())
-    }
+/// In order, and each once.
+fn sorted(copies: Vec<ItemDigest>) -> Vec<ItemDigest> {
+    BTreeSet::from_iter(copies).into_iter().collect()
 }

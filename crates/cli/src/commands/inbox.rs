@@ -2,8 +2,9 @@
 
 use clap::{Args, Subcommand};
 use strongroom_client::Failure;
-use strongroom_i18n::json;
-use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, ListInboxRequest};
+use strongroom_i18n::{cell, columns};
+use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, InboxEntry, ListInboxRequest};
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{PrincipalId, msg};
@@ -36,12 +37,11 @@ impl Note {
         let client = globals.client(Usual::Legal)?;
         match self {
             Self::Ask { person, text } => {
-                let asked = client.ask(AskHelpRequest { to: person.to_string(), text, ..Default::default() }).await?;
+                let asked = client.ask(request!(AskHelpRequest { to: &person, text })).await?;
                 shown::done(globals, "person", person, asked.record_seq)
             }
             Self::Close { person, record, text } => {
-                let (from, answer) = (person.to_string(), text.unwrap_or_default());
-                let request = CloseHelpRequest { from, note_record_seq: record, answer, ..Default::default() };
+                let request = request!(CloseHelpRequest { from: &person, note_record_seq: record, answer: text });
                 shown::done(globals, "person", person, client.ask(request).await?.record_seq)
             }
         }
@@ -55,11 +55,15 @@ impl Inbox {
         }
         let (inbox, output) = (globals.client(Usual::Legal)?.ask(ListInboxRequest {}).await?, globals.output());
         let entries = if self.waiting { &inbox.waiting } else { &inbox.entries };
-        let columns = ["due", "inbox.task=kind", "about=subject", "text", "person=from", "roles", "record"];
-        output.things(&entries.iter().map(json::of).collect::<Vec<_>>(), &columns)?;
+        let columns = columns![it: InboxEntry;
+            due: cell::end(it.due_unix_ms), task: cell::code("inbox_task", &it.kind), about: it.subject,
+            text: cell::sentence(&it.text, &it.text_typed), person: it.from, roles: cell::codes("role", &it.roles),
+            record: cell::record(it.record_seq),
+        ];
+        output.rows(entries, &columns)?;
         for list in &inbox.cut_lists {
-            let more = output.render(&msg!("inbox-list-truncated"));
-            output.warn(format!("{more}{}", output.lang.value("inbox.list", &format!("{list} list"))));
+            let more = output.lang.render(&msg!("inbox-list-truncated"));
+            output.warn(more + &cell::code("inbox_list", format!("{list} list")).render(output.lang));
         }
         Ok(())
     }

@@ -26,8 +26,7 @@ use strongroom_i18n::units::short_size;
 use strongroom_media::{Described, Typed};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::ItemId;
-use strongroom_types::{Message, Reason, msg};
+use strongroom_types::{ItemId, Message, Reason, msg};
 use strongroom_verify::receipts;
 use tokio::time::{Instant, interval_at};
 
@@ -42,7 +41,7 @@ const TELL_PERIOD: Duration = Duration::from_secs(10);
 /// While the cluster is waited for, that is said this often.
 const TELL_WAITING_PERIOD: Duration = Duration::from_secs(60);
 
-/// What every file of a run goes by.
+/// The state that all files of a run share.
 struct Run<'a> {
     asked: &'a Ingest,
     client: Client,
@@ -91,7 +90,7 @@ impl Ingest {
         summary::failure(outcomes)
     }
 
-    /// What the command line and the file itself say of the file.
+    /// Describes a file from the command line and from its own content.
     async fn original(&self, found: &FoundFile, companion_of: Option<ItemId>) -> Result<Original, Failure> {
         let typed = Typed { start: self.recorded_start, end: self.recorded_end, media_type: self.media_type };
         let (file, FoundFile { path, within, .. }) = (found.path.as_path(), found.clone());
@@ -210,15 +209,12 @@ impl Run<'_> {
             return;
         }
         *told_at = Some(Instant::now());
-        let why = match reason {
-            Some(reason) => self.output.render(&Message::term(reason)),
-            None => self.output.render(&msg!("ingest-cluster-unreachable")).to_owned(),
-        };
+        let why = self.output.lang.render(&reason.map_or_else(|| msg!("ingest-cluster-unreachable"), Message::term));
         self.bar.suspend(|| {
             self.output.warn(format!(
                 "{} ({why}); {}",
-                self.output.render(&msg!("ingest-waiting-for-cluster")),
-                self.output.render(&msg!("ingest-resumes-automatically")),
+                self.output.lang.render(&msg!("ingest-waiting-for-cluster")),
+                self.output.lang.render(&msg!("ingest-resumes-automatically")),
             ));
         });
     }
@@ -245,7 +241,7 @@ fn recording_of(companion: &Path, stems: &Stems) -> Result<Option<ItemId>, Failu
     found.map(|(_, item)| item.ok_or_else(|| Failure::failed(msg!("ingest-companion-waits")))).transpose()
 }
 
-/// What a device signed is sealed with its original or not at all: whoever brings it later must not take it for stored.
+/// A device's proof is sealed with its original or not at all. One that comes later must not be reported as stored.
 fn check_proof(given: Option<&(String, Bytes)>, ingested: &IngestedItem) -> Result<(), Failure> {
     if given.is_none() || ingested.sealed_as.device_proof.as_ref() == given {
         return Ok(());

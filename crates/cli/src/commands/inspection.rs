@@ -1,18 +1,23 @@
 //! `strongroom inspection`: what a complaint names is looked into beside what is drawn, and so marked.
 
+use std::collections::BTreeMap;
+
 use clap::{Args, Subcommand};
 use serde_json::Value;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_proto::inspection::{
     AnswerRectificationRequest, HeadResult, InspectionRef, ListTargetsRequest, RecordResultRequest, Rectification,
-    ResultEntry, ShowSheetRequest, ShowSheetResponse, Target, TargetItemsRequest,
+    ResultEntry, SheetLine, ShowSheetRequest, ShowSheetResponse, Target, TargetItemsRequest,
 };
+use strongroom_proto::request;
+use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, ids};
+use strongroom_terminal::shown;
 use strongroom_types::{ItemId, Message, PrincipalId, UnixMillis, msg};
 
+use crate::cells;
 use crate::items::Items;
 
 #[derive(Debug, Subcommand)]
@@ -73,32 +78,28 @@ impl Inspection {
         let client = globals.client(Usual::Inspector)?;
         match self {
             Self::Target { items, complaint, reason } => {
-                let item_ids = ids(&items.read()?);
-                let request =
-                    TargetItemsRequest { item_ids, complaint: complaint.clone(), reason, ..Default::default() };
+                let request = request!(TargetItemsRequest { item_ids: items.read()?, complaint: &complaint, reason });
                 shown::done(globals, "complaint", complaint, client.ask(request).await?.record_seq)
             }
             Self::List { limit } => {
-                let columns = ["when=recorded_at", "inspector", "complaint", "reason", "items", "record"];
-                let told = |target: &Target| {
-                    let mut json = json::of(target);
-                    json["way"] = "targeted".into();
-                    json
-                };
-                shown::list_as(globals, &client, ListTargetsRequest::default(), limit, &columns, told).await
+                let targets = shown::fetch(globals, &client, ListTargetsRequest::default(), limit).await?;
+                let columns = columns![it: Target;
+                    when: cell::time(it.recorded_at_unix_ms), inspector, complaint, reason, items: it.item_ids,
+                    record: cell::record(it.record_seq),
+                ];
+                shown::rows(globals, &targets, &columns, |target| cells::json_with(target, "way", "targeted"))
             }
             Self::Result(entered) => {
                 let name = entered.inspection.clone();
                 shown::done(globals, "inspection", name, client.ask(entered.request()?).await?.record_seq)
             }
             Self::Rectified { inspection, item, entry, done } => {
-                let asked = AnswerRectificationRequest {
-                    inspection: Some(reference(&inspection)?),
-                    item_id: item.into(),
+                let asked = request!(AnswerRectificationRequest {
+                    inspection: reference(&inspection)?,
+                    item_id: item,
                     entry_record_seq: entry,
-                    done,
-                    ..Default::default()
-                };
+                    done
+                });
                 shown::done(globals, "inspection", inspection, client.ask(asked).await?.record_seq)
             }
             Self::Sheet { inspection } => {
@@ -111,12 +112,14 @@ impl Inspection {
 
 impl Entered {
     fn request(self) -> Result<RecordResultRequest, Failure> {
+        let inspection = reference(&self.inspection)?;
         let heads = self.heads.into_iter().map(|(code, found)| Ok((code, head(&found)?)));
+        let heads = heads.collect::<Result<BTreeMap<_, _>, Failure>>()?;
         let rectification = self.measure.zip(self.responsible).zip(self.due);
-        Ok(RecordResultRequest {
-            inspection: Some(reference(&self.inspection)?),
-            item_id: self.item.into(),
-            heads: heads.collect::<Result<_, Failure>>()?,
+        Ok(request!(RecordResultRequest {
+            inspection,
+            item_id: self.item,
+            heads,
             problem: self.problem,
             rectification: rectification.map(|((measure, responsible), due)| Rectification {
                 measure,
@@ -125,9 +128,8 @@ impl Entered {
             }),
             report_period: self.report_period,
             corrects_record_seq: self.corrects.unwrap_or_default(),
-            reason: self.reason,
-            ..Default::default()
-        })
+            reason: self.reason
+        }))
     }
 }
 
@@ -158,66 +160,53 @@ fn reference(text: &str) -> Result<InspectionRef, Failure> {
     }
 }
 
+/// An entry of a sheet. An item without a result has an empty one.
+struct SheetRow {
+    item: String,
+    found: String,
+    entry: ResultEntry,
+}
+
 fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Result<(), Failure> {
     let output = globals.output();
-    let found = |head: Option<&HeadResult>| match head {
-        None => String::new(),
-        Some(head) => {
-            let word = if head.met {
-                output.render(&msg!("label-inspection-met"))
-            } else {
-                output.render(&msg!("label-inspection-not-met"))
-            };
-            if head.note.is_empty() { word.to_owned() } else { output.lang.pair(word, &head.note) }
-        }
+    let found = |head: &HeadResult| {
+        let word =
+            output.lang.render(&if head.met { msg!("label-inspection-met") } else { msg!("label-inspection-not-met") });
+        if head.note.is_empty() { word } else { output.lang.pair(word, &head.note) }
     };
-    let told = |entry: &ResultEntry| {
-        let heads = sheet.heads.iter().map(|head| (head, entry.heads.get(&head.code)));
-        let heads = heads.map(|(head, result)| format!("{} {}", head.words, found(result)));
-        heads.collect::<Vec<_>>().join(&output.render(&msg!("label-inspection-result-separator")))
+    let results = |entry: &ResultEntry| {
+        let heads = sheet.heads.iter().map(|head| (&head.words, entry.heads.get(&head.code).map(found)));
+        let heads = heads.map(|(words, result)| format!("{words} {}", result.unwrap_or_default()));
+        heads.collect::<Vec<_>>().join(&output.lang.render(&msg!("label-inspection-result-separator")))
     };
     let mut rows = Vec::new();
-    for line in &sheet.lines {
-        let item = hex::encode(&line.item_id);
-        if line.entries.is_empty() {
-            let none = output.render(&msg!("label-inspection-result-pending")).to_owned();
-            rows.push([vec![item.clone(), none], vec![String::new(); 7]].concat());
+    for SheetLine { item_id, entries } in &sheet.lines {
+        let row = |found, entry| SheetRow { item: hex::encode(item_id), found, entry };
+        if entries.is_empty() {
+            rows.push(row(output.lang.render(&msg!("label-inspection-result-pending")), ResultEntry::default()));
         }
-        for entry in &line.entries {
-            let asked = entry.rectification.as_ref();
-            rows.push(vec![
-                item.clone(),
-                told(entry),
-                entry.problem.clone(),
-                asked.map_or_else(String::new, |asked| asked.measure.clone()),
-                asked.map_or_else(String::new, |asked| asked.responsible.clone()),
-                asked.map_or_else(String::new, |asked| shown::time(asked.due_unix_ms)),
-                entry.state.clone(),
-                entry.report_period.clone(),
-                format!("#{}", entry.record_seq),
-            ]);
-        }
+        rows.extend(entries.iter().map(|entry| row(results(entry), entry.clone())));
     }
+    let columns = columns![it: SheetRow;
+        item, found, problem: it.entry.problem,
+        measure: it.entry.rectification.as_ref().map(|asked| &asked.measure),
+        responsible: it.entry.rectification.as_ref().map(|asked| &asked.responsible),
+        due: cell::end(it.entry.rectification.as_ref().map(|asked| asked.due_unix_ms)),
+        state: cell::code("state", &it.entry.state), report_period: it.entry.report_period,
+        record: cell::record(it.entry.record_seq),
+    ];
     let json = sheet_json(name, sheet);
-    let heads = ["item", "found", "problem", "measure", "responsible", "due", "state", "report period", "record"];
-    match output.format {
-        strongroom_terminal::output::Format::Text => output.show(&json, |page| {
-            page.facts(&[
-                ("inspection", name.to_owned()),
-                ("inspector", sheet.inspector.clone()),
-                ("ratio", if sheet.ratio_percent == 0 { String::new() } else { format!("{} %", sheet.ratio_percent) }),
-                ("seed", hex::encode(&sheet.seed)),
-            ]);
-            page.table(&heads, &rows);
-            page.line(match sheet.missing_count {
-                0 => output.render(&msg!("inspection-results-complete")).to_owned(),
-                missing => output.render(&msg!("inspection-items-without-result", count = missing)),
-            });
-        }),
-        strongroom_terminal::output::Format::Json | strongroom_terminal::output::Format::Csv => {
-            output.list(&json, &heads, &rows)
-        }
+    if output.format == Format::Csv {
+        return output.rows_as(&json, &rows, &columns);
     }
+    output.show(&json, |page| {
+        page.fields(fields![sheet; inspection: name, inspector, ratio: cells::percent(sheet.ratio_percent), seed]);
+        page.list(&rows, &columns);
+        page.print(match sheet.missing_count {
+            0 => msg!("inspection-results-complete"),
+            count => msg!("inspection-items-without-result", count),
+        });
+    })
 }
 
 fn sheet_json(name: &str, sheet: &ShowSheetResponse) -> Value {

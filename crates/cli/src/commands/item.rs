@@ -1,23 +1,29 @@
 //! `strongroom item`: what is kept, why and until when. Never footage, and never the end of any.
 
 mod find;
+mod shown;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_client::{Client, Failure, delete};
 use strongroom_custody::keeping::{Class, RestrictionKind};
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell, ToCell as _};
+use strongroom_i18n::{columns, fields};
+use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{
     ClassifyItemRequest, CorrectItemRequest, ExplainItemRequest, ExtendItemRequest, LabelActivityRequest,
-    LabelItemRequest, ListItemRecordsRequest, ListItemsRequest, ReleaseQuarantineRequest, RestrictItemRequest,
-    ShowItemRequest, TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
+    LabelItemRequest, ListItemRecordsRequest, ListItemsRequest, Record, ReleaseQuarantineRequest, RestrictItemRequest,
+    RetentionReason, ShowItemRequest, TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
 };
+use strongroom_proto::request;
 use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, or_empty};
+use strongroom_terminal::shown::{done, fetch, tell_of_lost};
 use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, UnitId, UnixMillis, msg};
+
+use crate::cells;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Item {
@@ -134,7 +140,7 @@ impl Item {
         let (item, record_seq) = match self {
             Self::Show { item } => {
                 let shown = client.ask(ShowItemRequest { item_id: item.into() }).await?;
-                return shown::item(globals, &shown.item.unwrap_or_default());
+                return shown::show(globals, &shown.item.unwrap_or_default());
             }
             Self::List(list) => return list.show(globals, &client, String::new()).await,
             Self::Search { text, list } => return list.show(globals, &client, text).await,
@@ -150,79 +156,68 @@ impl Item {
             }
             Self::Label { what, activity } => return label(globals, &client, what, activity).await,
             Self::Correct { item, recorded_start, recorded_end, media_type, reason } => {
-                let request = CorrectItemRequest {
-                    item_id: item.into(),
-                    recorded_start_unix_ms: recorded_start.map(|at| at.0),
-                    recorded_end_unix_ms: recorded_end.map(|at| at.0),
-                    media_type: or_empty(media_type),
-                    reason,
-                    ..Default::default()
-                };
+                let request = request!(CorrectItemRequest {
+                    item_id: item,
+                    recorded_start_unix_ms: recorded_start,
+                    recorded_end_unix_ms: recorded_end,
+                    media_type,
+                    reason
+                });
                 (item, client.ask(request).await?.record_seq)
             }
             Self::Extend { item, until, reason } => {
-                let (item_id, until_unix_ms) = (item.into(), until.0);
-                let request = ExtendItemRequest { item_id, until_unix_ms, reason, ..Default::default() };
+                let request = request!(ExtendItemRequest { item_id: item, until_unix_ms: until, reason });
                 (item, client.ask(request).await?.record_seq)
             }
             Self::Trigger { item, code, basis, only_this } => {
-                let request = TriggerItemRequest { item_id: item.into(), code, basis, only_this, ..Default::default() };
-                let mut json = json::of(&client.ask(request).await?);
-                json["item"] = item.to_string().into();
-                let alone = json["activities"].as_array().is_none_or(Vec::is_empty);
-                let output = globals.output();
-                return output.show(&json, |page| {
-                    page.thing(&json, &["item", "kept whole=activities", "record"]);
-                    page.line(match (alone, only_this) {
-                        (false, _) => output.render(&msg!("trigger-keeps-whole-activity")),
-                        (true, true) => output.render(&msg!("trigger-keeps-only-item")),
-                        (true, false) => output.render(&msg!("trigger-keeps-item-without-activity")),
+                let kept = client.ask(request!(TriggerItemRequest { item_id: item, code, basis, only_this })).await?;
+                return globals.output().show(&cells::json_with(&kept, "item", item.to_string()), |page| {
+                    page.fields(fields![item, kept_whole: kept.activity_ids, record: cell::record(kept.record_seq)]);
+                    page.print(match (kept.activity_ids.is_empty(), only_this) {
+                        (false, _) => msg!("trigger-keeps-whole-activity"),
+                        (true, true) => msg!("trigger-keeps-only-item"),
+                        (true, false) => msg!("trigger-keeps-item-without-activity"),
                     });
                 });
             }
             Self::Restrict { item, kind, reason } => {
-                let request = RestrictItemRequest { item_id: item.into(), kind, reason, ..Default::default() };
-                (item, client.ask(request).await?.record_seq)
+                (item, client.ask(request!(RestrictItemRequest { item_id: item, kind, reason })).await?.record_seq)
             }
             Self::Unrestrict { item, reason } => {
-                let request = UnrestrictItemRequest { item_id: item.into(), reason, ..Default::default() };
-                (item, client.ask(request).await?.record_seq)
+                (item, client.ask(request!(UnrestrictItemRequest { item_id: item, reason })).await?.record_seq)
             }
             Self::Withdraw { item, reason } => {
-                let request = WithdrawItemRequest { item_id: item.into(), reason, ..Default::default() };
-                (item, client.ask(request).await?.record_seq)
+                (item, client.ask(request!(WithdrawItemRequest { item_id: item, reason })).await?.record_seq)
             }
             Self::Classify { item, class, basis } => {
-                let request = ClassifyItemRequest { item_id: item.into(), class, basis, ..Default::default() };
-                (item, client.ask(request).await?.record_seq)
+                (item, client.ask(request!(ClassifyItemRequest { item_id: item, class, basis })).await?.record_seq)
             }
             Self::ReleaseQuarantine { item, reason } => {
-                let request = ReleaseQuarantineRequest { item_id: item.into(), reason, ..Default::default() };
-                let mut json = json::of(&client.decide(request).await?);
-                json["item"] = item.to_string().into();
-                return globals.output().thing(&json, &["item", "record", "missing"]);
+                let answer = client.decide(request!(ReleaseQuarantineRequest { item_id: item, reason })).await?;
+                return globals.output().show(&cells::json_with(&answer, "item", item.to_string()), |page| {
+                    let missing = cell::sentences(&answer.missing, &answer.missing_typed);
+                    page.fields(fields![item, record: cell::record(answer.record_seq), missing]);
+                });
             }
         };
-        shown::done(globals, "item", item, record_seq)
+        done(globals, "item", item, record_seq)
     }
 }
 
 impl List {
     async fn show(self, globals: &Globals, client: &Client, text: String) -> Result<(), Failure> {
-        let request = ListItemsRequest {
-            unit_id: or_empty(self.unit),
-            device_id: or_empty(self.device),
-            activity_id: or_empty(self.activity),
-            recorded_from_unix_ms: self.from.map(|from| from.0),
-            recorded_to_unix_ms: self.to.map(|to| to.0),
-            kept_until_max_unix_ms: self.due_before.map(|due| due.0),
-            text,
-            ..Default::default()
-        };
-        let (output, listed) = (globals.output(), client.list(request, self.limit).await?);
-        shown::tell_of_more(globals, listed.is_cut);
-        output.things(&listed.rows.iter().map(json::of).collect::<Vec<_>>(), &shown::ITEMS)?;
-        shown::tell_of_lost(globals, listed.rows.iter().filter(|item| item.loss.is_some()).count());
+        let request = request!(ListItemsRequest {
+            unit_id: self.unit,
+            device_id: self.device,
+            activity_id: self.activity,
+            recorded_from_unix_ms: self.from,
+            recorded_to_unix_ms: self.to,
+            kept_until_max_unix_ms: self.due_before,
+            text
+        });
+        let items = fetch(globals, client, request, self.limit).await?;
+        globals.output().rows(&items, &shown::list())?;
+        tell_of_lost(globals, items.iter().filter(|item| item.loss.is_some()).count());
         Ok(())
     }
 }
@@ -242,6 +237,12 @@ fn labelled(text: &str) -> Result<Labelled, strongroom_types::message::MessageEr
     }
 }
 
+struct LabelSet {
+    name: String,
+    value: String,
+    record: u64,
+}
+
 async fn label(
     globals: &Globals,
     client: &Client,
@@ -258,52 +259,57 @@ async fn label(
     if labels.is_empty() || items.len() + activity.iter().len() != 1 {
         return Err(Failure::usage(msg!("label-needs-target-and-value")).hint(msg!("hint-item-label-syntax")));
     }
-    let (mut done, total) = (Vec::new(), labels.len());
+    let (item, total) = (items.first(), labels.len());
+    let mut rows: Vec<LabelSet> = Vec::new();
     for (name, value) in labels {
-        let partly = |error| Failure::from(error).after(done.len(), total);
-        let mut json = json!({ "label": name, "value": value });
-        let record = match (items.first(), &activity) {
-            (Some(item), _) => {
-                json["item"] = item.to_string().into();
-                let request = LabelItemRequest { item_id: (*item).into(), name, value, ..Default::default() };
-                client.ask(request).await.map_err(partly)?.record_seq
+        let answer = match item {
+            Some(item) => {
+                let request = request!(LabelItemRequest { item_id: item, name: &name, value: &value });
+                client.ask(request).await.map(|answer| answer.record_seq)
             }
-            (None, activity) => {
-                let activity_id = or_empty(activity.as_ref());
-                json["activity"] = activity_id.as_str().into();
-                client
-                    .ask(LabelActivityRequest { activity_id, name, value, ..Default::default() })
-                    .await
-                    .map_err(partly)?
-                    .record_seq
+            None => {
+                let request =
+                    request!(LabelActivityRequest { activity_id: activity.clone(), name: &name, value: &value });
+                client.ask(request).await.map(|answer| answer.record_seq)
             }
         };
-        json["record"] = record.into();
-        done.push(json);
+        let record = answer.map_err(|error| Failure::from(error).after(rows.len(), total))?;
+        rows.push(LabelSet { name, value, record });
     }
-    match done.as_slice() {
-        [one] => globals.output().thing(one, &["item", "activity", "label", "value", "record"]),
-        all => globals.output().things(all, &["item", "activity", "label", "value", "record"]),
+    let columns = columns![it: LabelSet;
+        item: item, activity: activity, label: cell::word(&[Of::Label], &it.name), value,
+        record: Cell::Record(it.record),
+    ];
+    let (key, target) = item.map_or_else(|| ("activity", activity.to_cell()), |item| ("item", item.to_cell()));
+    let json = |it: &LabelSet| json!({ key: target.json(), "label": it.name, "value": it.value, "record": it.record });
+    match rows.as_slice() {
+        [one] => globals.output().show(&json(one), |page| page.fields(columns.of(one))),
+        all => globals.output().rows_as(&all.iter().map(json).collect(), all, &columns),
     }
 }
 
 async fn explain(globals: &Globals, client: &Client, item: ItemId) -> Result<(), Failure> {
     let explained = client.ask(ExplainItemRequest { item_id: item.into() }).await?;
-    let mut json = json::of(&explained);
-    json["item"] = item.to_string().into();
     let output = globals.output();
-    let columns = ["rule", "why=text_en", "kept until=until", "record"];
-    if let (Format::Csv, Some(reasons)) = (output.format, json["reasons"].as_array()) {
-        return output.things(reasons, &columns);
+    let columns = columns![it: RetentionReason;
+        rule, why: cell::sentence(&it.text_en, &it.text_en_typed), kept_until: cell::kept_until(it.until_unix_ms),
+        record: cell::record(it.record_seq),
+    ];
+    if output.format == Format::Csv {
+        return output.rows(&explained.reasons, &columns);
     }
-    output.show(&json, |page| {
-        page.thing(&json, &["item", "removed", "kept until"]);
-        page.things(&json["reasons"], &columns);
+    output.show(&cells::json_with(&explained, "item", item.to_string()), |page| {
+        let removed = cell::list(&explained.removed, shown::removed);
+        page.fields(fields![item, removed, kept_until: cell::kept_until(explained.kept_until_unix_ms)]);
+        page.sublist(&explained.reasons, &columns);
     })
 }
 
 async fn history(globals: &Globals, client: &Client, item: ItemId) -> Result<(), Failure> {
     let records = client.ask(ListItemRecordsRequest { item_id: item.into() }).await?.records;
-    let records: Vec<_> = records.iter().map(json::of).collect();
-    globals.output().things(&records, &["seq", "when", "actor", "act", "result", "rule"])
+    let columns = columns![it: Record;
+        seq: Cell::Record(it.seq), when: cell::time(it.wall_unix_ms), actor, act: cell::code("act", &it.act),
+        result: cell::code("result", &it.result), rule,
+    ];
+    globals.output().rows(&records, &columns)
 }

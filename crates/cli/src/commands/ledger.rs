@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
-use strongroom_i18n::text_file;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, facts, fields, text_file};
 use strongroom_ledger::SignedCheckpoint;
 use strongroom_proto::ledger::{FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveConsistencyRequest};
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{Message, RecordSeq, msg, with_causes};
@@ -110,37 +111,23 @@ async fn checkpoint(
         std::fs::write(path, &note).map_err(Failure::file("write", path))?;
     }
     let text = String::from_utf8_lossy(&note);
-    let cosigned: Vec<_> = verified
-        .cosigned_by()
-        .iter()
-        .map(|by| json!({ "name": by.name.as_str(), "time": by.time.to_string(), "voter": by.is_voter }))
-        .collect();
-    let json = json!({
-        "origin": verified.origin().as_str(),
-        "size": head.size,
-        "root": head.root.to_string(),
-        "cosigned_by": cosigned,
-        "policy": verified.policy().to_string(),
-        "trust": auditor.trust(),
-        "consistent_since": since_size,
-        "note": text,
-    });
+
+    let json = fields![
+        origin: verified.origin().as_str(), size: head.size, root: cell::text(head.root),
+        cosigned_by: crate::proofs::cosigners(&verified), policy: cell::text(verified.policy()), trust: auditor.trust(),
+        consistent_since: since_size, note: *text,
+    ]
+    .json();
     let output = globals.output();
     output.show(&json, |page| {
         page.line(text.trim_end());
         page.line("");
-        page.line(format!(
-            "{}{}",
-            output.render(&msg!("label-checkpoint-verified")),
-            output.lang.in_brackets(format!(
-                "{}{} {}",
-                output.lang.render(&Message::term(auditor.trust())),
-                output.render(&msg!("label-trust-policy-suffix")),
-                verified.policy()
-            ))
-        ));
+        let render = |message| output.lang.render(&message);
+        let (trust, suffix) = (render(Message::term(auditor.trust())), render(msg!("label-trust-policy-suffix")));
+        let remark = output.lang.in_brackets(format!("{trust}{suffix} {}", verified.policy()));
+        page.line(render(msg!("label-checkpoint-verified")) + &remark);
         if let Some(size) = since_size {
-            let says = output.render(&msg!("ledger-extends-older-checkpoint"));
+            let says = output.lang.render(&msg!("ledger-extends-older-checkpoint"));
             page.line(format!("{says} {size}"));
         }
     })
@@ -162,8 +149,11 @@ async fn records(globals: &Globals, auditor: &Auditor, from: u64, limit: usize) 
     }
     shown::tell_of_more(globals, records.len() > limit);
     records.truncate(limit);
-    let columns = ["seq", "when", "actor", "act", "result", "rule", "facts"];
-    globals.output().things(&records.iter().map(json::of).collect::<Vec<_>>(), &columns)
+    let columns = columns![it: LedgerRecord;
+        seq: Cell::Record(it.seq), when: cell::time(it.wall_unix_ms), actor, act: cell::code("act", &it.act),
+        result: cell::code("result", &it.result), rule, facts: facts::of_record(&it.facts, &it.facts_typed),
+    ];
+    globals.output().rows(&records, &columns)
 }
 
 async fn prove(globals: &Globals, auditor: &Auditor, seq: RecordSeq, to: Option<&Path>) -> Result<(), Failure> {
@@ -187,7 +177,7 @@ async fn prove(globals: &Globals, auditor: &Auditor, seq: RecordSeq, to: Option<
         page.line("");
         page.line(format!(
             "{} #{} / {}{}",
-            output.render(&msg!("record-inclusion-verified")),
+            output.lang.render(&msg!("record-inclusion-verified")),
             seq.0,
             checkpoint.head().size,
             output.lang.in_brackets(output.lang.render(&Message::term(auditor.trust())))
@@ -209,7 +199,7 @@ async fn policy_history(globals: &Globals, auditor: &Auditor) -> Result<(), Fail
         Some(Some(_)) => {
             let newest = Auditor { client: auditor.client.clone(), policy: policies.last().cloned() };
             let (leaf, ..) = newest.prove_inclusion(RecordSeq(0)).await?;
-            let request = ListRecordsRequest { page_size: 1, ..Default::default() };
+            let request = request!(ListRecordsRequest { page_size: 1 });
             let first = auditor.client.ask(request).await?.records.into_iter().next().unwrap_or_default();
             let record = strongroom_custody::Record::from_bytes(&first.record).ok();
             let named = record.as_ref().and_then(|record| record.bytes(strongroom_custody::Fact::Policy));
@@ -241,11 +231,11 @@ async fn policy(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
     output.show(&json, |page| {
         page.line(told.to_string().trim_end());
         page.line("");
-        page.facts(&[("fingerprint", told.fingerprint().to_string())]);
-        page.line(match same {
-            Some(true) => output.render(&msg!("policy-comparison-same")),
-            Some(false) => output.render(&msg!("policy-comparison-different")),
-            None => output.render(&msg!("policy-comparison-unavailable")),
+        page.fields(fields![fingerprint: cell::text(told.fingerprint())]);
+        page.print(match same {
+            Some(true) => msg!("policy-comparison-same"),
+            Some(false) => msg!("policy-comparison-different"),
+            None => msg!("policy-comparison-unavailable"),
         });
     })?;
     if same == Some(false) {

@@ -12,11 +12,12 @@ use std::{
 use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_card as card;
-use strongroom_client::{Client, IngestOptions, Original, ReceiptPlace, Station, failure::Failure};
+use strongroom_client::{Client, IngestOptions, ReceiptPlace, Station, failure::Failure};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_files::file_name;
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns, json};
 use strongroom_package::FileDigests;
+use strongroom_proto::request;
 use strongroom_proto::{
     convert,
     loss::{ListLossesRequest, Loss as LostItem, WriteOffLossesRequest},
@@ -25,21 +26,8 @@ use strongroom_terminal::{
     session::{Globals, Usual},
     shown,
 };
-use strongroom_types::{CaseId, DeviceId, HoldId, ItemId, UnitId, UnixMillis, limits, msg, with_causes};
+use strongroom_types::{CaseId, HoldId, ItemId, UnitId, limits, msg, with_causes};
 use strongroom_verify::receipts;
-
-const COLUMNS: [&str; 10] = [
-    "item",
-    "loss.state=state",
-    "unit",
-    "file=file_name",
-    "lost size=lost_bytes",
-    "cases",
-    "holds",
-    "found at",
-    "written off",
-    "archived in",
-];
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Loss {
@@ -86,9 +74,7 @@ pub(crate) struct Filter {
 
 impl Filter {
     fn request(self, written_off_too: bool) -> ListLossesRequest {
-        let (unit_id, case_id, hold_id) =
-            (shown::or_empty(self.unit), shown::or_empty(self.case), shown::or_empty(self.hold));
-        ListLossesRequest { unit_id, case_id, hold_id, written_off_too, ..Default::default() }
+        request!(ListLossesRequest { unit_id: self.unit, case_id: self.case, hold_id: self.hold, written_off_too })
     }
 }
 
@@ -98,7 +84,12 @@ impl Loss {
         let client = globals.client(usual)?;
         match self {
             Self::List { filter, written_off } => {
-                shown::list(globals, &client, filter.request(written_off), usize::MAX, &COLUMNS).await
+                let columns = columns![it: LostItem;
+                    item: it.item_id, loss_state: cell::code("loss_state", &it.state), unit: it.unit_id,
+                    file: it.file_name, lost_size: cell::size(it.lost_bytes), cases: it.case_ids, holds: it.hold_ids,
+                    found_at: cell::time(it.found_at_unix_ms), written_off, archived_in,
+                ];
+                shown::pages(globals, &client, filter.request(written_off), usize::MAX, &columns).await
             }
             Self::Compare { paths, policy } => compare::run(globals, &client, paths, policy.as_deref()).await,
             Self::Recover { paths } => recover(globals, &client, &paths).await,
@@ -152,16 +143,20 @@ async fn write_off(
     let (second, first): (Vec<_>, Vec<_>) = losses.iter().partition(|loss| !loss.signatures.is_empty());
     let (mut records, mut done) = (Vec::new(), 0);
     for batch in [&second, &first].into_iter().flat_map(|losses| losses.chunks(limits::PAGE_ROWS_MAX)) {
-        let item_ids = batch.iter().map(|loss| loss.item_id.clone()).collect();
-        let request = WriteOffLossesRequest { item_ids, archived_too, reason: reason.to_owned(), ..Default::default() };
+        let item_ids: Vec<_> = batch.iter().map(|loss| loss.item_id.clone()).collect();
+        let request = request!(WriteOffLossesRequest { item_ids, archived_too, reason });
         records.push(
             client.decide(request).await.map_err(|error| Failure::from(error).after(done, losses.len()))?.record_seq,
         );
         done += batch.len();
     }
     let json = json!({ "items": items, "written_off": second.len(), "waiting": first.len(), "records": records });
+    let columns = columns![it: LostItem;
+        item: it.item_id, loss_state: cell::code("loss_state", &it.state), unit: it.unit_id, file: it.file_name,
+        lost_size: cell::size(it.lost_bytes), cases: it.case_ids, holds: it.hold_ids,
+    ];
     globals.output().show(&json, |page| {
-        page.things(&json["items"], &COLUMNS[..7]);
+        page.sublist(&losses, &columns);
         let records = strongroom_types::Joint::Comma.of(&records);
         page.print(match items.len() {
             0 => msg!("no-open-losses"),
@@ -171,7 +166,7 @@ async fn write_off(
 }
 
 async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Result<(), Failure> {
-    let request = ListLossesRequest { written_off_too: true, ..Default::default() };
+    let request = request!(ListLossesRequest { written_off_too: true });
     let (output, mut wanted) = (globals.output(), BTreeMap::<_, Vec<_>>::new());
     for loss in all(client, request).await? {
         if loss.blake3.is_empty() {
@@ -205,7 +200,7 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
             while let Some(loss) = losses.last() {
                 let item = send(globals, client, file, loss).await?;
                 losses.pop();
-                recovered.push(json!({ "item": item.to_string(), "file": file_name::shown(file) }));
+                recovered.push((item, file_name::shown(file)));
             }
             Ok(())
         };
@@ -214,9 +209,10 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
     }
     bar.finish_and_clear();
     let still_lost = all(client, ListLossesRequest::default()).await?.len();
-    let json = json!({ "recovered": recovered, "files": files.len(), "still_lost": still_lost });
-    output.show(&json, |page| {
-        page.things(&json["recovered"], &["item", "file"]);
+    let columns = columns![it: (ItemId, String); item: it.0, file: it.1];
+    let json: Vec<_> = recovered.iter().map(|row| columns.of(row).json()).collect();
+    output.show(&json!({ "recovered": json, "files": files.len(), "still_lost": still_lost }), |page| {
+        page.sublist(&recovered, &columns);
         page.print(msg!("losses-recovered", recovered = recovered.len(), files = files.len(), still_lost));
     })?;
     let last = failures.pop();
@@ -243,20 +239,7 @@ async fn send(globals: &Globals, client: &Client, file: &Path, loss: &LostItem) 
         ..IngestOptions::new(Arc::new(Station::new(memory.path().to_owned())))
     };
     // The item keeps its own description. This one is of a paper at a desk, which every sender may bring.
-    let original = Original {
-        device: DeviceId::DESK.parse().expect("it is a name"),
-        unit: loss.unit_id.parse().map_err(|error| Failure::failed(with_causes!(error)))?,
-        file_name: String::new(),
-        file_name_bytes: None,
-        recorded_start: UnixMillis(0),
-        recorded_end: UnixMillis(0),
-        activity: None,
-        labels: BTreeMap::new(),
-        media_type: Some(strongroom_types::MediaType::Document),
-        device_proof: None,
-        derived: None,
-        facts: None,
-    };
+    let original = crate::scans::at_desk(loss.unit_id.parse().map_err(|error| Failure::failed(with_causes!(error)))?);
     let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
     Ok(client.ingest_file(file, &original, &options, &verify, |_| {}).await?.item)
 }

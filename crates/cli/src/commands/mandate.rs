@@ -2,13 +2,16 @@
 
 use clap::{Args, Subcommand};
 use strongroom_client::Failure;
+use strongroom_i18n::cell::{self, Cell, Columns};
+use strongroom_i18n::columns;
 use strongroom_proto::mandate::{
-    AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest, RevokeMandateRequest,
-    Scope,
+    AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest, Mandate as WireMandate,
+    RevokeMandateRequest, Scope,
 };
+use strongroom_proto::request;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, done, or_empty};
+use strongroom_terminal::shown::{self, done};
 use strongroom_types::{PrincipalId, ProfileName, Role, UnitId, UnixMillis};
 
 use crate::act::Act;
@@ -68,11 +71,8 @@ pub(crate) struct Term {
 
 impl Term {
     fn scope(&self, acts: &[Act]) -> Scope {
-        Scope {
-            acts: acts.iter().map(|act| act.name()).collect(),
-            unit_id: or_empty(self.unit.as_ref()),
-            profile: or_empty(self.profile.as_ref()),
-        }
+        let acts: Vec<_> = acts.iter().map(|act| act.name()).collect();
+        request!(Scope { acts, unit_id: self.unit.clone(), profile: self.profile.clone() })
     }
 }
 
@@ -83,65 +83,54 @@ impl Mandate {
             Self::Confirm { .. } | Self::Delegate { .. } | Self::Revoke { .. } | Self::List { .. } => Usual::Legal,
         };
         let client = globals.client(usual)?;
-        match self {
+        let (holder, record_seq) = match self {
             Self::Appoint { holder, document, term } => {
-                let request = AppointDeputyRequest {
-                    holder: holder.to_string(),
-                    scope: Some(term.scope(&[])),
-                    from_unix_ms: term.from.map(|from| from.0),
-                    until_unix_ms: term.until.0,
-                    document,
-                    ..Default::default()
-                };
-                done(globals, "mandate.holder", holder, client.decide(request).await?.record_seq)
+                let request = request!(AppointDeputyRequest {
+                    holder: &holder,
+                    scope: term.scope(&[]),
+                    from_unix_ms: term.from,
+                    until_unix_ms: term.until,
+                    document
+                });
+                (holder, client.decide(request).await?.record_seq)
             }
             Self::Confirm { holder, record } => {
-                let request = ConfirmAppointmentRequest {
-                    holder: holder.to_string(),
-                    mandate_record_seq: record,
-                    ..Default::default()
-                };
-                done(globals, "mandate.holder", holder, client.decide(request).await?.record_seq)
+                let request = request!(ConfirmAppointmentRequest { holder: &holder, mandate_record_seq: record });
+                (holder, client.decide(request).await?.record_seq)
             }
             Self::Delegate { holder, acts, role, document, term } => {
-                let request = DelegateRightRequest {
-                    holder: holder.to_string(),
-                    role: role.to_string(),
-                    scope: Some(term.scope(&acts)),
-                    from_unix_ms: term.from.map(|from| from.0),
-                    until_unix_ms: term.until.0,
-                    document,
-                    ..Default::default()
-                };
-                done(globals, "mandate.holder", holder, client.decide(request).await?.record_seq)
+                let request = request!(DelegateRightRequest {
+                    holder: &holder,
+                    role,
+                    scope: term.scope(&acts),
+                    from_unix_ms: term.from,
+                    until_unix_ms: term.until,
+                    document
+                });
+                (holder, client.decide(request).await?.record_seq)
             }
             Self::Revoke { holder, record, reason } => {
-                let request = RevokeMandateRequest {
-                    holder: holder.to_string(),
-                    mandate_record_seq: record,
-                    reason,
-                    ..Default::default()
-                };
-                done(globals, "mandate.holder", holder, client.ask(request).await?.record_seq)
+                let request = request!(RevokeMandateRequest { holder: &holder, mandate_record_seq: record, reason });
+                (holder, client.ask(request).await?.record_seq)
             }
             Self::List { holder, limit } => {
-                let request = ListMandatesRequest { holder: or_empty(holder), ..Default::default() };
-                let columns = [
-                    "number=record",
-                    "mandate.holder",
-                    "mandate.kind",
-                    "office=role",
-                    "covers=acts",
-                    "unit",
-                    "profile",
-                    "from",
-                    "good until=until",
-                    "state",
-                    "given by",
-                    "mandate.document",
-                ];
-                shown::list(globals, &client, request, limit, &columns).await
+                let request = request!(ListMandatesRequest { holder });
+                return shown::pages(globals, &client, request, limit, &columns()).await;
             }
-        }
+        };
+        done(globals, "mandate.holder", holder, record_seq)
     }
+}
+
+fn columns() -> Columns<'static, WireMandate> {
+    fn acts(scope: &Scope) -> Cell {
+        if scope.acts.is_empty() { cell::code("covers", "every act") } else { cell::codes("covers", &scope.acts) }
+    }
+    columns![it: WireMandate;
+        number: it.record_seq, mandate_holder: it.holder, kind_of_mandate: cell::code("mandate_kind", &it.kind),
+        office: cell::code("role", &it.role), covers: it.scope.as_ref().map(acts),
+        unit: it.scope.as_ref().map(|scope| &scope.unit_id), profile: it.scope.as_ref().map(|scope| &scope.profile),
+        from: cell::time(it.from_unix_ms), good_until: cell::end(it.until_unix_ms),
+        state: cell::code("state", &it.state), given_by, mandate_document: it.document,
+    ]
 }

@@ -8,12 +8,15 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns};
 use strongroom_proto::package as wire;
 use strongroom_proto::package::ListPackagesRequest;
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{CaseId, ItemId, msg};
+
+use crate::cells;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Package {
@@ -52,7 +55,7 @@ impl Package {
                 let output = globals.output();
                 let size_bytes = strongroom_export::read_back(&output, &image, &drive)?;
                 output.show(&json!({ "identical": true, "size_bytes": size_bytes }), |page| {
-                    page.line(output.render(&msg!("disc-matches-image")));
+                    page.print(msg!("disc-matches-image"));
                 })
             }
             Self::Sign(sign) => sign.run(globals),
@@ -64,29 +67,23 @@ impl Package {
 
 impl List {
     async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let request = ListPackagesRequest {
-            item_id: self.item.map(Into::into).unwrap_or_default(),
-            case_id: shown::or_empty(self.case),
-            receiver: self.receiver.unwrap_or_default(),
-            unsigned: self.unsigned,
-            ..Default::default()
-        };
-        let told = |package: &wire::Package| {
-            let mut json = json::of(package);
-            json["disc"] = format!("{}/{}", package.bag, package.bags).into();
-            json["signed_for_by"] = package.receipts.iter().map(|receipt| receipt.signer.as_str()).collect();
-            json
-        };
-        let columns = [
-            "request",
-            "disc",
-            "receiver",
-            "items=items.count",
-            "when=made_at",
-            "actor=made_by",
-            "signed for by",
-            "digest",
+        let request = request!(ListPackagesRequest {
+            item_id: self.item,
+            case_id: self.case,
+            receiver: self.receiver,
+            unsigned: self.unsigned
+        });
+        let packages = shown::fetch(globals, &globals.client(Usual::Archivist)?, request, self.limit).await?;
+        let disc = |it: &wire::Package| format!("{}/{}", it.bag, it.bags);
+        let signers = |it: &wire::Package| cell::list(&it.receipts, |receipt| cell::text(&receipt.signer));
+        let columns = columns![it: wire::Package;
+            request: it.request_id, disc: disc(it), receiver, items: it.item_ids.len(),
+            when: cell::time(it.made_at_unix_ms), actor: it.made_by, signed_for_by: signers(it), digest,
         ];
-        shown::list_as(globals, &globals.client(Usual::Archivist)?, request, self.limit, &columns, told).await
+        shown::rows(globals, &packages, &columns, |package| {
+            let mut json = cells::json_with(package, "disc", disc(package));
+            json["signed_for_by"] = signers(package).json();
+            json
+        })
     }
 }

@@ -2,17 +2,20 @@
 
 use bytes::Bytes;
 use clap::Subcommand;
-use serde_json::json;
 use strongroom_client::{Client, Failure, invitation_code};
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, fields, json};
 use strongroom_proto::identity as wire;
 use strongroom_proto::identity::{
     ConfirmPasskeyRequest, Console, InvitePasskeyRequest, ListPasskeysRequest, RegisterPasskeyRequest,
     RevokePasskeyRequest, SetConsolesRequest, ShowConsolesRequest,
 };
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{done, or_empty};
+use strongroom_terminal::shown::{done, rows};
 use strongroom_types::{PrincipalId, msg};
+
+use crate::cells;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Passkey {
@@ -53,42 +56,40 @@ impl Passkey {
         let client = globals.client(Usual::Security)?;
         match self {
             Self::Invite { principal } => {
-                let (principal_id, code) = (principal.to_string(), invitation_code());
-                let request = InvitePasskeyRequest { principal_id, code: code.clone(), ..Default::default() };
-                let record = client.decide(request).await?.record_seq;
-                let told = json!({ "person": principal.as_str(), "invitation": code, "record": record });
-                globals.output().thing(&told, &["person", "invitation", "record"])
+                let code = invitation_code();
+                let request = request!(InvitePasskeyRequest { principal_id: &principal, code: &code });
+                let record = Cell::Record(client.decide(request).await?.record_seq);
+                globals.output().fields(fields![person: principal, invitation: code, record])
             }
             Self::Register { principal, check } => {
-                let (principal_id, key_hash) = (principal.to_string(), find(&client, &principal, &check).await?);
-                let request = RegisterPasskeyRequest { principal_id, key_hash, ..Default::default() };
+                let key_hash = find(&client, &principal, &check).await?;
+                let request = request!(RegisterPasskeyRequest { principal_id: &principal, key_hash });
                 done(globals, "person", principal, client.decide(request).await?.record_seq)
             }
             Self::Confirm { principal, check } => {
-                let (principal_id, key_hash) = (principal.to_string(), find(&client, &principal, &check).await?);
-                let request = ConfirmPasskeyRequest { principal_id, key_hash, ..Default::default() };
+                let key_hash = find(&client, &principal, &check).await?;
+                let request = request!(ConfirmPasskeyRequest { principal_id: &principal, key_hash });
                 done(globals, "person", principal, client.decide(request).await?.record_seq)
             }
             Self::Revoke { principal, check, reason } => {
                 let key_hash = find(&client, &principal, &check).await?;
-                let request = RevokePasskeyRequest { key_hash, reason, ..Default::default() };
+                let request = request!(RevokePasskeyRequest { key_hash, reason });
                 done(globals, "person", principal, client.ask(request).await?.record_seq)
             }
             Self::List { principal } => {
-                let listed = client.ask(ListPasskeysRequest { principal_id: or_empty(principal) }).await?.passkeys;
-                let told = |passkey: &wire::Passkey| {
-                    let mut told = json::of(passkey);
-                    told["check_code"] = hex::encode(passkey.key_hash.get(..10).unwrap_or_default()).into();
-                    told
-                };
-                let columns =
-                    ["person=principal", "check code", "name", "passkey.state", "when=at", "finding", "record"];
-                globals.output().things(&listed.iter().map(told).collect::<Vec<_>>(), &columns)
+                let listed = client.ask(request!(ListPasskeysRequest { principal_id: principal })).await?.passkeys;
+                let check_code = |it: &wire::Passkey| hex::encode(it.key_hash.get(..10).unwrap_or_default());
+                let columns = columns![it: wire::Passkey;
+                    person: it.principal_id, check_code: check_code(it), name,
+                    state: cell::code("passkey_state", &it.state), when: cell::time(it.at_unix_ms),
+                    finding: cell::code("key_finding", &it.finding), record: cell::record(it.record_seq),
+                ];
+                rows(globals, &listed, &columns, |it| cells::json_with(it, "check_code", check_code(it)))
             }
             Self::Consoles => show_consoles(globals, &client).await,
             Self::SetConsoles { rp_id, consoles } => {
-                let consoles = consoles.iter().map(|said| console(said)).collect::<Result<_, _>>()?;
-                client.decide(SetConsolesRequest { rp_id, consoles, ..Default::default() }).await?;
+                let consoles = consoles.iter().map(|said| console(said)).collect::<Result<Vec<_>, _>>()?;
+                client.decide(request!(SetConsolesRequest { rp_id, consoles })).await?;
                 show_consoles(globals, &client).await
             }
         }
@@ -116,16 +117,16 @@ fn console(said: &str) -> Result<Console, Failure> {
 }
 
 async fn show_consoles(globals: &Globals, client: &Client) -> Result<(), Failure> {
-    let told = json::of(&client.ask(ShowConsolesRequest {}).await?);
-    let columns = ["console=principal", "address=origin"];
-    globals.output().show(&told, |page| {
-        page.thing(&told, &["rp id=rp"]);
-        page.things(&told["consoles"], &columns);
-        if let Some(by) = told["proposed_by"].as_str() {
+    let shown = client.ask(ShowConsolesRequest {}).await?;
+    let columns = columns![it: Console; console: it.principal_id, address: it.origin];
+    globals.output().show(&json::of(&shown), |page| {
+        page.fields(fields![shown; rp_id]);
+        page.sublist(&shown.consoles, &columns);
+        if !shown.proposed_by.is_empty() {
             page.line("");
-            page.print(msg!("passkey-list-awaits-second-office", person = by));
-            page.thing(&told, &["rp id=proposed_rp"]);
-            page.things(&told["proposed_consoles"], &columns);
+            page.print(msg!("passkey-list-awaits-second-office", person = shown.proposed_by));
+            page.fields(fields![rp_id: shown.proposed_rp_id]);
+            page.sublist(&shown.proposed_consoles, &columns);
         }
     })
 }

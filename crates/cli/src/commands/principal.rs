@@ -5,17 +5,18 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::Subcommand;
 use strongroom_client::{Client, Context, Failure, IdentityFiles};
-use strongroom_i18n::json;
-use strongroom_i18n::text_file;
+use strongroom_i18n::cell::{self, Columns};
+use strongroom_i18n::{columns, fields, json, text_file};
 use strongroom_import::Register;
 use strongroom_proto::admin::{
     ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
 };
 use strongroom_proto::identity::{DisownAssentRequest, ListAssentsRequest, ListPeopleRequest, WhoAmIRequest};
 use strongroom_proto::organisation::{LeavePrincipalRequest, ListTasksRequest, StayPrincipalRequest};
+use strongroom_proto::{admin, identity, organisation, request};
 use strongroom_terminal::output::Format;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{done, list, or_empty};
+use strongroom_terminal::shown::{done, pages};
 use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis, msg};
 
 use crate::import::Import;
@@ -85,108 +86,111 @@ impl Principal {
         let principal = match self {
             Self::Import(import) => return import.run(globals, &client, Register::People).await,
             Self::Register { principal, certificate, passkey_only, roles, unit } => {
-                let request = RegisterPrincipalRequest {
-                    principal_id: principal.to_string(),
+                let request = request!(RegisterPrincipalRequest {
+                    principal_id: &principal,
                     certificate: certificate.as_deref().map(read_certificate).transpose()?.unwrap_or_default(),
                     passkey_only,
-                    roles: roles.iter().map(ToString::to_string).collect(),
-                    unit_id: or_empty(unit),
-                    ..Default::default()
-                };
+                    roles,
+                    unit_id: unit
+                });
                 let registered = client.decide(request).await?.principal;
                 certificate.map(|certificate| can_act_here(globals, &principal, &certificate)).transpose()?;
                 registered
             }
             Self::Rotate { principal, certificate } => {
                 let (principal_id, certificate) = (principal.to_string(), read_certificate(&certificate)?);
-                let request = RotatePrincipalRequest { principal_id, certificate, ..Default::default() };
-                client.decide(request).await?.principal
+                client.decide(request!(RotatePrincipalRequest { principal_id, certificate })).await?.principal
             }
             Self::Revoke { principal, reason } => {
-                let principal_id = principal.to_string();
-                client.ask(RevokePrincipalRequest { principal_id, reason, ..Default::default() }).await?.principal
+                client.ask(request!(RevokePrincipalRequest { principal_id: &principal, reason })).await?.principal
             }
             Self::Leave { principal, on, to, reason: _, dry_run: true } => {
-                return tasks(globals, &client, Some(&principal), Some(to), on).await;
+                return tasks(globals, &client, Some(principal), Some(to), on).await;
             }
             Self::Leave { principal, on, to, reason, dry_run: false } => {
-                let request = LeavePrincipalRequest {
-                    principal_id: principal.to_string(),
-                    on_unix_ms: on.map(|on| on.0),
-                    to_principal_id: to.to_string(),
-                    reason,
-                    ..Default::default()
-                };
+                let request = request!(LeavePrincipalRequest {
+                    principal_id: &principal,
+                    on_unix_ms: on,
+                    to_principal_id: to,
+                    reason
+                });
                 return done(globals, "person", principal, client.ask(request).await?.record_seq);
             }
             Self::Stay { principal, reason } => {
-                let request =
-                    StayPrincipalRequest { principal_id: principal.to_string(), reason, ..Default::default() };
+                let request = request!(StayPrincipalRequest { principal_id: &principal, reason });
                 return done(globals, "person", principal, client.ask(request).await?.record_seq);
             }
-            Self::Tasks { principal } => return tasks(globals, &client, principal.as_ref(), None, None).await,
+            Self::Tasks { principal } => return tasks(globals, &client, principal, None, None).await,
             Self::People => {
-                let people: Vec<_> = client.ask(ListPeopleRequest {}).await?.people.iter().map(json::of).collect();
-                return globals.output().things(&people, &["name=principal", "roles", "unit"]);
+                return globals.output().rows(&client.ask(ListPeopleRequest {}).await?.people, &person_columns());
             }
             Self::Whoami => {
-                let facts = ["name=person.principal", "roles=person.roles", "unit=person.unit", "agency", "when=now"];
-                return globals.output().thing(&json::of(&client.ask(WhoAmIRequest {}).await?), &facts);
+                let me = client.ask(WhoAmIRequest {}).await?;
+                let person = person_columns().of(&me.person.clone().unwrap_or_default());
+                return globals.output().answer(&me, person.and(fields![me; agency, when: cell::time(me.now_unix_ms)]));
             }
             Self::Signed { disowned, limit } => {
-                let columns = [
-                    "record",
-                    "when=at",
-                    "person=principal",
-                    "act",
-                    "about=subject",
-                    "console",
-                    "disowned=disowned_record",
+                let columns = columns![it: identity::SignedAssent;
+                    record: cell::record(it.record_seq), when: cell::time(it.at_unix_ms), person: it.principal_id,
+                    act: cell::code("act", &it.act), about: it.subject, console,
+                    disowned: cell::record(it.disowned_record_seq),
                 ];
-                let request = ListAssentsRequest { disowned, ..Default::default() };
-                return list(globals, &client, request, limit, &columns).await;
+                let request = request!(ListAssentsRequest { disowned });
+                return pages(globals, &client, request, limit, &columns).await;
             }
             Self::Disown { record, reason } => {
-                let request = DisownAssentRequest { assent_record_seq: record, reason, ..Default::default() };
+                let request = request!(DisownAssentRequest { assent_record_seq: record, reason });
                 return done(globals, "disowned", record, client.ask(request).await?.record_seq);
             }
             Self::List => {
                 let principals = client.ask(ListPrincipalsRequest {}).await?.principals;
-                return globals.output().things(&principals.iter().map(json::of).collect::<Vec<_>>(), &PRINCIPAL);
+                return globals.output().rows(&principals, &principal_columns());
             }
         };
-        globals.output().thing(&json::of(&principal.unwrap_or_default()), &PRINCIPAL)
+        let principal = principal.unwrap_or_default();
+        globals.output().answer(&principal, principal_columns().of(&principal))
     }
 }
 
-const PRINCIPAL: [&str; 5] = ["name=principal", "roles", "unit", "revoked", "key=key_hash"];
+fn principal_columns() -> Columns<'static, admin::Principal> {
+    columns![it: admin::Principal;
+        name: it.principal_id, roles: cell::codes("role", &it.roles), unit: it.unit_id, revoked, key: it.key_hash,
+    ]
+}
 
-/// What waits for somebody, and what stands against their leaving to `to`.
+fn person_columns() -> Columns<'static, identity::Person> {
+    columns![it: identity::Person;
+        name: it.principal_id, roles: cell::codes("role", &it.roles), unit: it.unit_id,
+    ]
+}
+
+/// Shows a person's open tasks, and anything that prevents handing them to `to`.
 async fn tasks(
     globals: &Globals,
     client: &Client,
-    person: Option<&PrincipalId>,
+    person: Option<PrincipalId>,
     to: Option<PrincipalId>,
     on: Option<UnixMillis>,
 ) -> Result<(), Failure> {
-    let request = ListTasksRequest {
-        principal_id: or_empty(person),
-        to_principal_id: or_empty(to),
-        on_unix_ms: on.map(|on| on.0),
-    };
-    let told = json::of(&client.ask(request).await?);
-    let output = globals.output();
-    let columns = ["task", "about=subject", "facts=details", "to settle first=settle_first"];
-    if let (Format::Csv, Some(tasks)) = (output.format, told["tasks"].as_array()) {
-        return output.things(tasks, &columns);
+    let request = request!(ListTasksRequest { principal_id: person, to_principal_id: to, on_unix_ms: on });
+    let (it, output) = (client.ask(request).await?, globals.output());
+    let columns = columns![it: organisation::Task;
+        task: cell::code("task", &it.kind), about: it.subject, facts: cell::code("facts", &it.details),
+        to_settle_first: it.settle_first,
+    ];
+    if output.format == Format::Csv {
+        return output.rows(&it.tasks, &columns);
     }
-    output.show(&told, |page| {
-        page.thing(&told, &["person", "leaves on", "posts go to=successor", "would be refused=refusal"]);
-        page.things(&told["tasks"], &columns);
+    output.show(&json::of(&it), |page| {
+        page.fields(fields![it;
+            person, leaves_on: cell::time(it.leaves_unix_ms), posts_go_to: it.successor_id,
+            would_be_refused: cell::sentence(&it.refusal, &it.refusal_typed),
+        ]);
+        page.sublist(&it.tasks, &columns);
     })
 }
 
-/// Whoever was registered with a key that lies here can act here: they come into the context where they are not in it.
+/// Adds a new principal to the context if their key is on this machine, so that they can act here.
 fn can_act_here(globals: &Globals, person: &PrincipalId, certificate: &Path) -> Result<(), Failure> {
     let (context, key) = (globals.context()?, certificate.with_extension("key"));
     let Some(path) = globals.context.as_deref().filter(|_| key.is_file()) else { return Ok(()) };

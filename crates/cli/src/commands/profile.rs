@@ -7,21 +7,24 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use serde_json::{Value, json};
 use strongroom_client::Failure;
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_profile as profile;
 use strongroom_profile::acts::{self, RequestAct};
 use strongroom_profile::explain::{self, Explained, Left};
 use strongroom_profile::quotations::{self, Quotation};
-use strongroom_proto::admin::{ListProfilesRequest, ShowProfileRequest};
+use strongroom_proto::admin::{ListProfilesRequest, ProfileSummary, ShowProfileRequest};
 use strongroom_proto::profile::{
-    ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, Proposal, ProposeProfileRequest,
+    ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, Proposal, ProposeProfileRequest, UnitEffects,
     WithdrawProfileRequest,
 };
-use strongroom_terminal::output::{Format, Output};
+use strongroom_proto::request;
+use strongroom_terminal::output::Output;
 use strongroom_terminal::profile_file::checked;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{ProfileName, ToMessage, msg};
+use strongroom_types::{Message, ProfileName, ToMessage, msg};
+
+use crate::cells;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Profile {
@@ -60,8 +63,7 @@ impl Profile {
             Self::List => list(globals).await,
             Self::Show { name, proposed: true } => show_proposed(globals, &name).await,
             Self::Show { name, proposed: false } => {
-                let request = ShowProfileRequest { name: name.to_string() };
-                let shown = globals.client(Usual::Security)?.ask(request).await?;
+                let shown = globals.client(Usual::Security)?.ask(ShowProfileRequest { name: name.to_string() }).await?;
                 globals.output().show(&json::of(&shown), |page| {
                     page.line(format!("# {}@{}", shown.name, shown.version));
                     page.line(shown.toml.trim_end());
@@ -76,31 +78,31 @@ impl Profile {
             }
             Self::Preview { file } => {
                 let (text, _) = checked(&file)?;
-                let request = PreviewProfileRequest { toml: text };
-                let mut preview = json::of(&globals.client(Usual::Security)?.ask(request).await?);
-                if !preview["refusal"].is_null() {
-                    preview["version"] = Value::Null;
-                }
-                globals.output().show(&preview, |page| {
-                    page.thing(&preview, &["profile=name", "version", "would be refused=refusal"]);
-                    let columns = ["unit", "lengthened", "left", "kept without an end=unending", "given an end=ending"];
-                    page.things(&preview["units"], &columns);
+                let it = globals.client(Usual::Security)?.ask(PreviewProfileRequest { toml: text }).await?;
+                let version = it.refusal.is_empty().then_some(it.version);
+                let columns = columns![it: UnitEffects;
+                    unit: it.unit_id, lengthened: it.lengthened_count, left: it.left_count,
+                    kept_without_an_end: it.unending_count, given_an_end: it.ending_count,
+                ];
+                globals.output().show(&cells::json_with(&it, "version", version), |page| {
+                    let would_be_refused = cell::sentence(&it.refusal, &it.refusal_typed);
+                    page.fields(fields![profile: it.name, version, would_be_refused]);
+                    page.sublist(&it.units, &columns);
                 })
             }
             Self::Propose { file } => {
                 let (text, _) = checked(&file)?;
-                let request = ProposeProfileRequest { toml: text, ..Default::default() };
+                let request = request!(ProposeProfileRequest { toml: text });
                 let proposal = globals.client(Usual::Security)?.decide(request).await?.proposal;
                 show_proposal(globals.output(), &proposal.unwrap_or_default())
             }
             Self::Approve { name, record } => {
                 let client = globals.client(Usual::Legal)?;
-                let request =
-                    ApproveProfileRequest { name: name.to_string(), proposal_record_seq: record, ..Default::default() };
+                let request = request!(ApproveProfileRequest { name: &name, proposal_record_seq: record });
                 show_proposal(globals.output(), &client.decide(request).await?.proposal.unwrap_or_default())
             }
             Self::Withdraw { name, reason } => {
-                let request = WithdrawProfileRequest { name: name.to_string(), reason, ..Default::default() };
+                let request = request!(WithdrawProfileRequest { name: &name, reason });
                 let record_seq = globals.client(Usual::Security)?.ask(request).await?.record_seq;
                 shown::done(globals, "profile", name, record_seq)
             }
@@ -112,32 +114,20 @@ async fn list(globals: &Globals) -> Result<(), Failure> {
     let client = globals.client(Usual::Security)?;
     let profiles = client.ask(ListProfilesRequest {}).await?.profiles;
     let waiting = client.ask(ListProposalsRequest {}).await?.proposals;
-    let output = globals.output();
-    let of = |profile| {
-        let mut profile = json::of(profile);
-        profile["waiting"] = Value::Null;
-        profile
-    };
-    let mut listed: Vec<_> = profiles.iter().map(of).collect();
-    for proposal in &waiting {
-        let at = profiles.iter().position(|profile| profile.name == proposal.name).unwrap_or_else(|| {
-            listed.push(json!({ "name": proposal.name, "version": null }));
-            listed.len() - 1
-        });
-        listed[at]["waiting"] = proposal_json(proposal);
-    }
-    // Programs read what waits field by field, people on one line.
-    if output.format != Format::Json {
-        for profile in &mut listed {
-            let name = profile["name"].clone();
-            let proposal = waiting.iter().find(|proposal| name == proposal.name);
-            profile["waiting"] = proposal.map(|proposal| state(output, proposal)).into();
-        }
-    }
-    output.things(
-        &listed,
-        &["profile=name", "version", "agency", "regulation", "effective=effective_on", "floor", "waiting"],
-    )
+    let proposal = |name: &str| waiting.iter().find(|proposal| proposal.name == name);
+    // A profile that is only proposed has a name and no version yet.
+    let new = waiting.iter().filter(|proposal| profiles.iter().all(|profile| profile.name != proposal.name));
+    let new = new.map(|proposal| request!(ProfileSummary { name: &proposal.name }));
+    let listed: Vec<_> = profiles.iter().cloned().chain(new).collect();
+    let columns = columns![it: ProfileSummary;
+        profile: it.name, version: Some(it.version).filter(|version| *version > 0), agency, regulation,
+        effective: it.effective_on, floor: cell::code("floor", &it.floor), waiting: proposal(&it.name).map(state),
+    ];
+    shown::rows(globals, &listed, &columns, |it| {
+        let mut json = if it.version > 0 { json::of(it) } else { json!({ "name": it.name, "version": null }) };
+        json["waiting"] = proposal(&it.name).map(proposal_json).into();
+        json
+    })
 }
 
 async fn show_proposed(globals: &Globals, name: &ProfileName) -> Result<(), Failure> {
@@ -150,31 +140,28 @@ async fn show_proposed(globals: &Globals, name: &ProfileName) -> Result<(), Fail
     json["toml"] = proposal.toml.clone().into();
     output.show(&json, |page| {
         let name = format!("# {}@{}", proposal.name, proposal.version);
-        page.line(output.lang.pair(name, state(output, proposal)));
+        page.line(output.lang.pair(name, output.lang.render(&state(proposal))));
         page.line(proposal.toml.trim_end());
     })
 }
 
 fn show_proposal(output: Output, proposal: &Proposal) -> Result<(), Failure> {
     output.show(&proposal_json(proposal), |page| {
-        page.facts(&[
-            ("profile", format!("{}@{}", proposal.name, proposal.version)),
-            ("record", proposal.record_seq.to_string()),
-            ("state", state(output, proposal)),
-        ]);
+        let profile = format!("{}@{}", proposal.name, proposal.version);
+        page.fields(fields![profile, record: proposal.record_seq, state: state(proposal)]);
     })
 }
 
 /// Where a version that waits stands, in words.
-fn state(output: Output, proposal: &Proposal) -> String {
+fn state(proposal: &Proposal) -> Message {
     let Proposal { version, proposed_by, approved_by, record_seq, .. } = proposal;
-    output.render(&match proposal.effective_at_unix_ms {
+    match proposal.effective_at_unix_ms {
         Some(at) => {
             let time = shown::time(at);
             msg!("profile-version-approved-by", version, person = approved_by, time)
         }
         None => msg!("profile-version-proposed-by", version, person = proposed_by, record = record_seq),
-    })
+    }
 }
 
 fn proposal_json(proposal: &Proposal) -> Value {
@@ -188,19 +175,19 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
         json["quotations"] = text::json(quotations);
     }
     output.show(&json, |page| {
-        page.facts(&[("profile", profile.name.to_string()), ("agency", profile.agency.clone())]);
+        page.fields(fields![profile; profile: profile.name, agency]);
         page.line("");
         for Explained { place, zh, en, source } in &explained {
             page.line(output.lang.pair(place, output.lang.pick(en, zh)));
             page.line(format!("    {}", cited(output, source)));
         }
         page.line("");
-        page.line(output.render(&msg!("label-profile-left-open")));
+        page.print(msg!("label-profile-left-open"));
         for Left { place, zh, en, source } in &left {
             page.line(output.lang.pair(place, output.lang.pick(en, zh)));
             match source.as_ref().filter(|source| !source.rule.is_empty() || !source.note.is_empty()) {
                 Some(source) => page.line(format!("    {}", cited(output, source))),
-                None => page.line(format!("    {}", output.render(&msg!("profile-topic-not-mentioned")))),
+                None => page.line(format!("    {}", output.lang.render(&msg!("profile-topic-not-mentioned")))),
             }
         }
         let Some(quotations) = quotations else { return };
@@ -208,7 +195,7 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
         page.line("");
         page.print(msg!("profile-quotations-found", found, total = quotations.len()));
         for (place, missing) in quotations.iter().filter_map(|one| Some((&one.place, one.missing.as_ref()?))) {
-            page.line(output.lang.pair(place, output.render(&msg!("label-quotation-not-found"))));
+            page.line(output.lang.pair(place, output.lang.render(&msg!("label-quotation-not-found"))));
             page.line(format!("    {missing}"));
         }
     })
@@ -216,7 +203,7 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
 
 /// Rule, words and note of a value on one line.
 fn cited(output: Output, source: &profile::Source) -> String {
-    let interpreted = output.render(&msg!("label-stricter-reading"));
+    let interpreted = output.lang.render(&msg!("label-stricter-reading"));
     let parts = [
         source.rule.as_str(),
         source.article.as_str(),

@@ -3,19 +3,21 @@
 mod uses;
 
 use clap::{Args, Subcommand};
-use serde_json::Value;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
+use strongroom_i18n::{cell, columns};
 use strongroom_proto::activity::{
-    AcknowledgeNoticeRequest, Interruption, ListExemptionsRequest, ListInterruptionsRequest, ListNoticesRequest, Notice,
+    AcknowledgeNoticeRequest, Exemption, Interruption, ListExemptionsRequest, ListInterruptionsRequest,
+    ListNoticesRequest, Notice,
 };
 use strongroom_proto::catalog::Prompt;
-use strongroom_proto::search::ListLookAlikesRequest;
+use strongroom_proto::request;
+use strongroom_proto::search::{ListLookAlikesRequest, LookAlikes};
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, or_empty};
+use strongroom_terminal::shown;
 use strongroom_types::{UnitId, msg};
 
-/// Registers.
+use crate::cells;
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum Register {
     Uses(uses::Uses),
@@ -47,98 +49,67 @@ pub(crate) struct List {
 
 impl Register {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let client = || globals.client(Usual::UnitHead);
+        let lang = globals.output().lang;
         match self {
-            Self::Uses(uses) => return uses.run(globals).await,
-            Self::LookAlikes => return look_alikes(globals).await,
-            Self::Interruptions(_) | Self::Exemptions(_) | Self::Notices { .. } | Self::Acknowledge { .. } => {}
-        }
-        let client = globals.client(Usual::UnitHead)?;
-        let cause = globals.output().lang.pick("cause", "cause=cause_zh");
-        match self {
-            Self::Uses(_) | Self::LookAlikes => unreachable!("they were listed above"),
+            Self::Uses(uses) => uses.run(globals).await,
+            Self::LookAlikes => look_alikes(globals).await,
             Self::Interruptions(List { unit, limit }) => {
-                let request = ListInterruptionsRequest { unit_id: or_empty(unit), ..Default::default() };
-                let columns = [
-                    "number",
-                    "activity",
-                    "unit",
-                    "from",
-                    "to",
-                    cause,
-                    "text",
-                    "voice note",
-                    "voice note offset=voice_note_offset_ms",
-                    "statement of facts=statement",
-                    "reported to",
-                    "kept by",
-                    "actor=by",
+                let request = request!(ListInterruptionsRequest { unit_id: unit });
+                let rows = shown::fetch(globals, &client()?, request, limit).await?;
+                let offset_ms =
+                    |it: &Interruption| (!it.voice_note_item_id.is_empty()).then_some(it.voice_note_offset_ms);
+                let columns = columns![it: Interruption;
+                    number: it.record_seq, activity: it.activity_id, unit: it.unit_id,
+                    from: cell::time(it.from_unix_ms), to: cell::time(it.to_unix_ms),
+                    cause: lang.pick(&it.cause, &it.cause_zh), text, voice_note: it.voice_note_item_id,
+                    voice_note_offset: cell::span(offset_ms(it).and_then(|ms| i64::try_from(ms).ok())),
+                    statement_of_facts: it.statement_item_id, reported_to, kept_by, actor: it.by,
                 ];
-                let told = |row: &Interruption| {
-                    let mut told = json::of(row);
-                    if told["voice_note"].is_null() {
-                        told["voice_note_offset_ms"] = Value::Null;
-                    }
-                    told
-                };
-                shown::list_as(globals, &client, request, limit, &columns, told).await
+                shown::rows(globals, &rows, &columns, |it| cells::json_with(it, "voice_note_offset_ms", offset_ms(it)))
             }
             Self::Exemptions(List { unit, limit }) => {
-                let request = ListExemptionsRequest { unit_id: or_empty(unit), ..Default::default() };
-                let columns = [
-                    "number",
-                    "activity",
-                    "unit",
-                    cause,
-                    "text",
-                    "legal basis",
-                    "consented by",
-                    "office=consent_office",
-                    "when=consented_at",
-                    "reported to",
-                    "findings",
+                let request = request!(ListExemptionsRequest { unit_id: unit });
+                let columns = columns![it: Exemption;
+                    number: it.record_seq, activity: it.activity_id, unit: it.unit_id,
+                    cause: lang.pick(&it.cause, &it.cause_zh), text, legal_basis,
+                    consented_by: cell::code("consented_by", &it.consented_by),
+                    office: cell::code("role", &it.consent_office), when: cell::time(it.consented_unix_ms), reported_to,
+                    findings: cell::codes("findings", &it.findings),
                 ];
-                shown::list(globals, &client, request, limit, &columns).await
+                shown::pages(globals, &client()?, request, limit, &columns).await
             }
             Self::Notices { list: List { unit, limit }, all } => {
-                let request = ListNoticesRequest { unit_id: or_empty(unit), unseen_only: !all, ..Default::default() };
-                let columns = [
-                    "number",
-                    "unit",
-                    "findings=finding",
-                    "activity",
-                    "device",
-                    "item",
-                    "request",
-                    "circumstance=circumstances",
-                    "rule=rules",
-                    "when=at",
-                    "seen by",
-                    "opinion",
-                    "next",
-                ];
-                shown::list_as(globals, &client, request, limit, &columns, told).await
+                let request = request!(ListNoticesRequest { unit_id: unit, unseen_only: !all });
+                notices(globals, &shown::fetch(globals, &client()?, request, limit).await?)
             }
             Self::Acknowledge { unit, number, opinion } => {
-                let request =
-                    AcknowledgeNoticeRequest { unit_id: unit.to_string(), number, opinion, ..Default::default() };
-                shown::done(globals, "notice", number, client.ask(request).await?.record_seq)
+                let request = request!(AcknowledgeNoticeRequest { unit_id: &unit, number, opinion });
+                shown::done(globals, "notice", number, client()?.ask(request).await?.record_seq)
             }
         }
     }
 }
 
-/// A notice, with the circumstances of long-term keeping that it asks about in a line.
-fn told(notice: &Notice) -> Value {
-    let mut told = json::of(notice);
-    let each = |of: fn(&Prompt) -> &str| notice.prompts.iter().map(of).collect::<Vec<_>>().join("；");
-    told["circumstances"] = each(|prompt| &prompt.words).into();
-    told["rules"] = each(|prompt| &prompt.rule).into();
-    told
+/// Each notice has the circumstances of long-term keeping that it asks about on its line.
+fn notices(globals: &Globals, notices: &[Notice]) -> Result<(), Failure> {
+    let each = |it: &Notice, of: fn(&Prompt) -> &str| it.prompts.iter().map(of).collect::<Vec<_>>().join("；");
+    let columns = columns![it: Notice;
+        number: it.record_seq, unit: it.unit_id, findings: cell::code("findings", &it.finding),
+        activity: it.activity_id, device: it.device_id, item: it.item_id, request: it.request_id,
+        circumstance: each(it, |prompt| &prompt.words), rule: each(it, |prompt| &prompt.rule),
+        when: cell::time(it.at_unix_ms), seen_by, opinion, next: cell::codes("missing", &it.next),
+    ];
+    shown::rows(globals, notices, &columns, |it| {
+        let mut json = cells::json_with(it, "circumstances", each(it, |prompt| &prompt.words));
+        json["rules"] = each(it, |prompt| &prompt.rule).into();
+        json
+    })
 }
 
 async fn look_alikes(globals: &Globals) -> Result<(), Failure> {
     let (listed, output) = (globals.client(Usual::Legal)?.ask(ListLookAlikesRequest {}).await?, globals.output());
-    output.things(&listed.groups.iter().map(json::of).collect::<Vec<_>>(), &["register=kind", "spellings=names"])?;
+    output.rows(&listed.groups, &columns![it: LookAlikes; register: it.kind, spellings: it.names])?;
     if !listed.groups.is_empty() {
         output.warn(msg!("hint-merge-look-alikes"));
     }

@@ -4,15 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Subcommand;
 use clap::builder::PossibleValuesParser;
-use serde_json::{Value, json};
+use serde_json::Value;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{Lang, columns, fields};
 use strongroom_profile::figures::Figure;
+use strongroom_profile::words::Of;
 use strongroom_proto::report::{Counted, ListFiguresRequest};
+use strongroom_proto::request;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::or_empty;
-use strongroom_types::{UnitId, UnixMillis};
+use strongroom_types::{UnitId, UnixMillis, msg};
+
+use crate::cells;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Report {
@@ -33,34 +37,60 @@ pub(crate) enum Report {
 impl Report {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let Self::Month { month: (from, to), unit, person, people, list } = self;
-        let request = ListFiguresRequest {
-            unit_id: or_empty(unit.as_ref()),
-            figure: or_empty(list.as_ref()),
-            person: or_empty(person),
-            from_unix_ms: from.0,
-            to_unix_ms: to.0,
-            ..Default::default()
-        };
+        let request = request!(ListFiguresRequest {
+            unit_id: unit.clone(),
+            figure: list.clone(),
+            person,
+            from_unix_ms: from,
+            to_unix_ms: to
+        });
         let mut counted = globals.client(Usual::UnitHead)?.list(request, usize::MAX).await?.rows;
+        let lang = globals.output().lang;
         if list.is_some() {
             counted.sort_by_key(|one| (one.at_unix_ms, one.record_seq));
-            let columns =
-                ["when=at", "unit", "person", "figure", "detail", "activity", "item", "device", "request", "record"];
-            return globals.output().things(&counted.iter().map(json::of).collect::<Vec<_>>(), &columns);
+            let columns = columns![it: Counted;
+                when: cell::time(it.at_unix_ms), unit: it.unit_id, person, figure: cell::code("figure", &it.figure),
+                detail: detail(lang, &it.detail, &it.unit_id), activity: it.activity_id, item: it.item_id,
+                device: it.device_id, request: it.request_id, record: cell::record(it.record_seq),
+            ];
+            return globals.output().rows(&counted, &columns);
         }
-        let figures = sums(&counted, unit.as_ref().map(UnitId::as_str), people);
-        let columns: &[&'static str] = if people {
-            &["unit", "person", "figure", "detail", "count"]
+        let figure = |it: &Sum<'_>| it.figure.map(|figure| cell::code("figure", figure));
+        let sums = sums(&counted, unit.as_ref().map(UnitId::as_str), people);
+        let columns = if people {
+            columns![it: Sum<'_>;
+                unit, person, figure: figure(it), detail: detail(lang, it.detail, it.unit), count,
+            ]
         } else {
-            &["unit", "figure", "detail", "count"]
+            columns![it: Sum<'_>; unit, figure: figure(it), detail: detail(lang, it.detail, it.unit), count]
         };
-        globals.output().things(&figures, columns)
+        let json: Value = sums.iter().map(|it| fields![it; unit, person, figure, detail, count].json()).collect();
+        globals.output().rows_as(&json, &sums, &columns)
     }
+}
+
+#[derive(Debug)]
+struct Sum<'a> {
+    unit: &'a str,
+    person: &'a str,
+    figure: Option<&'static str>,
+    detail: &'a str,
+    count: u64,
+}
+
+/// The detail of a figure: a period, a time, a head of an inspection, or a code.
+fn detail(lang: Lang, text: &str, unit: &str) -> Cell {
+    let time = |text| Some(cells::instant(text)?.render(lang));
+    if let Some((from, to)) = text.split_once(" – ").and_then(|(from, to)| time(from).zip(time(to))) {
+        return Cell::Message(msg!("label-period", from, to));
+    }
+    let head = || cell::word(&[Of::Head], text).of_agency("", unit).render(lang);
+    cells::instant(text).unwrap_or_else(|| cell::code("detail", head()))
 }
 
 /// How many there are of each, in the order of the figures. That a unit has none of something is a figure as well; of a person
 /// only what there is is told.
-fn sums(counted: &[Counted], asked: Option<&str>, people: bool) -> Vec<Value> {
+fn sums<'a>(counted: &'a [Counted], asked: Option<&'a str>, people: bool) -> Vec<Sum<'a>> {
     let (mut sums, mut there) = (BTreeMap::new(), BTreeSet::new());
     for one in counted {
         let (unit, figure) = (one.unit_id.as_str(), Figure::from_name(&one.figure));
@@ -75,11 +105,14 @@ fn sums(counted: &[Counted], asked: Option<&str>, people: bool) -> Vec<Value> {
         let all = units.iter().flat_map(|unit| Figure::ALL.map(|figure| (*unit, Some(figure))));
         sums.extend(all.filter(|one| !there.contains(one)).map(|(unit, figure)| ((unit, "", figure, ""), 0)));
     }
-    let told = |((unit, person, figure, detail), count): (_, u64)| {
-        let figure = Option::<Figure>::map(figure, Figure::name);
-        json!({ "unit": unit, "person": person, "figure": figure, "detail": detail, "count": count })
+    let sum = |((unit, person, figure, detail), count)| Sum {
+        unit,
+        person,
+        figure: Option::map(figure, Figure::name),
+        detail,
+        count,
     };
-    sums.into_iter().map(told).collect()
+    sums.into_iter().map(sum).collect()
 }
 
 #[cfg(test)]
@@ -95,14 +128,14 @@ mod tests {
     fn a_unit_without_anything_late_is_told_so_and_a_person_only_what_is_theirs() {
         let counted =
             [one("gaps", "9:00 – 9:20", "li"), one("gaps", "9:40 – 9:50", "li"), one("met", "conduct", "wang")];
-        let count = |sums: &[Value], figure: &str| {
-            sums.iter().filter(|sum| sum["figure"] == figure).map(|sum| sum["count"].clone()).collect::<Vec<_>>()
+        let count = |sums: &[Sum<'_>], figure: &str| {
+            sums.iter().filter(|sum| sum.figure == Some(figure)).map(|sum| sum.count).collect::<Vec<_>>()
         };
         let units = sums(&counted, None, false);
-        assert_eq!((count(&units, "gaps"), count(&units, "late")), (vec![2.into()], vec![0.into()]));
+        assert_eq!((count(&units, "gaps"), count(&units, "late")), (vec![2], vec![0]));
         assert_eq!((units.len(), sums(&[], Some("U2"), false).len()), (Figure::ALL.len(), Figure::ALL.len()));
         let people = sums(&counted, None, true);
         assert_eq!(people.len(), 2, "{people:?}");
-        assert_eq!((&people[0]["person"], &people[1]["detail"]), (&"li".into(), &"conduct".into()));
+        assert_eq!((people[0].person, people[1].detail), ("li", "conduct"));
     }
 }

@@ -7,16 +7,19 @@ use clap::Subcommand;
 use clap::builder::PossibleValuesParser;
 use strongroom_client::Failure;
 use strongroom_custody::request::Standing;
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, facts, fields, json};
+use strongroom_profile::words::Of;
+use strongroom_proto::request;
 use strongroom_proto::request::{
-    AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest, ListRequestsRequest,
-    RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
+    Approval, AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest,
+    ListRequestsRequest, RejectRequestRequest, Request as WireRequest, RevokeRequestRequest, ShowRequestRequest, Step,
+    SubmitRequestRequest, WithdrawRequestRequest,
 };
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, ids};
-use strongroom_types::{CaseId, limits};
-use strongroom_types::{ItemId, PrincipalId, RequestId, UnitId, UnixMillis, msg};
+use strongroom_terminal::shown;
+use strongroom_types::{CaseId, ItemId, PrincipalId, RequestId, UnitId, UnixMillis, limits, msg};
 
 use crate::act::Act;
 use crate::scans::{self, unit_of};
@@ -116,35 +119,37 @@ impl Request {
                     globals.output().warn(msg!("derived-item-left-out", item));
                 }
                 for (index, part) in items.chunks(limits::REQUEST_ITEMS_MAX).enumerate() {
-                    let (act, item_ids, fields) = (act.wire().into(), part.to_vec(), fields.clone());
-                    let submitted =
-                        client.ask(SubmitRequestRequest { act, item_ids, fields, ..Default::default() }).await;
+                    let request = request!(SubmitRequestRequest {
+                        act: i32::from(act.wire()),
+                        item_ids: part.to_vec(),
+                        fields: fields.clone()
+                    });
                     let partly = |error| Failure::from(error).after(index * limits::REQUEST_ITEMS_MAX, items.len());
-                    all.extend(submitted.map_err(partly)?.request.as_ref().map(json::of));
+                    all.extend(client.ask(request).await.map_err(partly)?.request);
                 }
-                return globals
-                    .output()
-                    .things(&all, &["request", "act", "state", "items=items.count", "waits for=missing"]);
+                let columns = columns![it: WireRequest;
+                    request: it.request_id, act: cell::variant("act", it.act()),
+                    state: cell::variant("state", it.state()), items: it.item_ids.len(),
+                    waits_for: cell::sentences(&it.missing, &it.missing_typed),
+                ];
+                return globals.output().rows(&all, &columns);
             }
             Self::Submit { act, items, reason, fields, case: None } => {
-                let (act, item_ids, fields) = (act.wire().into(), ids(&items), form(reason, fields)?);
-                client.ask(SubmitRequestRequest { act, item_ids, fields, ..Default::default() }).await?.request
+                let (act, fields) = (i32::from(act.wire()), form(reason, fields)?);
+                client.ask(request!(SubmitRequestRequest { act, item_ids: items, fields })).await?.request
             }
             Self::Approve { request } => {
                 shown::tell_of_lost(globals, client.show_request(request).await?.lost_item_ids.len());
                 client.approve_request(request).await?.request
             }
             Self::Reject { request, reason } => {
-                let request_id = request.to_string();
-                client.ask(RejectRequestRequest { request_id, reason, ..Default::default() }).await?.request
+                client.ask(request!(RejectRequestRequest { request_id: request, reason })).await?.request
             }
             Self::Withdraw { request, reason } => {
-                let request_id = request.to_string();
-                client.ask(WithdrawRequestRequest { request_id, reason, ..Default::default() }).await?.request
+                client.ask(request!(WithdrawRequestRequest { request_id: request, reason })).await?.request
             }
             Self::Revoke { request, reason } => {
-                let request_id = request.to_string();
-                client.ask(RevokeRequestRequest { request_id, reason, ..Default::default() }).await?.request
+                client.ask(request!(RevokeRequestRequest { request_id: request, reason })).await?.request
             }
             Self::FilePaper { request, scan, form, state, approver } => {
                 let form = match (form, scan) {
@@ -155,58 +160,80 @@ impl Request {
                     }
                     (None, None) => return Err(Failure::usage(msg!("hint-name-signed-form-scan"))),
                 };
-                let paper = FilePaperRequest {
-                    request_id: request.to_string(),
-                    form_item_id: form.into(),
-                    approver: approver.to_string(),
-                    ..Default::default()
-                };
+                let paper = request!(FilePaperRequest { request_id: request, form_item_id: form, approver });
                 client.ask(paper).await?.request
             }
             Self::Attest { request, paper } => {
-                let (request_id, paper_record_seq) = (request.to_string(), paper);
-                client.decide(AttestPaperRequest { request_id, paper_record_seq, ..Default::default() }).await?.request
+                let attested = request!(AttestPaperRequest { request_id: request, paper_record_seq: paper });
+                client.decide(attested).await?.request
             }
             Self::EnterOral { request, approver, witness, said_at, reason } => {
-                let said = EnterOralApprovalRequest {
-                    request_id: request.to_string(),
-                    approver: approver.to_string(),
-                    witness: witness.to_string(),
-                    said_at_unix_ms: said_at.0,
-                    reason,
-                    ..Default::default()
-                };
+                let said = request!(EnterOralApprovalRequest {
+                    request_id: request,
+                    approver,
+                    witness,
+                    said_at_unix_ms: said_at,
+                    reason
+                });
                 client.decide(said).await?.request
             }
             Self::ConfirmOral { request } => {
-                let request_id = request.to_string();
-                client.decide(ConfirmOralApprovalRequest { request_id, ..Default::default() }).await?.request
+                client.decide(request!(ConfirmOralApprovalRequest { request_id: request })).await?.request
             }
             Self::Show { request } => client.ask(ShowRequestRequest { request_id: request.to_string() }).await?.request,
             Self::List { pending, mine, my_turn, state, unit, item, limit } => {
-                let request = ListRequestsRequest {
+                let request = request!(ListRequestsRequest {
                     pending_only: pending,
                     mine,
                     my_turn,
-                    state: shown::or_empty(state),
-                    unit_id: shown::or_empty(unit),
-                    item_id: item.map(Into::into).unwrap_or_default(),
-                    ..Default::default()
-                };
-                let columns = [
-                    "request",
-                    "act",
-                    "state",
-                    "requester",
-                    "submitted=submitted_at",
-                    "items=items.count",
-                    "waits for=missing",
+                    state,
+                    unit_id: unit,
+                    item_id: item
+                });
+                let columns = columns![it: WireRequest;
+                    request: it.request_id, act: cell::variant("act", it.act()),
+                    state: cell::variant("state", it.state()), requester,
+                    submitted: cell::time(it.submitted_at_unix_ms), items: it.item_ids.len(),
+                    waits_for: cell::sentences(&it.missing, &it.missing_typed),
                 ];
-                return shown::list(globals, &client, request, limit, &columns).await;
+                return shown::pages(globals, &client, request, limit, &columns).await;
             }
         };
-        shown::request(globals, request)
+        show(globals, &request.unwrap_or_default())
     }
+}
+
+/// A request with its steps.
+fn show(globals: &Globals, it: &WireRequest) -> Result<(), Failure> {
+    let output = globals.output();
+    let rejection = it.rejection.split_once(": ").map(|(person, reason)| output.lang.pair(person, reason));
+    let fields = fields![it;
+        request: it.request_id, state: cell::variant("state", it.state()), act: cell::variant("act", it.act()),
+        items: it.item_ids, lost_items: it.lost_item_ids, facts: facts::given(Of::Field, &it.fields), requester,
+        submitted: cell::time(it.submitted_at_unix_ms), approved_by: cell::list(&it.approvals, approval),
+        waits_for: cell::sentences(&it.missing, &it.missing_typed),
+        valid_until: cell::end(it.valid_until_unix_ms), uses, uses_at_most: it.uses_max,
+        executor: cell::code("role", &it.executor_role), rejection: rejection.as_ref().unwrap_or(&it.rejection),
+        next: cell::sentences(&it.next, &it.next_typed),
+    ];
+    let steps = columns![it: Step;
+        act: cell::code("act", &it.act), actor: it.by, when: cell::time(it.at_unix_ms), item: it.item_id,
+        record: cell::record(it.record_seq),
+    ];
+    output.show(&json::of(it), |page| {
+        page.fields(fields);
+        page.sublist(&it.steps, &steps);
+    })
+}
+
+fn approval(it: &Approval) -> Cell {
+    let how = fields![it;
+        confirm_by: cell::time(it.confirm_by_unix_ms), confirmed_by, entered_by, form: it.form_item_id,
+        mandate: it.mandate_record_seq, mandate_given_by,
+        mandate_kind: cell::code("mandate_kind", &it.mandate_kind),
+        said_at: cell::time(it.said_at_unix_ms), witness,
+    ];
+    cell::step(&it.approver, &it.role, it.approved_at_unix_ms, it.record_seq).with(how)
 }
 
 /// The form's fields; the reason has an option of its own because every form has it.

@@ -6,27 +6,30 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
 use strongroom_client::{Client, CopyOutProgress, Failure};
 use strongroom_custody::disposal::removal::statement::{Statement, is_signed};
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell, Columns, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{columns, fields, text_file};
 use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::FileDigests;
+use strongroom_proto::holder::HolderPart;
+use strongroom_proto::request;
 use strongroom_proto::secret::{
     CloseRemovalRequest, DestroyCopyRequest, FetchRemovalCertificateRequest, FileSignatureRequest, ListRemovalsRequest,
-    PlanRemovalRequest, ProposeRemovalRequest, RemovalForm, SealDeviceRequest, ShowRemovalRequest, ToldCopy,
-    WithdrawRemovalRequest,
+    Obligation, PlanRemovalRequest, PlannedRemoval, ProposeRemovalRequest, Removal, RemovalForm, RemovalItem,
+    RemovalPart, RemovalStep, SealDeviceRequest, SecretCopy, ShowRemovalRequest, ToldCopy, WithdrawRemovalRequest,
 };
 use strongroom_terminal::clock::at;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, ids, or_empty};
+use strongroom_terminal::shown::{self, ids};
 use strongroom_types::{
-    ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis, message::MessageError, msg, with_causes,
+    ActivityId, DeviceId, ItemDigest, ItemId, PrincipalId, RemovalId, Sha256Digest, UnixMillis, message::MessageError,
+    msg, with_causes,
 };
 
+use crate::cells;
 use crate::copied::{self, Bars};
 
 #[derive(Debug, Subcommand)]
@@ -92,7 +95,6 @@ pub(crate) enum Secret {
     },
 }
 
-/// A sealed device.
 #[derive(Debug, Args)]
 pub(crate) struct SealDevice {
     device: DeviceId,
@@ -106,7 +108,6 @@ pub(crate) struct SealDevice {
     activity: Option<ActivityId>,
 }
 
-/// A proposal.
 #[derive(Debug, Args)]
 pub(crate) struct Propose {
     #[arg(long = "item", required = true, value_name = "ITEM")]
@@ -161,18 +162,21 @@ impl Secret {
         };
         let client = globals.client(usual)?;
         let removal = match self {
-            Self::SealDevice(seal) => return seal.run(globals, &client).await,
+            Self::SealDevice(SealDevice { device, envelope, found_by, reason, activity: activity_id }) => {
+                let request =
+                    request!(SealDeviceRequest { device_id: &device, envelope, found_by, reason, activity_id });
+                return shown::done(globals, "device", device, client.ask(request).await?.record_seq);
+            }
             Self::Propose(propose) => return propose.run(globals, &client).await,
             Self::Approve { removal } => client.approve_removal(removal).await?.removal,
             Self::Withdraw { removal, reason } => {
-                let removal_id = removal.to_string();
-                client.ask(WithdrawRemovalRequest { removal_id, reason, ..Default::default() }).await?.removal
+                client.ask(request!(WithdrawRemovalRequest { removal_id: removal, reason })).await?.removal
             }
             Self::HandOver { removal, to } => return hand_over(globals, &client, removal, &to).await,
             Self::FileSignature { removal, signature } => {
-                let signature = text_file::read_bytes(&signature).map_err(Failure::file("read", &signature))?.into();
-                let removal_id = removal.to_string();
-                client.ask(FileSignatureRequest { removal_id, signature, ..Default::default() }).await?.removal
+                let signature =
+                    Bytes::from(text_file::read_bytes(&signature).map_err(Failure::file("read", &signature))?);
+                client.ask(request!(FileSignatureRequest { removal_id: removal, signature })).await?.removal
             }
             Self::Execute { removal, dry_run: true, .. } => return show(globals, &client, removal, None).await,
             Self::Execute { removal, supervisors, dry_run: false } => {
@@ -180,23 +184,19 @@ impl Secret {
             }
             Self::Copies(copies) => return copies.run(globals, &client).await,
             Self::Close { removal } => {
-                let removal_id = removal.to_string();
-                client.decide(CloseRemovalRequest { removal_id, ..Default::default() }).await?.removal
+                client.decide(request!(CloseRemovalRequest { removal_id: removal })).await?.removal
             }
             Self::Show { removal, statement } => return show(globals, &client, removal, statement.as_deref()).await,
             Self::List { open, limit } => {
-                let request = ListRemovalsRequest { open_only: open, ..Default::default() };
-                let columns = [
-                    "removal",
-                    "state",
-                    "proposed by=proposal.principal",
-                    "items=item_count",
-                    "units",
-                    "carrier=form.carrier",
-                    "receiving organ=form.organ",
-                    "open copies=copies_open",
+                let request = request!(ListRemovalsRequest { open_only: open });
+                let columns = columns![it: Removal;
+                    removal: it.removal_id, state: cell::code("state", &it.state),
+                    proposed_by: it.proposal.as_ref().map(|step| &step.principal),
+                    items: it.item_count, units, carrier: it.form.as_ref().map(|form| &form.carrier),
+                    receiving_organ: it.form.as_ref().map(|form| &form.organ),
+                    open_copies: it.copies_open,
                 ];
-                return shown::list(globals, &client, request, limit, &columns).await;
+                return shown::pages(globals, &client, request, limit, &columns).await;
             }
             Self::Certificate { removal, to } => {
                 let request = FetchRemovalCertificateRequest { removal_id: removal.to_string() };
@@ -207,48 +207,30 @@ impl Secret {
             }
             Self::Key { .. } | Self::Sign { .. } => unreachable!("these need no cluster"),
         };
-        globals.output().thing(&json::of(&removal.unwrap_or_default()), &REMOVAL)
+        let removal = removal.unwrap_or_default();
+        globals.output().answer(&removal, removal_fields(&removal))
     }
 }
 
-const REMOVAL: [&str; 22] = [
-    "removal",
-    "state",
-    "removal.basis=form.basis",
-    "receiving organ=form.organ",
-    "receiver=form.receiver",
-    "receiver's key=form.receiver_key",
-    "carrier=form.carrier",
-    "executed by=executor",
-    "items=item_count",
-    "units",
-    "proposed=proposal",
-    "approved=approvals",
-    "handed over",
-    "receiver's signature=signed",
-    "executed=execution",
-    "supervisors",
-    "signed=signatures",
-    "copies",
-    "open copies=copies_open",
-    "missing",
-    "withdrawn by",
-    "withdrawn=withdrawn_reason",
-];
-const COPY: [&str; 6] = ["copy", "place", "must destroy it=keeper", "told by=told_by_record", "destroyed", "note"];
+fn removal_fields(it: &Removal) -> Fields {
+    let step = |step: &RemovalStep| cell::step(&step.principal, "", step.at_unix_ms, step.record_seq);
+    let form = it.form.clone().unwrap_or_default();
+    fields![it;
+        removal: it.removal_id, state: cell::code("state", &it.state), basis: form.basis, receiving_organ: form.organ,
+        receiver: form.receiver, receivers_key: form.receiver_key, carrier: form.carrier, executed_by: it.executor,
+        items: it.item_count, units, proposed: it.proposal.as_ref().map(step),
+        approved: cell::list(&it.approvals, step), handed_over: it.handed_over.as_ref().map(step),
+        receivers_signature: it.signed.as_ref().map(step), executed: it.execution.as_ref().map(step), supervisors,
+        signed: cell::list(&it.signatures, step), copies, open_copies: it.copies_open,
+        missing: cell::sentences(&it.missing, &it.missing_typed), withdrawn_by, withdrawn: it.withdrawn_reason,
+    ]
+}
 
-impl SealDevice {
-    async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let request = SealDeviceRequest {
-            device_id: self.device.to_string(),
-            envelope: self.envelope,
-            found_by: self.found_by.to_string(),
-            reason: self.reason,
-            activity_id: or_empty(self.activity),
-            ..Default::default()
-        };
-        shown::done(globals, "device", self.device, client.ask(request).await?.record_seq)
-    }
+fn copy_columns() -> Columns<'static, SecretCopy> {
+    columns![it: SecretCopy;
+        copy, place, must_destroy_it: it.keeper, told_by: it.told_by_record.map(Cell::Record),
+        destroyed: cell::time(it.destroyed_unix_ms), note,
+    ]
 }
 
 impl Propose {
@@ -258,39 +240,24 @@ impl Propose {
         let receiver_key = Bytes::copy_from_slice(&pki::statement_key_of(&pem)?);
         let item_ids = ids(&self.items);
         if self.dry_run {
-            let planned = client.ask(PlanRemovalRequest { item_ids }).await?.items;
-            let planned = shown::planned(&planned).into();
-            return output.show(&planned, |page| {
-                page.things(&planned, &[&["item", "removal.may go=eligible"], &shown::PLANNED[2..]].concat());
-                follows(output, page, &planned);
-            });
+            return show_plan(output, &client.ask(PlanRemovalRequest { item_ids }).await?.items);
         }
-        let request = ProposeRemovalRequest {
-            item_ids,
-            form: Some(RemovalForm {
-                organ: self.organ,
-                receiver: self.receiver,
-                receiver_key,
-                carrier: self.carrier,
-                basis: self.basis,
-            }),
-            executor: self.executor.to_string(),
-            copies: self.copies.into_iter().map(|(place, keeper)| ToldCopy { place, keeper }).collect(),
-            ..Default::default()
-        };
-        output.thing(&json::of(&client.ask(request).await?.removal.unwrap_or_default()), &REMOVAL)
+        let Self { organ, receiver, carrier, basis, executor, copies, .. } = self;
+        let form = RemovalForm { organ, receiver, receiver_key, carrier, basis };
+        let copies: Vec<_> = copies.into_iter().map(|(place, keeper)| ToldCopy { place, keeper }).collect();
+        let request = request!(ProposeRemovalRequest { item_ids, form, executor, copies });
+        let removal = client.ask(request).await?.removal.unwrap_or_default();
+        output.answer(&removal, removal_fields(&removal))
     }
 }
 
 impl Copies {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let removal_id = self.removal.to_string();
+        let removal_id = self.removal;
         if let (Some(copy), Some(note)) = (self.destroyed, self.note) {
-            let (removal_id, destroyed_unix_ms) = (removal_id.clone(), at(self.on));
-            client.ask(DestroyCopyRequest { removal_id, copy, destroyed_unix_ms, note, ..Default::default() }).await?;
+            client.ask(request!(DestroyCopyRequest { removal_id, copy, destroyed_unix_ms: at(self.on), note })).await?;
         }
-        let copies = client.ask(ShowRemovalRequest { removal_id }).await?.copies;
-        globals.output().things(&copies.iter().map(json::of).collect::<Vec<_>>(), &COPY)
+        globals.output().rows(&client.ask(request!(ShowRemovalRequest { removal_id })).await?.copies, &copy_columns())
     }
 }
 
@@ -305,8 +272,8 @@ fn draw_key(globals: &Globals, name: &str, to: &Path) -> Result<(), Failure> {
     }
     pki::write_private(&private, &key.private_pem())?;
     pki::write_public(&public, &key.public_pem())?;
-    let json = json!({ "key": private.display().to_string(), "public": public.display().to_string() });
-    globals.output().thing(&json, &["key", "public key=public"])
+    let json = fields![key: private, public].json();
+    globals.output().show(&json, |page| page.fields(fields![key: private, public_key: public]))
 }
 
 /// Compares every file with the statement, and signs it only where all of them fit.
@@ -317,13 +284,9 @@ fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), 
     let statement = Statement::parse_canonical(&text)
         .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = path.display()), with_causes!(error)))?;
     let mut files = Vec::new();
-    for entry in fs::read_dir(carrier).map_err(Failure::file("read", carrier))? {
-        let path = entry.map_err(Failure::file("read", carrier))?.path();
-        if path.is_file() {
-            let mut file = File::open(&path).map_err(Failure::file("read", &path))?;
-            let digests = FileDigests::of(&mut file).map_err(Failure::file("read", &path))?;
-            files.push((path, digests));
-        }
+    for path in paths_in(carrier)?.into_iter().filter(|path| path.is_file()) {
+        let digests = File::open(&path).and_then(|mut file| FileDigests::of(&mut file));
+        files.push((path.clone(), digests.map_err(Failure::file("read", &path))?));
     }
     let mut found = Vec::new();
     for one in &statement.items {
@@ -335,7 +298,7 @@ fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), 
                 Failure::failed(msg!("carrier-item-missing", item = one.item)).hint(msg!("hint-hand-over-again"))
             );
         };
-        found.push((one, path));
+        found.push((one.item, path.clone(), one.size_bytes, one.sha256, one.blake3));
     }
     let pem = text_file::read(key).map_err(Failure::file("read", key))?;
     let key = StatementKey::load(&pem)?;
@@ -344,35 +307,28 @@ fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), 
         return Err(Failure::failed(msg!("receiver-signature-check-failed")));
     }
     fs::write(to, &signature).map_err(Failure::file("write", to))?;
-    let json = json!({
-        "removal": statement.removal.to_string(),
-        "carrier": statement.carrier,
-        "organ": statement.organ,
-        "receiver": statement.receiver,
-        "items": found.iter().map(|(one, path)| json!({
-            "item": one.item.to_string(),
-            "file": path.display().to_string(),
-            "size_bytes": one.size_bytes,
-            "sha256": one.sha256.to_string(),
-            "blake3": one.blake3.to_string(),
-        })).collect::<Vec<_>>(),
-        "signature": to.display().to_string(),
+    let items = cell::list(&found, |(item, file, size_bytes, sha256, blake3)| {
+        Cell::Named(fields![item, file, size_bytes, sha256, blake3])
     });
+    let json = fields![statement; removal, carrier, organ, receiver, items: items, signature: to].json();
+    let columns = columns![it: (ItemId, PathBuf, u64, Sha256Digest, ItemDigest);
+        item: it.0, size: cell::size(it.2), file: it.1, sha256: it.3,
+    ];
     output.show(&json, |page| {
-        page.thing(&json, &["removal", "carrier", "receiving organ=organ", "receiver", "signature"]);
-        page.things(&json["items"], &["item", "size=size_bytes", "file", "sha256"]);
+        page.fields(fields![statement; removal, carrier, receiving_organ: statement.organ, receiver, signature: to]);
+        page.sublist(&found, &columns);
     })
+}
+
+fn paths_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let paths = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+    paths.map_err(Failure::file("read", folder))
 }
 
 /// The one statement on a carrier.
 fn statement_in(carrier: &Path) -> Result<PathBuf, Failure> {
-    let mut found = Vec::new();
-    for entry in fs::read_dir(carrier).map_err(Failure::file("read", carrier))? {
-        let path = entry.map_err(Failure::file("read", carrier))?.path();
-        if path.extension().is_some_and(|extension| extension == "statement") {
-            found.push(path);
-        }
-    }
+    let mut found = paths_in(carrier)?;
+    found.retain(|path| path.extension().is_some_and(|extension| extension == "statement"));
     match found.pop() {
         Some(only) if found.is_empty() => Ok(only),
         Some(_) => Err(Failure::failed(msg!("carrier-multiple-statements", path = carrier.display()))),
@@ -386,17 +342,11 @@ async fn hand_over(globals: &Globals, client: &Client, removal: RemovalId, to: &
     let handed = client.hand_over(removal, to, |progress: CopyOutProgress| bars.tell(&progress)).await;
     bars.finish();
     let handed = handed?;
-    let json = json!({
-        "removal": handed.removal.to_string(),
-        "session": handed.session.to_string(),
-        "begun": handed.begun.0,
-        "ended": handed.ended.0,
-        "statement": handed.statement.display().to_string(),
-        "items": handed.items.iter().map(copied::item_json).collect::<Vec<_>>(),
-    });
+    let (session, items) = (cell::text(handed.session), copied::files(&handed.items));
+    let json = fields![handed; removal, begun, ended, statement].and(fields![session, items]).json();
     globals.output().show(&json, |page| {
-        page.thing(&json, &["removal", "statement", "record=ended"]);
-        page.things(&json["items"], &copied::ITEMS);
+        page.fields(fields![handed; removal, statement, record: handed.ended]);
+        page.sublist(&handed.items, &copied::columns());
     })
 }
 
@@ -405,28 +355,48 @@ async fn show(globals: &Globals, client: &Client, removal: RemovalId, statement:
     if let Some(path) = statement {
         fs::write(path, &shown.statement).map_err(Failure::file("write", path))?;
     }
-    let (output, mut removal) = (globals.output(), json::of(&shown));
-    removal["statement"] = String::from_utf8_lossy(&shown.statement).into();
-    output.show(&removal, |page| {
-        page.thing(&removal, &REMOVAL);
-        page.things(&removal["items"], &["item", "unit", "size=size_bytes", "sha256"]);
-        follows(output, page, &removal["items"]);
-        page.things(&removal["copy_list"], &COPY);
-        page.things(&removal["holders"], &["holder.name=holder", "holder.state=state"]);
-        shown::parts(page, &removal["parts"]);
+    let items = columns![it: RemovalItem; item: it.item_id, unit: it.unit_id, size: cell::size(it.size_bytes), sha256];
+    let holders = columns![it: HolderPart; holder_name: it.holder_id, state: cell::code("holder_state", &it.state)];
+    let parts = columns![it: RemovalPart;
+        node: cell::node(it.node_id), disk: cells::disk(&it.disk_id), state: cell::code("state", &it.state), shards,
+        record: cell::record(it.record_seq),
+    ];
+    let json = cells::json_with(&shown, "statement", String::from_utf8_lossy(&shown.statement));
+    globals.output().show(&json, |page| {
+        page.fields(removal_fields(&shown.removal.unwrap_or_default()));
+        page.sublist(&shown.items, &items);
+        obligations(page, shown.items.iter().map(|item| (&item.item_id, &item.obligations)));
+        page.sublist(&shown.copies, &copy_columns());
+        page.sublist(&shown.holders, &holders);
+        page.sublist(&shown.parts, &parts);
     })
 }
 
-/// What goes along with each item.
-fn follows(output: Output, page: &mut Page, items: &Value) {
-    let of = |item: &Value| {
-        let mut obligations = item["obligations"].as_array().cloned().unwrap_or_default();
-        obligations.iter_mut().for_each(|one| one["item"] = item["item"].clone());
-        obligations
-    };
-    let obligations = items.as_array().into_iter().flatten().flat_map(of).collect();
-    let why = output.lang.pick("why=text_en", "why=text_zh");
-    page.things(&obligations, &["item", "follows it=by", why, "kept until=until", "record"]);
+fn show_plan(output: Output, planned: &[PlannedRemoval]) -> Result<(), Failure> {
+    let is_eligible = |it: &PlannedRemoval| it.verdict.as_ref().is_none_or(|verdict| verdict.reason.is_empty());
+    let columns = columns![it: PlannedRemoval;
+        item: it.item_id,
+        removal_may_go: cells::flag("removal_may_go", is_eligible(it)),
+        verdict: it.verdict.as_ref().map(|verdict| cell::code("verdict", &verdict.reason)),
+        rule: it.verdict.as_ref().map(|verdict| &verdict.rule),
+        why: it.verdict.as_ref().map(|verdict| cell::sentence(&verdict.message, &verdict.message_typed)),
+    ];
+    output.show(&planned.iter().map(|it| cells::json_with(it, "eligible", is_eligible(it))).collect(), |page| {
+        page.sublist(planned, &columns);
+        obligations(page, planned.iter().map(|item| (&item.item_id, &item.obligations)));
+    })
+}
+
+/// The obligations that go along with each item.
+fn obligations<'a>(page: &mut Page, items: impl Iterator<Item = (&'a Bytes, &'a Vec<Obligation>)>) {
+    let rows: Vec<_> = items.flat_map(|(item, all)| all.iter().map(move |one| (item, one))).collect();
+    let lang = page.lang();
+    let columns = columns![it: (&Bytes, &Obligation);
+        item: it.0, follows_it: cell::code("follows_it", &it.1.by),
+        why: cell::code("missing", lang.pick(&it.1.text_en, &it.1.text_zh)),
+        kept_until: cell::kept_until(it.1.until_unix_ms), record: cell::record(it.1.record_seq),
+    ];
+    page.sublist(&rows, &columns);
 }
 
 #[cfg(test)]

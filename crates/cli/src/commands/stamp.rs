@@ -8,7 +8,7 @@ use strongroom_i18n::text_file;
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
 
-use crate::proofs::stamp_json;
+use crate::proofs;
 
 #[derive(Debug, Args)]
 pub(crate) struct StampPackage {
@@ -25,7 +25,7 @@ impl StampPackage {
         let pem = text_file::read_pem(&self.authority_certificate)
             .map_err(Failure::file("read", &self.authority_certificate))?;
         let stamp = strongroom_export::stamp(&self.package, &self.authority, &pem).await?;
-        globals.output().show(&stamp_json(&stamp), |page| {
+        globals.output().show(&proofs::stamp(&stamp).json(), |page| {
             page.print(msg!("timestamp-issued-by", time = stamp.time, signer = stamp.signer))
         })
     }

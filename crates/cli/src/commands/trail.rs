@@ -2,15 +2,16 @@
 
 use clap::{Args, Subcommand};
 use strongroom_client::Failure;
-use strongroom_i18n::{Lang, json};
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{Lang, columns, facts};
 use strongroom_proto::inspection::EnterConsequenceRequest;
 use strongroom_proto::inspection::enter_consequence_request::About;
 use strongroom_proto::report::list_trail_request::Subject;
 use strongroom_proto::report::{ListTrailRequest, TrailStep};
-use strongroom_terminal::output::Format;
+use strongroom_proto::request;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, tell_of_more};
+use strongroom_terminal::shown;
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, UnixMillis};
 
 #[derive(Debug, Subcommand)]
@@ -62,16 +63,15 @@ pub(crate) struct Entered {
 impl Entered {
     async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let activity = self.activity.map(|activity| About::ActivityId(activity.to_string()));
-        let request = EnterConsequenceRequest {
+        let request = request!(EnterConsequenceRequest {
             about: activity.or_else(|| self.item.map(|item| About::ItemId(item.into()))),
             person: self.person.clone(),
             sanction: self.sanction,
             decided_by: self.decided_by,
             document: self.document,
             reason: self.reason,
-            corrects_record_seq: self.corrects.unwrap_or_default(),
-            ..Default::default()
-        };
+            corrects_record_seq: self.corrects.unwrap_or_default()
+        });
         let record = globals.client(Usual::Legal)?.ask(request).await?.record_seq;
         shown::done(globals, "person", self.person, record)
     }
@@ -97,33 +97,30 @@ impl Trail {
             Self::Person { person, period } => (Subject::PrincipalId(person.to_string()), period),
             Self::Enter(entered) => return entered.run(globals).await,
         };
-        let request = ListTrailRequest {
-            subject: Some(subject),
-            from_unix_ms: from.map(|from| from.0),
-            to_unix_ms: to.map(|to| to.0),
-            ..Default::default()
-        };
-        let mut listed = globals.client(Usual::Legal)?.list(request, limit).await?;
-        tell_of_more(globals, listed.is_cut);
-        // What stands open follows the record that it rests on.
-        listed.rows.sort_by_key(|step| (step.record_seq, !step.finding.is_empty()));
-        let columns = ["record", "when=at", "actor=by", "act", "result", "finding", "rule", "facts"];
+        let request = request!(ListTrailRequest { subject, from_unix_ms: from, to_unix_ms: to });
+        let mut steps = shown::fetch(globals, &globals.client(Usual::Legal)?, request, limit).await?;
+        // An open finding follows the record that it rests on.
+        steps.sort_by_key(|step| (step.record_seq, !step.finding.is_empty()));
         let output = globals.output();
-        let told = |step: &TrailStep| {
-            let mut json = json::of(step);
-            // On one line, what people typed may hold spaces. In Chinese each fact is told by its word.
-            if output.format != Format::Json && output.lang == Lang::En {
-                // In records these two are times, elsewhere they are who gives and who takes.
-                let name = |name: &str| match name {
-                    "from" => "since".to_owned(),
-                    "to" => "until".to_owned(),
-                    name => name.to_owned(),
-                };
-                let facts = step.facts.iter().map(|(fact, text)| format!("{}={text}", name(fact)));
-                json["facts"] = facts.collect::<Vec<_>>().join("; ").into();
-            }
-            json
-        };
-        output.things(&listed.rows.iter().map(told).collect::<Vec<_>>(), &columns)
+        let columns = columns![it: TrailStep;
+            record: cell::record(it.record_seq), when: cell::time(it.at_unix_ms), actor: it.by,
+            act: cell::code("act", &it.act), result: cell::code("result", &it.result),
+            finding: cell::code("finding", &it.finding), rule, facts: step_facts(output.lang, it),
+        ];
+        output.rows(&steps, &columns)
     }
+}
+
+fn step_facts(lang: Lang, step: &TrailStep) -> Cell {
+    if lang == Lang::Zh {
+        return facts::of_record(&step.facts, &step.facts_typed);
+    }
+    let pair = |(name, text): (&String, &String)| match name.as_str() {
+        // In records these two are times, elsewhere they are who gives and who takes.
+        "from" => format!("since={text}"),
+        "to" => format!("until={text}"),
+        name => format!("{name}={text}"),
+    };
+    // Typed text may hold spaces.
+    Cell::Text(step.facts.iter().map(pair).collect::<Vec<_>>().join("; "))
 }

@@ -1,20 +1,26 @@
 //! `strongroom unit`: organisational units and what becomes of them.
 
 use clap::{Args, Subcommand};
-use serde_json::Value;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::{Lang, json};
+use strongroom_i18n::cell::{self, Columns};
+use strongroom_i18n::{Lang, columns, fields, json};
+use strongroom_proto::device::{ListKeepersRequest, NameKeeperRequest};
 use strongroom_proto::organisation::moved::What;
 use strongroom_proto::organisation::unit_change::Change;
-use strongroom_proto::organisation::{self, Abolish, Merge, Moved, Rename, Split, UnitChange, WaitingUnitChange};
-use strongroom_proto::{admin, device};
+use strongroom_proto::organisation::{
+    self, Abolish, ApproveUnitChangeRequest, ListUnitChangesRequest, Merge, Moved, PlanUnitChangeRequest,
+    ProposeUnitChangeRequest, Rename, Split, UnitChange, WaitingUnitChange, WithdrawUnitChangeRequest,
+};
+use strongroom_proto::{admin, device, request};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{done, or_empty, some};
+use strongroom_terminal::shown::{done, rows, some};
 use strongroom_types::{
     CaseId, DeviceId, Joint, Message, PrincipalId, ProfileName, ToMessage, UnitId, UnixMillis, message::MessageError,
     msg,
 };
+
+use crate::cells;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Unit {
@@ -130,32 +136,28 @@ impl Unit {
         let client = globals.client(usual)?;
         match self {
             Self::Add { unit, name, profile } => {
-                let added = admin::Unit {
-                    unit_id: unit.to_string(),
-                    full_name: name,
-                    profile: profile.to_string(),
-                    ..Default::default()
-                };
-                let request = admin::AddUnitRequest { unit: Some(added), ..Default::default() };
+                let added = request!(admin::Unit { unit_id: &unit, full_name: name, profile });
+                let request = request!(admin::AddUnitRequest { unit: added });
                 done(globals, "unit", unit, client.ask(request).await?.record_seq)
             }
-            Self::List => {
-                let units = client.ask(admin::ListUnitsRequest {}).await?.units;
-                globals.output().things(&units.iter().map(json::of).collect::<Vec<_>>(), &UNIT)
-            }
+            Self::List => globals.output().rows(&client.ask(admin::ListUnitsRequest {}).await?.units, &unit_columns()),
             Self::Show { unit } => {
-                let unit = json::of(&client.ask(admin::ShowUnitRequest { unit_id: unit.to_string() }).await?);
-                globals.output().show(&unit, |page| {
-                    page.thing(&unit, &UNIT);
-                    page.thing(&unit, &["former names", "has the powers of=former_units"]);
+                let shown = client.ask(request!(admin::ShowUnitRequest { unit_id: unit })).await?;
+                let name = |it: &admin::FormerName| {
+                    cell::step(&it.full_name, "", 0, it.record_seq).with(fields![until: cell::end(it.until_unix_ms)])
+                };
+                globals.output().show(&json::of(&shown), |page| {
+                    page.fields(unit_columns().of(&shown.unit.unwrap_or_default()));
+                    let former_names = cell::list(&shown.former_names, name);
+                    page.fields(fields![former_names, has_the_powers_of: shown.former_unit_ids]);
                 })
             }
             Self::Rename { unit, name, terms } => {
-                let change = Change::Rename(Rename { unit_id: unit.to_string(), full_name: name });
-                propose(globals, &client, change, terms).await
+                propose(globals, &client, Change::Rename(request!(Rename { unit_id: unit, full_name: name })), terms)
+                    .await
             }
             Self::Merge { units, into, terms } => {
-                let change = Change::Merge(Merge { unit_ids: names(&units), successor_id: into.to_string() });
+                let change = Change::Merge(request!(Merge { unit_ids: units, successor_id: into }));
                 propose(globals, &client, change, terms).await
             }
             Self::Split { unit, into, cases, devices, people, terms } => {
@@ -163,79 +165,52 @@ impl Unit {
                 let cases = cases.into_iter().map(|(case, unit)| moved(What::CaseId(case.to_string()), unit));
                 let devices = devices.into_iter().map(|(device, unit)| moved(What::DeviceId(device.to_string()), unit));
                 let people = people.into_iter().map(|(name, unit)| moved(What::PrincipalId(name.to_string()), unit));
-                let change = Change::Split(Split {
-                    unit_id: unit.to_string(),
-                    successor_ids: names(&into),
-                    moved: cases.chain(devices).chain(people).collect(),
-                });
+                let moved: Vec<_> = cases.chain(devices).chain(people).collect();
+                let change = Change::Split(request!(Split { unit_id: unit, successor_ids: into, moved }));
                 propose(globals, &client, change, terms).await
             }
             Self::Abolish { unit, successor, terms } => {
-                let change =
-                    Change::Abolish(Abolish { unit_id: unit.to_string(), successor_id: successor.to_string() });
+                let change = Change::Abolish(request!(Abolish { unit_id: unit, successor_id: successor }));
                 propose(globals, &client, change, terms).await
             }
-            Self::Waiting => {
-                let changes = client.ask(organisation::ListUnitChangesRequest {}).await?.changes;
-                let columns = [
-                    "record",
-                    "what=change",
-                    "unit=units",
-                    "successor=successors",
-                    "facts=details",
-                    "why=basis",
-                    "proposed by",
-                    "approved by",
-                    "in force from=effective_at",
-                ];
-                let output = globals.output();
-                let changes: Vec<_> = changes.iter().map(|change| waiting(output.data_lang(), change)).collect();
-                output.things(&changes, &columns)
-            }
+            Self::Waiting => show_waiting(globals, &client.ask(ListUnitChangesRequest {}).await?.changes),
             Self::Approve { record } => {
-                let request =
-                    organisation::ApproveUnitChangeRequest { proposal_record_seq: record, ..Default::default() };
+                let request = request!(ApproveUnitChangeRequest { proposal_record_seq: record });
                 done(globals, "proposal", record, client.decide(request).await?.record_seq)
             }
             Self::Withdraw { record, reason } => {
-                let request = organisation::WithdrawUnitChangeRequest {
-                    proposal_record_seq: record,
-                    reason,
-                    ..Default::default()
-                };
+                let request = request!(WithdrawUnitChangeRequest { proposal_record_seq: record, reason });
                 done(globals, "proposal", record, client.ask(request).await?.record_seq)
             }
             Self::Custodian { unit, principal, device, from } => {
-                let request = device::NameKeeperRequest {
-                    unit_id: unit.to_string(),
-                    device_id: or_empty(device),
-                    principal_id: principal.to_string(),
-                    from_unix_ms: from.map(|from| from.0),
-                    ..device::NameKeeperRequest::default()
-                };
+                let request = request!(NameKeeperRequest {
+                    unit_id: &unit,
+                    device_id: device,
+                    principal_id: &principal,
+                    from_unix_ms: from
+                });
                 done(globals, "custodian", principal, client.ask(request).await?.record_seq)
             }
             Self::Deputy { unit, principal, from, until } => {
-                let request = device::NameKeeperRequest {
-                    unit_id: unit.to_string(),
-                    principal_id: principal.to_string(),
-                    from_unix_ms: from.map(|from| from.0),
-                    until_unix_ms: Some(until.0),
-                    ..device::NameKeeperRequest::default()
-                };
+                let request = request!(NameKeeperRequest {
+                    unit_id: &unit,
+                    principal_id: &principal,
+                    from_unix_ms: from,
+                    until_unix_ms: until.0
+                });
                 done(globals, "deputy", principal, client.ask(request).await?.record_seq)
             }
             Self::Keepers { unit } => {
-                let terms = client.ask(device::ListKeepersRequest { unit_id: unit.to_string() }).await?.terms;
-                let columns = ["name=principal", "office", "good from=from", "good until=until", "current"];
-                globals.output().things(&terms.iter().map(keeper).collect::<Vec<_>>(), &columns)
+                let terms = client.ask(ListKeepersRequest { unit_id: unit.to_string() }).await?.terms;
+                let office = |it: &device::KeeperTerm| if it.deputy { "deputy" } else { "custodian" };
+                let columns = columns![it: device::KeeperTerm;
+                    name: it.principal_id, office: cell::code("role", office(it)),
+                    good_from: cell::time(it.from_unix_ms), good_until: cell::end(it.until_unix_ms), current,
+                ];
+                rows(globals, &terms, &columns, |it| cells::json_with(it, "office", office(it)))
             }
         }
     }
-}
-
-fn names(units: &[UnitId]) -> Vec<String> {
-    units.iter().map(ToString::to_string).collect()
 }
 
 /// Proposes a change, or counts what it would move.
@@ -243,41 +218,42 @@ async fn propose(globals: &Globals, client: &Client, change: Change, terms: Term
     let needs_approval = !matches!(change, Change::Rename(_));
     let change = UnitChange { change: Some(change) };
     if terms.dry_run {
-        let shares = client.ask(organisation::PlanUnitChangeRequest { change: Some(change) }).await?.shares;
-        let columns = [
-            "unit that ends=from",
-            "successor=to",
-            "people",
-            "devices",
-            "open cases=cases",
-            "pending requests=requests",
-            "open notices=notices",
+        let shares = client.ask(PlanUnitChangeRequest { change: Some(change) }).await?.shares;
+        let columns = columns![it: organisation::Share;
+            unit_that_ends: it.from_unit_id, successor: it.to_unit_id, people: it.people_count,
+            devices: it.device_count, open_cases: it.case_count, pending_requests: it.request_count,
+            open_notices: it.notice_count,
         ];
-        return globals.output().things(&shares.iter().map(json::of).collect::<Vec<_>>(), &columns);
+        return globals.output().rows(&shares, &columns);
     }
-    let request = organisation::ProposeUnitChangeRequest {
-        change: Some(change),
-        from_unix_ms: terms.from.map(|from| from.0),
-        basis: terms.basis,
-        ..Default::default()
-    };
+    let request = request!(ProposeUnitChangeRequest { change, from_unix_ms: terms.from, basis: terms.basis });
     let record = client.ask(request).await?.record_seq;
     let output = globals.output();
     if needs_approval {
         output.warn(format!(
-            "{} `strongroom unit approve {}`",
-            output.render(&msg!("hint-approve-unit-change")),
-            record
+            "{} `strongroom unit approve {record}`",
+            output.lang.render(&msg!("hint-approve-unit-change"))
         ));
     }
     done(globals, "proposal", record, record)
 }
 
-const UNIT: [&str; 7] =
-    ["unit", "full name=name", "agency", "profile", "good from=from", "good until=until", "successor=successors"];
+fn unit_columns() -> Columns<'static, admin::Unit> {
+    columns![it: admin::Unit;
+        unit: it.unit_id, full_name, agency, profile, good_from: cell::time(it.from_unix_ms),
+        good_until: cell::end(it.ended_unix_ms), successor: it.successor_ids,
+    ]
+}
 
-/// The change as one word, the units that it is about, their successors, and what else there is to say.
-fn told(lang: Lang, change: Option<&UnitChange>) -> [String; 4] {
+/// A change in one form for all of its kinds.
+struct Described {
+    kind: &'static str,
+    units: String,
+    successors: String,
+    details: String,
+}
+
+fn describe(lang: Lang, change: Option<&UnitChange>) -> Described {
     let moved = |moved: &Moved| {
         let what = match &moved.what {
             Some(What::CaseId(case)) => msg!("the-case", case),
@@ -287,33 +263,32 @@ fn told(lang: Lang, change: Option<&UnitChange>) -> [String; 4] {
         };
         msg!("unit-split-assignment", subject = what, unit = moved.unit_id)
     };
-    match change.and_then(|change| change.change.as_ref()) {
-        Some(Change::Rename(rename)) => ["rename", &rename.unit_id, "", &rename.full_name].map(str::to_owned),
-        Some(Change::Merge(merge)) => {
-            ["merge".to_owned(), merge.unit_ids.join(" "), merge.successor_id.clone(), String::new()]
+    let (kind, units, successors, details) = match change.and_then(|change| change.change.clone()) {
+        Some(Change::Rename(rename)) => ("rename", rename.unit_id, String::new(), rename.full_name),
+        Some(Change::Merge(merge)) => ("merge", merge.unit_ids.join(" "), merge.successor_id, String::new()),
+        Some(Change::Split(split)) => {
+            let details = lang.render(&Joint::Semicolon.of(split.moved.iter().map(moved)));
+            ("split", split.unit_id, split.successor_ids.join(" "), details)
         }
-        Some(Change::Split(split)) => [
-            "split".to_owned(),
-            split.unit_id.clone(),
-            split.successor_ids.join(" "),
-            lang.render(&Joint::Semicolon.of(split.moved.iter().map(moved))),
-        ],
-        Some(Change::Abolish(abolish)) => ["abolish", &abolish.unit_id, &abolish.successor_id, ""].map(str::to_owned),
+        Some(Change::Abolish(abolish)) => ("abolish", abolish.unit_id, abolish.successor_id, String::new()),
         None => Default::default(),
-    }
+    };
+    Described { kind, units, successors, details }
 }
 
-fn waiting(lang: Lang, waiting: &WaitingUnitChange) -> Value {
-    let (mut json, [kind, units, successors, details]) = (json::of(waiting), told(lang, waiting.change.as_ref()));
-    json["change"] = kind.into();
-    json["units"] = units.into();
-    json["successors"] = some(&successors).into();
-    json["details"] = some(&details).into();
-    json
-}
-
-fn keeper(term: &device::KeeperTerm) -> Value {
-    let mut json = json::of(term);
-    json["office"] = if term.deputy { "deputy" } else { "custodian" }.into();
-    json
+fn show_waiting(globals: &Globals, changes: &[WaitingUnitChange]) -> Result<(), Failure> {
+    let lang = globals.output().data_lang();
+    let described: Vec<_> = changes.iter().map(|it| (it, describe(lang, it.change.as_ref()))).collect();
+    let columns = columns![it: (&WaitingUnitChange, Described);
+        record: cell::record(it.0.record_seq), what: cell::code("what", it.1.kind), unit: it.1.units,
+        successor: it.1.successors, facts: it.1.details, why: it.0.basis, proposed_by: it.0.proposed_by,
+        approved_by: it.0.approved_by, in_force_from: cell::time(it.0.effective_at_unix_ms),
+    ];
+    rows(globals, &described, &columns, |(waiting, change)| {
+        let mut json = cells::json_with(*waiting, "change", change.kind);
+        json["units"] = change.units.as_str().into();
+        json["successors"] = some(&change.successors).into();
+        json["details"] = some(&change.details).into();
+        json
+    })
 }

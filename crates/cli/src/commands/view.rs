@@ -10,8 +10,8 @@ use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_film::player::Server;
 use strongroom_proto::access::BeginViewRequest;
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::or_empty;
 use strongroom_terminal::{parse, signals};
 use strongroom_types::{IdempotencyKey, ItemId, RequestId, SessionId, msg, with_causes};
 
@@ -27,19 +27,20 @@ pub(crate) struct View {
 }
 
 impl View {
-    /// Does it, until Ctrl-C.
+    /// Serves the item until Ctrl-C.
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
         let client = globals.client(if self.request.is_some() { Usual::Archivist } else { Usual::UnitHead })?;
         let key: IdempotencyKey =
             hex::encode(rand::random::<[u8; 16]>()).parse().expect("hexadecimal digits are a name");
-        let request = BeginViewRequest {
+
+        let request = request!(BeginViewRequest {
             idempotency_key: key.to_string(),
-            request_id: or_empty(self.request),
-            item_id: self.item.into(),
-            reason: self.reason.unwrap_or_default(),
-            registered: parse::once(self.fields)?.into_iter().collect(),
-        };
+            request_id: self.request,
+            item_id: self.item,
+            reason: self.reason,
+            registered: parse::once(self.fields)?
+        });
         let begun = client.ask(request).await?;
         let session = SessionId::try_from(begun.session_id.as_ref())
             .map_err(|error| Failure::caused_by(msg!("view-session-unreadable"), with_causes!(error)))?;

@@ -2,12 +2,17 @@
 
 use clap::Subcommand;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
-use strongroom_proto::request::{self, CloseViewListRequest, GiveViewListRequest, ListViewListsRequest};
+use strongroom_i18n::{cell, columns};
+use strongroom_proto::request;
+use strongroom_proto::request::{
+    CloseViewListRequest, GiveViewListRequest, ListViewListsRequest, ViewList as WireList,
+};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{self, done, ids, or_empty};
+use strongroom_terminal::shown::{self, done};
 use strongroom_types::{ItemId, PrincipalId, UnixMillis};
+
+use crate::cells;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ViewList {
@@ -44,43 +49,24 @@ impl ViewList {
         let client = globals.client(usual)?;
         match self {
             Self::Give { viewer, items, document, until } => {
-                let request = GiveViewListRequest {
-                    viewer: viewer.to_string(),
-                    item_ids: ids(&items),
-                    document,
-                    until_unix_ms: until.0,
-                    ..Default::default()
-                };
+                let request =
+                    request!(GiveViewListRequest { viewer: &viewer, item_ids: items, document, until_unix_ms: until });
                 done(globals, "viewer", viewer, client.ask(request).await?.record_seq)
             }
             Self::Close { viewer, record, result } => {
-                let request = CloseViewListRequest {
-                    viewer: viewer.to_string(),
-                    list_record_seq: record,
-                    result,
-                    ..Default::default()
-                };
+                let request = request!(CloseViewListRequest { viewer: &viewer, list_record_seq: record, result });
                 done(globals, "viewer", viewer, client.ask(request).await?.record_seq)
             }
             Self::List { viewer, limit } => {
-                let request = ListViewListsRequest { viewer: or_empty(viewer), ..Default::default() };
-                let columns = [
-                    "number=record",
-                    "viewer",
-                    "document",
-                    "items=items.count",
-                    "given by",
-                    "good until=until",
-                    "list.state",
-                    "closed by",
-                    "list.result",
+                let request = request!(ListViewListsRequest { viewer });
+                let lists = shown::fetch(globals, &client, request, limit).await?;
+                let state = |it: &WireList| if it.open { "open" } else { "closed" };
+                let columns = columns![it: WireList;
+                    number: it.record_seq, viewer, document, items: it.item_ids.len(), given_by,
+                    good_until: cell::end(it.until_unix_ms), state: cell::code("list_state", state(it)), closed_by,
+                    result: cell::code("list_result", &it.result),
                 ];
-                let told = |list: &request::ViewList| {
-                    let mut json = json::of(list);
-                    json["state"] = if list.open { "open" } else { "closed" }.into();
-                    json
-                };
-                shown::list_as(globals, &client, request, limit, &columns, told).await
+                shown::rows(globals, &lists, &columns, |it| cells::json_with(it, "state", state(it)))
             }
         }
     }

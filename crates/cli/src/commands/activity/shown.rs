@@ -2,140 +2,182 @@
 
 use serde_json::{Value, json};
 use strongroom_client::Failure;
-use strongroom_i18n::json;
-use strongroom_proto::activity::ActivityReport;
+use strongroom_i18n::cell::{self, Cell, Columns, ToCell as _};
+use strongroom_i18n::table::Page;
+use strongroom_i18n::{columns, fields, json};
+use strongroom_profile::words::Of;
+use strongroom_proto::activity::{
+    Activity, ActivityItem, ActivityReport, Correction, Deadline, Gap, LateActivity, Moment, Officer, Phase,
+    ProposedVisit,
+};
 use strongroom_terminal::session::Globals;
-use strongroom_terminal::shown::prompts;
+use strongroom_terminal::shown;
 
-/// Columns of a list of activities.
-pub(super) const LIST: [&str; 11] = [
-    "activity",
-    "unit",
-    "kind",
-    "started",
-    "officers",
-    "place",
-    "items=item_count",
-    "preserved=preservation",
-    "ingest",
-    "findings",
-    "preserved.remark=preservation_detail",
-];
-const GAP: [&str; 5] = ["activity", "from", "to", "phase=phase_name", "explained by=closed_by"];
+use crate::cells;
 
-/// Columns of what is late.
-pub(super) fn late(globals: &Globals) -> [&'static str; 12] {
-    [
-        "unit",
-        "month",
-        "activity",
-        "officers",
-        "late.state=state",
-        "due",
-        "came",
-        globals.output().lang.pick("delay", "delay=delay_words"),
-        "delay.by=delay_by",
-        "delay.state=delay_state",
-        "confirmed by=delay_answered_by",
-        "rejection=delay_refusal",
-    ]
+/// A gap with the name of its phase.
+type NamedGap<'a> = (&'a Gap, Option<&'a str>);
+
+/// An activity of which nothing is ingested, or an item of it that is not labelled.
+struct Overdue {
+    unit: String,
+    person: String,
+    activity: String,
+    what: &'static str,
+    item: Option<String>,
+    due: Option<Deadline>,
 }
 
-/// An activity as JSON. A gap says the name of its phase beside the number.
-pub(super) fn report(report: &ActivityReport) -> Value {
-    let mut told = json::of(report);
-    let phases = told["phases"].clone();
-    for gap in told["gaps"].as_array_mut().into_iter().flatten() {
-        let phase = gap["phase"].as_u64().and_then(|phase| usize::try_from(phase).ok()?.checked_sub(1));
-        gap["phase_name"] = phase.map_or(Value::Null, |phase| phases[phase]["name"].clone());
-    }
-    told
+pub(super) fn list(globals: &Globals, reports: &[ActivityReport]) -> Result<(), Failure> {
+    let rows: Vec<_> = reports.iter().map(|report| (report, activity(report))).collect();
+    let columns = columns![it: (&ActivityReport, Activity);
+        activity: it.1.activity_id, unit: it.1.unit_id, kind: kind(&it.1), started: cell::time(it.1.started_unix_ms),
+        officers: cell::list(&it.1.officers, officer), place: it.1.place, items: it.0.item_count,
+        preserved: preserved(it.0), ingest: cell::code("ingest", &it.0.ingest),
+        findings: cell::codes("findings", &it.0.findings),
+        remark: cell::code("preserved", &it.0.preservation_detail),
+    ];
+    shown::rows(globals, &rows, &columns, |(report, _)| report_json(report))
 }
 
 /// One activity, whole.
-pub(super) fn show(globals: &Globals, report: &Value) -> Result<(), Failure> {
-    let delay = globals.output().lang.pick("delay", "delay=delay_words");
-    globals.output().show(report, |page| {
-        page.thing(
-            report,
-            &[
-                "activity",
-                "unit",
-                "kind",
-                "officers",
-                "place",
-                "matter",
-                "party",
-                "activity.document=document.name",
-                "started",
-                "preserved=preservation",
-                "preserved.remark=preservation_detail",
-                "ingest",
-                "due=ingest_due.current",
-                "labels due=label_due.current",
-                "missing angles",
-                "findings",
-            ],
-        );
-        page.things(
-            &report["moments"],
-            &[
-                "moment=what",
-                "when=at",
-                "actor=by",
-                "reason",
-                "record",
-                delay,
-                "delay.state=delay_state",
-                "confirmed by=delay_answered_by",
-                "rejection=delay_refusal",
-            ],
-        );
-        page.things(&report["phases"], &["phase=name", "place", "from=started", "to=ended"]);
-        page.things(&report["corrections"], &["field", "before", "after", "reason", "actor=by"]);
-        page.things(
-            &report["items"],
-            &[
-                "item",
-                "device",
-                "corrected start",
-                "corrected end",
-                "ingest",
-                "labels=label",
-                "findings",
-                "detached=detached_because",
-            ],
-        );
-        page.things(&report["gaps"], &GAP);
-        prompts(page, report);
+pub(super) fn show(globals: &Globals, report: &ActivityReport) -> Result<(), Failure> {
+    let activity = activity(report);
+    globals.output().show(&report_json(report), |page| {
+        page.fields(fields![activity;
+            activity: activity.activity_id, unit: activity.unit_id, kind: kind(&activity),
+            officers: cell::list(&activity.officers, officer), place, matter, party,
+            activity_document: activity.document.as_ref().map(|document| &document.name),
+            started: cell::time(activity.started_unix_ms), preserved: preserved(report),
+            remark: cell::code("preserved", &report.preservation_detail),
+            ingest: cell::code("ingest", &report.ingest), due: due(report.ingest_due),
+            labels_due: due(report.label_due), missing_angles: report.missing_angles,
+            findings: cell::codes("findings", &report.findings),
+        ]);
+        history(page, &activity);
+        let items = columns![it: ActivityItem;
+            item: it.item_id, device: it.device_id, corrected_start: cell::time(it.corrected_start_unix_ms),
+            corrected_end: cell::end(it.corrected_end_unix_ms), ingest: cell::code("ingest", &it.ingest),
+            labels: cell::code("labels", &it.label), findings: cell::codes("findings", &it.findings),
+            detached: it.detached_because,
+        ];
+        page.sublist(&report.items, &items);
+        page.sublist(&named_gaps(report).collect::<Vec<_>>(), &gap_columns());
+        cells::prompts(page, &report.prompts);
     })
 }
 
 /// Gaps of activities, closed ones where asked for.
-pub(super) fn gaps(globals: &Globals, reports: &[Value], closed: bool) -> Result<(), Failure> {
-    let gaps = reports.iter().flat_map(|report| report["gaps"].as_array().into_iter().flatten());
-    let gaps: Vec<_> = gaps.filter(|gap| closed || gap["closed_by"].is_null()).cloned().collect();
-    globals.output().things(&gaps, &GAP)
+pub(super) fn gaps(globals: &Globals, reports: &[ActivityReport], closed: bool) -> Result<(), Failure> {
+    let gaps: Vec<_> =
+        reports.iter().flat_map(named_gaps).filter(|(gap, _)| closed || gap.closed_by.is_none()).collect();
+    shown::rows(globals, &gaps, &gap_columns(), gap_json)
 }
 
-/// What is overdue: activities of which nothing is ingested, and items that are not labelled.
-pub(super) fn overdue(globals: &Globals, reports: &[Value]) -> Result<(), Failure> {
+pub(super) fn overdue(globals: &Globals, reports: &[ActivityReport]) -> Result<(), Failure> {
     let mut overdue = Vec::new();
     for report in reports {
-        let person = report["officers"].get(0).map_or(&report["opened_by"], |officer| &officer["name"]);
-        let mut add = |what, item, due| {
-            let (unit, activity) = (&report["unit"], &report["activity"]);
-            overdue.push(json!({
-                "unit": unit, "person": person, "activity": activity, "what": what, "item": item, "due": due,
-            }));
+        let Activity { activity_id, unit_id, officers, opened_by, .. } = activity(report);
+        let person = officers.first().map_or(&opened_by, |officer| &officer.name);
+        let row = |what, item, due| Overdue {
+            unit: unit_id.clone(),
+            person: person.clone(),
+            activity: activity_id.clone(),
+            what,
+            item,
+            due,
         };
-        if report["ingest"] == "overdue" {
-            add("ingest", &Value::Null, &report["ingest_due"]);
-        }
-        let items = report["items"].as_array().into_iter().flatten();
-        for item in items.filter(|item| item["counts"] == true && item["label"] == "overdue") {
-            add("label", &item["item"], &report["label_due"]);
-        }
+        overdue.extend((report.ingest == "overdue").then(|| row("ingest", None, report.ingest_due)));
+        let unlabelled = report.items.iter().filter(|item| item.counts && item.label == "overdue");
+        overdue.extend(unlabelled.map(|item| row("label", Some(hex::encode(&item.item_id)), report.label_due)));
     }
-    globals.output().things(&overdue, &["unit", "person", "activity", "what", "item", "due=due.current"])
+    let columns = columns![it: Overdue;
+        unit, person, activity, what: cell::code("what", it.what), item, due: due(it.due),
+    ];
+    shown::rows(globals, &overdue, &columns, |Overdue { unit, person, activity, what, item, due }| {
+        let (person, due) = (shown::some(person), due.as_ref().map(json::of));
+        json!({ "unit": unit, "person": person, "activity": activity, "what": what, "item": item, "due": due })
+    })
+}
+
+pub(super) fn late(globals: &Globals, late: &[LateActivity]) -> Result<(), Failure> {
+    let output = globals.output();
+    let columns = columns![it: LateActivity;
+        unit: it.unit_id, month, activity: it.activity_id, officers, late_state: cell::code("late_state", &it.state),
+        due: cell::end(it.due_unix_ms), came: cell::time(it.came_unix_ms),
+        delay: cell::code("delay", output.lang.pick(&it.delay, &it.delay_words)),
+        delay_by, delay_state: cell::code("delay_state", &it.delay_state), confirmed_by: it.delay_answered_by,
+        rejection: it.delay_refusal,
+    ];
+    output.rows(late, &columns)
+}
+
+pub(super) fn visits() -> Columns<'static, ProposedVisit> {
+    columns![it: ProposedVisit;
+        recorded_start: cell::time(it.start_unix_ms), recorded_end: cell::time(it.end_unix_ms), devices: it.device_ids,
+        important: it.marked, activity: it.activity_id, items: it.item_ids,
+    ]
+}
+
+/// The moments, phases and corrections of an activity.
+fn history(page: &mut Page, activity: &Activity) {
+    let lang = page.lang();
+    let moments = columns![it: Moment;
+        moment: cell::code("moment", &it.name), when: cell::time(it.at_unix_ms), actor: it.by, reason,
+        record: cell::record(it.record_seq),
+        delay: cell::code("delay", lang.pick(&it.delay, &it.delay_words)),
+        delay_state: cell::code("delay_state", &it.delay_state), confirmed_by: it.delay_answered_by,
+        rejection: it.delay_refusal,
+    ];
+    page.sublist(&activity.moments, &moments);
+    let phases = columns![it: Phase;
+        phase: it.name, place, from: cell::time(it.started_unix_ms), to: cell::time(it.ended_unix_ms),
+    ];
+    page.sublist(&activity.phases, &phases);
+    let value = |text: &str| cells::instant(text).unwrap_or_else(|| cell::word(&[Of::Activity], text));
+    let corrections = columns![it: Correction;
+        field: cell::code("field", &it.field), before: value(&it.before), after: value(&it.after), reason, actor: it.by,
+    ];
+    page.sublist(&activity.corrections, &corrections);
+}
+
+fn activity(report: &ActivityReport) -> Activity {
+    report.activity.clone().unwrap_or_default()
+}
+
+fn kind(activity: &Activity) -> Cell {
+    cell::word(&[Of::Activity], &activity.kind).of_agency("", &activity.unit_id)
+}
+
+fn officer(officer: &Officer) -> Cell {
+    Cell::Parts(vec![officer.name.to_cell(), Cell::Aside(Box::new(officer.certificate.to_cell()))])
+}
+
+/// The stored bytes are checked only when one activity is shown, so a list can only speak of gaps.
+fn preserved(report: &ActivityReport) -> Cell {
+    cell::code("preserved", if report.preservation == "fixity_unknown" { "no open gap" } else { &report.preservation })
+}
+
+fn due(deadline: Option<Deadline>) -> Cell {
+    cell::end(deadline.map(|deadline| deadline.current_unix_ms))
+}
+
+fn named_gaps(report: &ActivityReport) -> impl Iterator<Item = NamedGap<'_>> {
+    let phase = |number: u32| report.activity.as_ref()?.phases.get(usize::try_from(number).ok()?.checked_sub(1)?);
+    report.gaps.iter().map(move |gap| (gap, gap.phase.and_then(phase).and_then(|phase| shown::some(&phase.name))))
+}
+
+fn gap_columns<'a>() -> Columns<'static, NamedGap<'a>> {
+    columns![it: NamedGap<'a>;
+        activity: it.0.activity_id, from: cell::time(it.0.from_unix_ms), to: cell::time(it.0.to_unix_ms), phase: it.1,
+        explained_by: it.0.closed_by.map(Cell::Record),
+    ]
+}
+
+fn gap_json((gap, phase): &NamedGap<'_>) -> Value {
+    cells::json_with(*gap, "phase_name", *phase)
+}
+
+fn report_json(report: &ActivityReport) -> Value {
+    cells::json_with(report, "gaps", named_gaps(report).map(|gap| gap_json(&gap)).collect::<Value>())
 }

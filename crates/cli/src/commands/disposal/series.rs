@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::json;
 use strongroom_client::{Client, Failure};
 use strongroom_files::file;
+use strongroom_i18n::fields;
 use strongroom_proto::convert;
 use strongroom_proto::disposal::{Disposal, DisposalState, FetchCertificateRequest, ShowDisposalRequest};
 use strongroom_terminal::session::Globals;
@@ -37,9 +38,9 @@ pub(super) async fn write_items(globals: &Globals, client: &Client, id: BatchId,
         );
     }
     file::replace(to, text.as_bytes()).map_err(Failure::file("write", to))?;
-    let digest = digest.map(|digest| digest.to_string());
-    let json = json!({ "batch": id.to_string(), "items": text.lines().count(), "sha256": digest, "file": to.display().to_string() });
-    globals.output().thing(&json, &["batch", "items", "list digest=sha256", "file"])
+    let items = text.lines().count();
+    let json = fields![batch: id, items, sha256: digest, file: to].json();
+    globals.output().show(&json, |page| page.fields(fields![batch: id, items, list_digest: digest, file: to]))
 }
 
 /// Writes the certificate of each batch that was not withdrawn. Running it again goes on.

@@ -1,13 +1,14 @@
-//! What people and scripts are told of a run: what was left out, what became of each file, and what somebody should look at.
+//! The summary of a run: skipped files, the outcome of each file, and findings that somebody should look at.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use strongroom_card::{FoundFile, Why};
 use strongroom_client::{Failure, IngestedItem, SealedAs};
 use strongroom_files::file_name;
-use strongroom_i18n::units::short_size;
+use strongroom_i18n::cell::{self, Cell, Fields};
+use strongroom_i18n::{columns, fields};
 use strongroom_terminal::output::Output;
 use strongroom_types::msg;
 
@@ -22,15 +23,15 @@ pub(super) struct Outcome {
 /// Names that are said of many; of the others their number.
 const NAMES_SHOWN: usize = 5;
 
-/// What the bar is called.
+/// The title of the progress bar.
 pub(super) fn title(output: Output, files: &[FoundFile]) -> String {
     match files {
         [one] => one.path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
-        files => format!("{} {}", files.len(), output.render(&msg!("label-files-after-count"))),
+        files => format!("{} {}", files.len(), output.lang.render(&msg!("label-files-after-count"))),
     }
 }
 
-/// What is not ingested, and why.
+/// Reports the files that are not ingested, and why.
 pub(super) fn skipped(output: Output, skipped: &BTreeMap<Why, Vec<PathBuf>>) {
     for (why, paths) in skipped {
         let (what, names) = (why.told(), !matches!(why, Why::Ours | Why::Proof));
@@ -43,11 +44,12 @@ pub(super) fn skipped(output: Output, skipped: &BTreeMap<Why, Vec<PathBuf>>) {
 
 /// Shows what became of each file, then what somebody should look at.
 pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> Result<(), Failure> {
-    let rows: Vec<_> = outcomes.iter().filter_map(|outcome| outcome.ended.as_ref().ok()).map(row).collect();
+    let rows: Vec<_> = outcomes.iter().filter_map(|outcome| outcome.ended.as_ref().ok()).collect();
+    let columns = columns![it: IngestedItem;
+        item, size: cell::size(it.size_bytes), sealed_at, record, receipt: receipt_path(it),
+    ];
     output.show(&outcomes.iter().map(|outcome| outcome_json(asked, outcome)).collect(), |page| {
-        if !rows.is_empty() {
-            page.table(&["item", "size", "sealed at", "record", "receipt"], &rows);
-        }
+        page.sublist(rows.iter().copied(), &columns);
     })?;
     let items = || outcomes.iter().filter_map(|outcome| Some((outcome, outcome.ended.as_ref().ok()?)));
     if outcomes.len() > 1 {
@@ -83,47 +85,28 @@ fn some(output: Output, names: &[String]) -> String {
     let shown = names.iter().take(NAMES_SHOWN).cloned().collect::<Vec<_>>().join(", ");
     match names.len().checked_sub(NAMES_SHOWN) {
         None | Some(0) => shown,
-        Some(more) => format!("{shown}{} {more}", output.render(&msg!("label-more-names-count"))),
+        Some(more) => format!("{shown}{} {more}", output.lang.render(&msg!("label-more-names-count"))),
     }
 }
 
-fn row(item: &IngestedItem) -> Vec<String> {
-    vec![
-        item.item.to_string(),
-        short_size(item.size_bytes),
-        item.sealed_at.to_string(),
-        item.record.to_string(),
-        receipt_path(item).unwrap_or_default(),
-    ]
-}
-
-/// What somebody should know of an item, and what can be done about it.
+/// Remarks on an item, each with its remedy.
 fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> {
-    let mut notes = Vec::new();
-    if item.lost_as.is_some() {
-        notes.push(output.render(&msg!("ingest-lost-item-resent")).to_owned());
-    }
-    if item.recovered {
-        notes.push(output.render(&msg!("ingest-lost-item-recovered")));
-    }
-    if !item.is_read_whole {
-        notes.push(output.render(&msg!("ingest-known-by-samples")));
-    }
-    if item.is_gone {
-        notes.push(output.render(&msg!("ingest-erased-item-not-resent")).to_owned());
-    }
-    if item.sealed_as.findings.iter().any(|finding| finding == "DISPOSED_BEFORE") {
-        notes.push(output.render(&msg!("ingest-quarantined-disposed-before")));
-    } else if item.sealed_as.quarantined {
-        notes.push(output.render(&msg!("ingest-quarantined-unregistered-device")).to_owned());
-    }
-    if item.size_bytes == 0 {
-        notes.push(output.render(&msg!("ingest-empty-file-kept")).to_owned());
-    }
-    let odd: Vec<_> = item.sealed_as.findings.iter().filter(|name| *name != "UNREGISTERED_DEVICE").cloned().collect();
+    let was_disposed = item.sealed_as.findings.iter().any(|finding| finding == "DISPOSED_BEFORE");
+    let remarks = [
+        (item.lost_as.is_some(), msg!("ingest-lost-item-resent")),
+        (item.recovered, msg!("ingest-lost-item-recovered")),
+        (!item.is_read_whole, msg!("ingest-known-by-samples")),
+        (item.is_gone, msg!("ingest-erased-item-not-resent")),
+        (was_disposed, msg!("ingest-quarantined-disposed-before")),
+        (!was_disposed && item.sealed_as.quarantined, msg!("ingest-quarantined-unregistered-device")),
+        (item.size_bytes == 0, msg!("ingest-empty-file-kept")),
+    ];
+    let mut notes: Vec<_> =
+        remarks.iter().filter(|(applies, _)| *applies).map(|(_, note)| output.lang.render(note)).collect();
+    let odd: Vec<_> = item.sealed_as.findings.iter().filter(|name| *name != "UNREGISTERED_DEVICE").collect();
     if !odd.is_empty() && !item.already_ingested {
-        let odd = output.lang.value("findings", &odd.join(" "));
-        notes.push(output.lang.pair(output.render(&msg!("ingest-accepted-with-finding")), odd));
+        let odd = cell::codes("findings", odd).render(output.lang);
+        notes.push(output.lang.pair(output.lang.render(&msg!("ingest-accepted-with-finding")), odd));
     }
     if item.already_ingested {
         for Difference { what, sealed, given } in differences(asked, &item.sealed_as) {
@@ -131,12 +114,12 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
         }
     }
     notes.extend(
-        item.copy_of.as_ref().map(|path| format!("{} {path}", output.render(&msg!("ingest-duplicate-of-file")))),
+        item.copy_of.as_ref().map(|path| format!("{} {path}", output.lang.render(&msg!("ingest-duplicate-of-file")))),
     );
     notes
 }
 
-/// What was said now of an original that had been sealed with something else.
+/// A value that was given now for an original that was sealed with another.
 struct Difference {
     what: &'static str,
     sealed: String,
@@ -170,37 +153,17 @@ fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
     let item = match &outcome.ended {
         Ok(item) => item,
         Err(failure) => {
-            return json!({
-                "file": file,
-                "error": failure.message().english(),
-                "reason": failure.reason().map(|reason| reason.to_string()),
-            });
+            return fields![file, error: failure.message(), reason: failure.reason().map(cell::text)].json();
         }
     };
-    let sealed_otherwise: BTreeMap<_, _> = differences(asked, &item.sealed_as)
-        .into_iter()
-        .filter(|_| item.already_ingested)
-        .map(|Difference { what, sealed, given }| (what, json!({ "sealed": sealed, "given": given })))
-        .collect();
-    json!({
-        "file": file,
-        "item": item.item.to_string(),
-        "size_bytes": item.size_bytes,
-        "blake3": item.blake3.to_string(),
-        "sha256": item.sha256.to_string(),
-        "sealed_at": item.sealed_at.to_string(),
-        "record": item.record.0,
-        "receipt": receipt_path(item),
-        "already_ingested": item.already_ingested,
-        "quarantined": item.sealed_as.quarantined,
-        "findings": item.sealed_as.findings,
-        "copy_of": item.copy_of,
-        "lost_as": item.lost_as.map(|lost| lost.to_string()),
-        "gone": item.is_gone,
-        "recovered": item.recovered,
-        "read_whole": item.is_read_whole,
-        "sealed_otherwise": sealed_otherwise,
-    })
+    let differences = differences(asked, &item.sealed_as).into_iter().filter(|_| item.already_ingested);
+    let otherwise = differences.map(|it| (it.what, Cell::Named(fields![it; sealed, given])));
+    let fields = fields![item;
+        file: file, item, size_bytes, blake3, sha256, sealed_at, record, receipt: receipt_path(item), already_ingested,
+        quarantined: item.sealed_as.quarantined, findings: item.sealed_as.findings, copy_of, lost_as,
+        gone: item.is_gone, recovered, read_whole: item.is_read_whole, sealed_otherwise: Fields(otherwise.collect()),
+    ];
+    fields.json()
 }
 
 fn receipt_path(item: &IngestedItem) -> Option<String> {

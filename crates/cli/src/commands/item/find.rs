@@ -2,11 +2,14 @@
 
 use clap::Args;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
-use strongroom_proto::search::{CountItemsRequest, ListDueRequest, ListUploadsRequest, SearchItemsRequest};
+use strongroom_i18n::{cell, columns};
+use strongroom_proto::request;
+use strongroom_proto::search::{
+    CountItemsRequest, DayCount, DueItem, Hit, ListDueRequest, ListUploadsRequest, SearchItemsRequest, UnfinishedUpload,
+};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::Globals;
-use strongroom_terminal::shown::{self, or_empty};
+use strongroom_terminal::shown;
 use strongroom_types::{CaseId, DeviceId, UnitId, UnixMillis};
 
 #[derive(Debug, Args)]
@@ -63,45 +66,55 @@ pub(crate) struct Due {
 
 impl Find {
     pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let request = SearchItemsRequest {
+        let request = request!(SearchItemsRequest {
             text: self.words.join(" "),
-            unit_id: or_empty(self.unit),
-            from_unix_ms: self.from.map(|from| from.0),
-            to_unix_ms: self.to.map(|to| to.0),
-            device_id: or_empty(self.device),
-            case_id: or_empty(self.case),
-            officer: or_empty(self.officer),
-            party: or_empty(self.party),
-            place: or_empty(self.place),
+            unit_id: self.unit,
+            from_unix_ms: self.from,
+            to_unix_ms: self.to,
+            device_id: self.device,
+            case_id: self.case,
+            officer: self.officer,
+            party: self.party,
+            place: self.place,
             unlabelled: self.unlabelled,
             quarantined: self.quarantined,
-            mine: self.mine,
-            ..Default::default()
-        };
-        let columns = ["item", "started", "unit", "device", "officers", "party", "place", "matter", "case=cases"];
-        shown::list(globals, client, request, self.limit, &columns).await
+            mine: self.mine
+        });
+        let columns = columns![it: Hit;
+            item: it.item.as_ref().map(|item| &item.item_id), started: cell::time(it.started_unix_ms),
+            unit: it.item.as_ref().map(|item| &item.unit_id), device: it.item.as_ref().map(|item| &item.device_id),
+            officers, party, place, matter, case: it.case_ids,
+        ];
+        shown::pages(globals, client, request, self.limit, &columns).await
     }
 }
 
 impl Count {
     pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let (unit_id, last_day_unix_ms) = (or_empty(self.unit), self.last_day.map(|day| day.0));
-        let counted = client.ask(CountItemsRequest { unit_id, last_day_unix_ms, days: self.days }).await?;
-        globals.output().things(&counted.days.iter().map(json::of).collect::<Vec<_>>(), &["date=day", "count=items"])
+        let request =
+            request!(CountItemsRequest { unit_id: self.unit, last_day_unix_ms: self.last_day, days: self.days });
+        let columns = columns![it: DayCount; date: cell::time(it.day_unix_ms), count: it.items];
+        globals.output().rows(&client.ask(request).await?.days, &columns)
     }
 }
 
 impl Due {
     pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let (unit_id, rule) = (or_empty(self.unit), or_empty(self.rule));
-        let request = ListDueRequest { unit_id, within_days: self.within, rule, ..Default::default() };
-        let columns =
-            ["item", "unit", "file=file_name", "kept until=retention.kept_until", "rule", "deadline=decide_by"];
-        shown::list(globals, client, request, self.limit, &columns).await
+        let request = request!(ListDueRequest { unit_id: self.unit, within_days: self.within, rule: self.rule });
+        let columns = columns![it: DueItem;
+            item: it.item.as_ref().map(|item| &item.item_id), unit: it.item.as_ref().map(|item| &item.unit_id),
+            file: it.item.as_ref().map(|item| &item.file_name),
+            kept_until: cell::kept_until(it.item.as_ref().and_then(|item| item.kept_until_unix_ms)),
+            rule, deadline: cell::end(it.decide_by_unix_ms),
+        ];
+        shown::pages(globals, client, request, self.limit, &columns).await
     }
 }
 
 pub(super) async fn uploads(globals: &Globals, client: &Client) -> Result<(), Failure> {
-    let columns = ["item", "file=file_name", "device", "person=sent_by", "size=committed_bytes", "until=expires"];
-    shown::list(globals, client, ListUploadsRequest::default(), usize::MAX, &columns).await
+    let columns = columns![it: UnfinishedUpload;
+        item: it.item_id, file: it.file_name, device: it.device_id, person: it.sent_by,
+        size: cell::size(it.committed_bytes), until: cell::end(it.expires_unix_ms),
+    ];
+    shown::pages(globals, client, ListUploadsRequest::default(), usize::MAX, &columns).await
 }

@@ -2,7 +2,8 @@
 
 use clap::Subcommand;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, fields};
 use strongroom_proto::ledger::{ListDigestsRequest, ListRecordsRequest, RetentionDigest};
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
@@ -20,7 +21,6 @@ pub(crate) enum Digest {
 }
 
 impl Digest {
-    /// Shows them.
     pub(super) async fn run(self, globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
         match self {
             Self::List { limit } => list(globals, auditor, limit).await,
@@ -30,8 +30,11 @@ impl Digest {
                     Failure::failed(msg!("ledger-digest-not-recorded")).hint(msg!("hint-digest-at-first-tick"))
                 })?;
                 check(auditor, newest).await?;
-                let facts = ["record=seq", "when", "compliance clock=clock", "rows", "digest"];
-                globals.output().thing(&json::of(newest), &facts)
+                let fields = fields![newest;
+                    record: Cell::Record(newest.seq), when: cell::time(newest.wall_unix_ms),
+                    compliance_clock: cell::time(newest.clock_unix_ms), rows, digest,
+                ];
+                globals.output().answer(newest, fields)
             }
         }
     }
@@ -50,15 +53,18 @@ async fn list(globals: &Globals, auditor: &Auditor, limit: usize) -> Result<(), 
         digests.extend(page);
     }
     shown::tell_of_more(globals, digests.len() > limit);
-    let digests: Vec<_> = digests.iter().take(limit).map(json::of).collect();
-    globals.output().things(&digests, &["record=seq", "when", "rows", "digest"])
+    digests.truncate(limit);
+    let columns = columns![it: RetentionDigest;
+        record: Cell::Record(it.seq), when: cell::time(it.wall_unix_ms), rows, digest,
+    ];
+    globals.output().rows(&digests, &columns)
 }
 
 /// Compares what the node says with the record itself, where the caller may read records.
 async fn check(auditor: &Auditor, digest: &RetentionDigest) -> Result<(), Failure> {
     let page = match auditor.client.ask(ListRecordsRequest { from_seq: digest.seq, page_size: 1 }).await {
         Ok(page) => page,
-        // Whoever may only prove sees the digest all the same: `ledger prove` shows its record's leaf.
+        // A caller who may only prove still sees the digest: `ledger prove` shows its record's leaf.
         Err(_) => return Ok(()),
     };
     let record = page.records.first().ok_or_else(|| Failure::failed(msg!("ledger-digest-record-missing")))?;

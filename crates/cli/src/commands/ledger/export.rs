@@ -13,8 +13,8 @@ use std::path::Path;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use strongroom_client::Failure;
+use strongroom_i18n::fields;
 use strongroom_proto::ledger::{ListRecordsRequest, ListRetainedRequest};
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
@@ -118,14 +118,8 @@ pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> 
     if next < size {
         return Err(Failure::failed(msg!("ledger-export-count-mismatch", expected = size, count = next)));
     }
-    let output = globals.output();
-    output.show(&json!({ "to": to.display().to_string(), "records": next, "checkpoint_size": size }), |page| {
-        page.facts(&[
-            ("file", to.display().to_string()),
-            ("records", next.to_string()),
-            ("checkpoint", size.to_string()),
-        ]);
-    })
+    let json = fields![to, records: next, checkpoint_size: size].json();
+    globals.output().show(&json, |page| page.fields(fields![file: to, records: next, checkpoint: size]))
 }
 
 /// Exports the rows that decide retention.
@@ -152,8 +146,6 @@ pub(super) async fn rows(globals: &Globals, auditor: &Auditor, to: &Path) -> Res
         }
     }
     lines.finish()?;
-    let output = globals.output();
-    output.show(&json!({ "to": to.display().to_string(), "rows": count, "ledger_size": size }), |page| {
-        page.facts(&[("file", to.display().to_string()), ("rows", count.to_string()), ("records", size.to_string())]);
-    })
+    let json = fields![to, rows: count, ledger_size: size].json();
+    globals.output().show(&json, |page| page.fields(fields![file: to, rows: count, records: size]))
 }

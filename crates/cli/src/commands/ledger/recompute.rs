@@ -9,19 +9,19 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
 use strongroom_client::Failure;
 use strongroom_custody::Record;
 use strongroom_custody::audit::replay::{Compared, Replay, RowDifference};
 use strongroom_custody::audit::retained;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::fields;
 use strongroom_ledger::{Frontier, Policy, SignedCheckpoint, TreeHead};
 use strongroom_proto::ledger::LedgerRecord;
 use strongroom_terminal::session::Globals;
-use strongroom_terminal::shown::or_empty;
 use strongroom_types::rows::TableId;
 use strongroom_types::{Message, RecordSeq, msg, with_causes};
 use strongroom_verify::auditor::check_record;
-use strongroom_verify::receipts;
 
 use super::export::{HeadLine, RecordLine, RowsLine};
 
@@ -35,7 +35,7 @@ pub(crate) struct Recompute {
     policy: Option<PathBuf>,
 }
 
-/// What came out where nothing differs.
+/// The result of an audit that found no difference.
 struct Found {
     records: u64,
     digests: Vec<Compared>,
@@ -43,32 +43,24 @@ struct Found {
     passkey_signatures: usize,
     compared: Option<u64>,
     checkpoint: u64,
-    trusted: bool,
+    trust: &'static str,
 }
 
 impl Recompute {
     pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let policy = match (&self.policy, &globals.context) {
-            (Some(path), _) => Some(receipts::read_policy(path)?),
-            (None, Some(_)) => receipts::policy_of(&globals.context()?)?,
-            (None, None) => None,
-        };
+        let policy = crate::proofs::policy(globals, self.policy.as_deref())?;
         let found = recompute(&self.records, self.rows.as_deref(), policy.as_deref())?;
         let output = globals.output();
-        output.show(&told(&found), |page| {
-            let trust = if found.trusted { "trusted" } else { "self-consistent" };
-            let trust = output.lang.in_brackets(output.render(&Message::term(trust)));
-            page.facts(&[
-                ("records", found.records.to_string()),
-                ("checkpoint", format!("{}{trust}", found.checkpoint)),
-                ("digests", found.digests.len().to_string()),
-                ("rows", found.rows.to_string()),
-                ("passkey signatures", or_empty(Some(found.passkey_signatures).filter(|count| *count > 0))),
-                ("rows compared", found.compared.map_or_else(String::new, |count| count.to_string())),
+        output.show(&found_json(&found), |page| {
+            let trust = output.lang.in_brackets(output.lang.render(&Message::term(found.trust)));
+            page.fields(fields![found;
+                records, checkpoint: format!("{}{trust}", found.checkpoint), digests: found.digests.len(), rows,
+                passkey_signatures: Some(found.passkey_signatures).filter(|count| *count > 0),
+                rows_compared: found.compared,
             ]);
-            page.line(output.render(&msg!("recompute-digests-match")));
+            page.print(msg!("recompute-digests-match"));
             if found.compared.is_some() {
-                page.line(output.render(&msg!("recompute-rows-match")));
+                page.print(msg!("recompute-rows-match"));
             }
         })
     }
@@ -81,9 +73,8 @@ struct Audit<'a> {
     frontier: Frontier,
     next: u64,
     digests: Vec<Compared>,
-    /// What the checkpoint says, and whether a policy from elsewhere confirms it.
+    /// The checkpoint's tree head.
     head: TreeHead,
-    trusted: bool,
 }
 
 fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Result<Found, Failure> {
@@ -112,7 +103,7 @@ fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Resul
         passkey_signatures: audit.replay.passkeys().verified(),
         compared,
         checkpoint: audit.head.size,
-        trusted: audit.trusted,
+        trust: if policy.is_some() { "trusted" } else { "self-consistent" },
         digests: audit.digests,
     })
 }
@@ -138,7 +129,7 @@ impl<'a> Audit<'a> {
             }
         };
         let (replay, frontier) = (Replay::default(), Frontier::default());
-        Ok(Self { records, replay, frontier, next: 0, digests: Vec::new(), head, trusted: policy.is_some() })
+        Ok(Self { records, replay, frontier, next: 0, digests: Vec::new(), head })
     }
 
     /// Follows one record; false where there is none left.
@@ -257,19 +248,15 @@ fn row_differs(difference: &RowDifference, size: u64) -> Failure {
     ))
 }
 
-fn told(found: &Found) -> Value {
-    let digests = found.digests.iter().map(|compared| {
-        json!({ "seq": compared.seq.0, "rows": compared.recorded_rows, "digest": hex::encode(compared.recorded) })
+fn found_json(found: &Found) -> Value {
+    let digests = cell::list(&found.digests, |it| {
+        Cell::Named(fields![seq: it.seq, rows: it.recorded_rows, digest: hex::encode(it.recorded)])
     });
-    json!({
-        "records": found.records,
-        "checkpoint_size": found.checkpoint,
-        "trust": if found.trusted { "trusted" } else { "self-consistent" },
-        "digests": digests.collect::<Vec<_>>(),
-        "rows": found.rows,
-        "passkey_signatures": found.passkey_signatures,
-        "rows_compared": found.compared,
-    })
+    let fields = fields![found;
+        records, checkpoint_size: found.checkpoint, trust: found.trust, digests: digests, rows, passkey_signatures,
+        rows_compared: found.compared,
+    ];
+    fields.json()
 }
 
 /// Lines of JSON out of a file.

@@ -5,12 +5,15 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
 use strongroom_engine::{receipt::CustodyRecords, succession};
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::{columns, fields};
 use strongroom_ledger::Policy;
+use strongroom_package::SealFacts;
+use strongroom_proto::request;
 use strongroom_proto::{ingest::FetchReceiptRequest, ledger::FetchPolicyRequest, loss::QuarantineErasedRequest};
-use strongroom_terminal::{session::Globals, shown};
+use strongroom_terminal::session::Globals;
 use strongroom_types::{ClusterId, ItemId, Reason, limits, msg, with_causes};
 use strongroom_verify::{
     paths::{Found, Verification},
@@ -19,10 +22,17 @@ use strongroom_verify::{
 
 const FILES_MAX: usize = 1_000_000;
 
-/// What a file proves.
+/// The event that a file proves.
 enum Proved {
-    Sealed(ItemId, Value),
+    Sealed(Box<SealFacts>),
     Erased(String, Vec<ItemId>),
+}
+
+/// A certificate, and how many of its items the restore brought back.
+struct Erasure {
+    matter: String,
+    items: usize,
+    came_back: u64,
 }
 
 pub(super) async fn run(
@@ -43,18 +53,14 @@ pub(super) async fn run(
             Ok(Proved::Erased(matter, items)) => {
                 let mut quarantined = 0;
                 for items in items.chunks(limits::PAGE_ROWS_MAX) {
-                    let request = QuarantineErasedRequest {
-                        item_ids: shown::ids(items),
-                        matter: matter.clone(),
-                        ..Default::default()
-                    };
-                    quarantined += client.ask(request).await?.quarantined;
+                    let request = request!(QuarantineErasedRequest { item_ids: items, matter: matter.clone() });
+                    quarantined += u64::from(client.ask(request).await?.quarantined);
                 }
-                certificates.push(json!({ "matter": matter, "items": items.len(), "came_back": quarantined }));
+                certificates.push(Erasure { matter, items: items.len(), came_back: quarantined });
             }
-            Ok(Proved::Sealed(item, told)) => {
-                match client.ask(FetchReceiptRequest { item_id: item.into(), check_stored: false }).await {
-                    Err(error) if error.is(Reason::NotFound) => unknown.push(told),
+            Ok(Proved::Sealed(seal)) => {
+                match client.ask(FetchReceiptRequest { item_id: seal.item.into(), check_stored: false }).await {
+                    Err(error) if error.is(Reason::NotFound) => unknown.push(*seal),
                     Err(error)
                         if ![Reason::Disposed, Reason::Removed, Reason::Restricted]
                             .into_iter()
@@ -73,13 +79,18 @@ pub(super) async fn run(
         bar.inc(1);
     }
     bar.finish_and_clear();
-    let json = json!({ "certificates": certificates, "known": known, "unknown": unknown, "failed": failed });
-    output.show(&json, |page| {
-        page.things(&json["certificates"], &["certificate of=matter", "items", "back and quarantined=came_back"]);
-        if certificates.iter().any(|one| one["came_back"] != 0) {
+    let erasure = |it: &Erasure| Cell::Named(fields![it; matter, items, came_back]);
+    let seal = |it: &SealFacts| Cell::Named(fields![it; item, file_name, device, sealed_at, sha256]);
+    let json = fields![
+        certificates: cell::list(&certificates, erasure), known, unknown: cell::list(&unknown, seal), failed,
+    ];
+    output.show(&json.json(), |page| {
+        let columns = columns![it: Erasure; certificate_of: it.matter, items, back_and_quarantined: it.came_back];
+        page.sublist(&certificates, &columns);
+        if certificates.iter().any(|one| one.came_back != 0) {
             page.print(msg!("hint-erase-again"));
         }
-        page.things(&json["unknown"], &["item", "file=file_name", "device", "sealed at"]);
+        page.sublist(&unknown, &columns![it: SealFacts; item, file: it.file_name, device, sealed_at]);
         page.print(msg!("receipts-compared", known, unknown = unknown.len()));
     })?;
     if failed > 0 {
@@ -123,15 +134,7 @@ fn proved(globals: &Globals, path: &Path, policy: &str, cluster: ClusterId) -> R
     let asked = Verification { paths: vec![path.to_owned()], policy: Some(policy.to_owned()), ..Default::default() };
     match asked.run(&globals.output(), &CustodyRecords)?.pop().map(|checked| checked.outcome).transpose()? {
         Some(Found::Receipt(verdict)) if verdict.facts.cluster == cluster => {
-            let facts = verdict.facts;
-            let told = json!({
-                "item": facts.item.to_string(),
-                "file_name": facts.file_name,
-                "device": facts.device.as_str(),
-                "sealed_at": facts.sealed_at.to_string(),
-                "sha256": facts.sha256.to_string(),
-            });
-            Ok(Proved::Sealed(facts.item, told))
+            Ok(Proved::Sealed(Box::new(verdict.facts)))
         }
         Some(Found::Certificate(of)) if of.verdict.cluster == cluster => {
             Ok(Proved::Erased(of.verdict.batch.to_string(), of.verdict.items))

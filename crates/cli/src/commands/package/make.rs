@@ -7,6 +7,7 @@ use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_export::{Archive, Made, Package, disc_bytes};
+use strongroom_i18n::{cell, fields};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{RequestId, msg};
@@ -44,15 +45,7 @@ impl Make {
         if self.no_forms {
             globals.output().warn(msg!("package-without-forms-warning"));
         }
-        let told = |made: &Made| {
-            json!({
-                "folder": made.folder.display().to_string(),
-                "digest": made.digest.to_string(),
-                "policy": made.policy.to_string(),
-                "record": made.record.0,
-                "beside": made.beside.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
-            })
-        };
+
         let package = self.package();
         // Before anything is asked of the context.
         package.refuse_complete()?;
@@ -60,11 +53,10 @@ impl Make {
         let policy = receipts::policy_of(&globals.context()?)?;
         let said = parse::once(self.fields.clone())?;
         let made = package.make(&client, &globals.output(), &CustodyRecords, policy.as_deref(), said).await?;
-        let packages: Vec<_> = made.iter().map(told).collect();
+        let sealed = |it: &Made| fields![it; folder, digest, policy: cell::text(it.policy), record];
+        let packages: Vec<_> = made.iter().map(|it| sealed(it).and(fields![it; beside]).json()).collect();
         globals.output().show(&json!({ "request": self.request.to_string(), "packages": packages }), |page| {
-            for package in &packages {
-                page.thing(package, &["folder", "digest", "policy", "record", "files beside it=beside"]);
-            }
+            made.iter().for_each(|it| page.fields(sealed(it).and(fields![files_beside_it: it.beside])));
         })
     }
 

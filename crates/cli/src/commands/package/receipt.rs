@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::Args;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use sha2::{Digest, Sha256};
 use strongroom_client::copy_out::outgoing::Outgoing;
 use strongroom_client::{Client, Failure};
 use strongroom_custody::request::package::statement;
 use strongroom_engine::receipt::CustodyRecords;
-use strongroom_i18n::text_file;
+use strongroom_i18n::{fields, text_file};
 use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::bag;
 use strongroom_proto::convert;
 use strongroom_proto::package::{ListPackagesRequest, ReceivePackageRequest};
+use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
 use strongroom_types::{ItemId, Refusal, Sha256Digest, msg};
@@ -70,8 +70,7 @@ impl Sign {
         );
         let signature = hex::encode(key.sign(statement(&digest, &self.signer).as_bytes())?);
         Outgoing::put(&self.to, &bag::json(&Received { digest: digest.to_string(), signer: self.signer, signature }))?;
-        let json = json!({ "digest": digest.to_string(), "file": self.to.display().to_string() });
-        globals.output().thing(&json, &["digest", "file"])
+        globals.output().fields(fields![digest, file: self.to])
     }
 }
 
@@ -82,12 +81,11 @@ impl Receive {
             (Some(key), _) => self.signed_by(key)?,
             (None, digest) => {
                 let digest = digest.expect("the parser asks for a key or a digest");
-                ReceivePackageRequest {
-                    digest: digest.into(),
-                    signer: self.signer.clone().unwrap_or_default(),
-                    scan_item_id: self.store_scan(globals, &client, digest).await?.into(),
-                    ..Default::default()
-                }
+                request!(ReceivePackageRequest {
+                    digest,
+                    signer: self.signer.clone(),
+                    scan_item_id: self.store_scan(globals, &client, digest).await?
+                })
             }
         };
         let digest = hex::encode(&asked.digest);
@@ -99,20 +97,19 @@ impl Receive {
         let received: Received =
             serde_json::from_str(&text_file::read(&self.file).map_err(Failure::file("read", &self.file))?)
                 .map_err(|_| unreadable())?;
-        Ok(ReceivePackageRequest {
-            digest: hex::decode(received.digest).map_err(|_| unreadable())?.into(),
+        Ok(request!(ReceivePackageRequest {
+            digest: Bytes::from(hex::decode(received.digest).map_err(|_| unreadable())?),
             signer: received.signer,
             receiver_key: Bytes::copy_from_slice(&pki::statement_key_of(
                 &text_file::read_pem(key).map_err(Failure::file("read", key))?,
             )?),
-            signature: hex::decode(received.signature).map_err(|_| unreadable())?.into(),
-            ..Default::default()
-        })
+            signature: Bytes::from(hex::decode(received.signature).map_err(|_| unreadable())?)
+        }))
     }
 
     /// The package is looked up first: a mistyped digest must leave no item behind.
     async fn store_scan(&self, globals: &Globals, client: &Client, digest: Sha256Digest) -> Result<ItemId, Failure> {
-        let listed = client.list(ListPackagesRequest { digest: digest.into(), ..Default::default() }, 1).await?;
+        let listed = client.list(request!(ListPackagesRequest { digest }), 1).await?;
         let package = listed.rows.first().ok_or_else(|| Refusal::not_found(msg!("the-package", package = digest)))?;
         let unit = scans::unit_of(client, convert::parsed("request_id", &package.request_id)?).await?;
         scans::paper(globals, client, self.state.station()?, &self.file, unit, [].into()).await

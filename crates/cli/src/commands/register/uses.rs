@@ -1,13 +1,14 @@
 //! `strongroom register uses`: what was shown and handed out, in the agency's own forms.
 
 use clap::Args;
-use serde_json::Value;
 use strongroom_client::Failure;
-use strongroom_i18n::json;
+use strongroom_i18n::cell::{self, Cell, Columns, Fields, ToCell as _};
+use strongroom_i18n::columns;
 use strongroom_proto::report::{ListUsesRequest, Use};
+use strongroom_proto::request;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_terminal::shown::{or_empty, tell_of_more};
+use strongroom_terminal::shown;
 use strongroom_types::{UnitId, UnixMillis};
 
 use crate::act::Act;
@@ -31,50 +32,43 @@ pub(crate) struct Uses {
 
 impl Uses {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let request = ListUsesRequest {
-            unit_id: or_empty(self.unit),
-            act: self.act.map(Act::name).unwrap_or_default(),
-            register: or_empty(self.register.as_ref()),
-            from_unix_ms: self.from.map(|from| from.0),
-            to_unix_ms: self.to.map(|to| to.0),
-            ..Default::default()
-        };
-        let listed = globals.client(Usual::UnitHead)?.list(request, self.limit).await?;
-        tell_of_more(globals, listed.is_cut);
-        let uses: Vec<_> = listed.rows.iter().map(json::of).collect();
-        let columns = [
-            "when=at",
-            "act",
-            "request",
-            "items",
-            "shown by=by",
-            "requester",
-            "approved by=approvers",
-            "reason",
-            "basis",
-            "register=title",
-            "record",
-        ];
-        if self.register.is_none() {
-            return globals.output().things(&uses, &columns);
+        let request = request!(ListUsesRequest {
+            unit_id: self.unit,
+            act: self.act.map(Act::name),
+            register: self.register.clone(),
+            from_unix_ms: self.from,
+            to_unix_ms: self.to
+        });
+        let uses = shown::fetch(globals, &globals.client(Usual::UnitHead)?, request, self.limit).await?;
+        if self.register.is_some() {
+            return form(globals, &uses);
         }
-        form(globals, &uses, &listed.rows)
+        let columns = columns![it: Use;
+            when: cell::time(it.at_unix_ms), act: cell::code("act", &it.act), request: it.request_id,
+            items: it.item_ids, shown_by: it.by, requester, approved_by: approvers(it), reason,
+            basis: cell::code("basis", &it.basis), register: it.title, record: cell::record(it.record_seq),
+        ];
+        globals.output().rows(&uses, &columns)
     }
 }
 
 /// A register as the agency's text has it: its fields under their own words, and what the cluster adds to each line.
-fn form(globals: &Globals, uses: &[Value], rows: &[Use]) -> Result<(), Failure> {
-    let added = ["shown by=by", "approved by=approvers", "request", "record"];
-    let lang = globals.output().lang;
-    let fields = rows.first().map_or(&[][..], |first| &first.fields);
+fn form(globals: &Globals, uses: &[Use]) -> Result<(), Failure> {
+    let added = columns![it: Use;
+        shown_by: it.by, approved_by: approvers(it), request: it.request_id, record: cell::record(it.record_seq),
+    ];
+    let fields = uses.first().map_or(&[][..], |first| &first.fields);
     // The words are those of a profile, and the process ends once they are printed.
     let words = fields.iter().map(|field| &*field.words.clone().leak());
-    let heads = words.chain(added.iter().map(|column| json::shown(lang, &Value::Null, column).0)).collect::<Vec<_>>();
-    let line = |(row, json): (&Use, &Value)| {
-        let text = |name: &str| row.fields.iter().find(|field| field.name == name).map(|field| field.text.clone());
-        let given = fields.iter().map(|field| text(&field.name).unwrap_or_default());
-        given.chain(added.iter().map(|column| json::shown(lang, json, column).1)).collect()
+    let heads: &[_] = words.chain(added.heads.iter().copied()).collect::<Vec<_>>().leak();
+    let line = |row: &Use| {
+        let text = |name: &str| row.fields.iter().find(|field| field.name == name).map(|field| &field.text).to_cell();
+        Fields(heads.iter().zip(fields).map(|(head, field)| (*head, text(&field.name))).collect()).and(added.of(row))
     };
-    let lines: Vec<Vec<String>> = rows.iter().zip(uses).map(line).collect();
-    globals.output().list(&Value::from(uses), &heads, &lines)
+    globals.output().rows(uses, &Columns::new(heads, line))
+}
+
+fn approvers(row: &Use) -> Cell {
+    let separator = if row.approvers.iter().any(|approver| approver.contains(' ')) { "; " } else { " " };
+    cell::code("approved_by", row.approvers.join(separator))
 }

@@ -1,40 +1,34 @@
-//! What a verified package proves, as text and as JSON.
+//! The facts of a verified package, as text and as JSON.
 
-use serde_json::{Value, json};
+use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::visible_line;
+use strongroom_i18n::{fields, visible_line};
 use strongroom_package::check::Report;
 use strongroom_terminal::output::Output;
 use strongroom_types::msg;
 use strongroom_verify::receipts;
 
-use crate::proofs::{cosigned_json, stamp_json};
+use crate::proofs;
 
 pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
     let facts = &report.facts;
     for (path, seal) in &report.items {
-        let (path, time) = (visible_line(path), output.lang.value("sealed at", &seal.sealed_at.to_string()));
+        let (path, time) = (visible_line(path), Cell::Time(seal.sealed_at).render(output.lang));
         let sealed = match seal.derived {
             Some(_) => msg!("verify-derived-item-sealed", path, time),
             None => msg!("verify-original-sealed", path, time),
         };
-        page.line(format!("  {}", output.render(&sealed)));
+        page.line(format!("  {}", output.lang.render(&sealed)));
         // The maker chose the path, with the device and the time in it. These are the seal's.
-        let start = output.lang.value("sealed at", &seal.recorded_start.to_string());
+        let start = Cell::Time(seal.recorded_start).render(output.lang);
         let as_sealed = msg!("verify-item-as-sealed", name = seal.file_name, device = seal.device, start);
-        page.line(visible_line(&format!("    {}", output.render(&as_sealed))));
+        page.line(visible_line(&format!("    {}", output.lang.render(&as_sealed))));
     }
     let voters = report.checkpoint.cosigned_by().iter().filter(|by| by.is_voter);
     let voters: Vec<_> = voters.filter_map(|by| by.name.as_str().rsplit('/').next()).collect();
-    page.facts(&[
-        ("request", facts.request.to_string()),
-        ("receiver", visible_line(&facts.receiver)),
-        ("digest", facts.digest.to_string()),
-        ("when", facts.at.to_string()),
-        ("checkpoint", report.checkpoint.head().size.to_string()),
-        ("cosigned by", voters.join(", ")),
-        ("cluster", facts.cluster.to_string()),
-        ("trial", if facts.trial { "yes".to_owned() } else { String::new() }),
+    page.fields(fields![facts;
+        request, receiver: visible_line(&facts.receiver), digest, when: facts.at,
+        checkpoint: report.checkpoint.head().size, cosigned_by: voters.join(", "), cluster, trial,
     ]);
     if facts.bags > 1 {
         page.print(msg!("package-part-of-set", part = facts.bag, total = facts.bags));
@@ -44,7 +38,7 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
     }
     for (by, key) in &report.witnesses {
         page.print(msg!("package-witness-cosigned", witness = by.name, time = by.time));
-        let label = output.render(&msg!("hint-confirm-witness-key"));
+        let label = output.lang.render(&msg!("hint-confirm-witness-key"));
         page.line(format!("  {label} {key}"));
     }
     if report.unchecked_stamp_count > 0 {
@@ -58,39 +52,19 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
     }
 }
 
-pub(super) fn json(path: &str, report: &Report) -> Value {
+pub(super) fn json_fields(path: &str, report: &Report) -> Fields {
     let facts = &report.facts;
-    let items = report.items.iter().map(|(path, seal)| {
-        json!({
-            "item": seal.item.to_string(),
-            "path": path,
-            "sha256": seal.sha256.to_string(),
-            "sealed_at": seal.sealed_at.to_string(),
-            "file_name": seal.file_name,
-            "device": seal.device.to_string(),
-            "recorded_start": seal.recorded_start.to_string(),
-            "derived": seal.derived.is_some(),
-        })
+    let items = cell::list(&report.items, |(path, seal)| {
+        Cell::Named(fields![seal;
+            item, path: path, sha256, sealed_at, file_name, device, recorded_start, derived: seal.derived.is_some(),
+        ])
     });
-    json!({
-        "path": path,
-        "verified": true,
-        "kind": "package",
-        "trust": receipts::trust_name(report.trust),
-        "policy": report.items_checkpoint.policy().to_string(),
-        "digest": facts.digest.to_string(),
-        "request": facts.request.to_string(),
-        "receiver": facts.receiver,
-        "bag": facts.bag,
-        "bags": facts.bags,
-        "cluster": facts.cluster.to_string(),
-        "trial": facts.trial,
-        "checkpoint_size": report.checkpoint.head().size,
-        "cosigned_by": cosigned_json(&report.checkpoint),
-        "witnesses": report.witnesses.iter().map(|(by, _)| by.name.as_str()).collect::<Value>(),
-        "witness_keys": report.witnesses.iter().map(|(_, key)| key.as_str()).collect::<Value>(),
-        "items": items.collect::<Value>(),
-        "stamps_unchecked": report.unchecked_stamp_count,
-        "stamps": report.stamps.iter().map(stamp_json).collect::<Value>(),
-    })
+    fields![facts;
+        path: path, verified: true, kind: "package", trust: receipts::trust_name(report.trust),
+        policy: cell::text(report.items_checkpoint.policy()), digest, request, receiver, bag, bags, cluster, trial,
+        checkpoint_size: report.checkpoint.head().size, cosigned_by: proofs::cosigners(&report.checkpoint),
+        witnesses: cell::list(&report.witnesses, |(by, _)| cell::text(by.name.as_str())),
+        witness_keys: cell::list(&report.witnesses, |(_, key)| cell::text(key.as_str())),
+        items: items, stamps_unchecked: report.unchecked_stamp_count, stamps: cell::list(&report.stamps, proofs::stamp),
+    ]
 }

@@ -1,0 +1,48 @@
+//! Cells and tables that several commands show alike.
+
+use serde_json::Value;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::table::Page;
+use strongroom_i18n::{columns, fields, json};
+use strongroom_profile::words::Of;
+use strongroom_proto::catalog::Prompt;
+use strongroom_types::UnixMillis;
+
+/// A percentage on the wire, where 0 is none.
+pub(crate) fn percent(percent: u32) -> Cell {
+    if percent == 0 { Cell::Empty } else { cell::text(format!("{percent} %")) }
+}
+
+/// A flag whose "yes" has a word of its own in a set of codes.
+pub(crate) fn flag(set: &'static str, is_set: bool) -> Cell {
+    if is_set { cell::code(set, "yes") } else { Cell::Empty }
+}
+
+/// A time that the cluster sent in a field of text. Other spellings are typed text, and stay as they are.
+pub(crate) fn instant(text: &str) -> Option<Cell> {
+    text.parse().ok().filter(|time: &UnixMillis| time.to_string() == text).map(Cell::Time)
+}
+
+/// An answer as JSON, with a further key.
+pub(crate) fn json_with(answer: &impl prost::Name, key: &str, value: impl Into<Value>) -> Value {
+    let mut json = json::of(answer);
+    json[key] = value.into();
+    json
+}
+
+/// The disk of a part of an erasure. A replica of the metadata has none: it erases keys.
+pub(crate) fn disk(disk_id: &[u8]) -> Cell {
+    if disk_id.is_empty() { cell::code("disk", "(keys)") } else { cell::text(hex::encode(disk_id)) }
+}
+
+/// Long-term triggers that somebody has to decide about, with the commands that do.
+pub(crate) fn prompts(page: &mut Page, prompts: &[Prompt]) {
+    let columns = columns![it: Prompt;
+        trigger: cell::word(&[Of::Trigger], &it.trigger), circumstance: it.words, article, rule,
+    ];
+    page.sublist(prompts, &columns);
+    for prompt in prompts {
+        page.line("");
+        page.fields(fields![set_it: prompt.command, burn_a_disc_too: prompt.disc, does_not_apply: prompt.dismissal]);
+    }
+}
