@@ -76,7 +76,7 @@ impl Form {
             return Err(Stop::Shown(self.reply(v)));
         }
         let empty = self.fields.iter().find(|field| field.is_required && v.get(&field.name).is_empty());
-        let missing = empty.map(|Field { label, .. }| v.mistake(t!(v, "请填写：{label}", "Please fill in: {label}")));
+        let missing = empty.map(|Field { label, .. }| v.mistake(t!(v, "form-please-fill-in-label", label)));
         let labels = self.fields.iter().map(|field| (field.name.clone(), field.label.clone())).collect();
         // Made first, because its form key is drawn under the same lock.
         let page = self.page(v);
@@ -97,7 +97,7 @@ impl Form {
                 @for field in &self.fields { (field.show(v)) }
                 .buttons {
                     button.btn.go { (self.button.as_ref().unwrap_or(&self.page.title)) }
-                    a.btn href=(self.back) { (v.t("返回", "Back")) }
+                    a.btn href=(self.back) { (v.t("ui-back")) }
                 }
             }
         };
@@ -110,7 +110,7 @@ pub(crate) fn filters(v: &Visit, fields: Vec<Field>) -> Markup {
     html! {
         form.box.filters method="get" action=(v.path()) {
             @for field in fields { (field.or_any(v).show(v)) }
-            button.btn.go { (v.t("查找", "Find")) }
+            button.btn.go { (v.t("ui-find")) }
         }
     }
 }
@@ -132,7 +132,7 @@ impl Field {
 
     /// The field `reason`, which most forms have.
     pub(crate) fn reason(v: &Visit) -> Self {
-        Self::area("reason", v.t("事由", "Reason"))
+        Self::area("reason", v.t("ui-reason"))
     }
 
     pub(crate) fn number(name: &str, label: &str) -> Self {
@@ -184,7 +184,7 @@ impl Field {
             && choices.iter().all(|(code, _)| !code.is_empty())
             && self.preset.iter().all(String::is_empty)
         {
-            choices.insert(0, (String::new(), v.t("全部", "All").to_owned()));
+            choices.insert(0, (String::new(), v.t("ui-all").to_owned()));
         }
         self.optional()
     }
@@ -208,7 +208,7 @@ impl Field {
         let id = format!("field-{}", url::segment(name));
         let hint_id = (!self.hint.is_empty()).then(|| format!("{id}-hint"));
         let hint = html! { @if let Some(id) = &hint_id { small.dim id=(id) { (self.hint) } } };
-        let words = html! { (label) @if !is_required { span.optional { (v.t("（选填）", " (optional)")) } } };
+        let words = html! { (label) @if !is_required { span.optional { (v.t("form-optional")) } } };
         let labelled = |input: Markup| html! { .field { label for=(id) { (words) } (input) (hint) } };
         let tick = |value: &str, words: &str, is_on: bool| {
             html! { label.tick { input type="checkbox" name=(name) value=(value) checked[is_on]; bdi { (words) } } }
@@ -230,7 +230,7 @@ impl Field {
             Input::Choice(choices) => labelled(html! {
                 select id=(id) name=(name) required[*is_required] aria-describedby=[&hint_id] {
                     @if !(*is_required && choices.len() == 1) && choices.iter().all(|(code, _)| !code.is_empty()) {
-                        option value="" { @if *is_required { (v.t("请选择", "Choose")) } @else { "—" } }
+                        option value="" { @if *is_required { (v.t("form-choose")) } @else { "—" } }
                     }
                     @for (code, words) in choices { option value=(code) selected[code == value] { (words) } }
                 }

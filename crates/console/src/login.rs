@@ -76,7 +76,7 @@ impl Visit {
 /// Nobody is logged in. What a form held is in it again after the login.
 fn log_in(v: &Visit) -> Stop {
     if v.request.method == Method::PUT {
-        let words = v.t("登录已结束，请重新登录", "The login has ended: log in again");
+        let words = v.t("login-ended");
         return Stop::Shown(reply::plain(StatusCode::UNAUTHORIZED, words.to_owned()).into());
     }
     // The cookie of an ended login would be refused, with a record, at every further request.

@@ -66,7 +66,7 @@ pub(crate) fn law(v: &Visit, rule: &str, article: &str) -> Markup {
         @if !article.is_empty() {
             blockquote.law { p lang="zh-CN" { "“" (article) "”" } small { (rule) } }
         } @else if let Some(words) = strongroom_types::rule::words(rule) {
-            blockquote.law { p { (v.lang.render(&words)) } small { (v.t("通用规则 ", "General rule ")) (rule) } }
+            blockquote.law { p { (v.lang.render(&words)) } small { (v.t("ui-general-rule")) (rule) } }
         }
     }
 }
@@ -98,12 +98,12 @@ pub(crate) fn post_button(v: &Visit, address: &str, words: &str) -> Markup {
 
 /// Prints the page. Without JavaScript it is not shown, and the browser's own menu prints the same.
 pub(crate) fn print_button(v: &Visit) -> Markup {
-    html! { button.btn type="button" data-print hidden { (v.t("打印", "Print")) } }
+    html! { button.btn type="button" data-print hidden { (v.t("ui-print")) } }
 }
 
 /// The record that a fact rests on; nothing for 0.
 pub(crate) fn record(v: &Visit, seq: u64) -> Markup {
-    let words = t!(v, "存证 {}", "record {}", count(seq));
+    let words = t!(v, "ui-record-number", record = count(seq));
     html! { @if seq > 0 { span.record { (link(v, &format!("/ledger/{seq}"), &words)) } } }
 }
 
@@ -124,29 +124,23 @@ pub(crate) fn item(v: &Visit, item: &Item) -> Markup {
     html! {
         (name)
         @if let Some(loss) = &item.loss { " " (loss_tag(v, loss)) }
-        @if item.withdrawn_record_seq > 0 { " " (tag(Tone::Amber, v.t("已作废", "withdrawn"))) }
+        @if item.withdrawn_record_seq > 0 { " " (tag(Tone::Amber, v.t("ui-item-withdrawn"))) }
     }
 }
 
 pub(crate) fn loss_tag(v: &Visit, loss: &strongroom_proto::loss::Loss) -> Markup {
     let words = match (loss.lost_bytes == loss.size_bytes, loss.written_off) {
-        (true, false) => v.t("已灭失", "lost"),
-        (true, true) => v.t("已灭失，已核销", "lost, written off"),
-        (false, false) => v.t("部分灭失", "damaged"),
-        (false, true) => v.t("部分灭失，已核销", "damaged, written off"),
+        (true, false) => v.t("ui-lost"),
+        (true, true) => v.t("ui-lost-written-off"),
+        (false, false) => v.t("ui-damaged"),
+        (false, true) => v.t("ui-damaged-written-off"),
     };
     tag(Tone::Amber, words)
 }
 
 /// A table of items, as [`Visit::items`] gives them.
 pub(crate) fn items(v: &Visit, items: &[Item]) -> Markup {
-    let heads = [
-        v.t("名称", "Name"),
-        v.t("录制时间", "Recorded"),
-        v.t("时长", "Length"),
-        v.t("大小", "Size"),
-        v.t("编号尾号", "Id ends in"),
-    ];
+    let heads = [v.t("ui-name"), v.t("ui-recorded"), v.t("ui-length"), v.t("ui-size"), v.t("ui-id-ends-in")];
     let row = |one: &Item| {
         let tail = html! { span.mono.dim { (hex::encode(&one.item_id[one.item_id.len().saturating_sub(3)..])) } };
         if one.size_bytes == 0 {
@@ -155,14 +149,14 @@ pub(crate) fn items(v: &Visit, items: &[Item]) -> Markup {
         let length = time::recorded(v, one.recorded_start_unix_ms, one.recorded_end_unix_ms, &one.media_type);
         cells![item(v, one), time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
     };
-    Table::new(&heads).numbers(&[2, 3]).rows(items.iter().map(row)).show(v.t("没有资料。", "No items."))
+    Table::new(&heads).numbers(&[2, 3]).rows(items.iter().map(row)).show(v.t("ui-no-items"))
 }
 
 /// Names those of [`Visit::entries`] that the cluster did not show, and that a page therefore leaves out.
 pub(crate) fn left_out(v: &Visit, items: &[Item]) -> Markup {
     let refused: Vec<_> = items.iter().filter(|one| one.size_bytes == 0).collect();
     html! { @if !refused.is_empty() { (note(Tone::Amber, html! {
-        (v.t("以下资料您无权查看或已不存在，未列入：", "Left out, because you may not see them or they are gone:"))
+        (v.t("ui-items-left-out"))
         @for one in refused { " " (item(v, one)) }
     })) } }
 }

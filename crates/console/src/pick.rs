@@ -31,21 +31,18 @@ pub(crate) async fn items(v: &Visit, title: &str) -> Result<Vec<Item>, Stop> {
             hit.party
         ]
     });
-    let table =
-        table(v, "资料|录制时间|单位|执法人员|当事人", "Item|Recorded|Unit|Officers|Party").rows(rows).next(v, &next);
+    let table = table(v, "pick-heads").rows(rows).next(v, &next);
     let mut kept: Vec<_> = ["case", "activity"].map(|name| Field::hidden(name, v.get(name))).into();
     let hidden = html! { @for field in &kept { (field.show(v)) } };
-    kept.push(Field::text("q", v.t("当事人、案号、设备或执法人员", "Party, case, device or officer")));
-    Err(Stop::Shown(
-        Page::new(title).beside(html! { span.dim { (v.t("请先勾选资料", "First tick the items")) } }).reply(html! {
-            (form::filters(v, kept))
-            form.box method="get" action=(v.path()) {
-                (hidden)
-                (table.show(v.t("没有找到资料。请换一个词再查。", "Nothing was found. Try another word.")))
-                .buttons { button.btn.go { (v.t("下一步", "Go on")) } }
-            }
-        }),
-    ))
+    kept.push(Field::text("q", v.t("pick-search-prompt")));
+    Err(Stop::Shown(Page::new(title).beside(html! { span.dim { (v.t("pick-first-tick-items")) } }).reply(html! {
+        (form::filters(v, kept))
+        form.box method="get" action=(v.path()) {
+            (hidden)
+            (table.show(v.t("pick-nothing-found")))
+            .buttons { button.btn.go { (v.t("pick-go-on")) } }
+        }
+    })))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -98,7 +95,7 @@ pub(crate) async fn people(v: &Visit, roles: &[Role], unit: &str, except: &[&str
 /// The field `unit`, with the units that the person acts for.
 pub(crate) fn unit(v: &Visit) -> Field {
     let own = v.units().into_iter().filter(|(id, _)| v.me.unit.is_empty() || *id == v.me.unit);
-    Field::choice("unit", v.t("单位", "Unit"), own.collect()).preset(&v.me.unit)
+    Field::choice("unit", v.t("ui-unit"), own.collect()).preset(&v.me.unit)
 }
 
 /// Codes of a profile, in the words of its text.
@@ -128,9 +125,7 @@ pub(crate) fn day_end(v: &Visit, name: &str) -> Result<Option<i64>, Stop> {
 
 /// The field `from`: the day on which something begins.
 pub(crate) fn first_day(v: &Visit) -> Field {
-    Field::date("from", v.t("开始日期", "From"))
-        .optional()
-        .hint(v.t("不填即从现在起。", "Leave it empty to begin now."))
+    Field::date("from", v.t("pick-from")).optional().hint(v.t("pick-leave-empty-begin-now"))
 }
 
 /// What [`first_day`] holds. Today means at once, because the rules let nothing begin in the past.

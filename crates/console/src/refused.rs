@@ -26,11 +26,11 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
         Refusal::new(reason, "", argument!(error), Message::none())
     });
     let (status, title) = match refusal.reason.kind() {
-        _ if refusal.reason == Reason::NotFound => (StatusCode::NOT_FOUND, v.t("没有找到", "Not found")),
-        ErrorKind::FixYourRequest => (StatusCode::UNPROCESSABLE_ENTITY, v.t("未能办理", "Not done")),
-        ErrorKind::RefusedByPolicy => (StatusCode::FORBIDDEN, v.t("按规定不能办理", "The rules do not allow this")),
-        ErrorKind::TryAgain => (StatusCode::SERVICE_UNAVAILABLE, v.t("暂时不能办理", "Not possible just now")),
-        ErrorKind::WeAreBroken => (StatusCode::BAD_GATEWAY, v.t("系统故障", "A fault of the system")),
+        _ if refusal.reason == Reason::NotFound => (StatusCode::NOT_FOUND, v.t("refused-not-found")),
+        ErrorKind::FixYourRequest => (StatusCode::UNPROCESSABLE_ENTITY, v.t("refused-not-done")),
+        ErrorKind::RefusedByPolicy => (StatusCode::FORBIDDEN, v.t("refused-rules-do-not-allow")),
+        ErrorKind::TryAgain => (StatusCode::SERVICE_UNAVAILABLE, v.t("refused-not-possible-just-now")),
+        ErrorKind::WeAreBroken => (StatusCode::BAD_GATEWAY, v.t("refused-fault-of-system")),
     };
     if v.request.method == Method::PUT {
         return reply::plain(status, v.render(&refusal.message)).into();
@@ -76,10 +76,10 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
             p.lines { (message) }
             (parts::law(v, &refusal.rule, &refusal.article))
             @if change_count > 0 {
-                p.late { (t!(v, "前 {change_count} 项已经办理，其余没有办理。", "Changes made before this: {change_count}. The rest was not done.")) }
+                p.late { (t!(v, "refused-partly-done", change_count)) }
             }
             @if !remedy.is_empty() {
-                h3 { (v.t("可以这样做", "What can be done")) }
+                h3 { (v.t("refused-what-can-be-done")) }
                 p.lines { (remedy) }
             }
             (helpers)
@@ -103,23 +103,17 @@ fn outage(v: &Visit, refusal: &Refusal) -> Markup {
     html! {
         section.box.refusal role="alert" {
             @if refusal.reason == Reason::NoLeader {
-                h2 { (v.t("集群暂时没有应答", "The cluster does not answer")) }
-                p { (v.t(
-                    "联系不上多数表决节点，现在不能查看，也不能提交。请稍后再试，或者告知系统管理员。",
-                    "A majority of its voters cannot be reached, so nothing can be read or sent. Try again soon, or tell whoever runs the machines.",
-                )) }
+                h2 { (v.t("refused-cluster-does-not-answer")) }
+                p { (v.t("refused-no-majority")) }
             } @else { h2 { (heading(v, refusal.reason)) } }
             p.dim { (sentence(v, &refusal.message)) }
             @if v.is_sent() {
-                p { (v.t(
-                    "尚不能确定是否已经办理。填写的内容还在，再次提交不会重复办理。",
-                    "It is not known whether it was done. Your text is kept, and sending it again does nothing twice.",
-                )) }
+                p { (v.t("refused-outcome-unknown")) }
                 form method="post" action=(v.here()) {
                     @for (name, value) in &v.input { input type="hidden" name=(name) value=(value); }
-                    button.btn.go { (v.t("再次提交", "Send again")) }
+                    button.btn.go { (v.t("refused-send-again")) }
                 }
-            } @else { .buttons { a.btn.go href=(v.here()) { (v.t("再试一次", "Try again")) } } }
+            } @else { .buttons { a.btn.go href=(v.here()) { (v.t("ui-try-again")) } } }
             (to_read_out(v, refusal.reason, refusal.record_seq))
         }
     }
@@ -129,32 +123,29 @@ fn outage(v: &Visit, refusal: &Refusal) -> Markup {
 pub(crate) async fn other_roles(v: &Visit, route: &Route) -> Answer {
     let acts = v.join(route.acts.iter().map(|act| v.value("act", act.name())));
     let own = v.join(v.me.roles.iter().map(|role| v.role(role.name())));
-    let helpers = helpers(v, &route.roles(), &t!(v, "请代为办理：{acts}", "Please do this for me: {acts}")).await;
+    let helpers = helpers(v, &route.roles(), &t!(v, "refused-please-do-for-me", acts)).await;
     let body = html! {
-        p { (t!(v, "您是{own}，不能办理：{acts}。", "As {own} you may not do this: {acts}.")) }
+        p { (t!(v, "refused-role-may-not", own, acts)) }
         (helpers)
         (to_read_out(v, Reason::RoleNotAllowed, 0))
     };
-    page(v, StatusCode::FORBIDDEN, v.t("这不是您的职责", "This is not for your role"), body)
+    page(v, StatusCode::FORBIDDEN, v.t("refused-not-for-your-role"), body)
 }
 
 pub(crate) fn no_such_page(v: &Visit) -> Answer {
-    let body = html! { p { (v.t("请核对网址。", "Please check the address.")) } };
-    page(v, StatusCode::NOT_FOUND, v.t("没有这个页面", "There is no such page"), body)
+    let body = html! { p { (v.t("refused-please-check-address")) } };
+    page(v, StatusCode::NOT_FOUND, v.t("refused-no-such-page"), body)
 }
 
 /// What was sent is from another site, or from another login.
 pub(crate) fn foreign(v: &Visit) -> Answer {
-    let words = v.t(
-        "这份表单不是本次登录时打开的，没有办理。请重新打开页面再填写。",
-        "This form was not opened in this login, and nothing was done. Please open its page again.",
-    );
-    page(v, StatusCode::FORBIDDEN, v.t("表单已失效", "The form does not count"), html! { p { (words) } })
+    let words = v.t("refused-foreign-form");
+    page(v, StatusCode::FORBIDDEN, v.t("refused-form-does-not-count"), html! { p { (words) } })
 }
 
 pub(crate) fn too_large(v: &Visit) -> Answer {
-    let body = html! { p { (v.t("内容过多或者传送过慢，没有办理。", "It was too large or too slow, and nothing was done.")) } };
-    page(v, StatusCode::PAYLOAD_TOO_LARGE, v.t("表单没有收全", "The form did not arrive"), body)
+    let body = html! { p { (v.t("refused-form-too-large")) } };
+    page(v, StatusCode::PAYLOAD_TOO_LARGE, v.t("refused-form-did-not-arrive"), body)
 }
 
 /// The roles that a message of the cluster names.
@@ -168,7 +159,7 @@ pub(crate) fn holders(v: &Visit, people: &[Person], roles: &[Role], unit: &str) 
     let holders = people.iter().filter(|person| reaches(person, unit) && session::holds(person, roles));
     let mut names = holders.map(|person| person.principal_id.clone());
     let named = v.join(names.by_ref().take(NAMED_MAX));
-    if names.next().is_some() { t!(v, "{named}等", "{named} and others") } else { named }
+    if names.next().is_some() { t!(v, "refused-named-and-others", named) } else { named }
 }
 
 /// Who has these roles, those of the person's own unit first, each with the button that asks them.
@@ -194,20 +185,20 @@ fn offer_help(v: &Visit, matter: &str, helpers: &[(String, Vec<String>)]) -> Mar
         facts.fact(
             role,
             html! { .buttons { @for name in names {
-                button.btn name="to" value=(name) { (t!(v, "请 {name} 协助", "Ask {name}")) }
+                button.btn name="to" value=(name) { (t!(v, "refused-ask-name", name)) }
             } } },
         )
     };
     html! {
-        h3 { (v.t("可以找谁", "Who can help")) }
+        h3 { (v.t("refused-who-can-help")) }
         form.stack.helpers method="post" action="/help" {
             (v.key_field())
             input type="hidden" name="matter" value=(matter.chars().take(PART_CHARS_MAX).collect::<String>());
             input type="hidden" name="about" value=(page_of(v));
-            p.small.dim { (v.t("按一下，上面的说明就会进入对方的待办，并记入存证日志。", "One click puts what is said above into their inbox, and into the ledger.")) }
+            p.small.dim { (v.t("refused-help-explained")) }
             details {
-                summary { (v.t("附上几句话", "Add a few words")) }
-                textarea name="words" rows="2" maxlength=(PART_CHARS_MAX) aria-label=(v.t("留言", "Note")) {}
+                summary { (v.t("refused-add-few-words")) }
+                textarea name="words" rows="2" maxlength=(PART_CHARS_MAX) aria-label=(v.t("refused-note")) {}
             }
             (helpers.iter().fold(Facts::new(), buttons))
         }
@@ -246,7 +237,7 @@ fn page(v: &Visit, status: StatusCode, title: &str, body: Markup) -> Answer {
 fn back(v: &Visit) -> Markup {
     let before = v.header("referer").strip_prefix(&v.console.site.origin).map_or("/", url::local);
     let address = v.notes().back.clone().unwrap_or_else(|| before.to_owned());
-    html! { a.btn href=(address) { (v.t("返回", "Back")) } }
+    html! { a.btn href=(address) { (v.t("ui-back")) } }
 }
 
 fn heading(v: &Visit, reason: Reason) -> String {
@@ -265,8 +256,8 @@ fn sentence(v: &Visit, message: &Message) -> Markup {
 fn to_read_out(v: &Visit, reason: Reason, record_seq: u64) -> Markup {
     let at = time::full(v.now().0);
     html! { details.small.dim {
-        summary { (v.t("详细信息", "Details")) }
-        (t!(v, "电话咨询时请报：{reason}，{at}", "If you call for help, read out: {reason}, {at}"))
-        @if record_seq > 0 { (v.t("，", ", ")) (parts::record(v, record_seq)) }
+        summary { (v.t("ui-details")) }
+        (t!(v, "refused-read-out", reason, at))
+        @if record_seq > 0 { (v.t("refused-comma")) (parts::record(v, record_seq)) }
     } }
 }

@@ -82,44 +82,41 @@ impl Signing {
         Page::new(&self.title).asset("sign.js").show(html! { .split.wide {
             .stack {
                 section.box {
-                    h2 { (v.t("您要签署的内容", "What you sign")) }
+                    h2 { (v.t("sign-what-you-sign")) }
                     // What people wrote is in these sentences: only our own advice loses its command.
                     ul.told { @for line in &told {
                         li { (words::capital(&if line.id() == Some("sign-approval-revocable") { v.render(line) } else { v.lang.render(line) })) }
                     } }
                     @if !items.is_empty() { (parts::items(v, &items)) }
                 }
-                @if !self.about.0.is_empty() { (parts::section(v.t("供参考", "For your information"), &self.about)) }
-                details.box { summary { (v.t("密钥实际签署的原文", "The very text that the key signs")) } (text) }
+                @if !self.about.0.is_empty() { (parts::section(v.t("sign-for-your-information"), &self.about)) }
+                details.box { summary { (v.t("ui-very-text-key-signs")) } (text) }
             }
             .box.signing {
                 div {
-                    @if witnesses.len() > 1 { b { "✓ " (v.t("不同节点给出的原文一致", "Different nodes give the same text")) } }
-                    @else { b.late { (v.t("只有一个节点可以询问", "There is only one node to ask")) } }
+                    @if witnesses.len() > 1 { b { "✓ " (v.t("sign-nodes-agree")) } }
+                    @else { b.late { (v.t("sign-only-one-node-ask")) } }
                     p.small.dim { (nodes) }
                 }
                 div {
-                    span.dim { (v.t("核对码", "Check code")) " " }
+                    span.dim { (v.t("ui-check-code")) " " }
                     span.code { (matter[..4].to_uppercase()) " " (matter[4..8].to_uppercase()) }
-                    p.small.dim { (v.t("在另一个控制台打开同一事项，应显示同一个码。", "The same matter shows the same code at any other console.")) }
+                    p.small.dim { (v.t("sign-code-help")) }
                 }
                 @if v.token().is_some() {
                     (text.form(v, &v.me.rp_id, html! {
                         (fields)
-                        button.btn.sign.tall { (v.t("用我的密钥签署", "Sign with my key")) }
-                        p.small.dim { (v.t(
-                            "请插入 USB 密钥或者使用本机密钥，并输入 PIN。签署写入存证日志，不能抹去。",
-                            "Use your USB key or this computer's key, with its PIN. The signature stays in the ledger for good.",
-                        )) }
+                        button.btn.sign.tall { (v.t("sign-sign-with-my-key")) }
+                        p.small.dim { (v.t("sign-key-help")) }
                     }))
                 } @else {
                     form.stack method="post" action=(v.here()) {
                         (v.key_field()) (fields) (text.fields())
-                        button.btn.sign.tall { (v.t("以试用身份签署", "Sign as this trial identity")) }
-                        p.small.dim { (v.t("正式集群中，此处须用本人的密钥和 PIN。", "In a real cluster this takes your own key and its PIN.")) }
+                        button.btn.sign.tall { (v.t("sign-sign-as-trial-identity")) }
+                        p.small.dim { (v.t("sign-trial-help")) }
                     }
                 }
-                .buttons { (self.otherwise) a.btn href=(self.back) { (v.t("先放着", "Not now")) } }
+                .buttons { (self.otherwise) a.btn href=(self.back) { (v.t("sign-not-now")) } }
             }
         } })
     }
@@ -132,19 +129,13 @@ impl Signing {
         let address = |site: &Site| format!("{}{}", site.origin, v.here_filled());
         let Some(first) = others.first() else {
             return Page { status: StatusCode::FORBIDDEN, ..Page::new(self.title) }.show(html! { .box.refusal {
-                h2 { (v.t("此项决定不能在这个控制台签署", "This cannot be signed at this console")) }
-                p { (v.t(
-                    "为了不让一台机器独自促成此事，它须在别处签署，而现在没有可用的其他控制台。请用本人证书在命令行签署；安全管理员可以协助。",
-                    "No single machine may bring this about, and there is no other console for it. Sign it with your certificate on the command line; the security officer can help.",
-                )) }
-                .buttons { a.btn href=(self.back) { (v.t("返回", "Back")) } }
+                h2 { (v.t("sign-cannot-signed-at-console")) }
+                p { (v.t("sign-no-other-console")) }
+                .buttons { a.btn href=(self.back) { (v.t("ui-back")) } }
             } });
         };
         Page::new(self.title).asset("sign.js").show(html! { .box.form {
-            p { (v.t(
-                "此事的两次签署须经由不同的控制台。请在下面的地址用同一把密钥继续。",
-                "The two signatures of this matter go through different consoles. Go on there, with the same key.",
-            )) }
+            p { (v.t("sign-use-other-console")) }
             .buttons {
                 a.btn.go #elsewhere href=(address(first)) { (first.host) }
                 @for site in &others[1..] { a.btn href=(address(site)) { (site.host) } }
@@ -180,10 +171,10 @@ impl Text {
                 @for name in ASSERTION { input type="hidden" name=(name); }
                 (inside)
                 .note.amber role="alert" hidden {
-                    (v.t("密钥没有签署，什么也没有办理。可以再试一次，或者", "The key did not sign, and nothing was done. Try again, or "))
-                    a href="/check" { (v.t("检查这台电脑", "check this computer")) }
+                    (v.t("sign-key-failed"))
+                    a href="/check" { (v.t("ui-check-computer-link")) }
                 }
-                noscript { .note.amber { (v.t("使用密钥需要启用 JavaScript。", "A key needs JavaScript.")) } }
+                noscript { .note.amber { (v.t("ui-key-needs-javascript")) } }
             }
         }
     }
@@ -207,7 +198,7 @@ pub(crate) fn signed(v: &Visit) -> Result<(IdempotencyKey, Assertion), Stop> {
     let read = |name| hex::decode(v.get(name)).ok().filter(|bytes| (1..=1024).contains(&bytes.len())).map(Bytes::from);
     let [Some(credential_id), Some(authenticator_data), Some(client_data), Some(signature)] = ASSERTION.map(read)
     else {
-        return Err(v.mistake(v.t("没有收到密钥的签名", "No signature of a key came with it")));
+        return Err(v.mistake(v.t("sign-signature-missing")));
     };
     let signed_unix_ms = v.parse("_time")?;
     Ok((v.parse(ASSENT_KEY)?, Assertion { signed_unix_ms, credential_id, authenticator_data, client_data, signature }))

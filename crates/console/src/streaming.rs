@@ -23,7 +23,7 @@ pub(crate) fn check_room(v: &Visit) -> Result<(), Stop> {
     if v.console.viewings.of(&v.me.name).len() < OPEN_MAX {
         return Ok(());
     }
-    Err(v.mistake(v.t("未结束的查阅和下载过多，请先结束一些", "Too many views and downloads are open: end some first")))
+    Err(v.mistake(v.t("streaming-too-many")))
 }
 
 /// The session that the path names, if it is open and this person's.
@@ -31,12 +31,7 @@ pub(crate) fn viewing(v: &Visit, purpose: Purpose) -> Result<Arc<Viewing>, Stop>
     let session: SessionId = v.parse("session")?;
     let found =
         v.console.viewings.of(&v.me.name).into_iter().find(|one| one.session == session && one.purpose == purpose);
-    found.ok_or_else(|| {
-        v.mistake(v.t(
-            "本次查阅或下载已经结束。请从资料页或申请页重新开始",
-            "This view or download has ended. Begin another from the page of the item or of the request",
-        ))
-    })
+    found.ok_or_else(|| v.mistake(v.t("streaming-ended")))
 }
 
 /// A range of the item at `index`. A refusal is known before the answer begins. Where the range is the whole original, its

@@ -12,7 +12,7 @@ use crate::words::t;
 /// 今天 17:30, 昨天 16:42, 12-15 09:05 or 2025-12-15 09:05; in full on hover and in print. Nothing for 0.
 pub(crate) fn at(v: &Visit, ms: i64) -> Markup {
     let now = v.now().0;
-    let near = [(0, v.t("今天", "today")), (-DAY_MS, v.t("昨天", "yesterday")), (DAY_MS, v.t("明天", "tomorrow"))];
+    let near = [(0, v.t("ui-today")), (-DAY_MS, v.t("ui-yesterday")), (DAY_MS, v.t("ui-tomorrow"))];
     let day = match near.into_iter().find(|(away_ms, _)| date(now.saturating_add(*away_ms)) == date(ms)) {
         Some((_, word)) => word.to_owned(),
         None if written(ms, "%Y") == written(now, "%Y") => written(ms, "%m-%d"),
@@ -25,7 +25,7 @@ pub(crate) fn at(v: &Visit, ms: i64) -> Markup {
 pub(crate) fn until(v: &Visit, ms: Option<i64>) -> String {
     match ms.filter(|ms| civil(*ms).is_some()) {
         Some(ms) => date(ms - 1),
-        None => v.t("没有期限", "no end").to_owned(),
+        None => v.t("ui-no-end").to_owned(),
     }
 }
 
@@ -41,7 +41,7 @@ pub(crate) fn full(ms: i64) -> String {
 
 /// The day of the week, as short as in a calendar.
 pub(crate) fn weekday(v: &Visit, ms: i64) -> &'static str {
-    let mut names = v.t("一 二 三 四 五 六 日", "Mo Tu We Th Fr Sa Su").split(' ');
+    let mut names = v.t("ui-weekdays").split(' ');
     civil(ms)
         .and_then(|time| names.nth(time.weekday().to_monday_zero_offset().unsigned_abs().into()))
         .unwrap_or_default()
@@ -66,17 +66,17 @@ pub(crate) fn recorded(v: &Visit, start_ms: i64, end_ms: i64, media_type: &str) 
     match end_ms.saturating_sub(start_ms) {
         ms @ 1.. => length(ms),
         _ if ["photo", "document"].contains(&media_type) => String::new(),
-        _ => v.t("不明", "unknown").to_owned(),
+        _ => v.t("ui-unknown").to_owned(),
     }
 }
 
 /// Roughly how long: 3 天, 5 小时, 12 分钟.
 pub(crate) fn span(v: &Visit, ms: i64) -> String {
     match ms.unsigned_abs() / 1000 {
-        seconds @ ..60 => t!(v, "{seconds} 秒", "{seconds} s"),
-        seconds @ 60..7200 => t!(v, "{} 分钟", "{} min", seconds / 60),
-        seconds @ 7200..172_800 => t!(v, "{} 小时", "{} hours", seconds / 3600),
-        seconds => t!(v, "{} 天", "{} days", seconds / 86_400),
+        seconds @ ..60 => t!(v, "ui-seconds-s", seconds),
+        seconds @ 60..7200 => t!(v, "ui-minutes-min", minutes = seconds / 60),
+        seconds @ 7200..172_800 => t!(v, "ui-hours", hours = seconds / 3600),
+        seconds => t!(v, "ui-days", days = seconds / 86_400),
     }
 }
 

@@ -18,15 +18,15 @@ use crate::visit::Visit;
 use crate::words::{self, t};
 use crate::{session, time};
 
-/// Labels that the console writes, and that a profile need not name.
+/// Labels that the console writes, and that a profile need not name, with the ids of their words.
 const OWN_LABELS: [(&str, &str); 7] = [
-    (strongroom_profile::words::DISOWNED, "非本人摄录"),
-    (strongroom_profile::words::DISC, "长期留存光盘"),
-    ("category", "执法类别"),
-    ("record_item", "记录事项"),
-    ("review.complete", "案审：是否完整"),
-    ("review.standard", "案审：是否规范"),
-    ("review.remark", "案审意见"),
+    (strongroom_profile::words::DISOWNED, "ui-label-not-mine"),
+    (strongroom_profile::words::DISC, "ui-label-long-term-disc"),
+    ("category", "ui-label-category"),
+    ("record_item", "ui-label-record-item"),
+    ("review.complete", "ui-label-review-complete"),
+    ("review.standard", "ui-label-review-standard"),
+    ("review.remark", "ui-label-review-remark"),
 ];
 
 impl Visit {
@@ -97,13 +97,13 @@ impl Visit {
     /// The agency's word for one of its codes; in English the code itself, with spaces.
     pub(crate) fn word(&self, of: Of, code: &str) -> String {
         if let Some((name, case)) = code.split_once('#').filter(|_| of == Of::Label && code.starts_with(VERDICT)) {
-            return t!(self, "{}（立案存证 #{case}）", "{} (case opened in record #{case})", self.word(of, name));
+            return t!(self, "ui-case-opened-in-record", label = self.word(of, name), case);
         }
         let every = self.known.agencies.iter().flat_map(|agency| &agency.words);
         let word = self.own_words().chain(every).find(|word| word.of == of.name() && word.code == code);
-        let ours = OWN_LABELS.iter().find(|(name, _)| of == Of::Label && *name == code).map(|(_, words)| *words);
-        let word = word.map(|word| word.words.as_str()).or(ours);
-        word.filter(|_| self.lang == Lang::Zh).map_or_else(|| code.replace('_', " "), str::to_owned)
+        let ours = OWN_LABELS.iter().find(|(name, _)| of == Of::Label && *name == code);
+        let word = word.filter(|_| self.lang == Lang::Zh).map(|word| word.words.as_str());
+        word.or_else(|| ours.map(|(_, id)| self.t(id))).map_or_else(|| code.replace('_', " "), str::to_owned)
     }
 
     /// Every code of this kind that the person's agency has, to choose from.
@@ -146,14 +146,14 @@ impl Visit {
         let fits = |person: &Person| roles.is_empty() || session::holds(person, roles);
         let choice = |person: Person| {
             let (name, roles) = (person.principal_id, self.join(person.roles.iter().map(|role| self.role(role))));
-            (name.clone(), t!(self, "{name}（{roles}）", "{name} ({roles})"))
+            (name.clone(), t!(self, "ui-name-roles", name, roles))
         };
         self.everybody().await.into_iter().filter(fits).map(choice).collect()
     }
 
     /// Several words in a row.
     pub(crate) fn join(&self, words: impl IntoIterator<Item = String>) -> String {
-        words.into_iter().collect::<Vec<_>>().join(self.t("、", ", "))
+        words.into_iter().collect::<Vec<_>>().join(self.t("ui-list-separator"))
     }
 
     fn own_words(&self) -> impl Iterator<Item = &Word> {

@@ -11,7 +11,7 @@ use futures::{StreamExt as _, TryFutureExt as _, TryStreamExt as _};
 use http::{Method, request::Parts};
 use maud::{Markup, html};
 use strongroom_client::Client;
-use strongroom_i18n::Lang;
+use strongroom_i18n::{Lang, pages};
 use strongroom_profile::{Profile, act::Act};
 use strongroom_proto::admin::ShowProfileRequest;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
@@ -200,7 +200,7 @@ impl Visit {
 
     fn unreadable(&self, name: &str) -> Stop {
         let label = self.notes().form.as_ref().and_then(|form| form.label(name)).unwrap_or(name).to_owned();
-        self.mistake(t!(self, "无法识别“{label}”的内容", "What was given as “{label}” cannot be read"))
+        self.mistake(t!(self, "ui-field-unreadable", label))
     }
 }
 
@@ -384,7 +384,7 @@ impl Visit {
 
     fn give_key(&self, key: &mut String) -> Result<(), Stop> {
         if !self.is_sent() {
-            return Err(self.mistake(self.t("此操作须通过表单提交", "This is done only by sending its form")));
+            return Err(self.mistake(self.t("ui-needs-form")));
         }
         if key.is_empty() {
             *key = self.call_key();
@@ -395,9 +395,9 @@ impl Visit {
 
 /// The answer.
 impl Visit {
-    /// The words of the reader's language.
-    pub(crate) const fn t<'a>(&self, zh: &'a str, en: &'a str) -> &'a str {
-        self.lang.pick(en, zh)
+    /// An entry without arguments of `locales/console/`, in the reader's language.
+    pub(crate) fn t(&self, id: &'static str) -> &'static str {
+        pages::text(self.lang, id)
     }
 
     /// Goes on to a page, which says that it was done.

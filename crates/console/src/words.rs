@@ -1,12 +1,9 @@
-//! The console's own words. They stand where they are used, Chinese and English side by side, so a missing one does not compile.
+//! The console's own words. They are in `locales/console/`, and `crates/i18n/tests/catalogues.rs` checks their ids.
 
-/// `format!` in both languages: `t!(v, "{count} 件", "{count} items")`.
+/// `msg!` in the reader's language: `t!(v, "ui-record-number", record = seq)`.
 macro_rules! t {
-    ($visit:expr, $zh:literal, $en:literal $(, $value:expr)* $(,)?) => {
-        match $visit.lang {
-            strongroom_i18n::Lang::Zh => format!($zh $(, $value)*),
-            strongroom_i18n::Lang::En => format!($en $(, $value)*),
-        }
+    ($visit:expr, $($message:tt)*) => {
+        strongroom_i18n::pages::sentence($visit.lang, &strongroom_types::msg!($($message)*))
     };
 }
 pub(crate) use t;

@@ -9,6 +9,7 @@ pub mod csv;
 pub mod facts;
 pub mod json;
 pub mod offices;
+pub mod pages;
 pub mod signing;
 pub mod table;
 pub mod text_file;

@@ -23,11 +23,11 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-fn uses_in(path: &Path, found: &mut Vec<Use>) {
+fn each_source(path: &Path, read: &mut dyn FnMut(&Path, TokenStream)) {
     if path.is_dir() {
-        fs::read_dir(path).expect("a folder").for_each(|entry| uses_in(&entry.expect("an entry").path(), found));
+        fs::read_dir(path).expect("a folder").for_each(|entry| each_source(&entry.expect("an entry").path(), read));
     } else if path.extension().is_some_and(|ending| ending == "rs") {
-        scan(path, fs::read_to_string(path).expect("a source").parse().expect("Rust"), found);
+        read(path, fs::read_to_string(path).expect("a source").parse().expect("Rust"));
     }
 }
 
@@ -53,9 +53,36 @@ fn scan(file: &Path, tokens: TokenStream, found: &mut Vec<Use>) {
 
 fn uses() -> Vec<Use> {
     let mut found = Vec::new();
-    uses_in(&root().join("crates"), &mut found);
+    each_source(&root().join("crates"), &mut |file, tokens| scan(file, tokens, &mut found));
     assert!(found.len() > 2000, "the sources are read wrongly: {} messages", found.len());
     found
+}
+
+/// Finds `v.t("id")`, `table(v, "id")` and `t!(v, "id", …)`. Ids in tables of constants are only known by their form,
+/// so every other string goes to `strings`.
+fn scan_console(file: &Path, tokens: TokenStream, found: &mut Vec<Use>, strings: &mut Names) {
+    let tokens: Vec<_> = tokens.into_iter().collect();
+    for (index, token) in tokens.iter().enumerate() {
+        if let TokenTree::Literal(text) = token {
+            strings.insert(text.to_string().trim_matches('"').to_owned());
+        }
+        let TokenTree::Group(group) = token else { continue };
+        let inner: Vec<_> = group.stream().into_iter().collect();
+        let mut parts = inner.split(|token| matches!(token, TokenTree::Punct(mark) if mark.as_char() == ','));
+        let id = match &tokens[..index] {
+            [.., TokenTree::Ident(name)] if name == "t" => parts.next(),
+            [.., TokenTree::Ident(name)] if name == "table" => parts.nth(1),
+            [.., TokenTree::Ident(name), TokenTree::Punct(mark)] if name == "t" && mark.as_char() == '!' => {
+                parts.nth(1)
+            }
+            _ => None,
+        };
+        if let Some([TokenTree::Literal(id)]) = id {
+            let arguments = parts.filter_map(|part| Some(part.first()?.to_string())).collect();
+            found.push(Use { file: file.to_owned(), id: id.to_string().trim_matches('"').to_owned(), arguments });
+        }
+        scan_console(file, group.stream(), found, strings);
+    }
 }
 
 fn variables(pattern: &Pattern<&str>) -> Names {
@@ -118,6 +145,39 @@ fn the_catalogues_have_the_same_ids_and_none_that_is_unused() {
     let unused: Vec<_> =
         english.keys().filter(|id| !used.contains(*id) && !WORDINGS.contains_key(id.as_str())).collect();
     assert!(unused.is_empty(), "no code makes {unused:?}, and no ledger can hold them");
+}
+
+/// Codes and file names of the console that begin like one of its ids.
+const NOT_IDS: &[&str] = &["device-custodian", "package-", "unit-head"];
+
+#[test]
+fn the_console_has_each_of_its_entries_in_each_language_and_none_that_is_unused() {
+    let (mut uses, mut strings) = (Vec::new(), Names::new());
+    each_source(&root().join("crates/console/src"), &mut |file, tokens| {
+        scan_console(file, tokens, &mut uses, &mut strings)
+    });
+    assert!(uses.len() > 1500, "the sources are read wrongly: {} uses", uses.len());
+    let (english, shared) = (catalogue("console/en"), catalogue("en"));
+    assert_eq!(english, catalogue("console/zh"));
+    let screen = |id: &str| id.split_once('-').map(|(screen, _)| screen.to_owned());
+    let screens: Names = english.keys().filter_map(|id| screen(id)).collect();
+    let is_id = |text: &&String| {
+        text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-')
+            && screen(text).is_some_and(|screen| screens.contains(&screen))
+            && !shared.contains_key(*text)
+            && !NOT_IDS.contains(&text.as_str())
+    };
+    let called: Names = uses.iter().map(|one| one.id.clone()).collect();
+    for id in strings.difference(&called).filter(is_id) {
+        uses.push(Use { file: "a table of the console".into(), id: id.clone(), arguments: Names::new() });
+    }
+    for Use { file, id, arguments } in &uses {
+        assert_eq!(english.get(id), Some(arguments), "{}: {id}", file.display());
+    }
+    for id in english.keys() {
+        assert!(uses.iter().any(|one| one.id == *id), "no page shows {id}");
+        assert!(!shared.contains_key(id), "{id} is in en.ftl too");
+    }
 }
 
 /// `Message::is_bounded` counts on this.

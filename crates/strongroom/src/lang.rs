@@ -21,4 +21,4 @@ macro_rules! embedded {
 }
 
 /// The files of `locales/`, by name.
-pub(crate) const CATALOGUES: &[(&str, &str)] = embedded!["en.ftl", "zh.ftl"];
+pub(crate) const CATALOGUES: &[(&str, &str)] = embedded!["en.ftl", "zh.ftl", "console/en.ftl", "console/zh.ftl"];

@@ -25,10 +25,10 @@ pub(crate) fn chain(v: &Visit, steps: &[Step]) -> Markup {
     html! {
         ol.box.chain { @for (number, step) in (1_u32..).zip(steps) {
             @let (class, mark, said) = match step.progress {
-                Progress::Done => ("done", "✓".to_owned(), v.t("已完成", "done")),
-                Progress::Now => ("now", number.to_string(), v.t("当前环节", "now")),
-                Progress::Later => ("later", number.to_string(), v.t("尚未开始", "later")),
-                Progress::Ended => ("ended", "×".to_owned(), v.t("已终止", "ended")),
+                Progress::Done => ("done", "✓".to_owned(), v.t("ui-done")),
+                Progress::Now => ("now", number.to_string(), v.t("ui-now")),
+                Progress::Later => ("later", number.to_string(), v.t("ui-later")),
+                Progress::Ended => ("ended", "×".to_owned(), v.t("ui-ended")),
             };
             li class=(class) {
                 span.bead role="img" aria-label=(said) { (mark) }

@@ -19,9 +19,9 @@ pub(crate) fn choice(v: &Visit, name: &str, label: &str, choices: &[(&str, &str)
 }
 
 pub(crate) fn unit(v: &Visit) -> Markup {
-    let mut choices = vec![("", v.t("全部", "All"))];
+    let mut choices = vec![("", v.t("ui-all"))];
     choices.extend(units(v).into_iter().map(|unit| (unit.unit_id.as_str(), unit.full_name.as_str())));
-    choice(v, "unit", v.t("单位", "Unit"), &choices)
+    choice(v, "unit", v.t("ui-unit"), &choices)
 }
 
 /// The units that the person's rights reach, also those that have ended.

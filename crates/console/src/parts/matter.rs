@@ -11,17 +11,17 @@ use crate::url::segment;
 use crate::visit::Visit;
 use crate::{guard, time};
 
-/// A table whose heads are given in one text for each language, with `|` between them.
-pub(crate) fn table(v: &Visit, zh: &str, en: &str) -> Table {
-    Table::new(&v.t(zh, en).split('|').collect::<Vec<_>>())
+/// A table whose heads are one entry of the catalogue, with `|` between them.
+pub(crate) fn table(v: &Visit, id: &'static str) -> Table {
+    Table::new(&v.t(id).split('|').collect::<Vec<_>>())
 }
 
-/// Links to the lists that belong together: address, Chinese, English.
-pub(crate) fn tabs(v: &Visit, tabs: &[(&str, &str, &str)]) -> Markup {
+/// Links to the lists that belong together: each address with the id of its words.
+pub(crate) fn tabs(v: &Visit, tabs: &[(&str, &'static str)]) -> Markup {
     html! {
-        .tabs { @for (address, zh, en) in tabs {
+        .tabs { @for (address, id) in tabs {
             @if v.may_open(address) {
-                a href=(address) aria-current=[(v.path() == *address).then_some("page")] { (v.t(zh, en)) }
+                a href=(address) aria-current=[(v.path() == *address).then_some("page")] { (v.t(id)) }
             }
         } }
     }
@@ -98,7 +98,7 @@ impl Steps {
         if !by.is_empty() {
             self.0.retain(|step| step.progress == Progress::Done);
             let lines = vec![parts::typed(by), parts::typed(reason)];
-            self.0.push(Step { progress: Progress::Ended, title: v.t("已撤回", "Withdrawn").to_owned(), lines });
+            self.0.push(Step { progress: Progress::Ended, title: v.t("ui-withdrawn").to_owned(), lines });
         }
         self
     }
@@ -129,7 +129,7 @@ pub(crate) const CONFIRMED: &str = "confirmed";
 
 /// Says what a form that was sent would do, with a button that sends it again for good.
 pub(crate) fn preview(v: &Visit, title: &str, back: &str, effects: Markup) -> Answer {
-    Page::new(title).beside(parts::tag(Tone::Amber, v.t("尚未提交", "not done yet"))).show(html! {
+    Page::new(title).beside(parts::tag(Tone::Amber, v.t("ui-not-done-yet"))).show(html! {
         form.box.form method="post" action=(v.here()) {
             (v.key_field())
             @for (name, value) in &v.input {
@@ -137,7 +137,7 @@ pub(crate) fn preview(v: &Visit, title: &str, back: &str, effects: Markup) -> An
             }
             input type="hidden" name=(CONFIRMED) value="yes";
             (effects)
-            .buttons { button.btn.go { (v.t("确认提交", "Confirm")) } a.btn href=(back) { (v.t("取消", "Cancel")) } }
+            .buttons { button.btn.go { (v.t("ui-confirm")) } a.btn href=(back) { (v.t("ui-cancel")) } }
         }
     })
 }

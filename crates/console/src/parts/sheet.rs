@@ -94,11 +94,7 @@ impl Sheet {
         if row_count <= ROWS_MAX {
             return Ok(());
         }
-        Err(v.mistake(t!(
-            v,
-            "超过 {ROWS_MAX} 行。请限定单位或其他条件。",
-            "There are more than {ROWS_MAX} rows. Choose a unit or another condition."
-        )))
+        Err(v.mistake(t!(v, "ui-too-many-rows", rows_max = ROWS_MAX)))
     }
 
     /// Adds a row, which further cells can be added to.
@@ -110,8 +106,8 @@ impl Sheet {
     /// Links to this page as a file.
     pub(crate) fn buttons(v: &Visit) -> Markup {
         html! {
-            a.btn href=(v.here_with("format", "xlsx")) { (v.t("导出 Excel", "Export XLSX")) }
-            a.btn href=(v.here_with("format", "csv")) { (v.t("导出 CSV", "Export CSV")) }
+            a.btn href=(v.here_with("format", "xlsx")) { (v.t("ui-export-xlsx")) }
+            a.btn href=(v.here_with("format", "csv")) { (v.t("ui-export-csv")) }
         }
     }
 
@@ -135,7 +131,7 @@ impl Sheet {
         match v.get("format") {
             "csv" => Ok(Reply::download(&name, "text/csv; charset=utf-8", self.csv())),
             "xlsx" => Ok(Reply::download(&name, XLSX, self.xlsx().map_err(|error| v.mistake(error.to_string()))?)),
-            _ => Err(v.mistake(v.t("只能导出 CSV 或 XLSX", "A list is exported as CSV or XLSX"))),
+            _ => Err(v.mistake(v.t("ui-export-format-unknown"))),
         }
     }
 

@@ -42,14 +42,14 @@ impl Table {
         let pages = html! {
             @if v.has("page") || !token.is_empty() {
                 .buttons.end {
-                    @if v.has("page") { a.btn href=(v.here_with("page", "")) { (v.t("回到第一页", "First page")) } }
+                    @if v.has("page") { a.btn href=(v.here_with("page", "")) { (v.t("ui-first-page")) } }
                     @if !token.is_empty() {
-                        a.btn rel="next" href=(v.here_with("page", &hex::encode(token))) { (v.t("下一页 →", "Next page →")) }
+                        a.btn rel="next" href=(v.here_with("page", &hex::encode(token))) { (v.t("ui-next-page")) }
                     }
                 }
             }
         };
-        let unfinished = v.t("还没有查完，请看下一页。", "Nothing so far; go on to the next page.");
+        let unfinished = v.t("ui-list-unfinished");
         Self { pages, unfinished: (!token.is_empty()).then_some(unfinished), ..self }
     }
 

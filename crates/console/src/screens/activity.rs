@@ -47,10 +47,10 @@ routes! {
     Form "/notices/{number}" [NoticeAcknowledge] notice::acknowledge;
 }
 
-const TABS: &[(&str, &str, &str)] = &[
-    ("/activities", "执法活动", "Activities"),
-    ("/activities/proposed", "待确认的录像", "Recordings to confirm"),
-    ("/notices", "给负责人的提示", "Notices to heads"),
+const TABS: &[(&str, &str)] = &[
+    ("/activities", "ui-activities"),
+    ("/activities/proposed", "activity-recordings-to-confirm"),
+    ("/notices", "activity-notices-to-heads"),
 ];
 
 async fn list(v: &Visit) -> Answer {
@@ -64,21 +64,18 @@ async fn list(v: &Visit) -> Answer {
     };
     let (reports, next) = v.page(request).await?;
     let people = pick::people(v, &[Role::Recorder], &v.me.unit, &[]).await?;
-    let only = [("gaps", v.t("间断尚未说明", "open gaps")), ("overdue", v.t("已逾期", "overdue"))];
+    let only = [("gaps", v.t("activity-open-gaps")), ("overdue", v.t("activity-overdue"))];
     let only = Field::choice(
         "only",
-        v.t("只看", "Only"),
+        v.t("activity-only"),
         only.map(|(code, words)| (code.to_owned(), words.to_owned())).into(),
     );
-    Page::new(v.t("执法活动", "Activities"))
-        .action(parts::main_button(v, "/activities/new", v.t("登记执法活动", "Open an activity")))
+    Page::new(v.t("ui-activities"))
+        .action(parts::main_button(v, "/activities/new", v.t("activity-open-activity")))
         .show(html! {
             (matter::tabs(v, TABS))
-            (form::filters(v, vec![pick::unit(v), Field::suggest("person", v.t("执法人员", "Officer"), people), only]))
-            .box { (listed(v, reports).next(v, &next).show(v.t(
-                "这里没有执法活动。登记之后，系统会核对录像是否完整，并提示入库和标注的期限。",
-                "No activity here. Once one is opened, its recordings are checked for gaps and its deadlines are shown.",
-            ))) }
+            (form::filters(v, vec![pick::unit(v), Field::suggest("person", v.t("ui-officer"), people), only]))
+            .box { (listed(v, reports).next(v, &next).show(v.t("activity-none"))) }
         })
 }
 
@@ -95,13 +92,7 @@ pub(super) fn listed(v: &Visit, reports: Vec<ActivityReport>) -> Table {
             matter::state(v, "ingest", &report.ingest),
         ]
     });
-    table(
-        v,
-        "当事人和事项|时间地点|执法人员|资料|记录情况|入库",
-        "Party and matter|When and where|Officers|Items|Recording|Ingest",
-    )
-    .numbers(&[3])
-    .rows(rows)
+    table(v, "activity-heads").numbers(&[3]).rows(rows)
 }
 
 async fn show(v: &Visit) -> Answer {
@@ -109,31 +100,31 @@ async fn show(v: &Visit) -> Answer {
     let items = recordings(v, &report).await;
     let may_exempt = v.may(Act::ActivityExempt) && v.profile(&one.unit_id).await?.exemption.is_some();
     let with_activity = |path: &str| url::address(path, &[("activity", &one.activity_id)]);
-    let button = |verb: &str, zh: &str, en: &str| parts::button(v, &to(v, verb), v.t(zh, en));
+    let button = |verb: &str, id| parts::button(v, &to(v, verb), v.t(id));
     Page::new(title(v, &one))
-        .crumb("/activities", v.t("执法活动", "Activities"))
+        .crumb("/activities", v.t("ui-activities"))
         .beside(matter::state(v, "preserved", preserved(&report)))
         .action(super::forms::button(v, "activities", &one.activity_id))
-        .action(parts::button(v, &with_activity("/activities/attach"), v.t("归入资料", "Attach items")))
-        .action(html! { @if !items.is_empty() { (button("label", "统一标注", "Label all")) } (parts::print_button(v)) })
+        .action(parts::button(v, &with_activity("/activities/attach"), v.t("activity-attach-items")))
+        .action(html! { @if !items.is_empty() { (button("label", "activity-label-all")) } (parts::print_button(v)) })
         .show(html! {
             (open_points(v, &one, &report, &items))
             .split {
                 .stack {
-                    (parts::section(v.t("录像", "Recordings"), recorded(v, &report, &items)))
+                    (parts::section(v.t("activity-recordings"), recorded(v, &report, &items)))
                     (explain::listed(v, &report))
-                    (parts::section(v.t("经过", "Course"), course(v, &one)))
+                    (parts::section(v.t("activity-course"), course(v, &one)))
                 }
                 .box { (facts(v, &one, &report)) .buttons {
-                    (button("moment", "登记时点", "Enter a time"))
-                    (button("phase", "登记环节", "Add a phase"))
-                    (button("interruption", "登记中断", "Record an interruption"))
-                    @if may_exempt { (button("exemption", "登记免录", "Record an exemption")) }
-                    (button("keep", "长期保存", "Keep without end"))
-                    (button("correct", "更正", "Correct"))
-                    @if !items.is_empty() { (button("detach", "移出资料", "Take an item out")) }
-                    (parts::button(v, &with_activity("/reports/trail"), v.t("责任倒查", "Whole trail")))
-                    (parts::button(v, &with_activity("/inspections/consequence"), v.t("责任追究", "Enter a sanction")))
+                    (button("moment", "activity-enter-time"))
+                    (button("phase", "activity-add-phase"))
+                    (button("interruption", "activity-record-interruption"))
+                    @if may_exempt { (button("exemption", "activity-record-exemption")) }
+                    (button("keep", "ui-keep-without-end"))
+                    (button("correct", "ui-correct"))
+                    @if !items.is_empty() { (button("detach", "activity-take-item-out")) }
+                    (parts::button(v, &with_activity("/reports/trail"), v.t("ui-whole-trail")))
+                    (parts::button(v, &with_activity("/inspections/consequence"), v.t("ui-enter-sanction")))
                 } }
             }
         })
@@ -147,10 +138,10 @@ fn open_points(v: &Visit, one: &Activity, report: &ActivityReport, items: &[Item
     };
     if one.moments.iter().all(|moment| moment.name != "activity_ended") {
         add(
-            v.t("还没有登记结束时间。", "Its end is not entered.").to_owned(),
+            v.t("activity-end-not-entered").to_owned(),
             "moment",
             &[("moment", "activity_ended")],
-            v.t("登记结束", "Enter the end"),
+            v.t("activity-enter-end"),
         );
     }
     for gap in report.gaps.iter().filter(|gap| gap.closed_by.is_none()) {
@@ -158,36 +149,30 @@ fn open_points(v: &Visit, one: &Activity, report: &ActivityReport, items: &[Item
         let (from, until) = (time::full(gap.from_unix_ms), time::full(gap.to_unix_ms.saturating_add(999)));
         let length = time::span(v, gap.to_unix_ms.saturating_sub(gap.from_unix_ms));
         add(
-            t!(v, "{from} 起有 {length}没有录像。", "Nothing was recorded for {length} from {from}."),
+            t!(v, "activity-nothing-recorded-for-from", length, from),
             "interruption",
             &[("from", &from), ("to", &until)],
-            v.t("说明原因", "Explain"),
+            v.t("activity-explain"),
         );
     }
     let missing: BTreeSet<_> = items.iter().flat_map(|item| &item.labels_missing).collect();
     if !missing.is_empty() {
         let names = v.join(missing.into_iter().map(|name| v.word(Of::Label, name)));
-        add(t!(v, "还须标注：{names}。", "Labels are missing: {names}."), "label", &[], v.t("补齐标注", "Label"));
+        add(t!(v, "ui-labels-are-missing-names", names), "label", &[], v.t("activity-label"));
     }
     for moment in one.moments.iter().filter(|moment| moment.delay_state == "waits") {
-        let what = t!(
-            v,
-            "延迟原因“{}”待{}确认。",
-            "The reason for delay “{}” waits for the {}.",
-            moment.delay_words,
-            v.role("unit-head")
-        );
-        add(what, "delay", &[("record", &moment.record_seq.to_string())], v.t("答复", "Answer"));
+        let what = t!(v, "activity-delay-waits", reason = moment.delay_words, unit_head = v.role("unit-head"));
+        add(what, "delay", &[("record", &moment.record_seq.to_string())], v.t("ui-answer"));
     }
     for prompt in &report.prompts {
         add(
-            t!(v, "可能须长期保存：{}。", "It may have to be kept without end: {}.", prompt.words),
+            t!(v, "ui-may-kept-without-end", reason = prompt.words),
             "keep",
             &[("code", &prompt.trigger)],
-            v.t("长期保存", "Keep without end"),
+            v.t("ui-keep-without-end"),
         );
     }
-    html! { @if !rows.is_empty() { .box { (table(v, "还要办的事|", "Still to do|").numbers(&[1]).rows(rows).show("")) } } }
+    html! { @if !rows.is_empty() { .box { (table(v, "activity-task-heads").numbers(&[1]).rows(rows).show("")) } } }
 }
 
 fn recorded(v: &Visit, report: &ActivityReport, items: &[Item]) -> Markup {
@@ -197,11 +182,11 @@ fn recorded(v: &Visit, report: &ActivityReport, items: &[Item]) -> Markup {
         let item = items.iter().find(|item| item.item_id == one.item_id);
         let name = item.map_or_else(|| hex::encode(&one.item_id), parts::item_name);
         let by_device = html! { @if one.corrected_start_unix_ms != one.recorded_start_unix_ms {
-            (v.t("设备时间 ", "device time ")) (time::at(v, one.recorded_start_unix_ms))
+            (v.t("activity-device-time")) (time::at(v, one.recorded_start_unix_ms))
         } };
         let state = match one.detached_because.as_str() {
             "" => html! { (matter::state(v, "labels", &one.label)) (matter::findings(v, &one.findings)) },
-            why => t!(v, "已移出：{why}", "taken out: {why}").render(),
+            why => t!(v, "activity-taken-out-why", why).render(),
         };
         cells![
             two_lines(
@@ -218,10 +203,7 @@ fn recorded(v: &Visit, report: &ActivityReport, items: &[Item]) -> Markup {
             state,
         ]
     });
-    table(v, "资料|开始|时长|标注和异常", "Item|Began|Length|Labels and findings").numbers(&[2]).rows(rows).show(v.t(
-        "还没有录像。上传时注明本活动的编号，或者把已入库的资料归入本活动。",
-        "No recording yet. Name this activity when uploading, or attach items that are here.",
-    ))
+    table(v, "activity-item-heads").numbers(&[2]).rows(rows).show(v.t("activity-no-recordings"))
 }
 
 /// Phases, times and corrections, in the order in which they were entered.
@@ -229,7 +211,7 @@ fn course(v: &Visit, one: &Activity) -> Markup {
     let opened = taken(v, &one.opened_by, one.opened_unix_ms, one.record_seq);
     let mut rows = BTreeMap::from([(
         one.record_seq,
-        cells![time::at(v, one.started_unix_ms), v.t("活动开始", "activity began"), opened],
+        cells![time::at(v, one.started_unix_ms), v.t("activity-activity-began"), opened],
     )]);
     for phase in &one.phases {
         let when = two_lines(time::at(v, phase.started_unix_ms), time::at(v, phase.ended_unix_ms()));
@@ -250,50 +232,49 @@ fn course(v: &Visit, one: &Activity) -> Markup {
         let words = |value: &str| if change.field == "kind" { v.word(Of::Activity, value) } else { value.to_owned() };
         let what = t!(
             v,
-            "更正{}：{} → {}",
-            "{} corrected: {} → {}",
-            said(v, "field", &change.field),
-            words(&change.before),
-            words(&change.after)
+            "activity-field-corrected-before-after",
+            field = said(v, "field", &change.field),
+            before = words(&change.before),
+            after = words(&change.after)
         );
         rows.insert(
             change.record_seq,
             cells!["", two_lines(&what, &change.reason), taken(v, &change.by, change.at_unix_ms, change.record_seq)],
         );
     }
-    table(v, "时间|事项|登记", "When|What|Entered").rows(rows.into_values()).show("")
+    table(v, "activity-moment-heads").rows(rows.into_values()).show("")
 }
 
 fn facts(v: &Visit, one: &Activity, report: &ActivityReport) -> Facts {
     let due = |deadline: Option<&Deadline>| {
         html! { @if let Some(deadline) = deadline {
-            (time::at(v, deadline.earliest_unix_ms)) @if deadline.assumed { (v.t("（推算）", " (assumed)")) } " "
+            (time::at(v, deadline.earliest_unix_ms)) @if deadline.assumed { (v.t("activity-assumed")) } " "
         } }
     };
     Facts::new()
-        .fact(v.t("编号", "Number"), &one.activity_id)
-        .fact(v.t("类型", "Kind"), v.word(Of::Activity, &one.kind))
-        .fact(v.t("单位", "Unit"), v.unit(&one.unit_id))
+        .fact(v.t("ui-number"), &one.activity_id)
+        .fact(v.t("ui-kind"), v.word(Of::Activity, &one.kind))
+        .fact(v.t("ui-unit"), v.unit(&one.unit_id))
         .fact(
-            v.t("执法人员", "Officers"),
+            v.t("ui-officers"),
             html! { @for officer in &one.officers { div { (officer.name) " " span.dim { (officer.certificate) } } } },
         )
-        .fact(v.t("地点", "Place"), &one.place)
-        .fact(v.t("文书", "Document"), html! {
+        .fact(v.t("ui-place"), &one.place)
+        .fact(v.t("activity-document"), html! {
             @if let Some(document) = &one.document {
                 (document.name) " "
                 div { ([document.start_unix_ms, document.end_unix_ms].map(|at| at.map(time::full).unwrap_or_default()).join(" – ")) }
             }
-            (parts::button(v, &format!("{}/document", back(v)), v.t("登记文书时间", "Enter its times")))
+            (parts::button(v, &format!("{}/document", back(v)), v.t("activity-enter-its-times")))
         })
-        .fact(v.t("应有角度", "Expected angles"), v.join(one.angles.clone()))
+        .fact(v.t("activity-angles"), v.join(one.angles.clone()))
         .fact(
-            v.t("入库期限", "Ingest by"),
+            v.t("activity-ingest-by"),
             html! { (due(report.ingest_due.as_ref())) (matter::state(v, "ingest", &report.ingest)) },
         )
-        .fact(v.t("标注期限", "Label by"), due(report.label_due.as_ref()))
-        .fact(v.t("缺少角度", "Missing angles"), v.join(report.missing_angles.clone()))
-        .fact(v.t("异常", "Findings"), matter::findings(v, &report.findings))
+        .fact(v.t("activity-label-by"), due(report.label_due.as_ref()))
+        .fact(v.t("activity-missing-angles"), v.join(report.missing_angles.clone()))
+        .fact(v.t("ui-findings"), matter::findings(v, &report.findings))
 }
 
 fn title(v: &Visit, one: &Activity) -> String {

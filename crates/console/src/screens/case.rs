@@ -49,30 +49,21 @@ async fn list(v: &Visit) -> Answer {
         let state = matter::state(v, "case.state", case.state().as_str_name());
         cells![named(v, "case", &case.case_id), case.title, v.unit(&case.unit_id), case.items, state, kept(v, case)]
     });
-    let table = table(v, "案号|案由|办案单位|资料|状态|保存至", "Number|About|Unit|Items|State|Kept until")
-        .numbers(&[3])
-        .rows(rows)
-        .next(v, &next);
+    let table = table(v, "case-heads").numbers(&[3]).rows(rows).next(v, &next);
     let states = states.map(|state| (state.to_owned(), v.state("case.state", state))).into();
-    let filters = vec![
-        Field::text("q", v.t("案号或案由", "Number or title")),
-        Field::choice("state", v.t("状态", "State"), states),
-    ];
+    let filters = vec![Field::text("q", v.t("case-number-or-title")), Field::choice("state", v.t("ui-state"), states)];
     let none = match v.has("q") {
-        true => v.t(
-            "没有案号或案由含这些字的案件（此处不支持拼音）。",
-            "No number or title has these words. Pinyin does not count here.",
-        ),
-        false => v.t(
-            "这里没有案件。建立案件并关联资料后，资料随案卷保存。",
-            "No case here. Items that are bound to a case are kept as long as its file.",
-        ),
+        true => v.t("case-none-found"),
+        false => v.t("case-none"),
     };
-    Page::new(v.t("案件", "Cases")).action(parts::button(v, "/cases/import", v.t("从表格导入", "Import a spreadsheet"))).action(parts::main_button(v, "/cases/new", v.t("建立案件", "Open a case"))).show(html! {
-        @if !offers.is_empty() { (parts::section(v.t("待接收的案件", "Cases that are offered"), transfers(v, &offers))) }
-        (form::filters(v, filters))
-        .box { (table.show(none)) }
-    })
+    Page::new(v.t("ui-cases"))
+        .action(parts::button(v, "/cases/import", v.t("ui-import-spreadsheet")))
+        .action(parts::main_button(v, "/cases/new", v.t("case-open-case")))
+        .show(html! {
+            @if !offers.is_empty() { (parts::section(v.t("case-cases-that-are-offered"), transfers(v, &offers))) }
+            (form::filters(v, filters))
+            .box { (table.show(none)) }
+        })
 }
 
 async fn find(v: &Visit, text: &str, state: &str) -> Result<(Vec<Case>, Bytes), Stop> {
@@ -109,60 +100,60 @@ async fn show(v: &Visit) -> Answer {
     let with_case = |path: &str| url::address(path, &[("case", &case.case_id)]);
     let is_open = case.state() == CaseState::Open;
     let actions = html! {
-        @if !bindings.is_empty() { (parts::button(v, &url::address("/requests/new", &[("whole", &case.case_id)]), v.t("申请调取全案", "Ask for the whole case"))) }
-        (parts::button(v, &with_case("/cases/bind"), v.t("关联资料", "Bind items")))
-        @if is_open { (parts::main_button(v, &to("close"), v.t("结案", "Close"))) }
-        @if case.state() == CaseState::Closed && case.outcome() != Outcome::Mistaken { (parts::sign_button(v, &to("archive"), v.t("案卷归档", "Archive"))) }
+        @if !bindings.is_empty() { (parts::button(v, &url::address("/requests/new", &[("whole", &case.case_id)]), v.t("case-ask-for-whole-case"))) }
+        (parts::button(v, &with_case("/cases/bind"), v.t("case-bind-items")))
+        @if is_open { (parts::main_button(v, &to("close"), v.t("case-close"))) }
+        @if case.state() == CaseState::Closed && case.outcome() != Outcome::Mistaken { (parts::sign_button(v, &to("archive"), v.t("case-archive"))) }
         (parts::print_button(v))
     };
-    let evidence = evidence(v, &bindings, &items).next(v, &next).show(v.t("还没有关联资料。", "No item is bound yet."));
+    let evidence = evidence(v, &bindings, &items).next(v, &next).show(v.t("case-no-item-bound-yet"));
     Page::new(&case.case_id)
-        .crumb("/cases", v.t("案件", "Cases"))
+        .crumb("/cases", v.t("ui-cases"))
         .beside(matter::state(v, "case.state", case.state().as_str_name()))
         .action(actions)
-        .action(parts::button(v, &format!("{}/review", back(v)), v.t("逐项填写与案审", "List and review")))
+        .action(parts::button(v, &format!("{}/review", back(v)), v.t("case-list-and-review")))
         .action(parts::button(
             v,
             &crate::url::address("/transcripts", &[("whole", &case.case_id)]),
-            v.t("检索文字记录", "Search transcripts"),
+            v.t("ui-search-transcripts"),
         ))
         .action(super::forms::button(v, "cases", &case.case_id))
         .show(html! {
             (steps(v, &case))
             .split {
-                (parts::section(v.t("证据资料", "Evidence"), evidence))
+                (parts::section(v.t("case-evidence"), evidence))
                 .box { (facts(v, &case)) .buttons {
-                    (parts::button(v, &with_case("/items"), v.t("勾选资料办理", "Choose among its items")))
-                    (parts::button(v, &with_case("/holds/new"), v.t("暂缓销毁", "Place a hold")))
-                    (parts::button(v, &to("offer"), v.t("移交其他单位", "Offer to another unit")))
-                    (parts::button(v, &to("renumber"), v.t("更正案号", "Correct the number")))
-                    @if !is_open { (parts::button(v, &to("reopen"), v.t("重新办理", "Reopen"))) }
+                    (parts::button(v, &with_case("/items"), v.t("case-choose-among-its-items")))
+                    (parts::button(v, &with_case("/holds/new"), v.t("ui-place-hold")))
+                    (parts::button(v, &to("offer"), v.t("case-offer-to-another-unit")))
+                    (parts::button(v, &to("renumber"), v.t("case-correct-number")))
+                    @if !is_open { (parts::button(v, &to("reopen"), v.t("case-reopen"))) }
                 } }
             }
             (matters)
-            @if !moves.is_empty() { (parts::section(v.t("案件移交", "Transfers"), transfers(v, &moves))) }
+            @if !moves.is_empty() { (parts::section(v.t("case-transfers"), transfers(v, &moves))) }
         })
 }
 
 fn steps(v: &Visit, case: &Case) -> Markup {
     let ended = (case.state() != CaseState::Open).then(|| outcome(v, case.outcome()).render());
     let archived = case.archives.last().filter(|_| case.state() == CaseState::Archived);
-    let either = |one: &str, other: &str| t!(v, "{}或{}", "{} or {}", v.role(one), v.role(other));
+    let either = |one: &str, other: &str| t!(v, "case-first-or-second", first = v.role(one), second = v.role(other));
     let steps = Steps::default()
-        .step(v.t("建立", "Opened"), Some(taken(v, &case.opened_by, 0, case.record_seq)), "")
-        .step(v.t("结案", "Closed"), ended, &either("unit-head", "legal"));
+        .step(v.t("case-opened"), Some(taken(v, &case.opened_by, 0, case.record_seq)), "")
+        .step(v.t("case-closed"), ended, &either("unit-head", "legal"));
     if case.outcome() == Outcome::Mistaken {
         return steps.show(v);
     }
     let archived = archived.map(|one| taken(v, &one.by, one.entered_unix_ms, one.record_seq));
-    steps.step(v.t("案卷归档", "Archived"), archived, &either("legal", "archivist")).show(v)
+    steps.step(v.t("case-step-archived"), archived, &either("legal", "archivist")).show(v)
 }
 
 fn facts(v: &Visit, case: &Case) -> Facts {
     let mut facts = Facts::new()
-        .fact(v.t("案由", "About"), &case.title)
-        .fact(v.t("办案单位", "Unit"), v.unit(&case.unit_id))
-        .fact(v.t("保存至", "Kept until"), kept(v, case));
+        .fact(v.t("case-about"), &case.title)
+        .fact(v.t("case-unit"), v.unit(&case.unit_id))
+        .fact(v.t("ui-kept-until"), kept(v, case));
     for one in &case.archives {
         let date = time::date(one.date_unix_ms);
         let correct = url::address(
@@ -170,13 +161,13 @@ fn facts(v: &Visit, case: &Case) -> Facts {
             &[("case", &case.case_id), ("record", &one.record_seq.to_string()), ("date", &date)],
         );
         facts = facts.fact(
-            v.t("归档", "Archived"),
+            v.t("case-archived"),
             html! { (date) " · " (term(v, one.term_months)) " " (corrected(v, &one.correction_id, &correct)) },
         );
     }
     for former in &case.former_numbers {
         facts = facts.fact(
-            v.t("原案号", "Former number"),
+            v.t("case-former-number"),
             two_lines(&former.case_id, html! { (former.reason) " " (parts::record(v, former.record_seq)) }),
         );
     }
@@ -193,14 +184,14 @@ fn evidence(v: &Visit, bindings: &[Binding], items: &[Item]) -> Table {
         let name = two_lines(parts::item(v, item), matter::findings(v, &item.findings));
         cells![name, time::at(v, item.recorded_start_unix_ms), bound, corrected(v, &one.correction_id, &correct)]
     });
-    table(v, "资料|录制时间|关联人|", "Item|Recorded|Bound by|").rows(rows)
+    table(v, "case-item-heads").rows(rows)
 }
 
 /// The correction of an entry, or the way to propose one.
 fn corrected(v: &Visit, correction: &str, propose: &str) -> Markup {
     match correction {
-        "" => html! { @if v.may_open(propose) { a.no-print href=(propose) { (v.t("更正", "Correct")) } } },
-        id => parts::link(v, &address_of("corrections", id), &t!(v, "见更正 {id}", "see correction {id}")),
+        "" => html! { @if v.may_open(propose) { a.no-print href=(propose) { (v.t("ui-correct")) } } },
+        id => parts::link(v, &address_of("corrections", id), &t!(v, "case-see-correction-id", id)),
     }
 }
 
@@ -215,10 +206,10 @@ async fn matters(v: &Visit, items: &[Item]) -> Markup {
         }
     }
     parts::section(
-        v.t("事项清单：以上资料的执法活动", "Matters: the activities of these items"),
+        v.t("case-matters-activities-items"),
         html! {
-            (super::activity::listed(v, reports).show(v.t("没有可以列出的执法活动。", "There is no activity to list.")))
-            @if !unread.is_empty() { p.dim { (t!(v, "尚未登记或无法查看：{}", "Not opened, or not readable: {}", v.join(unread))) } }
+            (super::activity::listed(v, reports).show(v.t("case-no-activity-list")))
+            @if !unread.is_empty() { p.dim { (t!(v, "case-items-unread", unread = v.join(unread))) } }
         },
     )
 }
@@ -231,8 +222,8 @@ fn transfers(v: &Visit, transfers: &[Transfer]) -> Markup {
         let answer = match &one.answered {
             Some(step) => taken(v, &step.by, step.at_unix_ms, step.record_seq),
             None => html! { .buttons {
-                @if takes { (parts::post_button(v, &to("take"), v.t("接收", "Take it"))) }
-                (parts::button(v, &to("decline"), if takes { v.t("拒收", "Decline") } else { v.t("撤回", "Take back") }))
+                @if takes { (parts::post_button(v, &to("take"), v.t("case-take-it"))) }
+                (parts::button(v, &to("decline"), if takes { v.t("ui-decline") } else { v.t("case-take-back") }))
             } },
         };
         cells![
@@ -243,15 +234,13 @@ fn transfers(v: &Visit, transfers: &[Transfer]) -> Markup {
             answer,
         ]
     });
-    table(v, "案件|单位|移交人|状态|答复", "Case|Units|Offered|State|Answer").rows(rows).show("")
+    table(v, "case-transfer-heads").rows(rows).show("")
 }
 
 fn kept(v: &Visit, case: &Case) -> String {
     match case.state() {
         CaseState::Archived => time::until(v, case.kept_until_unix_ms),
-        CaseState::Open | CaseState::Closed | CaseState::Unspecified => {
-            v.t("归档前一律保存", "no end before it is archived").to_owned()
-        }
+        CaseState::Open | CaseState::Closed | CaseState::Unspecified => v.t("case-no-end-before-archived").to_owned(),
     }
 }
 
@@ -263,19 +252,17 @@ fn outcome(v: &Visit, outcome: Outcome) -> String {
 /// The term of a file; no months stand for a permanent one.
 pub(super) fn term(v: &Visit, months: u32) -> String {
     match (months / 12, months % 12) {
-        (0, 0) => v.t("永久", "permanent").to_owned(),
-        (years, 0) => t!(v, "{years} 年", "{years} years"),
-        _ => t!(v, "{months} 个月", "{months} months"),
+        (0, 0) => v.t("case-term-permanent").to_owned(),
+        (years, 0) => t!(v, "case-years", years),
+        _ => t!(v, "ui-months", months),
     }
 }
 
 pub(super) fn term_fields(v: &Visit) -> [Field; 3] {
     [
-        Field::date("date", v.t("归档日期", "Date of archiving")).preset(time::date(v.now().0)),
-        Field::number("years", v.t("案卷保存期限（年）", "Term of the file, in years"))
-            .optional()
-            .hint(v.t("填写年数，或者勾选“永久”。", "Give the years, or tick “Permanent”.")),
-        Field::check("permanent", v.t("永久", "Permanent")),
+        Field::date("date", v.t("case-date-of-archiving")).preset(time::date(v.now().0)),
+        Field::number("years", v.t("case-term-file-in-years")).optional().hint(v.t("case-years-missing")),
+        Field::check("permanent", v.t("case-permanent")),
     ]
 }
 
@@ -284,7 +271,7 @@ pub(super) fn term_months(v: &Visit) -> Result<u32, Stop> {
     match (v.optional::<u32>("years")?, v.has("permanent")) {
         (Some(years @ 1..), false) => Ok(years.saturating_mul(12)),
         (None, true) => Ok(0),
-        _ => Err(v.mistake(v.t("请填写年数或者勾选“永久”，二者选一", "Either give the years or tick “Permanent”"))),
+        _ => Err(v.mistake(v.t("case-term-ambiguous"))),
     }
 }
 

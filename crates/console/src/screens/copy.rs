@@ -44,17 +44,11 @@ async fn begin(v: &Visit) -> Answer {
     if let Some(copy) = open.iter().find(|one| one.purpose == Purpose::Copy && one.request == *id) {
         return Ok(Reply::redirect(&format!("/copying/{}", copy.session)));
     }
-    Form::new(t!(v, "提供副本 {id}", "Hand out {id}"), request_address(id))
+    Form::new(t!(v, "copy-hand-out-id", id), request_address(id))
         .about(parts::items(v, &v.items(&request.item_ids).await))
-        .about(t!(
-            v,
-            "先记入存证日志，再提供文件。本申请已使用 {} 次，最多 {} 次。",
-            "It is recorded before any file is given. This request was used {} times of {}.",
-            request.uses,
-            request.uses_max
-        ))
+        .about(t!(v, "copy-uses-so-far", uses = request.uses, uses_max = request.uses_max))
         .fields(register(v, &request))
-        .button(v.t("登记并开始下载", "Record it and download"))
+        .button(v.t("copy-record-it-and-download"))
         .filled(v)?;
     streaming::check_room(v)?;
     let asked =
@@ -86,43 +80,41 @@ async fn files(v: &Visit) -> Answer {
     let rows = copy.items.iter().zip(name::plan(&copy.items)).enumerate().map(|(index, (item, name))| {
         let named = html! {
             (parts::typed(&name)) " "
-            @if copy.sent().contains(&index) { (parts::tag(Tone::Green, v.t("已发送", "sent"))) }
+            @if copy.sent().contains(&index) { (parts::tag(Tone::Green, v.t("ui-sent"))) }
             .mono.dim { (hex::encode(&item.sha256)) }
         };
         let buttons = html! { .nowrap {
-            a.btn.go href={ (here) "/original/" (index) } { (v.t("下载", "Download")) } " "
-            a.btn href={ (here) "/receipt/" (index) } { (v.t("回执", "Receipt")) } " "
+            a.btn.go href={ (here) "/original/" (index) } { (v.t("ui-download")) } " "
+            a.btn href={ (here) "/receipt/" (index) } { (v.t("ui-receipt")) } " "
             @if media::content_type(&item.file_name).starts_with("image/") {
-                (parts::button(v, &upload_address(&copy, &item.item_id), v.t("上传遮挡处理件", "Upload a masked copy")))
+                (parts::button(v, &upload_address(&copy, &item.item_id), v.t("copy-upload-masked-copy")))
             } @else {
-                a.btn href={ (here) "/edit/" (index) } { (v.t("剪辑与遮挡", "Cut and mask")) } " "
-                a.btn href={ (here) "/transcript/" (index) } { (v.t("文字记录", "Transcript")) }
+                a.btn href={ (here) "/edit/" (index) } { (v.t("ui-cut-and-mask")) } " "
+                a.btn href={ (here) "/transcript/" (index) } { (v.t("ui-transcript")) }
             }
         } };
         cells![named, parts::size(item.size_bytes), buttons]
     });
-    let table = Table::new(&[v.t("文件及其 SHA-256", "File and its SHA-256"), v.t("大小", "Size"), ""])
-        .numbers(&[1, 2])
-        .rows(rows);
+    let table = Table::new(&[v.t("ui-file-and-sha-256"), v.t("ui-size"), ""]).numbers(&[1, 2]).rows(rows);
     let facts = Facts::new()
-        .fact(v.t("事由", "Reason"), parts::typed(&copy.reason))
-        .fact(v.t("开始", "Began"), html! { (time::at(v, copy.began.0)) " " (parts::record(v, copy.record_seq)) });
-    let page = Page::new(t!(v, "提供副本 {id}", "Hand out {id}")).crumb(request_address(id), id);
+        .fact(v.t("ui-reason"), parts::typed(&copy.reason))
+        .fact(v.t("ui-began"), html! { (time::at(v, copy.began.0)) " " (parts::record(v, copy.record_seq)) });
+    let page = Page::new(t!(v, "copy-hand-out-id", id)).crumb(request_address(id), id);
     page.action(parts::print_button(v)).show(html! { .split {
-        .box { (table.show(v.t("没有资料。", "No items."))) }
+        .box { (table.show(v.t("ui-no-items"))) }
         .stack {
-            (parts::section(v.t("核对", "Check the files"), html! {
-                p { (v.t("把校验清单和文件放在同一文件夹，运行：", "Put the list of sums beside the files, and run:")) }
+            (parts::section(v.t("copy-check-files"), html! {
+                p { (v.t("copy-sums-help")) }
                 p.mono { "sha256sum -c SHA256SUMS" }
-                p.small.dim { (v.t("Windows：", "On Windows: ")) span.mono { "certutil -hashfile … SHA256" } }
-                a.btn href={ (here) "/sums" } { (v.t("下载校验清单", "Download the list of sums")) }
+                p.small.dim { (v.t("copy-on-windows")) span.mono { "certutil -hashfile … SHA256" } }
+                a.btn href={ (here) "/sums" } { (v.t("copy-download-list-of-sums")) }
             }))
-            (parts::section(v.t("本次复制", "This copy"), html! {
+            (parts::section(v.t("copy-this-copy"), html! {
                 (facts)
-                p.small.dim { (v.t("结束以前，一天之内可以再次下载。", "Until it is ended, files can be downloaded again for a day.")) }
+                p.small.dim { (v.t("copy-download-again-help")) }
                 .buttons {
-                    (parts::post_button(v, &format!("{here}/end?complete=yes"), v.t("已全部收到，结束", "All arrived: end it")))
-                    (parts::post_button(v, &format!("{here}/end"), v.t("中止", "Break off")))
+                    (parts::post_button(v, &format!("{here}/end?complete=yes"), v.t("copy-all-arrived-end-it")))
+                    (parts::post_button(v, &format!("{here}/end"), v.t("copy-break-off")))
                 }
             }))
         }
@@ -166,8 +158,8 @@ async fn end(v: &Visit) -> Answer {
     let copy = streaming::viewing(v, Purpose::Copy)?;
     let (complete, left) = (v.has("complete"), copy.items.len() - copy.sent().len());
     if complete && left > 0 {
-        v.if_refused(&format!("/copying/{}", copy.session), v.t("继续下载", "Go on downloading"));
-        return Err(v.mistake(t!(v, "还有 {left} 个文件没有下载完", "Files that were not downloaded yet: {left}")));
+        v.if_refused(&format!("/copying/{}", copy.session), v.t("copy-go-on-downloading"));
+        return Err(v.mistake(t!(v, "copy-files-not-downloaded-yet", left)));
     }
     v.ask(EndSessionRequest { session_id: copy.session.into(), complete, ..Default::default() }).await?;
     v.console.viewings.forget(copy.session);

@@ -39,49 +39,45 @@ async fn list(v: &Visit) -> Answer {
             matter::state(v, "state", one.state().as_str_name()),
         ]
     });
-    let table = table(v, "编号|更正内容|提出|状态", "Number|What it does|Proposed|State").rows(rows).next(v, &next);
-    Page::new(v.t("更正", "Corrections"))
-        .action(parts::main_button(v, "/corrections/new", v.t("提出更正", "Propose a correction")))
-        .show(html! {
+    let table = table(v, "correction-heads").rows(rows).next(v, &next);
+    Page::new(v.t("ui-corrections")).action(parts::main_button(v, "/corrections/new", v.t("correction-propose"))).show(
+        html! {
             (matter::tabs(v, super::disposal::TABS))
-            .box { (table.show(v.t(
-                "没有更正。误设的延长保存、长期保存在这里更正；关联错的资料、填错的案卷期限在案件页上更正。",
-                "No corrections. A mistaken extension or trigger is corrected here, a mistaken binding or term on the page of its case.",
-            ))) }
-        })
+            .box { (table.show(v.t("correction-none"))) }
+        },
+    )
 }
 
 async fn show(v: &Visit) -> Answer {
     let (one, facts) = read(v).await?;
     let proposed = one.proposed.clone().unwrap_or_default();
     let other = if proposed.role == Role::Legal.name() { Role::Head } else { Role::Legal };
-    let from =
-        one.in_force_unix_ms.map_or_else(|| v.t("批准 7 天后", "7 days after the approval").to_owned(), time::full);
+    let from = one.in_force_unix_ms.map_or_else(|| v.t("correction-7-days-after-approval").to_owned(), time::full);
     let steps = Steps::default()
-        .step(v.t("提出", "Proposed"), step(v, Some(&proposed)), "")
-        .step(v.t("批准", "Approved"), step(v, one.approved.as_ref()), &v.role(other.name()))
-        .step(v.t("生效", "In force"), (one.state() == CorrectionState::InForce).then(|| from.render()), &from)
+        .step(v.t("ui-proposed"), step(v, Some(&proposed)), "")
+        .step(v.t("ui-approved"), step(v, one.approved.as_ref()), &v.role(other.name()))
+        .step(v.t("ui-in-force"), (one.state() == CorrectionState::InForce).then(|| from.render()), &from)
         .withdrawn(v, one.withdrawn.as_ref().map_or("", |step| &step.principal_id), "");
     let waits = one.state() == CorrectionState::Proposed;
-    Page::new(t!(v, "更正 {}", "Correction {}", one.correction_id))
-        .crumb("/corrections", v.t("更正", "Corrections"))
+    Page::new(t!(v, "correction-correction", correction = one.correction_id))
+        .crumb("/corrections", v.t("ui-corrections"))
         .beside(matter::state(v, "state", one.state().as_str_name()))
         .action(html! {
             @if waits && v.me.roles.contains(&other) && proposed.principal_id != v.me.name {
-                (parts::sign_button(v, &format!("{}/approve", back(v)), v.t("批准更正", "Approve")))
+                (parts::sign_button(v, &format!("{}/approve", back(v)), v.t("correction-approve")))
             }
             @if waits || one.state() == CorrectionState::Approved {
-                (parts::button(v, &format!("{}/withdraw", back(v)), v.t("撤回", "Withdraw")))
+                (parts::button(v, &format!("{}/withdraw", back(v)), v.t("ui-withdraw")))
             }
         })
         .show(html! { (steps.show(v)) .box { (facts) } })
 }
 
 async fn of_item(v: &Visit) -> Answer {
-    let title = v.t("提出更正", "Propose a correction");
+    let title = v.t("correction-propose");
     let items = pick::items(v, title).await?;
     let [item] = &items[..] else {
-        return Err(v.mistake(v.t("一次只更正一件资料", "A correction is about one item")));
+        return Err(v.mistake(v.t("correction-correction-about-one-item")));
     };
     let item_id = item.item_id.clone();
     let reasons = v.ask(ExplainItemRequest { item_id: item_id.clone() }).await?.reasons;
@@ -92,18 +88,15 @@ async fn of_item(v: &Visit) -> Answer {
     let marks =
         reasons.iter().filter(|one| is_extension(one.record_seq) || one.text_en.starts_with("long-term trigger "));
     let marks: Choices =
-        marks.map(|one| (one.record_seq.to_string(), v.t(&one.text_zh, &one.text_en).to_owned())).collect();
+        marks.map(|one| (one.record_seq.to_string(), v.lang.pick(&one.text_en, &one.text_zh).to_owned())).collect();
     if marks.is_empty() {
-        return Page::new(title).crumb("/corrections", v.t("更正", "Corrections")).show(html! { .box {
+        return Page::new(title).crumb("/corrections", v.t("ui-corrections")).show(html! { .box {
             (parts::items(v, &items))
-            p.empty { (v.t(
-                "这件资料没有可更正的延长保存或长期保存。关联错案件的，请在案件页上更正。",
-                "This item has no extension or trigger to correct. A mistaken binding is corrected on the page of its case.",
-            )) }
+            p.empty { (v.t("correction-nothing-to-correct")) }
         } });
     }
     let form = Form::new(title, "/corrections").about(parts::items(v, &items));
-    filled(v, form.field(Field::choice("record", v.t("要撤销的事项", "What is taken back"), marks)))?;
+    filled(v, form.field(Field::choice("record", v.t("correction-what-is-taken-back"), marks)))?;
     let mark = Mark { item_id, record_seq: v.parse("record")? };
     let kind =
         if is_extension(mark.record_seq) { mistake::Kind::Extension(mark) } else { mistake::Kind::Trigger(mark) };
@@ -113,14 +106,14 @@ async fn of_item(v: &Visit) -> Answer {
 async fn of_binding(v: &Visit) -> Answer {
     let (case_id, item_id) = (v.text("case"), v.item_id("item")?);
     let items = v.items(std::slice::from_ref(&item_id)).await;
-    let title = t!(v, "将资料移出案件 {case_id}", "Take an item out of case {case_id}");
+    let title = t!(v, "correction-take-item-out-case", case_id);
     filled(v, Form::new(title, address_of("case", &case_id)).about(parts::items(v, &items)))?;
     propose(v, mistake::Kind::Binding(Binding { case_id, item_id })).await
 }
 
 async fn of_term(v: &Visit) -> Answer {
     let case_id = v.text("case");
-    let title = t!(v, "更正案件 {case_id} 的归档日期和期限", "Correct date and term of case {case_id}");
+    let title = t!(v, "correction-case-term-title", case_id);
     filled(v, Form::new(title, address_of("case", &case_id)).fields(super::case::term_fields(v)))?;
     let term_months = super::case::term_months(v)?;
     let (record_seq, date_unix_ms) = (v.parse("record")?, v.instant("date")?);
@@ -138,26 +131,23 @@ async fn of_term(v: &Visit) -> Answer {
 }
 
 fn filled(v: &Visit, form: Form) -> Result<(), Stop> {
-    form.about(v.t(
-        "法制部门和局主要负责人一方提出、另一方批准，7 天后生效。原记录仍然保留。",
-        "Legal or the head proposes, the other approves, and seven days later it is in force. The earlier record stays.",
-    ))
-    .field(Field::reason(v))
-    .button(v.t("提出更正", "Propose the correction"))
-    .filled(v)
+    form.about(v.t("correction-propose-help"))
+        .field(Field::reason(v))
+        .button(v.t("correction-propose-submit"))
+        .filled(v)
 }
 
 async fn propose(v: &Visit, kind: mistake::Kind) -> Answer {
     let mistake = Some(Mistake { kind: Some(kind) });
     let request = ProposeCorrectionRequest { mistake, reason: v.text("reason"), ..Default::default() };
-    let proposed = Signing::new(v.t("提出更正", "Propose a correction"), "/corrections").decide(v, request).await?;
+    let proposed = Signing::new(v.t("correction-propose"), "/corrections").decide(v, request).await?;
     v.done(&address_of("corrections", &proposed.correction.unwrap_or_default().correction_id))
 }
 
 async fn approve(v: &Visit) -> Answer {
     let (_, facts) = read(v).await?;
     let request = ApproveCorrectionRequest { correction_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "批准更正 {}", "Approve correction {}", v.get("id")), back(v))
+    Signing::new(t!(v, "correction-approve-correction-id", id = v.get("id")), back(v))
         .about(facts)
         .decide(v, request)
         .await?;
@@ -165,7 +155,7 @@ async fn approve(v: &Visit) -> Answer {
 }
 
 async fn withdraw(v: &Visit) -> Answer {
-    Form::new(t!(v, "撤回 {}", "Withdraw {}", v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
+    Form::new(t!(v, "ui-withdraw-id", id = v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
     v.ask(WithdrawCorrectionRequest { correction_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
         .await?;
     v.done(&back(v))
@@ -181,23 +171,23 @@ async fn read(v: &Visit) -> Result<(Correction, Markup), Stop> {
     };
     let items = v.items(&ids).await;
     let facts = Facts::new()
-        .fact(v.t("更正内容", "What it does"), effect(v, &one))
-        .fact(v.t("资料", "Item"), html! { @for item in &items { (parts::item(v, item)) } })
-        .fact(v.t("事由", "Reason"), &one.reason);
+        .fact(v.t("correction-what-it-does"), effect(v, &one))
+        .fact(v.t("ui-item"), html! { @for item in &items { (parts::item(v, item)) } })
+        .fact(v.t("ui-reason"), &one.reason);
     Ok((one, facts.render()))
 }
 
 fn effect(v: &Visit, one: &Correction) -> Markup {
     html! { @match kind(one) {
-        Some(mistake::Kind::Extension(mark)) => { (v.t("撤销延长保存 ", "Takes back the extension of ")) (parts::record(v, mark.record_seq)) }
-        Some(mistake::Kind::Trigger(mark)) => { (v.t("撤销长期保存 ", "Takes back the trigger of ")) (parts::record(v, mark.record_seq)) }
-        Some(mistake::Kind::Binding(binding)) => { (v.t("将资料移出案件 ", "Takes an item out of case ")) (named(v, "case", &binding.case_id)) }
+        Some(mistake::Kind::Extension(mark)) => { (v.t("correction-takes-back-extension-of")) (parts::record(v, mark.record_seq)) }
+        Some(mistake::Kind::Trigger(mark)) => { (v.t("correction-takes-back-trigger-of")) (parts::record(v, mark.record_seq)) }
+        Some(mistake::Kind::Binding(binding)) => { (v.t("correction-takes-item-out-case")) (named(v, "case", &binding.case_id)) }
         Some(mistake::Kind::Archive(right)) => {
             (named(v, "case", &right.case_id))
-            (t!(v, " 改为 {} 归档，保存期限 {}", " is archived on {}, term: {}", time::date(right.date_unix_ms), super::case::term(v, right.term_months)))
+            (t!(v, "correction-is-archived-on-term", date = time::date(right.date_unix_ms), term_months = super::case::term(v, right.term_months)))
         }
         Some(mistake::Kind::Outages(right)) => { @for outage in &right.outages { div {
-            (t!(v, "时钟中断改计 {} 秒 ", "An outage of the clock counts {} s ", outage.right_ms / 1000))
+            (t!(v, "correction-outage-clock-counts-s", seconds = outage.right_ms / 1000))
             (parts::record(v, outage.record_seq()))
         } } }
         None => {}

@@ -44,11 +44,11 @@ routes! {
     Form "/device/{id}/correct" [DeviceCorrect] change::correct;
 }
 
-const TABS: &[(&str, &str, &str)] = &[
-    ("/devices", "全部设备", "All devices"),
-    ("/devices/out", "尚未收回", "Not collected"),
-    ("/devices/provision", "配备情况", "Provision"),
-    ("/stations", "采集站", "Stations"),
+const TABS: &[(&str, &str)] = &[
+    ("/devices", "device-all-devices"),
+    ("/devices/out", "device-not-collected"),
+    ("/devices/provision", "device-provision"),
+    ("/stations", "device-stations"),
 ];
 
 /// Entries of a register on one page.
@@ -59,23 +59,23 @@ async fn list(v: &Visit) -> Answer {
     let ties = v.ask(ListTiesRequest { principal_id: v.me.name.clone() }).await?.ties;
     let ids = ties.into_iter().filter(|tie| tie.kind == "holds").map(|tie| tie.device_id).collect();
     let mine = states(v, ids).await?;
-    Page::new(v.t("设备", "Devices")).action(parts::button(v, "/devices/import", v.t("从表格导入", "Import a spreadsheet"))).action(parts::main_button(v, "/devices/new", v.t("登记设备", "Register a device"))).show(html! {
-        (matter::tabs(v, TABS))
-        @if !mine.is_empty() { (parts::section(v.t("我持有的设备", "Devices that I hold"), listed(v, &mine).show(""))) }
-        (form::filters(v, vec![Field::text("q", v.t("编号或型号", "Number or model")), pick::unit(v)]))
-        .box { (listed(v, &all).next(v, &next).show(v.t(
-            "这里没有设备。设备须先登记，否则其资料入库后会被隔离。",
-            "No device here. Register each before it is used, or its footage goes into quarantine.",
-        ))) }
-    })
+    Page::new(v.t("ui-devices"))
+        .action(parts::button(v, "/devices/import", v.t("ui-import-spreadsheet")))
+        .action(parts::main_button(v, "/devices/new", v.t("device-register-device")))
+        .show(html! {
+            (matter::tabs(v, TABS))
+            @if !mine.is_empty() { (parts::section(v.t("device-devices-that-i-hold"), listed(v, &mine).show(""))) }
+            (form::filters(v, vec![Field::text("q", v.t("device-number-or-model")), pick::unit(v)]))
+            .box { (listed(v, &all).next(v, &next).show(v.t("device-none"))) }
+        })
 }
 
 async fn uncollected(v: &Visit) -> Answer {
     let (devices, next) = v.page(ListDeviceStatesRequest { uncollected: true, ..asked(v) }).await?;
-    Page::new(v.t("尚未收回的设备", "Devices that were not collected")).action(parts::print_button(v)).show(html! {
+    Page::new(v.t("device-devices-not-collected")).action(parts::print_button(v)).show(html! {
         (matter::tabs(v, TABS))
         (form::filters(v, vec![pick::unit(v)]))
-        .box { (listed(v, &devices).next(v, &next).show(v.t("设备都已收回。", "Every device was collected."))) }
+        .box { (listed(v, &devices).next(v, &next).show(v.t("device-every-device-was-collected"))) }
     })
 }
 
@@ -85,12 +85,10 @@ async fn provision(v: &Visit) -> Answer {
         let kinds = v.join(one.device_types.iter().map(|name| kind(v, name)));
         cells![v.unit(&one.unit_id), kinds, one.devices, one.officers, parts::law(v, &one.rule, &one.article)]
     });
-    let table = table(v, "单位|种类|现有台数|执法人员|配备标准", "Unit|Kind|Devices|Officers|What the text asks for")
-        .numbers(&[2, 3])
-        .rows(rows);
-    Page::new(v.t("配备情况", "Provision")).show(html! {
+    let table = table(v, "device-provision-heads").numbers(&[2, 3]).rows(rows);
+    Page::new(v.t("device-provision")).show(html! {
         (matter::tabs(v, TABS))
-        .box { (table.show(v.t("本机关的制度没有规定配备标准。", "The agency's rules name no number of devices."))) }
+        .box { (table.show(v.t("device-no-provision-rule"))) }
     })
 }
 
@@ -107,43 +105,46 @@ fn listed(v: &Visit, devices: &[DeviceState]) -> Table {
             html! { .buttons { (next_step(v, one)) } },
         ]
     });
-    table(v, "设备|单位|去向|情况|", "Device|Unit|Where|To note|").rows(rows)
+    table(v, "device-heads").rows(rows)
 }
 
 async fn show(v: &Visit) -> Answer {
     let one = read(v).await?;
     let register = register(v, one.entry_count).await?;
-    let button = |verb: &str, zh: &str, en: &str| parts::button(v, &format!("{}/{verb}", back(v)), v.t(zh, en));
+    let button = |verb: &str, id| parts::button(v, &format!("{}/{verb}", back(v)), v.t(id));
     let holds = one.place == "person" && one.holder == v.me.name;
     let reports = holds || v.me.roles.iter().any(|role| [Role::Custodian, Role::UnitHead].contains(role));
-    let offset = one
-        .clock_offset_ms
-        .map(|ms| two_lines(t!(v, "{:+} 秒", "{:+} s", ms / 1000), time::at(v, one.clock_measured_unix_ms())));
+    let offset = one.clock_offset_ms.map(|ms| {
+        two_lines(
+            t!(v, "ui-seconds-s", seconds = format!("{:+}", ms / 1000)),
+            time::at(v, one.clock_measured_unix_ms()),
+        )
+    });
     let facts = Facts::new()
-        .fact(v.t("种类", "Kind"), kind(v, &one.device_type))
-        .fact(v.t("品牌型号", "Model"), &one.brand_model)
-        .fact(v.t("单位", "Unit"), v.unit(&one.unit_id))
-        .fact(v.t("资产编号", "Asset number"), &one.asset_no)
-        .fact(v.t("识别号", "Known to stations as"), v.join(one.numbers.clone()))
-        .fact(v.t("配件", "Accessories"), &one.accessories)
-        .fact(v.t("专管人", "Custodian"), &one.custodian)
-        .fact(v.t("时钟偏差", "Clock is off by"), offset.unwrap_or_default())
-        .fact(v.t("录像待入库", "Owes recordings"), v.join(one.owing.clone()));
-    Page::new(t!(v, "设备 {}", "Device {}", one.device_id))
-        .crumb("/devices", v.t("设备", "Devices"))
+        .fact(v.t("device-kind"), kind(v, &one.device_type))
+        .fact(v.t("device-model"), &one.brand_model)
+        .fact(v.t("ui-unit"), v.unit(&one.unit_id))
+        .fact(v.t("ui-asset-number"), &one.asset_no)
+        .fact(v.t("device-known-to-stations-as"), v.join(one.numbers.clone()))
+        .fact(v.t("ui-accessories"), &one.accessories)
+        .fact(v.t("ui-custodian"), &one.custodian)
+        .fact(v.t("device-clock-is-off-by"), offset.unwrap_or_default())
+        .fact(v.t("device-owes-recordings"), v.join(one.owing.clone()));
+    Page::new(t!(v, "device-title", device = one.device_id))
+        .crumb("/devices", v.t("ui-devices"))
         .beside(html! { (place(v, &one)) " " (marks(v, &one)) })
         .action(next_step(v, &one))
         .action(super::forms::button(v, "devices", &one.device_id))
         .action(parts::print_button(v))
         .show(html! { .split {
-            (parts::section(v.t("设备台账", "Register"), register))
+            (parts::section(v.t("device-register"), register))
             .box { (facts) .buttons {
-                (parts::button(v, &url::address("/items", &[("device", &one.device_id)]), v.t("查看资料", "Its items")))
+                (parts::button(v, &url::address("/items", &[("device", &one.device_id)]), v.t("device-its-items")))
                 @if !["lost", "sealed"].contains(&one.place.as_str()) {
-                    (button("check", "登记检查", "Record a check"))
-                            (button("numbers", "登记识别号", "Enter its numbers"))
-                    @if reports { (button("fault", "报告故障", "Report a fault")) (button("loss", "报告遗失", "Report it lost")) }
-                    (button("seal", "涉密封存", "Seal as secret"))
+                    (button("check", "device-record-check"))
+                            (button("numbers", "device-enter-its-numbers"))
+                    @if reports { (button("fault", "device-report-fault")) (button("loss", "device-report-it-lost")) }
+                    (button("seal", "device-seal-as-secret"))
                 }
             } }
         } })
@@ -158,15 +159,15 @@ async fn register(v: &Visit, entry_count: u64) -> Result<Markup, Stop> {
     let next = entries.last().filter(|entry| entry.number > 0).map(|entry| entry.number.to_be_bytes().to_vec());
     let rows = entries.iter().map(|entry| {
         let correct = html! { @if v.may(Act::DeviceCorrect) && !entry.details.is_empty() {
-            a.no-print.nowrap href={ (back(v)) "/correct?entry=" (entry.number) } { (v.t("更正", "Correct")) }
+            a.no-print.nowrap href={ (back(v)) "/correct?entry=" (entry.number) } { (v.t("ui-correct")) }
         } };
         let details = v.join(entry.details.iter().map(|(name, value)| detail(v, name, value)));
         let what =
             html! { (said(v, "what", &entry.kind)) " " (entry.holder) " " (matter::findings(v, &entry.findings)) };
         cells![entry.number, two_lines(what, details), taken(v, &entry.by, entry.at_unix_ms, entry.record_seq), correct]
     });
-    let table = table(v, "条目|事项|经办|", "Entry|What|By|").rows(rows).next(v, &next.unwrap_or_default());
-    Ok(table.show(v.t("没有条目。", "No entries.")))
+    let table = table(v, "device-entry-heads").rows(rows).next(v, &next.unwrap_or_default());
+    Ok(table.show(v.t("device-no-entries")))
 }
 
 fn detail(v: &Visit, name: &str, value: &str) -> String {
@@ -174,7 +175,7 @@ fn detail(v: &Visit, name: &str, value: &str) -> String {
         "way" => said(v, "way", value),
         "shows_time" => v.value("facts", value),
         "field" => v.lang.name("details", value),
-        "clock_offset_ms" => t!(v, "{value} 毫秒", "{value}"),
+        "clock_offset_ms" => t!(v, "device-value", value),
         "found_at" | "noticed_at" => value.parse().map_or_else(|_| value.to_owned(), |UnixMillis(ms)| time::full(ms)),
         _ => value.to_owned(),
     };
@@ -184,23 +185,23 @@ fn detail(v: &Visit, name: &str, value: &str) -> String {
 /// What this person can do with it next.
 fn next_step(v: &Visit, one: &DeviceState) -> Markup {
     let to = |verb: &str| format!("{}/{verb}", address_of("device", &one.device_id));
-    let button = |verb: &str, zh: &str, en: &str| parts::button(v, &to(verb), v.t(zh, en));
+    let button = |verb: &str, id| parts::button(v, &to(verb), v.t(id));
     let keeps = v.me.roles.contains(&Role::Custodian);
     html! {
         @if one.offer_way.is_empty() { @match one.place.as_str() {
-            "store" if one.fault_confirmed => { (button("repair", "送修", "Send to repair")) }
-            "store" => { (button("issue", "发放", "Issue")) }
-            "person" if one.holder == v.me.name => { (button("return", "交回", "Return")) (button("hand-over", "移交他人", "Hand over")) }
-            "repair" | "lost" if keeps => { (button("restore", "恢复使用", "Take back")) }
-            "sealed" if v.me.roles.contains(&Role::Secrecy) => { (button("restore", "启封", "Unseal")) }
+            "store" if one.fault_confirmed => { (button("repair", "device-send-to-repair")) }
+            "store" => { (button("issue", "device-issue")) }
+            "person" if one.holder == v.me.name => { (button("return", "device-return")) (button("hand-over", "device-hand-over")) }
+            "repair" | "lost" if keeps => { (button("restore", "device-take-back")) }
+            "sealed" if v.me.roles.contains(&Role::Secrecy) => { (button("restore", "device-unseal")) }
             _ => {}
         } } @else if one.offer_by == v.me.name {
-            (button("decline", "取消交接", "Cancel"))
+            (button("decline", "device-cancel"))
         } @else if one.offer_to == v.me.name || (one.offer_to.is_empty() && keeps) {
-            (parts::post_button(v, &to("accept"), v.t("确认收到", "I have it")))
-            (button("decline", "拒收", "Decline"))
+            (parts::post_button(v, &to("accept"), v.t("device-i-have-it")))
+            (button("decline", "ui-decline"))
         }
-        @if one.fault_open && !one.fault_confirmed { (parts::post_button(v, &to("confirm"), v.t("确认故障", "Confirm the fault"))) }
+        @if one.fault_open && !one.fault_confirmed { (parts::post_button(v, &to("confirm"), v.t("device-confirm-fault"))) }
     }
 }
 
@@ -211,10 +212,10 @@ fn place(v: &Visit, one: &DeviceState) -> Markup {
 fn marks(v: &Visit, one: &DeviceState) -> Markup {
     let receiver = if one.offer_to.is_empty() { v.role("custodian") } else { one.offer_to.clone() };
     html! {
-        @if !one.offer_way.is_empty() { (parts::tag(Tone::Amber, t!(v, "待 {receiver} 接收", "waits for {receiver}"))) }
-        @if one.fault_confirmed { (parts::tag(Tone::Amber, v.t("故障已确认", "fault confirmed"))) }
-        @else if one.fault_open { (parts::tag(Tone::Amber, v.t("故障待负责人确认", "fault waits for the head"))) }
-        @if one.un_ingested() > 0 { (parts::tag(Tone::Amber, t!(v, "{} 段录像未入库", "not ingested: {}", one.un_ingested()))) }
+        @if !one.offer_way.is_empty() { (parts::tag(Tone::Amber, t!(v, "device-waits-for-receiver", receiver))) }
+        @if one.fault_confirmed { (parts::tag(Tone::Amber, v.t("device-fault-confirmed"))) }
+        @else if one.fault_open { (parts::tag(Tone::Amber, v.t("device-fault-waits-for-head"))) }
+        @if one.un_ingested() > 0 { (parts::tag(Tone::Amber, t!(v, "device-not-ingested-un-ingested", un_ingested = one.un_ingested()))) }
     }
 }
 

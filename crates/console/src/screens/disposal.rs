@@ -37,14 +37,14 @@ routes! {
     Page "/disposals/{id}/certificate" [DisposalShow] certificate;
 }
 
-pub(super) const TABS: &[(&str, &str, &str)] = &[
-    ("/due", "到期资料", "At their end"),
-    ("/disposals", "销毁批次", "Batches"),
-    ("/corrections", "更正", "Corrections"),
-    ("/quarantine", "隔离待核", "Quarantine"),
-    ("/removals", "移交涉密载体", "Removals"),
-    ("/losses", "灭失资料", "Losses"),
-    ("/holders", "副本登记", "Copies"),
+pub(super) const TABS: &[(&str, &str)] = &[
+    ("/due", "disposal-at-their-end"),
+    ("/disposals", "disposal-batches"),
+    ("/corrections", "ui-corrections"),
+    ("/quarantine", "ui-quarantine"),
+    ("/removals", "ui-removals"),
+    ("/losses", "ui-losses"),
+    ("/holders", "ui-copies"),
 ];
 
 async fn due(v: &Visit) -> Answer {
@@ -57,10 +57,10 @@ async fn due(v: &Visit) -> Answer {
         let by = time::until(v, Some(one.decide_by_unix_ms));
         let standing = match one.ended {
             true if one.decide_by_unix_ms < v.now().0 => {
-                parts::tag(Tone::Amber, t!(v, "鉴定已逾期（{by}）", "review was due {by}"))
+                parts::tag(Tone::Amber, t!(v, "disposal-review-was-due-by", by))
             }
-            true => parts::tag(Tone::Blue, t!(v, "已到期，{by} 前鉴定", "ended; review by {by}")),
-            false => parts::tag(Tone::Plain, v.t("即将到期", "ends soon")),
+            true => parts::tag(Tone::Blue, t!(v, "disposal-ended-review-by", by)),
+            false => parts::tag(Tone::Plain, v.t("disposal-ends-soon")),
         };
         cells![
             if proposes && one.ended {
@@ -73,27 +73,25 @@ async fn due(v: &Visit) -> Answer {
             time::until(v, item.kept_until_unix_ms),
             parts::link(v, &address, &one.rule),
             standing,
-            parts::button(v, &format!("{address}/extend"), v.t("延长保存", "Keep longer")),
+            parts::button(v, &format!("{address}/extend"), v.t("ui-keep-longer")),
         ]
     });
-    let table = table(v, "资料|单位|录制时间|保存至|依据|情况|", "Item|Unit|Recorded|Kept until|Rule|State|")
-        .rows(rows)
-        .next(v, &next);
+    let table = table(v, "disposal-due-heads").rows(rows).next(v, &next);
     let all = url::address(
         "/due",
         &[("unit", v.get("unit")), ("days", v.get("days")), ("page", v.get("page")), ("all", "yes")],
     );
-    let mut spans = vec![("0".to_owned(), v.t("已经到期", "has ended").to_owned())];
-    spans.extend([30, 90, 365].map(|days| (days.to_string(), t!(v, "{days} 天内到期", "ends within {days} days"))));
-    Page::new(v.t("到期资料", "Items at their end")).show(html! {
+    let mut spans = vec![("0".to_owned(), v.t("disposal-has-ended").to_owned())];
+    spans.extend([30, 90, 365].map(|days| (days.to_string(), t!(v, "disposal-ends-within-days", days))));
+    Page::new(v.t("disposal-items-at-their-end")).show(html! {
         (matter::tabs(v, TABS))
-        (form::filters(v, vec![pick::unit(v), Field::choice("days", v.t("保存期限", "Retention"), spans).preset("30")]))
+        (form::filters(v, vec![pick::unit(v), Field::choice("days", v.t("disposal-retention"), spans).preset("30")]))
         form.box method="get" action="/disposals/new" {
-            (table.show(v.t("这里没有到期的资料。资料到期后不会自动销毁，而是列在这里等待鉴定。", "Nothing here is at its end. No item goes by itself: it waits here for review.")))
+            (table.show(v.t("disposal-none-at-end")))
             @if proposes { .buttons {
-                a.btn href=(all) { (v.t("全选本页", "Tick this page")) }
-                button.btn.go { (v.t("提请销毁所选资料", "Propose to dispose of these")) }
-                (parts::button(v, "/disposals/month", v.t("按单位和月份提请", "Propose a month of a unit")))
+                a.btn href=(all) { (v.t("disposal-tick-this-page")) }
+                button.btn.go { (v.t("disposal-propose-dispose")) }
+                (parts::button(v, "/disposals/month", v.t("disposal-propose-month-of-unit")))
             } }
         }
     })
@@ -111,13 +109,10 @@ async fn list(v: &Visit) -> Answer {
             next_step(v, batch),
         ]
     });
-    let table = table(v, "批次|依据|件数|提出|状态|下一步", "Batch|Basis|Items|Proposed|State|Next")
-        .numbers(&[2])
-        .rows(rows)
-        .next(v, &next);
-    Page::new(v.t("销毁批次", "Batches of disposal")).show(html! {
+    let table = table(v, "disposal-heads").numbers(&[2]).rows(rows).next(v, &next);
+    Page::new(v.t("disposal-batches-of-disposal")).show(html! {
         (matter::tabs(v, TABS))
-        .box { (table.show(v.t("还没有销毁批次。法制部门或档案管理员在“到期资料”中勾选后提出。", "No batch yet. The legal office or the archivist proposes one under “At their end”."))) }
+        .box { (table.show(v.t("disposal-none"))) }
     })
 }
 
@@ -127,64 +122,60 @@ async fn show(v: &Visit) -> Answer {
     let batch = shown.disposal.unwrap_or_default();
     let done = batch.execution.clone().unwrap_or_default();
     // Which disks were closed as lost differs from batch to batch.
-    let by_batch = html! { (v.t("详见各批次", "see each batch")) };
+    let by_batch = html! { (v.t("disposal-see-each-batch")) };
     let is_withdrawn = batch.state() == DisposalState::Withdrawn;
     let is_erased = done.step.is_some() && !is_erasing(&batch);
     let objections = time::written(batch.not_before_unix_ms, "%m-%d %H:%M");
     let signatures =
         html! { @for one in &done.signatures { (taken(v, &one.principal, one.at_unix_ms, one.record_seq)) } };
     let steps = Steps::default()
-        .step(v.t("提出", "Proposed"), step(v, batch.proposal.as_ref()), "")
+        .step(v.t("ui-proposed"), step(v, batch.proposal.as_ref()), "")
         .step(
-            v.t("法制审核", "Legal approves"),
+            v.t("disposal-legal-approves"),
             step(v, batch.approvals.first()),
-            &t!(v, "异议期至 {objections}", "from {objections}"),
+            &t!(v, "disposal-from-objections", objections),
         )
-        .step(v.t("领导批准", "Head approves"), step(v, batch.approvals.get(1)), &v.role("head"))
-        .step(v.t("执行", "Executed"), step(v, done.step.as_ref()), v.t("此后不能恢复", "no way back from here"))
+        .step(v.t("ui-head-approves"), step(v, batch.approvals.get(1)), &v.role("head"))
+        .step(v.t("ui-executed"), step(v, done.step.as_ref()), v.t("disposal-no-way-back-from"))
         .step(
-            v.t("清除", "Erased"),
+            v.t("ui-erased"),
             is_erased.then(|| match shown.parts.iter().filter(|part| part.state == "lost").count() {
                 0 if batch.batch_count > 0 => by_batch,
                 lost_count => erased(v, lost_count),
             }),
-            v.t("由系统完成", "by the cluster"),
+            v.t("disposal-by-cluster"),
         )
         .step(
-            v.t("监销签字", "Attested"),
+            v.t("ui-attested"),
             (batch.state() == DisposalState::Closed).then(|| signatures.clone()),
-            v.t("两名监销人", "two supervisors"),
+            v.t("ui-two-supervisors"),
         )
         .withdrawn(v, if is_withdrawn { &batch.withdrawn_by } else { "" }, &batch.withdrawn_reason);
     let cut_short = match (batch.withdrawn_by.as_str(), &batch.withdrawn_reason) {
-        ("", reason) if reason == Reason::ApprovalMissing.name() => {
-            v.t("批准已失效，系统未予销毁。", "Its approvals were void, so the cluster kept it.").to_owned()
-        }
-        ("", _) if is_withdrawn => {
-            v.t("资料仍须保存，系统未予销毁。", "Its items must still be kept, so the cluster kept it.").to_owned()
-        }
+        ("", reason) if reason == Reason::ApprovalMissing.name() => v.t("disposal-kept-approvals-void").to_owned(),
+        ("", _) if is_withdrawn => v.t("disposal-kept-still-retained").to_owned(),
         (by, reason) if !by.is_empty() && !is_withdrawn => {
-            t!(v, "{} 撤回了其余批次：{}", "{} withdrew the remaining batches: {}", by, reason)
+            t!(v, "disposal-withdrew-remaining-batches", by, reason)
         }
         _ => String::new(),
     };
     let facts = Facts::new()
-        .fact(v.t("未销毁的部分", "Not disposed of"), &cut_short)
-        .fact(v.t("依据", "Basis"), &batch.basis)
-        .fact(v.t("单位", "Units"), v.join(batch.units.iter().map(|unit| v.unit(unit))))
+        .fact(v.t("disposal-not-disposed-of"), &cut_short)
+        .fact(v.t("ui-basis"), &batch.basis)
+        .fact(v.t("ui-units"), v.join(batch.units.iter().map(|unit| v.unit(unit))))
         .fact(
-            v.t("所属清册", "Series"),
+            v.t("disposal-series"),
             html! { @if !batch.series_id.is_empty() { (named(v, "disposals", &batch.series_id)) } },
         )
         .fact(
-            v.t("清单摘要", "Digest of the list"),
+            v.t("disposal-digest-of-list"),
             html! { @if batch.batch_count > 0 { span.mono { (hex::encode(&batch.list_sha256)) } } },
         )
-        .fact(v.t("监销人", "Supervisors"), v.join(done.supervisors.clone()))
-        .fact(v.t("已签字", "Signed"), signatures);
+        .fact(v.t("ui-supervisors"), v.join(done.supervisors.clone()))
+        .fact(v.t("disposal-signed"), signatures);
     let (pending, next) = (pending(v, &shown.parts), next_step(v, &batch));
-    Page::new(t!(v, "销毁批次 {}", "Disposal {}", batch.disposal_id))
-        .crumb("/disposals", v.t("销毁批次", "Batches"))
+    Page::new(t!(v, "disposal-disposal", disposal = batch.disposal_id))
+        .crumb("/disposals", v.t("disposal-batches"))
         .beside(matter::state(v, "state", batch.state().as_str_name()))
         .action(actions(v, &batch))
         .action(super::forms::button(v, "disposals", &batch.disposal_id))
@@ -193,16 +184,16 @@ async fn show(v: &Visit) -> Answer {
             (steps.show(v))
             @if !next.is_empty() { (parts::note(Tone::Blue, next)) }
             .split {
-                (parts::section(&t!(v, "资料 {} 件", "Items: {}", batch.item_count), items))
+                (parts::section(&t!(v, "disposal-items-item-count", item_count = batch.item_count), items))
                 .stack {
                     .box { (facts) }
                     @if !pending.is_empty() {
-                        (parts::section(v.t("尚未清除", "Not erased yet"), html! {
+                        (parts::section(v.t("disposal-not-erased-yet"), html! {
                             @for (_, words) in &pending { p { (words) } }
-                            .buttons { (parts::button(v, &format!("{}/lost", back(v)), v.t("按灭失办结", "Close as lost"))) }
+                            .buttons { (parts::button(v, &format!("{}/lost", back(v)), v.t("disposal-close-as-lost"))) }
                         }))
                     }
-                    (parts::section(v.t("为什么要这样办", "Why it goes this way"), parts::law(v, "C4", "")))
+                    (parts::section(v.t("disposal-why-goes-way"), parts::law(v, "C4", "")))
                 }
             }
         })
@@ -212,39 +203,27 @@ async fn show(v: &Visit) -> Answer {
 fn next_step(v: &Visit, batch: &Disposal) -> String {
     let done = batch.execution.clone().unwrap_or_default();
     match batch.state() {
-        _ if batch.batches_waiting > 0 => t!(
-            v,
-            "系统正在逐批办理，还有 {} 批。",
-            "The cluster takes one batch after another; {} are left.",
-            batch.batches_waiting
-        ),
+        _ if batch.batches_waiting > 0 => t!(v, "disposal-batches-waiting", batches_waiting = batch.batches_waiting),
         DisposalState::Closed | DisposalState::Withdrawn | DisposalState::Unspecified => String::new(),
         _ if !batch.series_id.is_empty() => {
-            t!(v, "随销毁清册 {} 一并办理。", "It takes its steps with the series {}.", batch.series_id)
+            t!(v, "disposal-takes-steps-with-series", series = batch.series_id)
         }
         DisposalState::Proposed if v.now().0 < batch.not_before_unix_ms => t!(
             v,
-            "异议期内。{} 起由{}审核；提出人不能审核。",
-            "Time for objections. From {} on, {} can approve; not whoever proposed it.",
-            time::date(batch.not_before_unix_ms),
-            v.role("legal")
+            "disposal-objection-period",
+            not_before = time::date(batch.not_before_unix_ms),
+            legal = v.role("legal")
         ),
         DisposalState::Proposed => {
-            t!(v, "等待{}审核；提出人不能审核。", "Waits for {}; not whoever proposed it.", v.role("legal"))
+            t!(v, "disposal-waits-for-legal", legal = v.role("legal"))
         }
-        DisposalState::LegalApproved => t!(v, "等待{}批准。", "Waits for the {}.", v.role("head")),
-        DisposalState::Approved => t!(
-            v,
-            "等待未参与前面环节的{}或{}执行。",
-            "Waits for a {} or {} who took no earlier step.",
-            v.role("custodian"),
-            v.role("archivist")
-        ),
-        DisposalState::Executed if is_erasing(batch) => {
-            v.t("各节点正在清除；完成后由监销人签字。", "The nodes are erasing; then the supervisors sign.").to_owned()
+        DisposalState::LegalApproved => t!(v, "disposal-waits-for-head", head = v.role("head")),
+        DisposalState::Approved => {
+            t!(v, "disposal-waits-for-executor", custodian = v.role("custodian"), archivist = v.role("archivist"))
         }
+        DisposalState::Executed if is_erasing(batch) => v.t("disposal-erasing").to_owned(),
         DisposalState::Executed => {
-            t!(v, "等待监销人 {} 签字。", "Waits for the signature of {}.", v.join(unsigned(&done)))
+            t!(v, "disposal-waits-for-signature-of", people = v.join(unsigned(&done)))
         }
     }
 }
@@ -260,10 +239,10 @@ fn unsigned(done: &Execution) -> Vec<String> {
 fn actions(v: &Visit, batch: &Disposal) -> Markup {
     let to = |verb: &str| format!("{}/{verb}", back(v));
     let is_new = batch.proposal.iter().chain(&batch.approvals).all(|step| step.principal != v.me.name);
-    let withdraw = parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw"));
+    let withdraw = parts::button(v, &to("withdraw"), v.t("ui-withdraw"));
     let approve = |role: Role| {
         html! {
-            @if is_new && v.me.roles.contains(&role) { (parts::sign_button(v, &to("approve"), v.t("批准销毁", "Approve"))) }
+            @if is_new && v.me.roles.contains(&role) { (parts::sign_button(v, &to("approve"), v.t("disposal-approve"))) }
             (withdraw)
         }
     };
@@ -281,14 +260,12 @@ fn actions(v: &Visit, batch: &Disposal) -> Markup {
         DisposalState::Proposed => approve(Role::Legal),
         DisposalState::LegalApproved => approve(Role::Head),
         DisposalState::Approved => {
-            html! { @if is_new { (parts::sign_button(v, &to("execute"), v.t("执行销毁", "Execute"))) } (withdraw) }
+            html! { @if is_new { (parts::sign_button(v, &to("execute"), v.t("disposal-execute"))) } (withdraw) }
         }
         DisposalState::Executed if batch.execution.as_ref().is_some_and(signs) => {
-            parts::sign_button(v, &to("sign"), v.t("监销签字", "Attest"))
+            parts::sign_button(v, &to("sign"), v.t("ui-attest"))
         }
-        DisposalState::Closed => {
-            parts::main_button(v, &to("certificate"), v.t("下载销毁证明", "Download the certificate"))
-        }
+        DisposalState::Closed => parts::main_button(v, &to("certificate"), v.t("disposal-download-certificate")),
         DisposalState::Executed if batch.series_id.is_empty() => super::replacement::buttons(
             v,
             &batch.disposal_id,
@@ -299,7 +276,7 @@ fn actions(v: &Visit, batch: &Disposal) -> Markup {
 }
 
 async fn propose(v: &Visit) -> Answer {
-    let title = v.t("提请销毁", "Propose a disposal");
+    let title = v.t("disposal-propose-disposal");
     let items = pick::items(v, title).await?;
     let mut form = Form::new(title, "/due").about(parts::items(v, &items));
     if !v.is_sent() {
@@ -331,11 +308,11 @@ async fn propose(v: &Visit) -> Answer {
 
 /// Everything of a unit that was sealed in one month and may go.
 async fn propose_month(v: &Visit) -> Answer {
-    let month = Field::text("month", v.t("入库月份", "Month of sealing")).hint(v.t("如 2026-03", "such as 2026-03"));
-    let form = Form::new(v.t("按单位和月份提请销毁", "Propose to dispose of a month of a unit"), "/due");
+    let month = Field::text("month", v.t("disposal-month-of-sealing")).hint(v.t("disposal-such-as-2026-03"));
+    let form = Form::new(v.t("disposal-propose-dispose-month-unit"), "/due");
     with_basis(v, form.field(pick::unit(v)).field(month))?;
     let from = format!("{}-01", v.get("month").trim()).parse::<UnixMillis>();
-    let from = from.map_err(|_| v.mistake(v.t("月份应写作 2026-12", "A month is written like 2026-12")))?;
+    let from = from.map_err(|_| v.mistake(v.t("ui-month-unreadable")))?;
     let (from_unix_ms, to_unix_ms) = (Some(from.0), Some(from.plus_months_rounded_up(1).0));
     let due = DueItems { unit_id: v.text("unit"), from_unix_ms, to_unix_ms };
     let items = strongroom_client::disposable(&Box::pin(v.client.plan_due(due, drop)).await?)?;
@@ -344,25 +321,18 @@ async fn propose_month(v: &Visit) -> Answer {
 }
 
 fn with_basis(v: &Visit, form: Form) -> Result<(), Stop> {
-    form.about(v.t(
-        "提出后有 7 天异议期，再经法制部门和局主要负责人批准才能执行。提出人不能再审核、执行或监销；执行前随时可以撤回。",
-        "Seven days for objections follow, then legal and the head approve. Whoever proposes takes no further step. It can be withdrawn until it is executed.",
-    ))
-    .field(Field::area("basis", v.t("鉴定意见和依据", "Why they may go")))
-    .filled(v)
+    form.about(v.t("disposal-propose-help")).field(Field::area("basis", v.t("disposal-why-they-may-go"))).filled(v)
 }
 
 async fn approve(v: &Visit) -> Answer {
     let request = ApproveDisposalRequest { disposal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "批准销毁 {}", "Approve disposal {}", v.get("id")), back(v)).decide(v, request).await?;
+    Signing::new(t!(v, "disposal-approve-disposal-id", id = v.get("id")), back(v)).decide(v, request).await?;
     v.done(&back(v))
 }
 
 async fn withdraw(v: &Visit) -> Answer {
-    Form::new(t!(v, "撤回 {}", "Withdraw {}", v.get("id")), back(v))
-        .about(
-            v.t("资料继续保存，并重新列入到期资料。", "The items stay, and are listed again among those at their end."),
-        )
+    Form::new(t!(v, "ui-withdraw-id", id = v.get("id")), back(v))
+        .about(v.t("disposal-withdraw-help"))
         .field(Field::reason(v))
         .filled(v)?;
     v.ask(WithdrawDisposalRequest { disposal_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
@@ -374,7 +344,7 @@ async fn execute(v: &Visit) -> Answer {
     let shown = read(v).await?;
     let items = listed(v, &shown).await;
     let batch = shown.disposal.unwrap_or_default();
-    let title = t!(v, "执行销毁 {}", "Execute disposal {}", v.get("id"));
+    let title = t!(v, "disposal-execute-disposal-id", id = v.get("id"));
     let form = Form::new(&title, back(v)).about(&items);
     let supervisors = supervisors(v, form, &batch.proposal.unwrap_or_default().principal, &batch.units).await?;
     let request = ExecuteDisposalRequest { disposal_id: v.text("id"), supervisors, ..Default::default() };
@@ -386,34 +356,28 @@ async fn execute(v: &Visit) -> Answer {
 pub(super) async fn supervisors(v: &Visit, form: Form, proposer: &str, units: &[String]) -> Result<Vec<String>, Stop> {
     let unit = units.first().map_or("", String::as_str);
     let people = pick::people(v, Act::DisposalSign.roles(), unit, &[proposer, &v.me.name]).await?;
-    form.about(parts::note(
-        Tone::Amber,
-        v.t("执行后，任何人都不能恢复这些资料。", "After this nobody can bring these items back."),
-    ))
-    .field(Field::choice("first", v.t("第一监销人", "First supervisor"), people.clone()))
-    .field(Field::choice("second", v.t("第二监销人", "Second supervisor"), people))
-    .button(v.t("下一步：签署", "Go on to sign"))
-    .filled(v)?;
+    form.about(parts::note(Tone::Amber, v.t("disposal-execute-warning")))
+        .field(Field::choice("first", v.t("disposal-first-supervisor"), people.clone()))
+        .field(Field::choice("second", v.t("disposal-second-supervisor"), people))
+        .button(v.t("ui-go-on-to-sign"))
+        .filled(v)?;
     Ok(vec![v.text("first"), v.text("second")])
 }
 
 async fn sign(v: &Visit) -> Answer {
     let request = SignDisposalRequest { disposal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "监销签字 {}", "Attest disposal {}", v.get("id")), back(v)).decide(v, request).await?;
+    Signing::new(t!(v, "disposal-attest-disposal-id", id = v.get("id")), back(v)).decide(v, request).await?;
     v.done(&back(v))
 }
 
 async fn close_lost(v: &Visit) -> Answer {
     let shown = read(v).await?;
-    let title = v.t("按灭失办结", "Close as lost");
+    let title = v.t("disposal-close-as-lost");
     Form::new(title, back(v))
-        .about(v.t(
-            "只用于再也不会恢复的磁盘或节点，请先向系统管理员核实。须两人分别签署；销毁证明中会写明。",
-            "Only for a disk or node that will never come back: ask the operators first. Two people sign, and the certificate says so.",
-        ))
-        .field(Field::choice("part", v.t("灭失的是", "What is lost"), pending(v, &shown.parts)))
+        .about(v.t("disposal-close-lost-help"))
+        .field(Field::choice("part", v.t("disposal-what-is-lost"), pending(v, &shown.parts)))
         .field(Field::reason(v))
-        .button(v.t("下一步：签署", "Go on to sign"))
+        .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let lost = match v.get("part").parse::<DiskId>() {
         Ok(disk) => close_lost_request::Lost::DiskId(disk.into()),
@@ -443,10 +407,7 @@ async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
                 matter::state(v, "state", batch.state().as_str_name())
             ]
         });
-        return table(v, "批次|件数|已销毁|已移出|状态", "Batch|Items|Disposed of|Dropped|State")
-            .numbers(&[1, 2, 3])
-            .rows(rows)
-            .show("");
+        return table(v, "disposal-series-heads").numbers(&[1, 2, 3]).rows(rows).show("");
     }
     let ids: Vec<_> = shown.items.iter().filter(|one| one.fate != "disposed").map(|one| one.item_id.clone()).collect();
     let items = v.items(&ids).await;
@@ -471,22 +432,22 @@ async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
             matter::state(v, "fate", if is_withdrawn { "" } else { &one.fate }),
         ]
     });
-    table(v, "资料|保存至|处理情况", "Item|Kept until|Fate").rows(rows).show("")
+    table(v, "disposal-item-heads").rows(rows).show("")
 }
 
 /// What was closed as lost was never erased, and the supervisors have to know it.
 pub(super) fn erased(v: &Visit, lost_count: usize) -> Markup {
     match lost_count {
-        0 => html! { (v.t("全部磁盘和密钥", "every disk and key")) },
-        count => parts::tag(Tone::Amber, t!(v, "{count} 处未清除，按灭失办结", "but for {count} closed as lost")),
+        0 => html! { (v.t("disposal-every-disk-and-key")) },
+        count => parts::tag(Tone::Amber, t!(v, "disposal-except-lost", count)),
     }
 }
 
 /// Disks and replicas that have not done their part.
 fn pending(v: &Visit, all: &[DisposalPart]) -> Choices {
     let told = |part: &DisposalPart| match (hex::encode(&part.disk_id), part.node_id) {
-        (disk, node) if disk.is_empty() => (node.to_string(), t!(v, "节点 n{node} 上的密钥", "keys on node n{node}")),
-        (disk, node) => (disk.clone(), t!(v, "节点 n{node} 的磁盘 {disk:.8}", "disk {disk:.8} of node n{node}")),
+        (disk, node) if disk.is_empty() => (node.to_string(), t!(v, "disposal-keys-on-node-n", node)),
+        (disk, node) => (disk.clone(), t!(v, "disposal-disk-of-node-n", disk = format!("{disk:.8}"), node)),
     };
     all.iter().filter(|part| part.state == "pending").map(told).collect()
 }

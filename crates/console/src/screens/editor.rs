@@ -43,17 +43,10 @@ async fn edit(v: &Visit) -> Answer {
     let copy = streaming::viewing(v, Purpose::Copy)?;
     let source = source(v, &copy)?;
     let item = v.ask(ShowItemRequest { item_id: source.granted.item_id.clone() }).await?.item.unwrap_or_default();
-    let (mut probed, title) = (probed(v, &copy).await?, v.t("剪辑与遮挡", "Cut and mask"));
-    let upload = parts::link(
-        v,
-        &super::copy::upload_address(&copy, &item.item_id),
-        v.t("已用其他软件处理？作为派生资料上传。", "Made with another program? Upload it as a derived item."),
-    );
+    let (mut probed, title) = (probed(v, &copy).await?, v.t("ui-cut-and-mask"));
+    let upload = parts::link(v, &super::copy::upload_address(&copy, &item.item_id), v.t("editor-upload-instead"));
     if probed.is_still {
-        let words = v.t(
-            "这里只处理录像和录音；照片请用其他软件遮挡。",
-            "This is for film and sound. Mask a photo with another program.",
-        );
+        let words = v.t("editor-film-and-sound-only");
         return Page::new(title).show(html! { .box { p { (words) } (upload) } });
     }
     if probed.length_s.is_none() {
@@ -72,7 +65,7 @@ async fn edit(v: &Visit) -> Answer {
     let form = |probed: &Probed| {
         let (before, spoken) = (before.as_deref().unwrap_or_default(), spoken.as_ref());
         let desk = desk::show(v, &desk::Laid { item: &item, probed, before, transcripts: &transcripts, spoken });
-        Form::new(title, format!("/copying/{}", copy.session)).about(desk).about(&upload).button(v.t("制作", "Make it"))
+        Form::new(title, format!("/copying/{}", copy.session)).about(desk).about(&upload).button(v.t("editor-make-it"))
     };
     if spoken.is_some() {
         return Ok(form(&probed).reply(v));
@@ -89,10 +82,7 @@ async fn edit(v: &Visit) -> Answer {
     let work = match v.get("method") {
         "masked" | "" => Work::Masked(&mask),
         _ if !mask.boxes.is_empty() || !mask.muted.is_empty() => {
-            return Err(v.mistake(v.t(
-                "片段和截图不作遮挡：请改选遮挡处理件，或删除遮挡框和消音时段",
-                "A clip or a still hides nothing: choose a masked copy, or delete the boxes and stretches",
-            )));
+            return Err(v.mistake(v.t("editor-clip-hides-nothing")));
         }
         "clip" => {
             let whole = format!("{:.3}", probed.length_s.unwrap_or_default() - 0.001).parse().unwrap_or_default();
@@ -104,10 +94,7 @@ async fn edit(v: &Visit) -> Answer {
     let (film, is_longer) = Box::pin(fetch(v, &copy, (&item, &mut probed), &folder)).await?;
     if is_longer && matches!(work, Work::Masked(_)) {
         form(&probed).filled(v)?;
-        return Err(v.mistake(v.t(
-            "这件资料比文件头所记的更长，时间轴现已显示全长。请检查后面的部分，加长遮挡框和消音时段，再重新制作",
-            "It lasts longer than its header says, and the timeline now shows all of it. Look at the rest, lengthen the boxes and stretches, and make it again",
-        )));
+        return Err(v.mistake(v.t("editor-longer-than-header")));
     }
     let job = copy.desk().job.clone().unwrap_or_else(|| Job::new(v.lang));
     let made = Box::pin(async {
@@ -123,9 +110,9 @@ async fn edit(v: &Visit) -> Answer {
     if notes.is_empty() {
         return v.done(&sealed);
     }
-    Page::new(v.t("已入库", "It is kept")).show(html! { .box.stack {
+    Page::new(v.t("editor-it-is-kept")).show(html! { .box.stack {
         @for note in &notes { (parts::note(parts::Tone::Amber, v.render(note))) }
-        .buttons { a.btn.go href=(sealed) { (v.t("打开派生资料", "Open the new item")) } }
+        .buttons { a.btn.go href=(sealed) { (v.t("editor-open-new-item")) } }
     } })
 }
 

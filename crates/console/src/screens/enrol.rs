@@ -19,17 +19,12 @@ routes! {
 }
 
 async fn enrol(v: &Visit) -> Answer {
-    let name = Field::text("name", v.t("密钥名称", "Name of the key"));
-    Form::new(v.t("申领密钥", "Get a key"), "/login")
-        .about(
-            v.t("请携带证件，当着安全管理员的面办理。", "Do this in front of the security officer, with your ID card."),
-        )
-        .field(
-            Field::text("code", v.t("邀请码", "Invitation"))
-                .hint(v.t("十二位数字，十分钟内有效", "Twelve digits, good for ten minutes")),
-        )
-        .field(name.hint(v.t("例如：随身 USB 密钥", "For example: USB key on my lanyard")))
-        .button(v.t("下一步", "Next"))
+    let name = Field::text("name", v.t("enrol-name-of-key"));
+    Form::new(v.t("enrol-get-key"), "/login")
+        .about(v.t("enrol-help"))
+        .field(Field::text("code", v.t("enrol-invitation")).hint(v.t("enrol-invitation-help")))
+        .field(name.hint(v.t("enrol-key-name-help")))
+        .button(v.t("ui-next"))
         .filled(v)?;
     let code = v.get("code").replace([' ', '-'], "");
     // The offer uses the invitation up, so a form that is sent again does not ask for it.
@@ -49,20 +44,17 @@ async fn enrol(v: &Visit) -> Answer {
 fn make(v: &Visit, invitation: &ShowInvitationResponse) -> Answer {
     let (person, known) =
         (&invitation.principal_id, invitation.credential_ids.iter().map(hex::encode).collect::<Vec<_>>());
-    Page::new(t!(v, "为 {person} 创建密钥", "Make a key for {person}")).asset("keys.js").show(html! {
+    Page::new(t!(v, "enrol-make-key-for", person)).asset("keys.js").show(html! {
         form.box.stack method="post" action="/enrol" data-make data-rp=(invitation.rp_id) data-person=(person)
             data-credentials=(known.join(" ")) {
             (v.key_field()) (carried(v))
-            p { (v.t(
-                "请选择 USB 密钥或者本机（Windows Hello）。不能使用手机，也不能使用会同步的密码管理器。",
-                "Choose a USB key or this computer (Windows Hello). Phones and password managers that sync are not taken.",
-            )) }
-            button.btn.go.tall { (v.t("创建密钥", "Make the key")) }
+            p { (v.t("enrol-key-choice-help")) }
+            button.btn.go.tall { (v.t("enrol-make-key")) }
             .note.amber role="alert" hidden {
-                (v.t("没有创建密钥。已登记过的密钥不能再用；可以再试一次，或者", "No key was made. One that is registered cannot be used again. Try again, or "))
-                a href="/check" { (v.t("检查这台电脑", "check this computer")) }
+                (v.t("enrol-key-not-made"))
+                a href="/check" { (v.t("ui-check-computer-link")) }
             }
-            noscript { .note.amber { (v.t("使用密钥需要启用 JavaScript。", "A key needs JavaScript.")) } }
+            noscript { .note.amber { (v.t("ui-key-needs-javascript")) } }
         }
     })
 }
@@ -72,30 +64,27 @@ fn prove(v: &Visit, rp_id: &str, offer: &OfferPasskeyRequest) -> Answer {
     let inside = html! {
         (carried(v))
         input type="hidden" name="person" value=(offer.principal_id);
-        button.btn.sign.tall { (v.t("用新密钥签署", "Sign with the new key")) }
+        button.btn.sign.tall { (v.t("enrol-sign-with-new-key")) }
     };
-    Page::new(v.t("试用新密钥", "Try the new key")).asset("sign.js").show(html! { .box.stack {
-        p { (v.t("密钥已创建。请用它签署一次，证明它在您手中。", "The key is made. Sign once with it, to show that you have it.")) }
+    Page::new(v.t("enrol-try-new-key")).asset("sign.js").show(html! { .box.stack {
+        p { (v.t("enrol-prove-key")) }
         (text.form_for(v, rp_id, std::slice::from_ref(&offer.credential_id), inside))
-        details { summary.small.dim { (v.t("密钥实际签署的原文", "The very text that the key signs")) } (text) }
+        details { summary.small.dim { (v.t("ui-very-text-key-signs")) } (text) }
     } })
 }
 
 fn offered(v: &Visit, check: &str) -> Answer {
-    Page::new(v.t("请把核对码告诉安全管理员", "Tell the security officer this check code")).show(html! { .box.stack {
+    Page::new(v.t("enrol-tell-check-code")).show(html! { .box.stack {
         p { span.code #check-code { (check) } }
-        p { (v.t(
-            "安全管理员登记、第二人确认后即可登录；请抄下此码，亲自告知确认人。请当着安全管理员的面，在另一个控制台登录一次：这能证明登记的确实是您的密钥。",
-            "You can log in once the officer has registered it and a second person has confirmed it: write this code down, and tell it to them yourself. Log in once at another console, in front of the officer: that shows that it is really your key.",
-        )) }
-        .buttons { a.btn.go href="/login" { (v.t("去登录", "Go to the login")) } }
+        p { (v.t("enrol-next-steps")) }
+        .buttons { a.btn.go href="/login" { (v.t("enrol-go-to-login")) } }
     } })
 }
 
 fn offer(v: &Visit, code: String, principal_id: String) -> Result<OfferPasskeyRequest, Stop> {
     let read = |name| hex::decode(v.get(name)).ok().filter(|bytes| (1..=1024).contains(&bytes.len())).map(Bytes::from);
     let (Some(public_key), Some(credential_id)) = (read("_public_key"), read("_new_credential")) else {
-        return Err(v.mistake(v.t("没有收到新密钥", "No new key came with it")));
+        return Err(v.mistake(v.t("enrol-key-missing")));
     };
     Ok(OfferPasskeyRequest {
         code,

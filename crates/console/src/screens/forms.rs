@@ -24,7 +24,7 @@ static PRINTS: Semaphore = Semaphore::const_new(2);
 
 /// Leads from the page `/{of}/{about}` to its forms.
 pub(super) fn button(v: &Visit, of: &str, about: &str) -> Markup {
-    parts::button(v, &address("/forms", &[("of", of), ("about", about)]), v.t("文书", "Forms"))
+    parts::button(v, &address("/forms", &[("of", of), ("about", about)]), v.t("forms-forms"))
 }
 
 async fn list(v: &Visit) -> Answer {
@@ -38,19 +38,19 @@ async fn list(v: &Visit) -> Answer {
         "activities" => &[Source::Activity],
         "inspections" => &[Source::Inspection],
         "holds" => &[Source::Hold],
-        _ => return Err(v.mistake(v.t("请从有关事项的页面进入。", "Come here from the page of the matter."))),
+        _ => return Err(v.mistake(v.t("forms-come-from-page-matter"))),
     };
     let mut narrowed = vec![Field::hidden("of", of), Field::hidden("about", about)];
     let mut unit = String::new();
     match of {
-        "units" | "devices" => narrowed.push(Field::text("month", v.t("月份，如 2026-12", "Month, such as 2026-12"))),
+        "units" | "devices" => narrowed.push(Field::text("month", v.t("forms-month"))),
         "holds" => {
             unit = [v.text("unit"), v.me.unit.clone()]
                 .into_iter()
                 .chain(v.units().into_iter().map(|(id, _)| id))
                 .find(|id| !id.is_empty())
                 .unwrap_or_default();
-            narrowed.push(Field::choice("unit", v.t("出具单位", "Issued by"), v.units()).preset(&unit));
+            narrowed.push(Field::choice("unit", v.t("forms-issued-by"), v.units()).preset(&unit));
         }
         _ => {}
     }
@@ -63,8 +63,8 @@ async fn list(v: &Visit) -> Answer {
         );
         cells![parts::link(v, &to, kind.title())]
     });
-    let table = Table::new(&[v.t("文书", "Form")]).rows(rows);
-    let page = Page::new(t!(v, "{about} 的文书", "Forms of {about}")).crumb(format!("/{of}/{}", segment(about)), about);
+    let table = Table::new(&[v.t("forms-form")]).rows(rows);
+    let page = Page::new(t!(v, "forms-forms-of-about", about)).crumb(format!("/{of}/{}", segment(about)), about);
     page.show(html! { @if narrowed.len() > 2 { (form::filters(v, narrowed)) } .box { (table.show("")) } })
 }
 
@@ -73,30 +73,27 @@ async fn fill(v: &Visit) -> Answer {
     let period = match v.has("month").then(|| v.time("month")).transpose()? {
         Some(month @ TypedTime::Month(from)) => Some((from, month.end())),
         Some(TypedTime::Day(_) | TypedTime::Instant(_)) => {
-            return Err(v.mistake(v.t("请填写月份，如 2026-12", "Give a month, such as 2026-12")));
+            return Err(v.mistake(v.t("forms-month-missing")));
         }
         None => None,
     };
     let (kind, unit) = (v.parse::<Kind>("kind")?, v.has("unit").then(|| v.text("unit")));
     // Its subject names a file, which would be one of this machine.
     if kind.source() == Source::Transcript {
-        return Err(v.mistake(v.t("文字记录请在其编辑页打印", "A transcript is printed where it is written")));
+        return Err(v.mistake(v.t("forms-transcript-printed-where-written")));
     }
     let about = About { subject: v.text("about"), period, unit };
     let facts = strongroom_forms::read(&v.client, kind, &about).await.map_err(stop)?;
     let blank = facts.form(kind, &Values::new());
     let (open, input) = (blank.to_type(), |name: &str| format!("field-{name}"));
-    let needed = v.t("定稿必填，草稿可不填。", "A final form needs it, a draft does not.");
+    let needed = v.t("forms-final-needs-field");
     let fields: Vec<_> =
         open.iter().map(|(name, words)| Field::text(&input(name), words).optional().hint(needed)).collect();
     Form::new(blank.title(), address("/forms", &[("of", v.get("of")), ("about", &about.subject)]))
-        .about(v.t(
-            "按系统记录填写。记录中没有的栏目列在下面：全部填写后方可定稿，所填内容只用于本次打印。",
-            "It is filled from the records. Fields that they lack are below: a final form needs all, and they are used for this print only.",
-        ))
+        .about(v.t("forms-help"))
         .fields(fields)
-        .field(Field::check("draft", v.t("打印草稿，允许栏目为空", "Print a draft, with empty fields")).optional())
-        .button(v.t("下载 PDF", "Download the PDF"))
+        .field(Field::check("draft", v.t("forms-print-draft")).optional())
+        .button(v.t("forms-download-pdf"))
         .filled(v)?;
     let said: Values = open.iter().map(|(name, _)| ((*name).to_owned(), v.text(&input(name)))).collect();
     let draft = facts.form(kind, &said);
@@ -104,7 +101,7 @@ async fn fill(v: &Visit) -> Answer {
     let form = match v.has("draft") {
         true => draft,
         false if empty.is_empty() => draft.finalise().map_err(stop)?,
-        false => return Err(v.mistake(t!(v, "请填写：{empty}", "Please fill in: {empty}"))),
+        false => return Err(v.mistake(t!(v, "forms-please-fill-in-empty", empty))),
     };
     download(v, &form).await
 }

@@ -20,14 +20,10 @@ routes! {
 async fn ask(v: &Visit) -> Answer {
     let (to, text) = (v.text("to"), format!("{} {}", v.text("words"), v.text("matter")).trim().to_owned());
     v.ask(AskHelpRequest { to: to.clone(), text: text.clone(), page: v.text("about"), ..Default::default() }).await?;
-    let told = t!(
-        v,
-        "已列入 {to} 的待办。答复会出现在您的待办里。",
-        "It is in the inbox of {to}. Their answer will be in yours."
-    );
-    Page::new(v.t("已请人协助", "You have asked for help")).show(html! {
+    let told = t!(v, "help-sent", to);
+    Page::new(v.t("help-you-asked-for-help")).show(html! {
         (parts::note(Tone::Green, told))
-        .box { p { (parts::typed(&text)) } .buttons { (parts::main_button(v, "/", v.t("回到待办", "To the inbox"))) } }
+        .box { p { (parts::typed(&text)) } .buttons { (parts::main_button(v, "/", v.t("help-to-inbox"))) } }
     })
 }
 
@@ -36,20 +32,20 @@ async fn answer(v: &Visit) -> Answer {
         matches!(Kind::from_name(&entry.kind), Some(Kind::Help | Kind::ReadAnswer)) && entry.subject == v.get("record")
     };
     let Some(note) = v.ask(ListInboxRequest {}).await?.entries.into_iter().find(is_it) else {
-        return Err(v.mistake(v.t("这条留言已不在您的待办中", "This note is no longer in your inbox")));
+        return Err(v.mistake(v.t("help-note-gone")));
     };
     // Looking up another unit's item would be a refusal in the reader's name.
     let items = if v.me.unit.is_empty() { v.items_in(&note.text).await } else { Vec::new() };
     // Anybody can write a note, so its link leads nowhere but to this console.
     let page = url::local(&note.detail);
-    Form::new(t!(v, "{} 的留言", "A note from {}", note.from), "/")
+    Form::new(t!(v, "help-note-from", from = note.from), "/")
         .about(matter::taken(v, &note.text, note.since_unix_ms(), note.record_seq()))
         .about(html! {
             @if !items.is_empty() { (parts::items(v, &items)) }
-            @if page != "/" { (parts::button(v, page, &t!(v, "打开 {} 附上的页面", "Open the page that {} has sent", note.from))) }
+            @if page != "/" { (parts::button(v, page, &t!(v, "help-open-page-sent", from = note.from))) }
         })
-        .field(Field::area("answer", v.t("答复", "Answer")).optional())
-        .button(v.t("办结", "Close the note"))
+        .field(Field::area("answer", v.t("ui-answer")).optional())
+        .button(v.t("help-close-note"))
         .filled(v)?;
     let (note_record_seq, answer) = (note.record_seq(), v.text("answer"));
     v.ask(CloseHelpRequest { from: note.from, note_record_seq, answer, ..Default::default() }).await?;

@@ -40,15 +40,15 @@ async fn list(v: &Visit) -> Answer {
             time::at(v, one.reported_unix_ms),
             html! {
                 @for name in &one.closed_by { div { (parts::typed(name)) } }
-                @if one.closed { (parts::tag(Tone::Amber, v.t("已注销", "given up"))) }
-                @else if v.may(Act::HolderClose) { (parts::button(v, &with("/holders/close"), v.t("注销", "Give it up"))) }
+                @if one.closed { (parts::tag(Tone::Amber, v.t("holder-given-up"))) }
+                @else if v.may(Act::HolderClose) { (parts::button(v, &with("/holders/close"), v.t("holder-give-it-up"))) }
             },
         ]
     };
-    let table = table(v, "存放处|副本|待清除|最近变动|注销", "Holder|Copies|To erase|Last change|Given up by");
-    Page::new(v.t("副本登记", "Copies")).show(html! {
+    let table = table(v, "holder-heads");
+    Page::new(v.t("ui-copies")).show(html! {
         (matter::tabs(v, super::disposal::TABS))
-        .box { (table.rows(holders.iter().map(row)).next(v, &next).show(v.t("还没有采集站或控制台登记副本。", "No station or console has registered copies."))) }
+        .box { (table.rows(holders.iter().map(row)).next(v, &next).show(v.t("holder-none"))) }
     })
 }
 
@@ -65,32 +65,34 @@ async fn copies(v: &Visit) -> Answer {
             html! { @if one.item_id.is_empty() { (standing) } @else { (parts::link(v, &parts::item_address(&one.item_id), &standing)) } },
             html! {
                 @match one.order() {
-                    Order::Erase => (v.t("待清除", "to be erased")),
-                    Order::Recover | Order::Resend => (v.t("待重新上传", "to be sent again")),
-                    Order::Withhold => { (v.t("暂不上传 ", "withheld ")) (parts::button(v, &with("/holders/release"), v.t("准予上传", "Release"))) },
-                    Order::Unspecified => (parts::button(v, &with("/holders/resend"), v.t("核对并补传", "Check and resend"))),
+                    Order::Erase => (v.t("holder-to-be-erased")),
+                    Order::Recover | Order::Resend => (v.t("holder-to-be-sent-again")),
+                    Order::Withhold => { (v.t("holder-withheld")) (parts::button(v, &with("/holders/release"), v.t("holder-release"))) },
+                    Order::Unspecified => (parts::button(v, &with("/holders/resend"), v.t("holder-check-and-resend"))),
                 }
-                @if !one.erasure_signed_by.is_empty() { div { (t!(v, "{} 已签署清除", "{} has signed for its erasure", one.erasure_signed_by)) } }
+                @if !one.erasure_signed_by.is_empty() { div { (t!(v, "holder-signed-for-erasure", erasure_signed_by = one.erasure_signed_by)) } }
             },
         ]
     };
-    let table = table(v, "副本|大小与录制时间|库内状态|指令", "Copy|Size and start|In the cluster|Order");
+    let table = table(v, "holder-copy-heads");
     let all = url::address("/holders/copies", &[("holder", v.get("holder")), ("all", "yes")]);
-    Page::new(t!(v, "{} 的副本", "Copies at {}", v.get("holder"))).crumb("/holders", v.t("副本登记", "Copies")).show(html! {
-        .box {
-            (table.rows(copies.iter().map(row)).next(v, &next).show(v.t("没有待处理的副本。", "No copy waits for anything.")))
-            @if ordered_only { (parts::button(v, &all, v.t("显示全部副本", "Show all copies"))) }
-            p.small.dim {
-                (v.t("清除副本须由管理员和保密部门分别以证书签署：", "To erase a copy, the custodian and the secrecy office each sign with a certificate: "))
-                code { "strongroom holder erase" }
+    Page::new(t!(v, "holder-copies-at-holder", holder = v.get("holder"))).crumb("/holders", v.t("ui-copies")).show(
+        html! {
+            .box {
+                (table.rows(copies.iter().map(row)).next(v, &next).show(v.t("holder-no-copy-waits")))
+                @if ordered_only { (parts::button(v, &all, v.t("holder-show-all-copies"))) }
+                p.small.dim {
+                    (v.t("holder-erase-help"))
+                    code { "strongroom holder erase" }
+                }
             }
-        }
-    })
+        },
+    )
 }
 
 async fn release(v: &Visit) -> Answer {
-    let title = v.t("准予上传", "Release the copy");
-    let about = v.t("采集站将把这份副本作为普通资料上传入库。", "The station will send this copy as ordinary footage.");
+    let title = v.t("holder-release-copy");
+    let about = v.t("holder-send-help");
     let (holder_id, copies, reason) = ordered(v, title, about)?;
     let request = ReleaseCopiesRequest { holder_id, copies, reason, ..Default::default() };
     Signing::new(title.to_owned(), back(v)).decide(v, request).await?;
@@ -98,25 +100,19 @@ async fn release(v: &Visit) -> Answer {
 }
 
 async fn resend(v: &Visit) -> Answer {
-    let about = v.t(
-        "集群将回读该资料；如有缺失，采集站重新上传。",
-        "The cluster reads the item back, and the station sends what it lacks.",
-    );
-    let (holder_id, copies, reason) = ordered(v, v.t("核对并补传", "Check and resend"), about)?;
+    let about = v.t("holder-check-help");
+    let (holder_id, copies, reason) = ordered(v, v.t("holder-check-and-resend"), about)?;
     v.ask(ResendCopiesRequest { holder_id, copies, reason, ..Default::default() }).await?;
     v.done(&back(v))
 }
 
 async fn close(v: &Visit) -> Answer {
-    let title = t!(v, "注销 {}", "Give up {}", v.get("holder"));
+    let title = t!(v, "holder-give-up-holder", holder = v.get("holder"));
     Form::new(&title, "/holders")
-        .about(v.t(
-            "两人签署后，销毁和移交不再等待它；证明中会注明其副本未经确认清除。",
-            "Once two people have signed, nothing waits for it. Certificates say that it never confirmed the erasure of its copies.",
-        ))
+        .about(v.t("holder-give-up-help"))
         .field(Field::hidden("holder", v.get("holder")))
-        .field(Field::area("reason", v.t("硬盘去向", "What became of its disk")))
-        .button(v.t("下一步：签署", "Go on to sign"))
+        .field(Field::area("reason", v.t("holder-what-became-disk")))
+        .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let request = CloseHolderRequest { holder_id: v.text("holder"), reason: v.text("reason"), ..Default::default() };
     Signing::new(title, "/holders".to_owned()).decide(v, request).await?;

@@ -27,28 +27,23 @@ const STEP_ROWS: usize = 500;
 const WORDS_MAX: usize = 40;
 
 async fn import(v: &Visit) -> Answer {
-    let (back, title) = (v.path().trim_end_matches("/import"), v.t("从表格导入", "Import a spreadsheet"));
+    let (back, title) = (v.path().trim_end_matches("/import"), v.t("ui-import-spreadsheet"));
     let register = match back {
         "/devices" => Register::Devices,
         "/cases" => Register::Cases,
         _ => Register::People,
     };
     Form::new(title, back)
-        .about(t!(
-            v,
-            "表头：{}。前两列必须有，其他列不读取。",
-            "Headings: {}. The first two are needed, and other columns are not read.",
-            register.headings()
-        ))
+        .about(t!(v, "import-headings-help", headings = register.headings()))
         .about(html! { .field {
             script type="module" src=(assets::address("import.js")) {}
-            label for="chosen" { (v.t("XLSX 或 CSV 文件", "XLSX or CSV file")) }
-            input #chosen type="file" data-large=(v.t("文件不能超过 600 kB", "A file has at most 600 kB"));
+            label for="chosen" { (v.t("import-xlsx-or-csv-file")) }
+            input #chosen type="file" data-large=(v.t("import-file-too-large"));
         } })
         .field(Field::hidden("file", ""))
-        .field(Field::area("cells", v.t("或者粘贴从表格复制的内容", "Or paste the cells")).optional())
-        .field(pick::unit(v).optional().hint(v.t("用于未写单位的行。", "For rows that name none.")))
-        .button(v.t("下一步：核对", "See the plan"))
+        .field(Field::area("cells", v.t("import-or-paste-cells")).optional())
+        .field(pick::unit(v).optional().hint(v.t("import-for-rows-name-none")))
+        .button(v.t("import-see-plan"))
         .filled(v)?;
     // An empty first cell must keep its tab.
     let pasted = v.input.iter().find(|(name, _)| name == "cells").map_or("", |(_, cells)| cells);
@@ -56,9 +51,7 @@ async fn import(v: &Visit) -> Answer {
         (true, false) => BASE64_STANDARD.decode(v.get("file")).unwrap_or_default(),
         (false, true) => pasted.into(),
         _ => {
-            return Err(
-                v.mistake(v.t("请选择文件或者粘贴内容，二者取其一", "Choose a file or paste cells, one of the two"))
-            );
+            return Err(v.mistake(v.t("import-file-or-cells")));
         }
     };
     let said = v.input.iter().filter(|(_, code)| !code.is_empty());
@@ -80,7 +73,7 @@ async fn import(v: &Visit) -> Answer {
             Box::pin(row.enter(&v.client)).await?;
         }
     } else if let Some((request, listed)) = strongroom_import::next_list(asked) {
-        Signing::new(v.t("登记人员", "Register people"), v.path()).decide(v, request).await?;
+        Signing::new(v.t("import-register-people"), v.path()).decide(v, request).await?;
         listed.into_iter().for_each(|row| row.state = State::Entered(None));
     }
     let new_count = rows.iter().filter(|row| is_new(row)).count();
@@ -89,35 +82,35 @@ async fn import(v: &Visit) -> Answer {
     let lines = rows.iter().map(|row| {
         let state = match &row.state {
             State::New(Entry::Person(_)) => {
-                html! { button.btn name=(matter::CONFIRMED) value=(row.place) { (v.t("单独签署", "Sign it alone")) } }
+                html! { button.btn name=(matter::CONFIRMED) value=(row.place) { (v.t("import-sign-it-alone")) } }
             }
-            State::New(_) => parts::tag(Tone::Blue, v.t("将登记", "to be entered")),
-            State::Entered(None) => parts::tag(Tone::Green, v.t("已登记", "entered")),
-            State::Present => parts::tag(Tone::Plain, v.t("已有", "there already")),
+            State::New(_) => parts::tag(Tone::Blue, v.t("import-to-be-entered")),
+            State::Entered(None) => parts::tag(Tone::Green, v.t("import-entered")),
+            State::Present => parts::tag(Tone::Plain, v.t("import-there-already")),
             State::Bad(problem) | State::Entered(Some(problem)) => html! { span.late { (v.render(problem)) } },
         };
         cells![row.place, parts::typed(&row.name), parts::typed(&row.details), state]
     });
-    Page::new(title).beside(html! { (t!(v, "还有 {new_count} 行待登记", "Rows still to enter: {new_count}")) }).show(html! {
+    Page::new(title).beside(html! { (t!(v, "import-rows-still-to-enter", new_count)) }).show(html! {
         form.box.stack method="post" action=(v.here()) {
             (v.key_field())
             @for (name, value) in [("file", v.get("file")), ("cells", pasted), ("unit", v.get("unit"))] { input type="hidden" name=(name) value=(value); }
             @if let Some(note) = &note { (parts::note(Tone::Amber, v.render(note))) }
             @for (word, code) in meanings.iter().filter(|(word, _)| !unknown.contains_key(*word)) { input type="hidden" name={ "means." (word) } value=(code); }
             @if !unknown.is_empty() { fieldset {
-                legend { (v.t("这些词指什么？每个词只需选择一次。", "What do these words mean? Choose once for each.")) }
+                legend { (v.t("import-map-words")) }
                 .line { @for (word, choices) in unknown.into_iter().take(WORDS_MAX) { (Field::choice(&format!("means.{word}"), &word, choices).optional().show(v)) } }
-                button.btn { (v.t("按所选重新核对", "Plan again with these")) }
+                button.btn { (v.t("import-plan-again-with-these")) }
             } }
             .buttons {
                 @if listed_count > 0 && register == Register::People {
-                    button.btn.sign name=(matter::CONFIRMED) value="yes" { (t!(v, "签署登记 {} 人", "Sign for {} people", listed_count.min(limits::PEOPLE_LISTED_MAX))) }
+                    button.btn.sign name=(matter::CONFIRMED) value="yes" { (t!(v, "import-sign-for-count-people", count = listed_count.min(limits::PEOPLE_LISTED_MAX))) }
                 } @else if listed_count > 0 {
-                    button.btn.go name=(matter::CONFIRMED) value="yes" { (t!(v, "登记 {} 行", "Enter {} rows", new_count.min(STEP_ROWS))) }
+                    button.btn.go name=(matter::CONFIRMED) value="yes" { (t!(v, "import-enter-count-rows", count = new_count.min(STEP_ROWS))) }
                 }
-                a.btn href=(back) { (v.t("返回", "Back")) }
+                a.btn href=(back) { (v.t("ui-back")) }
             }
-            (table(v, "行|名称|内容|结果", "Row|Name|Details|Result").rows(lines).show(v.t("表头下面没有内容。", "Nothing stands below the headings.")))
+            (table(v, "import-heads").rows(lines).show(v.t("import-nothing-stands-below-headings")))
         }
     })
 }

@@ -41,15 +41,8 @@ async fn draws(v: &Visit) -> Answer {
             drawn(v, draw)
         ]
     });
-    let table =
-        table(v, "编号|范围|抽取|检查人|抽样", "Number|Of what|Sample|Inspector|Draw").rows(rows).next(v, &next);
-    list(
-        v,
-        table.show(v.t(
-            "还没有抽查。选定范围和比例后由系统随机抽取，任何人都不能左右结果。",
-            "No draw yet. Name what is inspected and how much of it; nobody can steer what is drawn.",
-        )),
-    )
+    let table = table(v, "inspection-heads").rows(rows).next(v, &next);
+    list(v, table.show(v.t("inspection-none")))
 }
 
 async fn targets(v: &Visit) -> Answer {
@@ -62,73 +55,56 @@ async fn targets(v: &Visit) -> Answer {
             taken(v, &one.inspector, one.recorded_at_unix_ms, one.record_seq)
         ]
     });
-    let table = table(v, "投诉编号|事由|件数|检查人", "Complaint|Reason|Items|Inspector")
-        .numbers(&[2])
-        .rows(rows)
-        .next(v, &next);
-    list(
-        v,
-        table.show(v.t(
-            "还没有定向检查。接到投诉时，可以指定资料进行检查。",
-            "None yet. After a complaint, name the items that are to be inspected.",
-        )),
-    )
+    let table = table(v, "inspection-targeted-heads").numbers(&[2]).rows(rows).next(v, &next);
+    list(v, table.show(v.t("inspection-no-targeted")))
 }
 
 fn list(v: &Visit, table: Markup) -> Answer {
-    let tabs = [("/inspections", "随机抽查", "Draws"), ("/inspections/targeted", "定向检查", "After a complaint")];
-    Page::new(v.t("抽查与整改", "Inspections"))
-        .action(parts::button(v, "/inspections/target", v.t("按投诉检查", "Inspect a complaint")))
-        .action(parts::main_button(v, "/inspections/draw", v.t("发起抽查", "Draw a sample")))
+    let tabs = [("/inspections", "inspection-draws"), ("/inspections/targeted", "inspection-after-complaint")];
+    Page::new(v.t("ui-inspections"))
+        .action(parts::button(v, "/inspections/target", v.t("inspection-inspect-complaint")))
+        .action(parts::main_button(v, "/inspections/draw", v.t("inspection-draw-sample")))
         .show(html! { (matter::tabs(v, &tabs)) .box { (table) } })
 }
 
 async fn show(v: &Visit) -> Answer {
-    let mut page = Page::new(t!(v, "抽查记录 {}", "Inspection {}", v.get("id")))
-        .crumb("/inspections", v.t("抽查与整改", "Inspections"))
+    let mut page = Page::new(t!(v, "inspection-inspection-id", id = v.get("id")))
+        .crumb("/inspections", v.t("ui-inspections"))
         .action(super::forms::button(v, "inspections", v.get("id")));
     let mut facts = Facts::new();
     let draw_id = inspection(v).draw_id;
     if !draw_id.is_empty() {
         let draw = v.ask(ShowDrawRequest { draw_id }).await?.draw.unwrap_or_default();
         facts = facts
-            .fact(v.t("范围", "Of what"), scope(v, &draw))
-            .fact(v.t("抽取", "Sample"), html! { (share(v, &draw)) " " (parts::record(v, draw.record_seq)) })
-            .fact(v.t("重复抽样", "Repeats"), named(v, "inspections", &draw.repeats_draw_id))
-            .fact(v.t("事由", "Reason"), &draw.reason);
+            .fact(v.t("inspection-of-what"), scope(v, &draw))
+            .fact(v.t("inspection-sample"), html! { (share(v, &draw)) " " (parts::record(v, draw.record_seq)) })
+            .fact(v.t("inspection-repeats"), named(v, "inspections", &draw.repeats_draw_id))
+            .fact(v.t("ui-reason"), &draw.reason);
         if draw.state() != DrawState::Completed {
             let nodes = v.join(draw.missing_node_ids.iter().map(|node| format!("n{node}")));
             let why = match draw.state() == DrawState::Void {
-                true => t!(
-                    v,
-                    "节点 {nodes} 没有参与，本次抽样作废。请告知系统管理员后重新发起。",
-                    "It is void, because {nodes} took no part. Tell the operators, and draw again."
-                ),
-                false => t!(
-                    v,
-                    "各节点正在共同抽签，通常只需几秒。尚待：{nodes}",
-                    "The nodes draw together, usually within seconds. Waiting for: {nodes}"
-                ),
+                true => t!(v, "inspection-draw-void", nodes),
+                false => t!(v, "inspection-draw-waits", nodes),
             };
-            let again = parts::main_button(v, &back(v), v.t("刷新", "Look again"));
+            let again = parts::main_button(v, &back(v), v.t("inspection-look-again"));
             return page
                 .beside(drawn(v, &draw))
                 .action(again)
                 .show(html! { (parts::note(Tone::Blue, why)) .box { (facts) } });
         }
-        page = page.action(parts::button(v, &format!("{}/proof", back(v)), v.t("下载抽样证明", "Proof of the draw")));
+        page = page.action(parts::button(v, &format!("{}/proof", back(v)), v.t("inspection-proof-of-draw")));
     }
     let sheet = sheet(v).await?;
     let ids: Vec<_> = sheet.lines.iter().map(|line| line.item_id.clone()).collect();
     let items = v.items(&ids).await;
     let rows = sheet.lines.iter().zip(&items).map(|(line, item)| row(v, &sheet, line, item));
-    let table = table(v, "资料|检查结果|整改|", "Item|Result|Rectification|").rows(rows);
+    let table = table(v, "inspection-item-heads").rows(rows);
     page.beside(match sheet.missing_count {
-        0 => parts::tag(Tone::Green, v.t("已全部检查", "all inspected")),
-        count => parts::tag(Tone::Amber, t!(v, "还有 {count} 件未检查", "{count} to inspect")),
+        0 => parts::tag(Tone::Green, v.t("inspection-all-inspected")),
+        count => parts::tag(Tone::Amber, t!(v, "inspection-count-to-inspect", count)),
     })
     .action(parts::print_button(v))
-    .show(html! { .box { (facts.fact(v.t("检查人", "Inspector"), &sheet.inspector)) } .box { (table.show("")) } })
+    .show(html! { .box { (facts.fact(v.t("inspection-inspector"), &sheet.inspector)) } .box { (table.show("")) } })
 }
 
 fn row(v: &Visit, sheet: &ShowSheetResponse, line: &SheetLine, item: &Item) -> Vec<Markup> {
@@ -140,39 +116,39 @@ fn row(v: &Visit, sheet: &ShowSheetResponse, line: &SheetLine, item: &Item) -> V
     let enter = format!("{}/result?item={id}", back(v));
     let Some((last, earlier)) = line.entries.split_last() else {
         let buttons = html! { .buttons {
-            (parts::button(v, &format!("/view/{id}"), v.t("查阅", "View")))
-            (parts::main_button(v, &enter, v.t("登记结果", "Enter the result")))
+            (parts::button(v, &format!("/view/{id}"), v.t("ui-view")))
+            (parts::main_button(v, &enter, v.t("inspection-enter-result")))
         } };
-        return cells![name, parts::tag(Tone::Plain, v.t("未检查", "not inspected")), "", buttons];
+        return cells![name, parts::tag(Tone::Plain, v.t("inspection-not-inspected")), "", buttons];
     };
     let results = html! {
         (found(v, sheet, last))
-        @if !earlier.is_empty() { details { summary { (v.t("更正前的结果", "Before it was corrected")) } @for entry in earlier { (found(v, sheet, entry)) } } }
+        @if !earlier.is_empty() { details { summary { (v.t("inspection-before-it-was-corrected")) } @for entry in earlier { (found(v, sheet, entry)) } } }
     };
     // What an earlier entry asked for stays due when the entry is corrected.
     let rectifications = html! { @for entry in &line.entries { @if let Some(asked) = &entry.rectification {
         div {
-            @if entry.state == "open" { (parts::tag(Tone::Amber, v.t("待整改", "open"))) } @else { (matter::state(v, "state", &entry.state)) }
+            @if entry.state == "open" { (parts::tag(Tone::Amber, v.t("inspection-open"))) } @else { (matter::state(v, "state", &entry.state)) }
             (asked.measure)
         }
-        .small.dim { (t!(v, "{}，{} 前", "{}, by {}", asked.responsible, time::until(v, Some(asked.due_unix_ms)))) }
+        .small.dim { (t!(v, "inspection-responsible-by-due", responsible = asked.responsible, due = time::until(v, Some(asked.due_unix_ms)))) }
         @if !entry.done.is_empty() { (two_lines(&entry.done, html! { (entry.done_by) " " (time::at(v, entry.done_at_unix_ms)) })) }
         @else if asked.responsible == v.me.name || v.me.roles.contains(&Role::UnitHead) {
-            (parts::main_button(v, &format!("{}/rectify?item={id}&entry={}", back(v), entry.record_seq), v.t("报告整改", "Report it done")))
+            (parts::main_button(v, &format!("{}/rectify?item={id}&entry={}", back(v), entry.record_seq), v.t("inspection-report-it-done")))
         }
     } } };
     let buttons = html! { .buttons {
-        (parts::button(v, &format!("{enter}&corrects={}", last.record_seq), v.t("更正结果", "Correct")))
-        @if !last.problem.is_empty() { (parts::button(v, &format!("/inspections/consequence?item={id}"), v.t("责任追究", "Enter a sanction"))) }
+        (parts::button(v, &format!("{enter}&corrects={}", last.record_seq), v.t("inspection-correct")))
+        @if !last.problem.is_empty() { (parts::button(v, &format!("/inspections/consequence?item={id}"), v.t("ui-enter-sanction"))) }
     } };
     vec![name, results, rectifications, buttons]
 }
 
 fn found(v: &Visit, sheet: &ShowSheetResponse, entry: &ResultEntry) -> Markup {
     html! {
-        @if entry.heads.values().all(|head| head.met) { (parts::tag(Tone::Green, v.t("各项均符合", "everything met"))) }
+        @if entry.heads.values().all(|head| head.met) { (parts::tag(Tone::Green, v.t("inspection-everything-met"))) }
         @for (code, result) in &entry.heads { @if !result.met || !result.note.is_empty() { div {
-            @if !result.met { (parts::tag(Tone::Amber, v.t("不符合", "not met"))) }
+            @if !result.met { (parts::tag(Tone::Amber, v.t("inspection-not-met"))) }
             (sheet.heads.iter().find(|head| head.code == *code).map_or(code, |head| &head.words)) " " (result.note)
         } } }
         (two_lines(&entry.problem, html! { (entry.by) " " (time::at(v, entry.at_unix_ms)) " " (parts::record(v, entry.record_seq)) " " (entry.reason) }))
@@ -188,19 +164,25 @@ fn scope(v: &Visit, draw: &Draw) -> String {
     let query = draw.query.clone().unwrap_or_default();
     let mut told = vec![super::unit::scope(v, &query.unit_id), query.device_id, query.activity_id];
     told.extend(query.labels.into_values());
-    told.extend(query.from_unix_ms.map(|from| t!(v, "{} 起", "from {}", time::date(from))));
-    told.extend(query.to_unix_ms.map(|to| t!(v, "至 {}", "until {}", time::until(v, Some(to)))));
+    told.extend(query.from_unix_ms.map(|from| t!(v, "ui-from", from = time::date(from))));
+    told.extend(query.to_unix_ms.map(|to| t!(v, "ui-until-to", to = time::until(v, Some(to)))));
     v.join(told.into_iter().filter(|one| !one.is_empty()))
 }
 
 fn share(v: &Visit, draw: &Draw) -> String {
-    t!(v, "{1} 件中抽 {0} 件（{2}%）", "{} of {} ({}%)", draw.sample_count, draw.item_count, draw.ratio_percent)
+    t!(
+        v,
+        "inspection-of",
+        sample_count = draw.sample_count,
+        item_count = draw.item_count,
+        ratio_percent = draw.ratio_percent
+    )
 }
 
 fn drawn(v: &Visit, draw: &Draw) -> Markup {
     match draw.state() {
-        DrawState::Completed => parts::tag(Tone::Green, v.t("已抽出", "drawn")),
-        DrawState::Committing | DrawState::Revealing => parts::tag(Tone::Blue, v.t("抽签中", "drawing")),
+        DrawState::Completed => parts::tag(Tone::Green, v.t("inspection-drawn")),
+        DrawState::Committing | DrawState::Revealing => parts::tag(Tone::Blue, v.t("inspection-drawing")),
         state @ (DrawState::Overdue | DrawState::Void | DrawState::Unspecified) => {
             matter::state(v, "state", state.as_str_name())
         }

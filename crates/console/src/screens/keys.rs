@@ -38,36 +38,28 @@ async fn list(v: &Visit) -> Answer {
     keys.sort_by_key(|key| (key.state == "revoked", key.state == "registered", key.finding.is_empty()));
     let whose = if person.is_empty() { v.me.name.as_str() } else { person };
     let (own, others): (Vec<_>, Vec<_>) = keys.iter().partition(|key| key.principal_id == whose);
-    let title = if person.is_empty() {
-        v.t("我的密钥", "My keys").to_owned()
-    } else {
-        t!(v, "{person} 的密钥", "Keys of {person}")
-    };
-    let invite =
-        parts::main_button(v, &address("/keys/invite", &[("person", person)]), v.t("邀请申领密钥", "Invite somebody"));
+    let title = if person.is_empty() { v.t("keys-my-keys").to_owned() } else { t!(v, "keys-keys-of-person", person) };
+    let invite = parts::main_button(v, &address("/keys/invite", &[("person", person)]), v.t("keys-invite-somebody"));
     Page::new(title).action(invite).show(html! {
         @if own.iter().filter(|key| key.state == "registered").count() == 1 {
-            (parts::note(Tone::Blue, v.t(
-                "每人应有两把密钥：丢失一把时，可以用另一把立即撤销它。邀请码由安全管理员发给。",
-                "Everybody should have two keys, to revoke a lost one at once with the other. The security officer gives invitations.",
-            )))
+            (parts::note(Tone::Blue, v.t("keys-help")))
         }
         .box { (table(v, &own)) }
-        @if !others.is_empty() { (parts::section(v.t("其他人员的密钥", "Keys of other people"), table(v, &others))) }
+        @if !others.is_empty() { (parts::section(v.t("keys-keys-of-other-people"), table(v, &others))) }
     })
 }
 
 fn table(v: &Visit, keys: &[&Passkey]) -> Markup {
     let heads = [
-        v.t("人员", "Person"),
-        v.t("名称", "Name"),
-        v.t("核对码", "Check code"),
-        v.t("状态", "State"),
-        v.t("时间", "Since"),
-        v.t("最近使用", "Last used"),
+        v.t("ui-person"),
+        v.t("ui-name"),
+        v.t("ui-check-code"),
+        v.t("ui-state"),
+        v.t("keys-since"),
+        v.t("keys-last-used"),
         "",
     ];
-    let empty = v.t("还没有密钥。邀请码由安全管理员发给。", "No key yet. The security officer gives invitations.");
+    let empty = v.t("keys-none");
     Table::new(&heads).rows(keys.iter().map(|key| row(v, key))).show(empty)
 }
 
@@ -83,16 +75,16 @@ fn row(v: &Visit, key: &Passkey) -> Vec<Markup> {
     };
     let state = html! {
         (parts::tag(tone, v.value("passkey.state", &key.state)))
-        @if !key.finding.is_empty() { (parts::tag(Tone::Amber, v.t("疑似被复制", "may have been copied"))) }
+        @if !key.finding.is_empty() { (parts::tag(Tone::Amber, v.t("keys-may-have-been-copied"))) }
     };
     // Whoever registers or confirms gets the code from the person, and not from this list.
     let check = html! { @if !is_offered && !is_unconfirmed { span.mono.nowrap { (check_code(&key.key_hash)) } } };
     let since = html! { (time::at(v, key.at_unix_ms)) " " (parts::record(v, key.record_seq)) };
     let buttons = html! { .buttons {
-        @if is_offered { (parts::sign_button(v, &address("/keys/register", &[("person", &key.principal_id)]), v.t("登记", "Register"))) }
-        @if is_unconfirmed { (parts::sign_button(v, &address("/keys/confirm", &[("person", &key.principal_id)]), v.t("确认", "Confirm"))) }
+        @if is_offered { (parts::sign_button(v, &address("/keys/register", &[("person", &key.principal_id)]), v.t("keys-register"))) }
+        @if is_unconfirmed { (parts::sign_button(v, &address("/keys/confirm", &[("person", &key.principal_id)]), v.t("keys-confirm"))) }
         @if !is_revoked && (key.principal_id == v.me.name || v.may(Act::PasskeyRegister)) {
-            (parts::button(v, &format!("/keys/{}/revoke", hex::encode(&key.key_hash)), v.t("撤销", "Revoke")))
+            (parts::button(v, &format!("/keys/{}/revoke", hex::encode(&key.key_hash)), v.t("ui-revoke")))
         }
     } };
     let used = time::at(v, key.used_unix_ms.unwrap_or_default());
@@ -100,21 +92,21 @@ fn row(v: &Visit, key: &Passkey) -> Vec<Markup> {
 }
 
 async fn invite(v: &Visit) -> Answer {
-    let (title, people) = (v.t("邀请申领密钥", "Invite somebody to get a key"), v.people(&[]).await);
+    let (title, people) = (v.t("keys-invite-somebody-get-key"), v.people(&[]).await);
     Form::new(title, "/keys")
-        .about(v.t("本人须在场，请先查验证件。", "The person has to be with you. Check their ID card first."))
-        .field(Field::choice("person", v.t("人员", "Person"), people))
+        .about(v.t("keys-invite-help"))
+        .field(Field::choice("person", v.t("ui-person"), people))
         .field(Field::hidden("draw", guard::random()))
-        .button(v.t("下一步", "Next"))
+        .button(v.t("ui-next"))
         .filled(v)?;
     let (person, code) = (v.get("person"), invitation_code(v));
     let request = InvitePasskeyRequest { principal_id: person.to_owned(), code: code.clone(), ..Default::default() };
     let record = Signing::new(title, "/keys").decide(v, request).await?.record_seq;
     let enrol = format!("{}/enrol", v.console.site.origin);
-    Page::new(t!(v, "{person} 的邀请码", "Invitation for {person}")).crumb("/keys", v.t("密钥", "Keys")).show(html! { .box.form {
+    Page::new(t!(v, "keys-invitation-for-person", person)).crumb("/keys", v.t("ui-keys")).show(html! { .box.form {
         p { span.code #invitation { (code[..4]) " " (code[4..8]) " " (code[8..]) } " " (parts::record(v, record)) }
-        p { (t!(v, "请本人在十分钟内打开 {enrol} 并输入此码。此码只能使用一次。", "The person opens {enrol} and enters it within ten minutes. It can be used once.")) }
-        .buttons { (parts::main_button(v, &address("/keys/register", &[("person", person)]), v.t("然后登记密钥", "Then register the key"))) }
+        p { (t!(v, "keys-invitation-help", enrol)) }
+        .buttons { (parts::main_button(v, &address("/keys/register", &[("person", person)]), v.t("keys-then-register-key"))) }
     } })
 }
 
@@ -128,12 +120,8 @@ fn invitation_code(v: &Visit) -> String {
 }
 
 async fn register(v: &Visit) -> Answer {
-    let about = v.t(
-        "登记后还须第二人确认：本人（用另一把密钥）、局主要负责人或者另一名安全管理员；一般人员也可由所在单位负责人确认。",
-        "A second person then confirms it: its owner with another key, the head or another security officer; for most people also the head of their unit.",
-    );
-    let (Passkey { principal_id, key_hash, .. }, signing) =
-        compared(v, v.t("登记密钥", "Register a key"), about).await?;
+    let about = v.t("keys-register-help");
+    let (Passkey { principal_id, key_hash, .. }, signing) = compared(v, v.t("keys-register-key"), about).await?;
     signing.decide(v, RegisterPasskeyRequest { principal_id, key_hash, ..Default::default() }).await?;
     v.done("/keys")
 }
@@ -143,12 +131,8 @@ async fn confirm(v: &Visit) -> Answer {
     if !v.is_sent() && v.has("check") {
         return Ok(Reply::redirect(&v.here_with("check", "")));
     }
-    let about = v.t(
-        "核对码须当面或者电话向本人取得，不得由安全管理员转告。本人没有申领的，不得确认，并请报告局主要负责人。",
-        "Get the check code from the person, face to face or by phone, and never from the security officer. If they made no key, do not confirm it, and tell the head.",
-    );
-    let (Passkey { principal_id, key_hash, .. }, signing) =
-        compared(v, v.t("确认密钥", "Confirm a key"), about).await?;
+    let about = v.t("keys-confirm-help");
+    let (Passkey { principal_id, key_hash, .. }, signing) = compared(v, v.t("keys-confirm-key"), about).await?;
     signing.decide(v, ConfirmPasskeyRequest { principal_id, key_hash, ..Default::default() }).await?;
     v.done("/keys")
 }
@@ -156,26 +140,23 @@ async fn confirm(v: &Visit) -> Answer {
 /// The key whose check code was typed, and the page on which it is signed for.
 async fn compared(v: &Visit, title: &str, about: &str) -> Result<(Passkey, Signing), Stop> {
     let people = v.people(&[]).await;
-    let hint = v.t("请照本人屏幕上显示的输入", "As it stands on the person's own screen");
+    let hint = v.t("keys-check-code-help");
     Form::new(title, "/keys")
         .about(about)
-        .field(Field::choice("person", v.t("人员", "Person"), people))
-        .field(Field::text("check", v.t("密钥的核对码", "Check code of the key")).hint(hint))
-        .button(v.t("下一步", "Next"))
+        .field(Field::choice("person", v.t("ui-person"), people))
+        .field(Field::text("check", v.t("keys-check-code-of-key")).hint(hint))
+        .button(v.t("ui-next"))
         .filled(v)?;
     let (principal_id, check) = (v.text("person"), v.get("check").replace([' ', '-'], "").to_lowercase());
     let mut keys = v.ask(ListPasskeysRequest { principal_id }).await?.passkeys;
     keys.retain(|key| check.len() >= 20 && hex::encode(&key.key_hash).starts_with(&check));
     let [key] = keys.as_slice() else {
-        return Err(v.mistake(v.t(
-            "核对码与本人提交的密钥不符。请重新核对；仍不一致的，不得登记。",
-            "The check code does not fit a key of this person. Read it again; if it still differs, do not register the key.",
-        )));
+        return Err(v.mistake(v.t("keys-check-code-wrong")));
     };
     // A link may have filled in the form, so the signer compares once more on this page.
     let compare = html! {
-        (v.t("本人屏幕上须显示：", "The person's own screen must show: ")) span.code { (check_code(&key.key_hash)) }
-        p.small.dim { (v.t("签署按钮上方的是本事项的核对码，与此不同。", "The code above the button is another one: that of this decision.")) }
+        (v.t("keys-screen-must-show")) span.code { (check_code(&key.key_hash)) }
+        p.small.dim { (v.t("keys-other-code")) }
     };
     Ok((key.clone(), Signing::new(title, "/keys").about(compare).about(facts(v, key))))
 }
@@ -184,12 +165,9 @@ async fn revoke(v: &Visit) -> Answer {
     let hash: KeyHash = v.parse("key")?;
     let keys = v.ask(ListPasskeysRequest::default()).await?.passkeys;
     let key = keys.iter().find(|key| key.key_hash.as_ref() == hash.as_bytes());
-    Form::new(v.t("撤销密钥", "Revoke the key"), "/keys")
+    Form::new(v.t("keys-revoke-key"), "/keys")
         .about(key.map(|key| facts(v, key)).unwrap_or_default())
-        .about(v.t(
-            "立即生效，不能恢复；用它进行的登录同时结束。此前的签署仍然有效。",
-            "It ends at once and for good, and so do its logins. What it has signed stays valid.",
-        ))
+        .about(v.t("keys-revoke-help"))
         .field(Field::reason(v))
         .filled(v)?;
     v.ask(RevokePasskeyRequest { key_hash: hash.into(), reason: v.text("reason"), ..Default::default() }).await?;
@@ -198,7 +176,7 @@ async fn revoke(v: &Visit) -> Answer {
 
 fn facts(v: &Visit, key: &Passkey) -> Facts {
     Facts::new()
-        .fact(v.t("人员", "Person"), parts::typed(&key.principal_id))
-        .fact(v.t("名称", "Name"), parts::typed(&key.name))
-        .fact(v.t("时间", "Since"), time::at(v, key.at_unix_ms))
+        .fact(v.t("ui-person"), parts::typed(&key.principal_id))
+        .fact(v.t("ui-name"), parts::typed(&key.name))
+        .fact(v.t("keys-since"), time::at(v, key.at_unix_ms))
 }

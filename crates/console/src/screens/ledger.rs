@@ -41,23 +41,23 @@ async fn list(v: &Visit) -> Answer {
     let head = signed.checkpoint().head();
     let newest = signed.cosignatures().iter().map(|one| one.time().0).max().unwrap_or(0);
     let facts = Facts::new()
-        .fact(v.t("已联署", "Cosigned"), html! { (t!(v, "{} 条，{} 方联署，", "{} records, by {} signers, ", parts::count(head.size), signed.cosignatures().len())) (time::at(v, newest)) })
-        .fact(v.t("根哈希", "Root"), html! { span.mono { (head.root) } });
-    let mut filters = vec![Field::number("seq", v.t("存证号", "Record number"))];
+        .fact(v.t("ledger-cosigned"), html! { (t!(v, "ledger-records-by-signers", records = parts::count(head.size), count = signed.cosignatures().len())) (time::at(v, newest)) })
+        .fact(v.t("ledger-root"), html! { span.mono { (head.root) } });
+    let mut filters = vec![Field::number("seq", v.t("ledger-record-number"))];
     let mut records = for_auditors(v);
     if v.may(Act::LedgerRecords) {
         let mut acts: Vec<_> = Act::ALL.iter().map(|act| act.name()).collect();
         acts.sort_unstable();
         filters.extend([
-            Field::text("actor", v.t("行为人", "Who")),
-            Field::choice("act", v.t("行为", "Act"), v.values("act", &acts)),
-            Field::check("refused", v.t("只看被拒绝的", "Only refusals")),
+            Field::text("actor", v.t("ui-who")),
+            Field::choice("act", v.t("ledger-act"), v.values("act", &acts)),
+            Field::check("refused", v.t("ledger-only-refusals")),
         ]);
         records = listed(v).await?;
     }
-    Page::new(v.t("存证日志", "Ledger"))
-        .action(parts::button(v, "/ledger/checkpoint", v.t("下载校验点", "Download the checkpoint")))
-        .action(parts::button(v, "/ledger/policy", v.t("下载验证策略", "Download the policy")))
+    Page::new(v.t("ui-ledger"))
+        .action(parts::button(v, "/ledger/checkpoint", v.t("ledger-download-checkpoint")))
+        .action(parts::button(v, "/ledger/policy", v.t("ledger-download-policy")))
         .show(html! { .box { (facts) } (form::filters(v, filters)) .box { (records) } })
 }
 
@@ -79,9 +79,8 @@ async fn listed(v: &Visit) -> Result<Markup, Stop> {
         }
     }
     let next = if before > 0 { before.to_be_bytes().to_vec() } else { Vec::new() };
-    let table =
-        table(v, "存证号|时间|行为人|行为|涉及|结果", "Record|When|Who|Act|About|Result").rows(rows).next(v, &next);
-    Ok(table.show(v.t("没有符合条件的条目。", "No record fits.")))
+    let table = table(v, "ledger-heads").rows(rows).next(v, &next);
+    Ok(table.show(v.t("ledger-no-record-fits")))
 }
 
 /// The [`STRIDE`] records before this one, without a hole. A node gives fewer at once where they are large.
@@ -119,29 +118,25 @@ async fn show(v: &Visit) -> Answer {
         let record = v.ask(ListRecordsRequest { from_seq: seq, page_size: 1 }).await?.records.pop();
         content = told(v, &record.ok_or_else(|| Refusal::not_found(msg!("the-ledger-record", record = seq)))?);
     }
-    Page::new(t!(v, "存证 {}", "Record {}", parts::count(seq))).crumb("/ledger", v.t("存证日志", "Ledger")).show(html! { .split {
-        .box { (content) }
-        (parts::section(v.t("证明", "Proof"), html! { @if is_cosigned {
-            p { (v.t(
-                "证明文件表明这一条目在联署过的日志之中，不含个人信息。它采用公开的 C2SP tlog-proof 格式，第三方可凭另行取得的验证策略核验。",
-                "The file shows that this record is in the cosigned ledger, and holds no personal data. Its format is the public C2SP tlog-proof: others check it with a policy that they got elsewhere.",
-            )) }
-            .buttons { (parts::main_button(v, &format!("/ledger/{seq}/proof"), v.t("下载证明", "Download the proof"))) }
-        } @else {
-            p { (v.t("最新的校验点还不包括这个存证号。新的条目请稍后再看。", "The newest checkpoint does not reach this number. If the record is new, look again in a moment.")) }
-        } }))
-    } })
+    Page::new(t!(v, "ledger-record", record = parts::count(seq))).crumb("/ledger", v.t("ui-ledger")).show(
+        html! { .split {
+            .box { (content) }
+            (parts::section(v.t("ledger-proof"), html! { @if is_cosigned {
+                p { (v.t("ledger-proof-help")) }
+                .buttons { (parts::main_button(v, &format!("/ledger/{seq}/proof"), v.t("ledger-download-proof"))) }
+            } @else {
+                p { (v.t("ledger-beyond-checkpoint")) }
+            } }))
+        } },
+    )
 }
 
 fn told(v: &Visit, record: &LedgerRecord) -> Markup {
     let mut facts = Facts::new()
-        .fact(v.t("行为", "Act"), html! { (v.value("act", &record.act)) " " (result(v, record)) })
-        .fact(v.t("行为人", "Who"), actor(v, record))
-        .fact(
-            v.t("时间", "When"),
-            if record.wall_unix_ms == 0 { String::new() } else { time::full(record.wall_unix_ms) },
-        )
-        .fact(v.t("条款", "Rule"), &record.rule);
+        .fact(v.t("ledger-act"), html! { (v.value("act", &record.act)) " " (result(v, record)) })
+        .fact(v.t("ui-who"), actor(v, record))
+        .fact(v.t("ui-when"), if record.wall_unix_ms == 0 { String::new() } else { time::full(record.wall_unix_ms) })
+        .fact(v.t("ledger-rule"), &record.rule);
     for (name, value) in &record.facts {
         let (words, text) = v.fact(name, value, &record.facts_typed);
         facts = facts.fact(
@@ -181,7 +176,7 @@ async fn proof_file(v: &Visit) -> Answer {
 }
 
 fn actor<'a>(v: &Visit, record: &'a LedgerRecord) -> &'a str {
-    if record.actor.is_empty() { v.t("（系统）", "(the cluster)") } else { &record.actor }
+    if record.actor.is_empty() { v.t("ledger-cluster") } else { &record.actor }
 }
 
 fn result(v: &Visit, record: &LedgerRecord) -> Markup {
@@ -189,8 +184,5 @@ fn result(v: &Visit, record: &LedgerRecord) -> Markup {
 }
 
 fn for_auditors(v: &Visit) -> Markup {
-    html! { p.empty { (v.t(
-        "条目的内容涉及人员和地点，只有审计员可以在这里查看。您可以按存证号下载证明。",
-        "Records name people and places, so only auditors read them here. You can download the proof of each by its number.",
-    )) } }
+    html! { p.empty { (v.t("ledger-auditors-only")) } }
 }

@@ -47,23 +47,20 @@ async fn page(v: &Visit) -> Answer {
     let text = Text::of(v, &token(&browser, &page).opening().assent()?);
     let button = html! {
         input type="hidden" name=(PAGE) value=(page);
-        button.btn.go.tall { (v.t("用我的密钥登录", "Log in with my key")) }
+        button.btn.go.tall { (v.t("login-with-key")) }
     };
-    Page::new(v.t("登录", "Log in")).asset("sign.js").show(html! {
+    Page::new(v.t("login-log-in")).asset("sign.js").show(html! {
         .box.stack {
             @if rp_id.is_empty() {
-                (parts::note(Tone::Amber, v.t(
-                    "尚未设定控制台的网址，现在还不能登录。请安全管理员和局主要负责人办理。",
-                    "Nobody can log in yet: the security officer and the head have not listed the consoles' addresses.",
-                )))
+                (parts::note(Tone::Amber, v.t("login-console-not-listed")))
             } @else {
-                p { (v.t("请插入 USB 密钥或者使用本机密钥，并输入 PIN。", "Use your USB key or this computer's key, with its PIN.")) }
+                p { (v.t("login-key-help")) }
                 (text.form(v, &rp_id, button))
-                details { summary.small.dim { (v.t("密钥实际签署的原文", "The very text that the key signs")) } (text) }
+                details { summary.small.dim { (v.t("ui-very-text-key-signs")) } (text) }
             }
             .buttons {
-                a.btn href="/enrol" { (v.t("我有邀请码", "I have an invitation")) }
-                a.btn href="/check" { (v.t("检查这台电脑", "Check this computer")) }
+                a.btn href="/enrol" { (v.t("login-i-have-invitation")) }
+                a.btn href="/check" { (v.t("ui-check-computer")) }
             }
         }
         (super::trial::door(v))

@@ -28,9 +28,9 @@ const SIGNED_MAX: usize = 100;
 async fn list(v: &Visit) -> Answer {
     let (losses, next) = v.page(ListLossesRequest { written_off_too: true, ..Default::default() }).await?;
     let freeze = v.ask(ShowFreezeRequest {}).await?;
-    let mut page = Page::new(v.t("灭失资料", "Losses"));
+    let mut page = Page::new(v.t("ui-losses"));
     if v.may(Act::LossWriteOff) && losses.iter().any(|loss| is_my_turn(v, loss)) {
-        page = page.action(parts::sign_button(v, "/losses/write-off", v.t("核销", "Write off")));
+        page = page.action(parts::sign_button(v, "/losses/write-off", v.t("loss-write-off")));
     }
     page.show(html! {
         (matter::tabs(v, super::disposal::TABS))
@@ -38,11 +38,11 @@ async fn list(v: &Visit) -> Answer {
             (parts::note(Tone::Amber, html! {
                 (frozen(v, freeze.state_at_unix_ms)) " "
                 @if v.may(Act::DisposalResume) && is_open_to_me(v, &freeze.signatures) {
-                    (parts::sign_button(v, "/losses/resume-disposal", v.t("恢复销毁", "Resume disposal")))
+                    (parts::sign_button(v, "/losses/resume-disposal", v.t("loss-resume-disposal")))
                 }
             }))
         }
-        .box { p.dim { (explanation(v)) } (rows(v, &losses).next(v, &next).show(v.t("没有已发现的灭失", "No loss has been found"))) }
+        .box { p.dim { (explanation(v)) } (rows(v, &losses).next(v, &next).show(v.t("loss-no-loss-found"))) }
     })
 }
 
@@ -63,7 +63,7 @@ async fn write_off(v: &Visit) -> Answer {
     losses.truncate(SIGNED_MAX);
     let is_cut = losses.len() < waiting || !request.page_token.is_empty();
     let Some(first) = losses.first() else { return v.done("/losses") };
-    let title = v.t("核销灭失资料", "Write off lost items");
+    let title = v.t("loss-write-off-lost-items");
     let about = |losses: &[Loss]| html! { p { (explanation(v)) } (rows(v, losses).show("")) };
     let choices = losses.iter().map(|loss| (hex::encode(&loss.item_id), name(loss))).collect();
     // A held item is written off only where somebody ticks it, and the cluster refuses one that an archive has.
@@ -73,18 +73,15 @@ async fn write_off(v: &Visit) -> Answer {
         .map(|loss| hex::encode(&loss.item_id));
     Form::new(title, "/losses")
         .about(about(&losses))
-        .about(html! { @if is_cut { (parts::note(Tone::Plain, v.t(
-            "这里只列出一部分。其余的在这些核销后列出，也可用 strongroom loss write-off 核销。",
-            "These are not all. The others follow once these are signed; strongroom loss write-off takes any of them.",
-        ))) } })
-        .field(free.fold(Field::several("item", v.t("资料", "Items"), choices), Field::preset))
+        .about(html! { @if is_cut { (parts::note(Tone::Plain, v.t("loss-list-cut"))) } })
+        .field(free.fold(Field::several("item", v.t("ui-items"), choices), Field::preset))
         .field(Field::reason(v).preset(&first.reason))
-        .button(v.t("下一步：签署", "Go on to sign"))
+        .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let item_ids = v.item_ids()?;
     losses.retain(|loss| item_ids.contains(&loss.item_id));
     if losses.len() != item_ids.len() {
-        return Err(v.mistake(v.t("清单已变化，请重新勾选。", "The list has changed. Tick the items again.")));
+        return Err(v.mistake(v.t("loss-list-changed")));
     }
     let request = WriteOffLossesRequest { item_ids, reason: v.text("reason"), ..Default::default() };
     Signing::new(title.to_owned(), "/losses".to_owned()).about(about(&losses)).decide(v, request).await?;
@@ -96,18 +93,14 @@ async fn resume(v: &Visit) -> Answer {
     if !freeze.frozen {
         return v.done("/losses");
     }
-    let title = v.t("恢复销毁", "Resume disposal");
+    let title = v.t("loss-resume-disposal");
     let about = || {
         let facts = Facts::new()
-            .fact(v.t("集群重建", "Restore"), parts::record(v, freeze.restore_record_seq))
-            .fact(v.t("已签署", "Signed"), signatures(v, &freeze.signatures));
+            .fact(v.t("loss-restore"), parts::record(v, freeze.restore_record_seq))
+            .fact(v.t("loss-signed"), signatures(v, &freeze.signatures));
         html! { p { (frozen(v, freeze.state_at_unix_ms)) } (facts) }
     };
-    Form::new(title, "/losses")
-        .about(about())
-        .field(Field::reason(v))
-        .button(v.t("下一步：签署", "Go on to sign"))
-        .filled(v)?;
+    Form::new(title, "/losses").about(about()).field(Field::reason(v)).button(v.t("ui-go-on-to-sign")).filled(v)?;
     let (restore_record_seq, reason) = (freeze.restore_record_seq, v.text("reason"));
     let request = ResumeDisposalRequest { restore_record_seq, reason, ..Default::default() };
     Signing::new(title.to_owned(), "/losses".to_owned()).about(about()).decide(v, request).await?;
@@ -130,8 +123,7 @@ fn rows(v: &Visit, losses: &[Loss]) -> parts::Table {
             html! { (signatures(v, &loss.signatures)) (parts::typed(&loss.reason)) },
         ]
     };
-    table(v, "资料|情况|案件与暂缓销毁|发现|核销签署", "Item|State|Cases and holds|Found|Write-off signed by")
-        .rows(losses.iter().map(row))
+    table(v, "loss-heads").rows(losses.iter().map(row))
 }
 
 fn name(loss: &Loss) -> String {
@@ -154,17 +146,9 @@ fn is_open_to_me(v: &Visit, signed: &[OfficeSignature]) -> bool {
 }
 
 fn explanation(v: &Visit) -> &'static str {
-    v.t(
-        "这些资料的分片已不足以读出。记录仪、光盘或移送包中的原件副本可以恢复资料：请保管员运行 strongroom loss recover。没有副本的，由法制部门和局主要负责人共同核销；核销不删除任何内容。",
-        "Too few shards are left to read these items. A copy of the original from a camera, a disc or a package recovers an item: a custodian runs strongroom loss recover. Legal and the head together write off the others, which deletes nothing.",
-    )
+    v.t("loss-help")
 }
 
 fn frozen(v: &Visit, state_at_ms: i64) -> String {
-    t!(
-        v,
-        "集群已按 {} 的元数据重建，销毁暂停。此后作出的暂缓销毁、案件关联和撤销须重新录入，再由法制部门和局主要负责人签署。",
-        "The cluster was restored from metadata of {}, and disposal is frozen. Enter later holds, case bindings and revocations again; then legal and the head sign.",
-        time::full(state_at_ms)
-    )
+    t!(v, "loss-restored-note", state_at = time::full(state_at_ms))
 }

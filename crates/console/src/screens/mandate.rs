@@ -33,36 +33,33 @@ async fn list(v: &Visit) -> Answer {
         let mut row = told(v, one);
         row.push(html! { .buttons {
             @if one.state == "unconfirmed" && ![&one.holder, &one.given_by].contains(&&v.me.name) {
-                (parts::sign_button(v, &to("confirm"), v.t("核对确认", "Confirm")))
+                (parts::sign_button(v, &to("confirm"), v.t("mandate-confirm")))
             }
-            @if !["over", "revoked"].contains(&one.state.as_str()) { (parts::button(v, &to("revoke"), v.t("撤销", "Revoke"))) }
+            @if !["over", "revoked"].contains(&one.state.as_str()) { (parts::button(v, &to("revoke"), v.t("ui-revoke"))) }
         } });
         row
     });
-    Page::new(v.t("任命与授权", "Mandates"))
-        .action(parts::button(v, "/mandates/appoint", v.t("登记主持工作的副职", "Enter an appointment")))
-        .action(parts::button(v, "/mandates/delegate", v.t("授权他人审批", "Lend my right to decide")))
+    Page::new(v.t("ui-mandates"))
+        .action(parts::button(v, "/mandates/appoint", v.t("mandate-enter-appointment")))
+        .action(parts::button(v, "/mandates/delegate", v.t("mandate-lend-my-right-decide")))
         .show(html! {
             (matter::tabs(v, super::unit::TABS))
-            .box { (heads(v).rows(rows).next(v, &next).show(v.t(
-                "没有任命或授权。领导外出前，可以在制度允许的范围内授权他人审批。",
-                "No mandates. Before being away, a head can lend the right to decide, as far as the rules allow it.",
-            ))) }
+            .box { (heads(v).rows(rows).next(v, &next).show(v.t("mandate-none"))) }
         })
 }
 
 async fn delegate(v: &Visit) -> Answer {
-    let title = v.t("授权他人审批", "Lend my right to decide");
+    let title = v.t("mandate-lend-my-right-decide");
     let own: Vec<_> = Act::MandateDelegate.roles().iter().copied().filter(|role| v.me.roles.contains(role)).collect();
     form(v, title)
         .await?
-        .field(Field::choice("role", v.t("代行的岗位", "In which office"), super::people::roles(v, &own)))
+        .field(Field::choice("role", v.t("mandate-in-which-office"), super::people::roles(v, &own)))
         .field(Field::several(
             "acts",
-            v.t("可以批准", "What they may approve"),
+            v.t("mandate-what-they-may-approve"),
             v.values("act", &RequestAct::ALL.map(RequestAct::name)),
         ))
-        .field(Field::text("document", v.t("文号", "Number of the document")).optional())
+        .field(Field::text("document", v.t("mandate-document-number")).optional())
         .filled(v)?;
     let AppointDeputyRequest { holder, scope, from_unix_ms, until_unix_ms, document, idempotency_key } =
         terms(v, v.all("acts"))?;
@@ -80,14 +77,11 @@ async fn delegate(v: &Visit) -> Answer {
 }
 
 async fn appoint(v: &Visit) -> Answer {
-    let title = v.t("登记主持工作的副职", "Enter an appointment");
+    let title = v.t("mandate-enter-appointment");
     form(v, title)
         .await?
-        .about(v.t(
-            "经法制部门或局主要负责人对照文件确认后生效。",
-            "It counts once legal or the head has compared it with its document.",
-        ))
-        .field(Field::text("document", v.t("任命文号", "Number of the document")))
+        .about(v.t("mandate-appointment-help"))
+        .field(Field::text("document", v.t("mandate-appointment-number")))
         .filled(v)?;
     Signing::new(title, BACK).decide(v, terms(v, Vec::new())?).await?;
     v.done(BACK)
@@ -100,13 +94,13 @@ async fn confirm(v: &Visit) -> Answer {
         mandate_record_seq: v.parse("number")?,
         ..Default::default()
     };
-    Signing::new(v.t("确认任命与文件一致", "Confirm the appointment"), BACK).about(about).decide(v, request).await?;
+    Signing::new(v.t("mandate-confirm-appointment"), BACK).about(about).decide(v, request).await?;
     v.done(BACK)
 }
 
 async fn revoke(v: &Visit) -> Answer {
     let about = about(v).await?;
-    Form::new(v.t("撤销任命或授权", "Revoke the mandate"), BACK).about(about).field(Field::reason(v)).filled(v)?;
+    Form::new(v.t("mandate-revoke-mandate"), BACK).about(about).field(Field::reason(v)).filled(v)?;
     v.ask(RevokeMandateRequest {
         holder: v.text("holder"),
         mandate_record_seq: v.parse("number")?,
@@ -120,11 +114,11 @@ async fn revoke(v: &Visit) -> Answer {
 async fn form(v: &Visit, title: &str) -> Result<Form, Stop> {
     let people = pick::people(v, Act::RequestApprove.roles(), &v.me.unit, &[&v.me.name]).await?;
     Ok(Form::new(title, BACK)
-        .field(Field::choice("holder", v.t("由谁代行", "To whom"), people))
+        .field(Field::choice("holder", v.t("mandate-to-whom"), people))
         .field(pick::first_day(v))
-        .field(Field::date("until", v.t("截止日期", "Last day")).hint(v.t("最长一年。", "A year at most.")))
-        .field(pick::unit(v).optional().hint(v.t("不选即全机关。", "None means the whole agency.")))
-        .button(v.t("下一步：签署", "Go on to sign")))
+        .field(Field::date("until", v.t("ui-last-day")).hint(v.t("mandate-year-at-most")))
+        .field(pick::unit(v).optional().hint(v.t("ui-none-means-whole-agency")))
+        .button(v.t("ui-go-on-to-sign")))
 }
 
 /// What the form says. A delegation says the same as an appointment, and names an office too.
@@ -144,11 +138,11 @@ async fn about(v: &Visit) -> Result<Markup, Stop> {
     let number: u64 = v.parse("number")?;
     let mandates = v.ask(ListMandatesRequest { holder: v.text("holder"), ..Default::default() }).await?.mandates;
     let rows = mandates.iter().filter(|one| one.record_seq == number).map(|one| told(v, one));
-    Ok(heads(v).rows(rows).show(v.t("没有这项任命或授权。", "There is no such mandate.")))
+    Ok(heads(v).rows(rows).show(v.t("mandate-no-such-mandate")))
 }
 
 fn heads(v: &Visit) -> Table {
-    table(v, "人员|权限|期间|授予或登记人|状态|", "Holder|Decides as|When|Given by|State|")
+    table(v, "mandate-heads")
 }
 
 fn told(v: &Visit, one: &Mandate) -> Vec<Markup> {

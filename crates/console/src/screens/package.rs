@@ -54,25 +54,26 @@ async fn begin(v: &Visit) -> Answer {
         (!request.to_register.contains(name)).then(|| Field::text(&format!("field.{name}"), words))
     };
     let carriers = [
-        ("zip", v.t("压缩包（zip）", "Archive (zip)")),
-        ("zip-gbk", v.t("压缩包（供旧版 Windows 使用）", "Archive (for old Chinese Windows)")),
-        ("dvd", v.t("光盘镜像（DVD，4.7 GB）", "Disc images (DVD, 4.7 GB)")),
-        ("dvd-dl", v.t("光盘镜像（双层 DVD，8.5 GB）", "Disc images (dual-layer DVD, 8.5 GB)")),
-        ("bd", v.t("光盘镜像（蓝光，25 GB）", "Disc images (Blu-ray, 25 GB)")),
+        ("zip", v.t("package-archive-zip")),
+        ("zip-gbk", v.t("package-archive-gbk")),
+        ("dvd", v.t("package-dvd")),
+        ("dvd-dl", v.t("package-dvd-dual-layer")),
+        ("bd", v.t("package-blu-ray")),
     ];
     let carriers = carriers.map(|(code, words)| (code.to_owned(), words.to_owned())).into();
-    Form::new(t!(v, "制作证据包 {id}", "Make the package of {id}"), back(v))
+    Form::new(t!(v, "package-make-package-of", id), back(v))
         .about(parts::items(v, &v.items(&request.item_ids).await))
-        .about(v.t(
-            "包内有原件、文书、校验清单和核验页面，移送或对外提供的另附移送函。先记入存证日志，再提供文件；中断后可以继续，不重复计次。",
-            "It holds the originals, the forms, the sums and the page that verifies it; what leaves the agency has a letter beside it. It is recorded first. If it breaks off, it goes on without a second use.",
-        ))
-        .field(Field::choice("carrier", v.t("载体", "Carrier"), carriers).preset("zip"))
-        .fields(dossier.leaves_agency().then(|| Field::text("field.document_no", v.t("移送函的发文字号", "Document number of the letter")).optional().hint(v.t("不填则留空，供手写。", "Without it the letter has a blank to fill in by hand."))))
+        .about(v.t("package-help"))
+        .field(Field::choice("carrier", v.t("package-carrier"), carriers).preset("zip"))
+        .fields(dossier.leaves_agency().then(|| {
+            Field::text("field.document_no", v.t("package-document-number-of-letter"))
+                .optional()
+                .hint(v.t("package-blank-help"))
+        }))
         .fields(copy::register(v, &request))
         .fields(needed.iter().filter_map(field))
-        .fields(of_letter.iter().filter_map(field).map(|field| field.optional().hint(v.t("不填则移送函印为草稿。", "Without it the letter prints as a draft."))))
-        .button(if matches!(stage, Stage::BrokenOff) { v.t("继续制作", "Go on") } else { v.t("登记并制作", "Record it and make it") })
+        .fields(of_letter.iter().filter_map(field).map(|field| field.optional().hint(v.t("package-draft-help"))))
+        .button(if matches!(stage, Stage::BrokenOff) { v.t("package-go-on") } else { v.t("package-record-and-make") })
         .filled(v)?;
     let names = request.to_register.iter().chain(needed.iter().chain(&of_letter).map(|(name, _)| name));
     let said: Values = names
@@ -115,32 +116,29 @@ async fn files(v: &Visit) -> Answer {
     let (id, stage, told) = (&request.request_id, v.console.workshop.stage(&folder), v.console.workshop.told(&folder));
     let row = |(name, size_bytes): &(String, u64)| {
         let button =
-            html! { a.btn.go href=(address(&here(v, "download"), &[("name", name)])) { (v.t("下载", "Download")) } };
+            html! { a.btn.go href=(address(&here(v, "download"), &[("name", name)])) { (v.t("ui-download")) } };
         cells![parts::typed(name), parts::size(*size_bytes), button]
     };
     let handed_out = handed_out(v, &request).await?;
-    Page::new(t!(v, "证据包 {id}", "Package of {id}")).crumb(back(v), id).asset("progress.js").show(html! {
+    Page::new(t!(v, "package-package-of-id", id)).crumb(back(v), id).asset("progress.js").show(html! {
         @for note in &told.notes { (parts::note(Tone::Blue, note)) }
         @match &stage {
             Stage::Running => .box {
-                p { (v.t("正在制作。可以离开本页，稍后从申请页回来。", "It is being made. You can leave, and come back from the request's page.")) }
+                p { (v.t("package-making")) }
                 p #step { (told.step) }
-                progress #progress data-address=(here(v, "progress")) aria-label=(v.t("进度", "Progress")) {}
-                noscript { a.btn href=(v.here()) { (v.t("刷新", "Refresh")) } }
+                progress #progress data-address=(here(v, "progress")) aria-label=(v.t("ui-progress")) {}
+                noscript { a.btn href=(v.here()) { (v.t("package-refresh")) } }
             },
             Stage::NotBegun | Stage::BrokenOff => .box {
                 @if let Some(failure) = &told.failure { (parts::note(Tone::Amber, v.failure(failure))) }
-                p { (v.t("本控制台没有制作完成的证据包。", "This console has no finished package.")) }
-                (parts::main_button(v, &format!("/package/{}", segment(id)), v.t("制作或继续制作", "Make it, or go on")))
-                @if folder.exists() { (parts::post_button(v, &here(v, "erase"), v.t("放弃制作，从控制台删除", "Give it up: delete it from the console"))) }
+                p { (v.t("package-console-no-finished-package")) }
+                (parts::main_button(v, &format!("/package/{}", segment(id)), v.t("package-make-or-go-on")))
+                @if folder.exists() { (parts::post_button(v, &here(v, "erase"), v.t("package-give-up"))) }
             },
-            Stage::Ready(files) => (parts::section(v.t("下载", "Download"), html! {
-                (Table::new(&[v.t("文件", "File"), v.t("大小", "Size"), ""]).numbers(&[1, 2]).rows(files.iter().map(row)).show(""))
-                p.small.dim { (v.t(
-                    "中断的下载可以继续。移送函请打印盖章；接收方打开包内的 核验.html 即可核验。文件在控制台保留三天。",
-                    "A download that breaks off can go on. Print and stamp the letter; the receiver opens 核验.html in the package. The console keeps these files for three days.",
-                )) }
-                (parts::post_button(v, &here(v, "erase"), v.t("已全部下载，从控制台删除", "All arrived: delete them from the console")))
+            Stage::Ready(files) => (parts::section(v.t("ui-download"), html! {
+                (Table::new(&[v.t("ui-file"), v.t("ui-size"), ""]).numbers(&[1, 2]).rows(files.iter().map(row)).show(""))
+                p.small.dim { (v.t("package-download-help")) }
+                (parts::post_button(v, &here(v, "erase"), v.t("package-all-arrived")))
             })),
         }
         (handed_out)
@@ -178,10 +176,7 @@ async fn download(v: &Visit) -> Answer {
     }
     let begun = std::fs::read_to_string(folder.join(LIMITS_FILE)).unwrap_or_default();
     if limits(v, &request).await?.iter().any(|limit| !begun.lines().any(|line| line == limit)) {
-        return Err(v.mistake(v.t(
-            "制作以后，包内有资料变更了密级、被限制或被隔离。请删除证据包，重新申请",
-            "Since it was made, an item in it got another class, a restriction or a quarantine. Delete the package, and ask anew",
-        )));
+        return Err(v.mistake(v.t("package-item-changed")));
     }
     let (range, path) = (streaming::asked_range(v, size_bytes)?, folder.join(&name));
     let open = async {
@@ -232,14 +227,14 @@ async fn receipt(v: &Visit) -> Answer {
     let packages = packages(v, &copy::request(v).await?).await?;
     let named =
         |one: &package::Package| (hex::encode(&one.digest), format!("{}/{} · {}", one.bag, one.bags, one.receiver));
-    Form::new(v.t("登记签收", "File the receiver's receipt"), back(v))
+    Form::new(v.t("package-file-receiver-receipt"), back(v))
         .about(html! {
-            (v.t("先上传接收方签字的回执，再在这里选择。", "Upload the scan that the receiver signed, and then choose it here. "))
-            (parts::button(v, "/upload", v.t("上传", "Upload")))
+            (v.t("package-receipt-scan-help"))
+            (parts::button(v, "/upload", v.t("ui-upload")))
         })
-        .field(Field::choice("digest", v.t("证据包", "Package"), packages.iter().map(named).collect()))
-        .field(Field::text("signer", v.t("签收人", "Signed by")))
-        .field(Field::choice("scan", v.t("回执扫描件", "The scan"), pick::papers(v, "").await?))
+        .field(Field::choice("digest", v.t("package-package"), packages.iter().map(named).collect()))
+        .field(Field::text("signer", v.t("package-signed-by")))
+        .field(Field::choice("scan", v.t("package-scan"), pick::papers(v, "").await?))
         .filled(v)?;
     let (digest, scan_item_id) = (v.parse::<Sha256Digest>("digest")?.into(), v.item_id("scan")?);
     v.ask(ReceivePackageRequest { digest, signer: v.text("signer"), scan_item_id, ..Default::default() }).await?;
@@ -257,9 +252,9 @@ pub(super) fn button(v: &Visit, request: &Request, may_begin: bool) -> Markup {
             || folder.read_dir().into_iter().flatten().flatten().any(|entry| !resting::is_note(&entry.file_name()))
     };
     if folder.as_ref().is_ok_and(has_files) {
-        return parts::main_button(v, &format!("{begin}/files"), v.t("证据包", "The package"));
+        return parts::main_button(v, &format!("{begin}/files"), v.t("package-the-package"));
     }
-    html! { @if may_begin { (parts::main_button(v, &begin, v.t("制作证据包", "Make the package"))) } }
+    html! { @if may_begin { (parts::main_button(v, &begin, v.t("package-make-package"))) } }
 }
 
 /// The packages of a request, and who has signed for them.
@@ -268,7 +263,7 @@ pub(super) async fn handed_out(v: &Visit, request: &Request) -> Result<Markup, S
     let row = |one: &package::Package| {
         let signed = html! {
             @for receipt in &one.receipts { div { (parts::typed(&receipt.signer)) " " (time::at(v, receipt.filed_at_unix_ms)) } }
-            @if one.receipts.is_empty() { (parts::tag(Tone::Amber, v.t("尚未签收", "not signed for"))) }
+            @if one.receipts.is_empty() { (parts::tag(Tone::Amber, v.t("package-not-signed-for"))) }
         };
         cells![
             format!("{}/{}", one.bag, one.bags),
@@ -278,11 +273,10 @@ pub(super) async fn handed_out(v: &Visit, request: &Request) -> Result<Markup, S
             parts::record(v, one.record_seq)
         ]
     };
-    let table = parts::matter::table(v, "序号|接收单位|制作时间|签收|存证", "Part|Receiver|Made|Signed for|Record")
-        .rows(packages.iter().map(row));
+    let table = parts::matter::table(v, "package-heads").rows(packages.iter().map(row));
     let receipt = format!("/package/{}/receipt", segment(&request.request_id));
     Ok(html! { @if !packages.is_empty() {
-        (parts::section(v.t("证据包", "Packages"), html! { (table.show("")) .buttons { (parts::button(v, &receipt, v.t("登记签收", "File the receipt"))) } }))
+        (parts::section(v.t("package-packages"), html! { (table.show("")) .buttons { (parts::button(v, &receipt, v.t("package-file-receipt"))) } }))
     } })
 }
 

@@ -42,19 +42,19 @@ async fn list(v: &Visit) -> Answer {
         let name = if is_mine { named(v, "person", &one.principal_id) } else { parts::typed(&one.principal_id) };
         cells![name, offices(v, one), super::unit::scope(v, &one.unit_id), ended(v, one)]
     });
-    let table = table(v, "姓名|岗位|单位|", "Name|Offices|Unit|").rows(rows);
+    let table = table(v, "people-heads").rows(rows);
     let filters = vec![
-        Field::text("q", v.t("姓名", "Name")),
-        Field::choice("unit", v.t("单位", "Unit"), v.units()),
-        Field::choice("role", v.t("岗位", "Office"), roles(v, &Role::ALL)),
+        Field::text("q", v.t("people-name")),
+        Field::choice("unit", v.t("ui-unit"), v.units()),
+        Field::choice("role", v.t("people-office"), roles(v, &Role::ALL)),
     ];
-    Page::new(v.t("人员", "People"))
-        .action(parts::button(v, "/people/import", v.t("从表格导入", "Import a spreadsheet")))
-        .action(parts::main_button(v, "/people/new", v.t("登记人员", "Register somebody")))
+    Page::new(v.t("ui-people"))
+        .action(parts::button(v, "/people/import", v.t("ui-import-spreadsheet")))
+        .action(parts::main_button(v, "/people/new", v.t("people-register-somebody")))
         .show(html! {
             (matter::tabs(v, super::unit::TABS))
             (form::filters(v, filters))
-            .box { (table.show(v.t("没有符合条件的人员。", "Nobody fits."))) }
+            .box { (table.show(v.t("people-nobody-fits"))) }
         })
 }
 
@@ -69,23 +69,23 @@ async fn show(v: &Visit) -> Answer {
     } else {
         html! {}
     };
-    let button = |verb: &str, zh: &str, en: &str| parts::button(v, &format!("{}/{verb}", back(v)), v.t(zh, en));
+    let button = |verb: &str, id| parts::button(v, &format!("{}/{verb}", back(v)), v.t(id));
     let facts = Facts::new()
-        .fact(v.t("岗位", "Offices"), offices(v, &one))
-        .fact(v.t("单位", "Unit"), super::unit::scope(v, &one.unit_id))
-        .fact(v.t("离岗日期", "Leaves on"), waiting.leaves_unix_ms.map(time::date).unwrap_or_default())
-        .fact(v.t("接任人", "Successor"), &waiting.successor_id);
+        .fact(v.t("people-offices"), offices(v, &one))
+        .fact(v.t("ui-unit"), super::unit::scope(v, &one.unit_id))
+        .fact(v.t("people-leaves-on"), waiting.leaves_unix_ms.map(time::date).unwrap_or_default())
+        .fact(v.t("people-successor"), &waiting.successor_id);
     Page::new(&one.principal_id)
-        .crumb("/people", v.t("人员", "People"))
+        .crumb("/people", v.t("ui-people"))
         .beside(ended(v, &one))
         .action(html! { @if !one.revoked && v.may(Act::PrincipalRegister) {
-            (parts::button(v, &url::address("/keys", &[("person", &one.principal_id)]), v.t("通行密钥", "Passkeys")))
-            @if waiting.leaves_unix_ms.is_some() { (button("stay", "取消离岗", "Stays after all")) } @else { (button("leave", "办理离岗", "Leaves")) }
-            (button("revoke", "终止权限", "End access"))
+            (parts::button(v, &url::address("/keys", &[("person", &one.principal_id)]), v.t("ui-passkeys")))
+            @if waiting.leaves_unix_ms.is_some() { (button("stay", "people-stays-after-all")) } @else { (button("leave", "people-leaves")) }
+            (button("revoke", "people-end-access"))
         } })
         .show(html! { .split {
             .stack {
-                @if v.may(Act::PrincipalTasks) { (parts::section(v.t("名下的事项", "What waits for them"), tasks(v, &waiting.tasks))) }
+                @if v.may(Act::PrincipalTasks) { (parts::section(v.t("people-what-waits-for-them"), tasks(v, &waiting.tasks))) }
                 (devices)
             }
             .box { (facts) }
@@ -102,51 +102,43 @@ fn tasks(v: &Visit, tasks: &[Task]) -> Markup {
             "custodian" | "deputy" => parts::typed(&v.unit(&task.subject)),
             _ => parts::typed(&task.subject),
         };
-        let first = html! { @if task.settle_first { (parts::tag(Tone::Amber, v.t("离岗前须了结", "to settle before leaving"))) } };
+        let first =
+            html! { @if task.settle_first { (parts::tag(Tone::Amber, v.t("people-to-settle-before-leaving"))) } };
         cells![said(v, "task", &task.kind), subject, first]
     });
-    table(v, "事项|涉及|", "What|About|").rows(rows).show(v.t("名下没有未了的事项。", "Nothing waits for them."))
+    table(v, "people-task-heads").rows(rows).show(v.t("people-nothing-waits-for-them"))
 }
 
 async fn devices(v: &Visit) -> Result<Markup, Stop> {
     let held = v.ask(ListTiesRequest { principal_id: v.text("id") }).await?;
     let rows = held.ties.iter().map(|tie| cells![named(v, "device", &tie.device_id), said(v, "state", &tie.kind)]);
     Ok(parts::section(
-        v.t("设备与离岗清退", "Devices and clearance"),
+        v.t("people-devices-and-clearance"),
         html! {
-            (table(v, "设备|情况", "Device|State").rows(rows).show(v.t("名下没有设备，也没有未入库的录像。", "They hold no device and owe no recording.")))
-            @if let Some(at) = held.cleared_unix_ms { (Facts::new().fact(v.t("已清退", "Cleared"), taken(v, &held.cleared_by, at, held.cleared_record_seq))) }
-            .buttons { (parts::post_button(v, &format!("{}/clear", back(v)), v.t("确认已交清设备和录像", "Confirm that nothing is owed"))) }
+            (table(v, "people-device-heads").rows(rows).show(v.t("people-nothing-owed")))
+            @if let Some(at) = held.cleared_unix_ms { (Facts::new().fact(v.t("people-cleared"), taken(v, &held.cleared_by, at, held.cleared_record_seq))) }
+            .buttons { (parts::post_button(v, &format!("{}/clear", back(v)), v.t("people-confirm-nothing-owed"))) }
         },
     ))
 }
 
 async fn register(v: &Visit) -> Answer {
-    let title = v.t("登记人员", "Register somebody");
+    let title = v.t("people-register-somebody");
     let by_certificate = [Role::Legal, Role::Head, Role::Secrecy, Role::Security, Role::Console];
     let offered: Vec<_> = Role::ALL.into_iter().filter(|role| !by_certificate.contains(role)).collect();
     let others = v.join(by_certificate.map(|role| v.role(role.name())));
     Form::new(title, "/people")
-        .field(
-            Field::text("name", v.t("姓名", "Name")).hint(
-                v.t("登记后不能更改；重名的请加以区分。", "It cannot be changed, and no two people have the same."),
-            ),
-        )
-        .field(Field::several("roles", v.t("岗位", "Offices"), roles(v, &offered)).hint(t!(
+        .field(Field::text("name", v.t("people-name")).hint(v.t("people-name-help")))
+        .field(Field::several("roles", v.t("people-offices"), roles(v, &offered)).hint(t!(
             v,
-            "{others}只能用命令行登记。",
-            "Only the command line registers: {others}."
+            "people-only-command-line-registers",
+            others
         )))
+        .field(pick::unit(v).optional().hint(v.t("people-unit-help")))
         .field(
-            pick::unit(v)
-                .optional()
-                .hint(v.t("不选则权限及于全机关。", "Without one, their rights reach the whole agency.")),
+            Field::area("certificate", v.t("people-their-certificate")).optional().hint(v.t("people-public-key-help")),
         )
-        .field(Field::area("certificate", v.t("本人的证书", "Their certificate")).optional().hint(v.t(
-            "只用通行密钥的人员不填。粘贴 .pem 文件的全文；不要粘贴私钥。",
-            "None for whoever only uses a passkey. Paste the text of the .pem file, and never a private key.",
-        )))
-        .button(v.t("下一步：签署", "Go on to sign"))
+        .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let certificate = v.get("certificate").to_owned().into();
     let request = RegisterPrincipalRequest {
@@ -171,13 +163,10 @@ async fn leave(v: &Visit) -> Answer {
     let one = read(v).await?;
     let waiting = v.ask(ListTasksRequest { principal_id: v.text("id"), ..Default::default() }).await?;
     let people = pick::people(v, &Role::ALL, &one.unit_id, &[v.get("id")]).await?;
-    Form::new(t!(v, "办理离岗：{}", "{} leaves", v.get("id")), back(v))
+    Form::new(t!(v, "people-id-leaves", id = v.get("id")), back(v))
         .about(tasks(v, &waiting.tasks))
-        .field(Field::date("from", v.t("离岗日期", "On")).hint(v.t(
-            "当日零时权限终止，不能恢复；填今天即立即离岗。",
-            "Access ends for good when that day begins; today means at once.",
-        )))
-        .field(Field::choice("to", v.t("接任人", "Successor"), people))
+        .field(Field::date("from", v.t("people-on")).hint(v.t("people-leave-help")))
+        .field(Field::choice("to", v.t("people-successor"), people))
         .field(Field::reason(v))
         .filled(v)?;
     let (on_unix_ms, to_principal_id, reason) = (pick::beginning(v)?, v.text("to"), v.text("reason"));
@@ -194,17 +183,14 @@ async fn leave(v: &Visit) -> Answer {
 }
 
 async fn stay(v: &Visit) -> Answer {
-    Form::new(t!(v, "取消离岗：{}", "{} stays", v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
+    Form::new(t!(v, "people-id-stays", id = v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
     v.ask(StayPrincipalRequest { principal_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
     v.done(&back(v))
 }
 
 async fn revoke(v: &Visit) -> Answer {
-    Form::new(t!(v, "终止 {} 的权限", "End the access of {}", v.get("id")), back(v))
-        .about(parts::note(Tone::Amber, v.t(
-            "立即生效，不能恢复。正常调离请办理离岗；只是丢了密钥的，吊销那把密钥即可。",
-            "It ends at once and for good. For an orderly change use “Leaves”; for a lost key, revoke only that key.",
-        )))
+    Form::new(t!(v, "people-end-access-of", id = v.get("id")), back(v))
+        .about(parts::note(Tone::Amber, v.t("people-revoke-help")))
         .field(Field::reason(v))
         .filled(v)?;
     v.ask(RevokePrincipalRequest { principal_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
@@ -213,7 +199,7 @@ async fn revoke(v: &Visit) -> Answer {
 }
 
 fn owing(v: &Visit, stop: Stop) -> Stop {
-    let remedy = v.t("请本人交回设备并完成入库，或者在设备页上报告遗失；配件后来交回的，由管理员更正台账", "They return the device and bring its recordings in, or report it lost. For accessories that came back later, a custodian corrects the register");
+    let remedy = v.t("people-return-help");
     matter::advised(stop, Reason::DevicesOutstanding, remedy)
 }
 
@@ -242,7 +228,7 @@ fn offices(v: &Visit, one: &Principal) -> String {
 }
 
 fn ended(v: &Visit, one: &Principal) -> Markup {
-    html! { @if one.revoked { (parts::tag(Tone::Plain, v.t("权限已终止", "access ended"))) } }
+    html! { @if one.revoked { (parts::tag(Tone::Plain, v.t("people-access-ended"))) } }
 }
 
 fn back(v: &Visit) -> String {

@@ -76,20 +76,18 @@ async fn begin(v: &Visit) -> Answer {
         (true, _) => copy::register(v, &request),
     };
     if item.loss.as_ref().is_some_and(|loss| loss.lost_bytes == loss.size_bytes) {
-        return Err(v.mistake(
-            v.t("此资料已灭失，恢复后方可查阅。", "This item is lost, and cannot be viewed until it is recovered."),
-        ));
+        return Err(v.mistake(v.t("player-item-lost")));
     }
-    Form::new(v.t("查阅", "View"), item_address(&item_id))
+    Form::new(v.t("ui-view"), item_address(&item_id))
         .about(parts::items(v, &[item]))
         .about(granted)
         .about(html! {
-            (v.t("本次查阅先记入存证日志，画面上显示您的姓名。", "This view is recorded first, and your name stands over the picture."))
+            (v.t("player-view-help"))
         })
         .fields(fields)
-        .button(v.t("开始查阅", "Begin viewing"))
+        .button(v.t("player-begin-viewing"))
         .filled(v)?;
-    v.if_refused(&format!("/requests/new?act=view&item={}", hex::encode(&item_id)), v.t("申请查阅", "Ask to view it"));
+    v.if_refused(&format!("/requests/new?act=view&item={}", hex::encode(&item_id)), v.t("player-ask-to-view-it"));
     streaming::check_room(v)?;
     let reason = request.fields.get("reason").cloned().unwrap_or_else(|| v.text("reason"));
     let (request_id, registered) = (request.request_id.clone(), copy::registered(v, &request));
@@ -128,7 +126,7 @@ async fn granted(v: &Visit, item_id: &[u8]) -> Result<Markup, Stop> {
     Ok(parts::note(
         Tone::Blue,
         html! {
-            (v.t("您已申请查阅这件资料，请从申请页继续：", "You have asked to view this. Go on from that request: "))
+            (v.t("player-already-asked"))
             (parts::matter::named(v, "requests", &one.request_id))
         },
     ))
@@ -150,28 +148,27 @@ async fn player(v: &Visit) -> Answer {
     let visit = if is_film { desk::Visited::of(v, &viewing, &item).await } else { desk::Visited::default() };
     let second = visit.second(v, &viewing).await;
     let basis = match viewing.request.as_str() {
-        "" => html! { (v.t("无须申请的查阅", "A view without a request")) },
+        "" => html! { (v.t("player-view-without-request")) },
         request => parts::link(v, &format!("/requests/{}", segment(request)), request),
     };
-    let facts =
-        Facts::new().fact(v.t("依据", "Basis"), basis).fact(v.t("事由", "Reason"), parts::typed(&viewing.reason)).fact(
-            v.t("开始", "Began"),
-            html! { (time::at(v, viewing.began.0)) " " (parts::record(v, viewing.record_seq)) },
-        );
-    let page = Page::new(parts::item_name(&item)).crumb(item_address(&granted.item_id), v.t("资料页", "The item"));
+    let facts = Facts::new()
+        .fact(v.t("ui-basis"), basis)
+        .fact(v.t("ui-reason"), parts::typed(&viewing.reason))
+        .fact(v.t("ui-began"), html! { (time::at(v, viewing.began.0)) " " (parts::record(v, viewing.record_seq)) });
+    let page = Page::new(parts::item_name(&item)).crumb(item_address(&granted.item_id), v.t("player-item"));
     page.asset("media.css").asset("play.js").show(html! {
         .split #viewing data-address=(here) data-key=(v.form_key()) data-now=(v.now().0) data-at=(v.get("at"))
             data-beat-ms=(v.console.timing.of(HEARTBEAT).as_millis()) {
             .stack {
-                noscript { (parts::note(Tone::Amber, v.t("播放需要启用 JavaScript。", "The player needs JavaScript."))) }
+                noscript { (parts::note(Tone::Amber, v.t("player-player-needs-javascript"))) }
                 #undecodable role="alert" hidden[shown.is_ok()] { (parts::note(Tone::Amber, html! {
-                    (v.t("无法显示这件资料。", "This item cannot be shown. "))
+                    (v.t("player-item-cannot-shown"))
                     @if let Err(failure) = &shown { (v.failure(failure)) " " }
-                    (parts::link(v, "/check", v.t("检查本机", "Check this PC")))
+                    (parts::link(v, "/check", v.t("player-check-this-pc")))
                 })) }
                 #broken role="alert" hidden { (parts::note(Tone::Amber, html! {
-                    (v.t("播放中断：查阅已结束，或集群没有应答。", "It stopped: the view has ended, or the cluster does not answer. "))
-                    a href=(here) { (v.t("再试一次", "Try again")) }
+                    (v.t("player-stopped"))
+                    a href=(here) { (v.t("ui-try-again")) }
                 })) }
                 @if let (Ok(Shown::Media(probed)), true) = (&shown, is_film) {
                     (tracks::notes(v, &probed.tracks)) (tracks::links(v, &probed.tracks))
@@ -180,13 +177,10 @@ async fn player(v: &Visit) -> Answer {
                 (visit.timeline(v, &viewing))
             }
             .stack {
-                (parts::section(v.t("本次查阅", "This view"), html! {
+                (parts::section(v.t("player-this-view"), html! {
                     (facts)
-                    p.small.dim { (v.t(
-                        "只在屏幕上看，不提供文件。关闭页面即结束，并记入查阅登记。",
-                        "On the screen only; no file is given. It ends when this page is closed, and stands in the register of views.",
-                    )) }
-                    (parts::post_button(v, &format!("{here}/end"), v.t("结束查阅", "End viewing")))
+                    p.small.dim { (v.t("player-screen-only")) }
+                    (parts::post_button(v, &format!("{here}/end"), v.t("player-end-viewing")))
                 }))
                 (desk::labels(v, &here, &item))
                 @if is_film { (marks(v, &here, &item.labels)) }
@@ -205,28 +199,28 @@ fn screen(v: &Visit, viewing: &Viewing, shown: &Shown, second: Option<Markup>) -
             .picture.two[second.is_some()] {
                 (media::element(v, viewing, shown, "footage", 0))
                 @if let Some(second) = second { (second) }
-                span #converted hidden[!is_converted] { (v.t("已转换，仅供查阅；原件未改动", "Converted for this view; the original is unchanged")) }
+                span #converted hidden[!is_converted] { (v.t("player-converted")) }
                 .watermark aria-hidden="true" { @for _ in 0..5 {
                     span { (v.me.name) " " (office) " " span.now { (time::full(v.now().0)) } " #" (viewing.record_seq) }
                 } }
             }
             .controls {
                 @if is_film {
-                    button #play type="button" data-play=(v.t("播放", "Play")) data-pause=(v.t("暂停", "Pause")) { (v.t("播放", "Play")) }
-                    button type="button" data-skip="-10" { (v.t("−10 秒", "−10 s")) }
-                    button type="button" data-skip="10" { (v.t("+10 秒", "+10 s")) }
+                    button #play type="button" data-play=(v.t("ui-play")) data-pause=(v.t("player-pause")) { (v.t("ui-play")) }
+                    button type="button" data-skip="-10" { (v.t("player-back-10-s")) }
+                    button type="button" data-skip="10" { (v.t("player-forward-10-s")) }
                     span #position { "00:00 / 00:00" }
-                    input #seek type="range" min="0" max="0" step="any" value="0" aria-label=(v.t("播放位置", "Position"));
-                    select #speed aria-label=(v.t("速度", "Speed")) {
+                    input #seek type="range" min="0" max="0" step="any" value="0" aria-label=(v.t("ui-position"));
+                    select #speed aria-label=(v.t("player-speed")) {
                         @for speed in ["0.5", "1", "2", "4"] { option value=(speed) selected[speed == "1"] { (speed) "×" } }
                     }
-                    label { (v.t("音量", "Volume")) input #volume type="range" min="0" max="1" step="0.1" value="1"; }
+                    label { (v.t("player-volume")) input #volume type="range" min="0" max="1" step="0.1" value="1"; }
                 }
-                button #full type="button" { (v.t("全屏", "Full screen")) }
+                button #full type="button" { (v.t("player-full-screen")) }
             }
         }
         @if is_film {
-            p.small.dim { (v.t("空格：播放或暂停　← →：10 秒　, .：一帧　M：添加时点", "Space: play or pause · ← →: 10 s · , .: a frame · M: add a mark")) }
+            p.small.dim { (v.t("player-keys-help")) }
         }
     }
 }
@@ -235,9 +229,9 @@ fn marks(v: &Visit, here: &str, labels: &BTreeMap<String, String>) -> Markup {
     let mut marks: Vec<_> = labels.iter().filter_map(|(name, words)| Some((seconds_of(name)?, words))).collect();
     marks.sort_unstable();
     parts::section(
-        v.t("时点", "Marks"),
+        v.t("player-marks"),
         html! {
-            @if marks.is_empty() { p.dim { (v.t("还没有时点。", "No marks yet.")) } }
+            @if marks.is_empty() { p.dim { (v.t("player-no-marks-yet")) } }
             @for (seconds, words) in marks {
                 button.mark type="button" data-seek=(seconds) { span { (time::length(i64::from(seconds) * 1000)) } (parts::typed(words)) }
             }
@@ -245,8 +239,8 @@ fn marks(v: &Visit, here: &str, labels: &BTreeMap<String, String>) -> Markup {
                 form #mark .stack method="post" action={ (here) "/mark" } {
                     (v.key_field())
                     input type="hidden" name="at" value="0";
-                    (Field::text("words", v.t("此刻发生了什么", "What happens at this moment")).show(v))
-                    div { button.btn { (v.t("添加时点", "Add a mark")) } }
+                    (Field::text("words", v.t("player-what-happens-at-moment")).show(v))
+                    div { button.btn { (v.t("player-add-mark")) } }
                 }
             }
         },

@@ -40,16 +40,16 @@ async fn list(v: &Visit) -> Answer {
     let waiting = proposals.iter().map(|one| {
         let name = parts::link(v, &format!("{}/proposal", address_of("profile", &one.name)), &version(v, one));
         let state = match one.effective_at_unix_ms {
-            Some(at) => parts::tag(Tone::Blue, t!(v, "{} 生效", "in force at {}", time::full(at))),
-            None => parts::tag(Tone::Amber, v.t("待批准", "waits for approval")),
+            Some(at) => parts::tag(Tone::Blue, t!(v, "profile-in-force-at-time", time = time::full(at))),
+            None => parts::tag(Tone::Amber, v.t("profile-waits-for-approval")),
         };
         cells![name, taken(v, &one.proposed_by, one.proposed_at_unix_ms, one.record_seq), state]
     });
-    let waiting = table(v, "版本|提出|状态", "Version|Proposed|State").rows(waiting);
+    let waiting = table(v, "profile-version-heads").rows(waiting);
     let rows = profiles.iter().map(|one| {
         let title = if one.regulation.is_empty() { &one.name } else { &one.regulation };
         let floor = match one.floor.strip_prefix('P').and_then(|floor| floor.strip_suffix('M')) {
-            Some(months) => t!(v, "{months} 个月", "{months} months"),
+            Some(months) => t!(v, "ui-months", months),
             None => v.value("floor", &one.floor),
         };
         cells![
@@ -60,15 +60,12 @@ async fn list(v: &Visit) -> Answer {
             one.version
         ]
     });
-    let table = table(v, "制度|机关|最低保存期限|施行日期|配置版本", "Regulation|Agency|Kept at least|Since|Version")
-        .rows(rows);
-    Page::new(v.t("管理制度", "Rules"))
-        .action(parts::button(v, "/profiles/new", v.t("提出新制度", "Propose a profile")))
-        .show(html! {
-            (matter::tabs(v, super::unit::TABS))
-            @if !proposals.is_empty() { (parts::section(v.t("待生效版本", "Versions that wait"), waiting.show(""))) }
-            .box { (table.show(v.t("还没有制度。", "No profile yet."))) }
-        })
+    let table = table(v, "profile-heads").rows(rows);
+    Page::new(v.t("ui-rules")).action(parts::button(v, "/profiles/new", v.t("profile-propose"))).show(html! {
+        (matter::tabs(v, super::unit::TABS))
+        @if !proposals.is_empty() { (parts::section(v.t("profile-versions-that-wait"), waiting.show(""))) }
+        .box { (table.show(v.t("profile-no-profile-yet"))) }
+    })
 }
 
 async fn show(v: &Visit) -> Answer {
@@ -76,14 +73,14 @@ async fn show(v: &Visit) -> Answer {
     let profile = parsed(v, &shown.toml)?;
     let open = explain::left_open(&profile);
     Page::new(profile.regulation.as_ref().map_or(&profile.agency, |text| &text.title))
-        .crumb("/profiles", v.t("管理制度", "Rules"))
-        .beside(parts::tag(Tone::Green, t!(v, "配置第 {} 版", "version {}", shown.version)))
-        .action(parts::button(v, &url::address("/profiles/new", &[("like", &shown.name)]), v.t("提出新版本", "Propose a new version")))
+        .crumb("/profiles", v.t("ui-rules"))
+        .beside(parts::tag(Tone::Green, t!(v, "profile-version", version = shown.version)))
+        .action(parts::button(v, &url::address("/profiles/new", &[("like", &shown.name)]), v.t("profile-propose-new-version")))
         .action(parts::print_button(v))
         .show(html! {
             .box { (stated(v, &explain::explained(&profile))) }
             @if !open.is_empty() {
-                (parts::section(v.t("制度没有规定的事项", "What the text leaves open"), html! { ul { @for left in &open { li { (use_of(v, &left.place)) (v.t(&left.zh, &left.en)) } } } (parts::main_button(v, &to(v, "settle"), v.t("由本机关确定", "Let the agency choose"))) }))
+                (parts::section(v.t("profile-what-text-leaves-open"), html! { ul { @for left in &open { li { (use_of(v, &left.place)) (v.lang.pick(&left.en, &left.zh)) } } } (parts::main_button(v, &to(v, "settle"), v.t("profile-let-agency-choose"))) }))
             }
         })
 }
@@ -91,37 +88,32 @@ async fn show(v: &Visit) -> Answer {
 async fn proposal(v: &Visit) -> Answer {
     let one = waiting(v).await?;
     let effects = effects(v, &one.toml).await?;
-    let from = one
-        .effective_at_unix_ms
-        .map_or_else(|| v.t("批准 24 小时后", "a day after the approval").to_owned(), time::full);
+    let from = one.effective_at_unix_ms.map_or_else(|| v.t("profile-day-after-approval").to_owned(), time::full);
     let steps = Steps::default()
-        .step(v.t("提出", "Proposed"), Some(taken(v, &one.proposed_by, one.proposed_at_unix_ms, one.record_seq)), "")
+        .step(v.t("ui-proposed"), Some(taken(v, &one.proposed_by, one.proposed_at_unix_ms, one.record_seq)), "")
         .step(
-            v.t("批准", "Approved"),
+            v.t("ui-approved"),
             one.effective_at_unix_ms.map(|_| parts::typed(&one.approved_by)),
-            &t!(v, "{}或{}", "{} or {}", v.role("legal"), v.role("head")),
+            &t!(v, "profile-legal-or-head", legal = v.role("legal"), head = v.role("head")),
         )
-        .step(v.t("生效", "In force"), None, &from);
+        .step(v.t("ui-in-force"), None, &from);
     Page::new(version(v, &one))
-        .crumb("/profiles", v.t("管理制度", "Rules"))
+        .crumb("/profiles", v.t("ui-rules"))
         .action(html! { @if one.approved_by.is_empty() {
-            (parts::sign_button(v, &to(v, &format!("approve?record={}", one.record_seq)), v.t("批准", "Approve")))
+            (parts::sign_button(v, &to(v, &format!("approve?record={}", one.record_seq)), v.t("ui-approve")))
         } })
-        .action(parts::button(v, &to(v, "withdraw"), v.t("撤回", "Withdraw")))
-        .show(html! { (steps.show(v)) (effects) details.box { summary { (v.t("配置全文", "The whole profile")) } pre { (one.toml) } } })
+        .action(parts::button(v, &to(v, "withdraw"), v.t("ui-withdraw")))
+        .show(html! { (steps.show(v)) (effects) details.box { summary { (v.t("profile-whole-profile")) } pre { (one.toml) } } })
 }
 
 async fn propose(v: &Visit) -> Answer {
-    let title = v.t("提出制度配置", "Propose a profile");
+    let title = v.t("profile-propose-title");
     let before =
         if v.has("like") { v.ask(ShowProfileRequest { name: v.text("like") }).await?.toml } else { String::new() };
     Form::new(title, "/profiles")
-        .about(v.t(
-            "经法制部门或局主要负责人批准，24 小时后生效。已入库资料的保存期限不会缩短。",
-            "Legal or the head approves, and a day later it is in force. No stored item is kept shorter.",
-        ))
-        .field(Field::area("toml", v.t("配置全文（TOML）", "The profile, in TOML")).preset(before))
-        .button(v.t("下一步：核对影响", "See what it changes"))
+        .about(v.t("profile-propose-help"))
+        .field(Field::area("toml", v.t("profile-profile-in-toml")).preset(before))
+        .button(v.t("profile-see-what-it-changes"))
         .filled(v)?;
     submit(v, title, format!("{}\n", v.get("toml").replace("\r\n", "\n"))).await
 }
@@ -140,7 +132,7 @@ async fn submit(v: &Visit, title: &str, toml: String) -> Answer {
 async fn approve(v: &Visit) -> Answer {
     let request =
         ApproveProfileRequest { name: v.text("id"), proposal_record_seq: v.parse("record")?, ..Default::default() };
-    let mut signing = Signing::new(v.t("批准制度配置", "Approve the profile"), to(v, "proposal"));
+    let mut signing = Signing::new(v.t("profile-approve-profile"), to(v, "proposal"));
     // A link may lead straight here, and the assent names only a record.
     if !v.is_sent()
         && let Some(one) = waiting(v).await.ok().filter(|one| one.record_seq == request.proposal_record_seq)
@@ -152,10 +144,7 @@ async fn approve(v: &Visit) -> Answer {
 }
 
 async fn withdraw(v: &Visit) -> Answer {
-    Form::new(v.t("撤回待生效版本", "Withdraw the version"), "/profiles")
-        .about(v.get("id"))
-        .field(Field::reason(v))
-        .filled(v)?;
+    Form::new(v.t("profile-withdraw-version"), "/profiles").about(v.get("id")).field(Field::reason(v)).filled(v)?;
     v.ask(WithdrawProfileRequest { name: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
     v.done("/profiles")
 }
@@ -177,22 +166,19 @@ async fn effects(v: &Visit, toml: &str) -> Result<Markup, Stop> {
     let rows = counted.units.iter().map(|one| {
         cells![v.unit(&one.unit_id), one.lengthened_count, one.left_count, one.unending_count, one.ending_count]
     });
-    let table =
-        table(v, "单位|期限延长|不变|改为无期限|获得期限", "Unit|Kept longer|As before|Lose their end|Get an end")
-            .numbers(&[1, 2, 3, 4])
-            .rows(rows);
+    let table = table(v, "profile-effect-heads").numbers(&[1, 2, 3, 4]).rows(rows);
     Ok(html! {
-        (parts::section(v.t("新增或改为", "New or changed"), only(&new, &old)))
-        (parts::section(v.t("不再适用", "No longer in force"), only(&old, &new)))
+        (parts::section(v.t("profile-new-or-changed"), only(&new, &old)))
+        (parts::section(v.t("profile-no-longer-in-force"), only(&old, &new)))
         details.box {
-            summary { (v.t("配置原文中有改动的段落（供技术人员核对）", "Sections of the file that differ (for technical staff)")) }
-            p.dim { (v.t("上面的说明不包括每一项设置，请以原文为准。", "The words above do not tell every setting. The file counts.")) }
+            summary { (v.t("profile-sections-changed")) }
+            p.dim { (v.t("profile-file-counts")) }
             .halves {
-                div { h3 { (v.t("现行", "In force")) } pre { (sections_only_in(&before, toml)) } }
-                div { h3 { (v.t("新版", "Proposed")) } pre { (sections_only_in(toml, &before)) } }
+                div { h3 { (v.t("profile-in-force")) } pre { (sections_only_in(&before, toml)) } }
+                div { h3 { (v.t("profile-proposed")) } pre { (sections_only_in(toml, &before)) } }
             }
         }
-        (parts::section(v.t("对已入库资料的影响（件）", "Stored items"), table.show(v.t("不涉及已入库的资料。", "No stored item is concerned."))))
+        (parts::section(v.t("profile-stored-items"), table.show(v.t("profile-no-stored-item-concerned"))))
     })
 }
 
@@ -208,10 +194,10 @@ fn sections_only_in(one: &str, other: &str) -> String {
 
 fn stated(v: &Visit, values: &[Explained]) -> Markup {
     let rows = values.iter().map(|one| {
-        let what = html! { (use_of(v, &one.place)) (v.t(&one.zh, &one.en)) " " @if one.source.interpreted { (parts::tag(Tone::Blue, v.t("从严解释", "interpreted"))) } };
+        let what = html! { (use_of(v, &one.place)) (v.lang.pick(&one.en, &one.zh)) " " @if one.source.interpreted { (parts::tag(Tone::Blue, v.t("profile-interpreted"))) } };
         cells![what, parts::law(v, &one.source.rule, &one.source.article)]
     });
-    table(v, "系统如何执行|条文", "What the cluster does|Article").rows(rows).show(v.t("无。", "Nothing."))
+    table(v, "profile-rule-heads").rows(rows).show(v.t("profile-nothing"))
 }
 
 /// Which use of footage a line is about, if any: its words say only who takes which step.
@@ -223,7 +209,7 @@ fn use_of(v: &Visit, place: &str) -> Markup {
 
 async fn waiting(v: &Visit) -> Result<Proposal, Stop> {
     let found = v.ask(ListProposalsRequest {}).await?.proposals.into_iter().find(|one| one.name == v.get("id"));
-    found.ok_or_else(|| v.mistake(v.t("这个版本已经生效或撤回", "This version has taken effect or was withdrawn")))
+    found.ok_or_else(|| v.mistake(v.t("profile-proposal-gone")))
 }
 
 fn parsed(v: &Visit, toml: &str) -> Result<Profile, Stop> {
@@ -231,7 +217,7 @@ fn parsed(v: &Visit, toml: &str) -> Result<Profile, Stop> {
 }
 
 fn version(v: &Visit, one: &Proposal) -> String {
-    t!(v, "{} 第 {} 版", "{}, version {}", one.name, one.version)
+    t!(v, "profile-name-version", name = one.name, version = one.version)
 }
 
 fn to(v: &Visit, verb: &str) -> String {

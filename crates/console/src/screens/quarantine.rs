@@ -32,26 +32,26 @@ async fn list(v: &Visit) -> Answer {
             taken(v, &item.sent_by, item.sealed_at_unix_ms, item.record_seq),
             taken(v, &first.actor, first.wall_unix_ms, first.seq),
             match first.actor == v.me.name {
-                true => parts::tag(Tone::Amber, v.t("等待另一岗位", "waits for the other office")),
-                false => parts::sign_button(v, &address, v.t("解除隔离", "Release")),
+                true => parts::tag(Tone::Amber, v.t("quarantine-waits-for-other-office")),
+                false => parts::sign_button(v, &address, v.t("ui-release")),
             },
         ]);
     }
-    let table = table(v, "资料|设备|入库|已同意解除|", "Item|Device|Sealed|First signature|").rows(rows).next(v, &next);
-    Page::new(v.t("隔离待核", "Quarantine")).show(html! {
+    let table = table(v, "quarantine-heads").rows(rows).next(v, &next);
+    Page::new(v.t("ui-quarantine")).show(html! {
         (matter::tabs(v, super::disposal::TABS))
-        .box { p.dim { (explanation(v)) } (table.show(v.t("没有隔离中的资料。", "Nothing is in quarantine."))) }
+        .box { p.dim { (explanation(v)) } (table.show(v.t("quarantine-nothing-is-in-quarantine"))) }
     })
 }
 
 async fn release(v: &Visit) -> Answer {
-    let (title, item_id) = (v.t("解除隔离", "Release from quarantine"), v.item_id("item")?);
+    let (title, item_id) = (v.t("quarantine-release-from-quarantine"), v.item_id("item")?);
     let items = v.items(std::slice::from_ref(&item_id)).await;
     Form::new(title, "/quarantine")
         .about(parts::items(v, &items))
         .about(explanation(v))
-        .field(Field::area("reason", v.t("核实情况", "What you found out")))
-        .button(v.t("下一步：签署", "Go on to sign"))
+        .field(Field::area("reason", v.t("quarantine-what-you-found-out")))
+        .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let request = ReleaseQuarantineRequest { item_id, reason: v.text("reason"), ..Default::default() };
     Signing::new(title, "/quarantine").decide(v, request).await?;
@@ -68,11 +68,5 @@ async fn first_step(v: &Visit, item: &Item) -> Result<Option<Record>, Stop> {
 }
 
 fn explanation(v: &Visit) -> String {
-    t!(
-        v,
-        "未登记设备的资料照常入库，但须{}和{}核实来源、分别签署后才能使用。",
-        "Footage of an unregistered device is stored, and can be used once a {} and a {} have checked it and signed.",
-        v.role("custodian"),
-        v.role("unit-head")
-    )
+    t!(v, "quarantine-help", custodian = v.role("custodian"), unit_head = v.role("unit-head"))
 }

@@ -46,18 +46,12 @@ async fn list(v: &Visit) -> Answer {
             missing(v, &one).unwrap_or_default(),
         ]
     });
-    let table = table(v, "编号|接收单位|件数|提出|状态|尚缺", "Number|To|Items|Proposed|State|Missing")
-        .numbers(&[2])
-        .rows(rows)
-        .next(v, &next);
-    Page::new(v.t("移交涉密载体", "Removals to a classified carrier"))
-        .action(parts::main_button(v, "/removals/new", v.t("提出移交", "Propose a removal")))
+    let table = table(v, "removal-heads").numbers(&[2]).rows(rows).next(v, &next);
+    Page::new(v.t("removal-removals-to-classified-carrier"))
+        .action(parts::main_button(v, "/removals/new", v.t("removal-propose")))
         .show(html! {
             (matter::tabs(v, super::disposal::TABS))
-            .box { (table.show(v.t(
-                "没有涉密移交。发现资料涉嫌国家秘密时，先在资料页上“限制处理”，再提出移交。",
-                "No removals. If an item may be a state secret, restrict it on its page first, and then propose its removal.",
-            ))) }
+            .box { (table.show(v.t("removal-none"))) }
         })
 }
 
@@ -66,51 +60,47 @@ async fn show(v: &Visit) -> Answer {
     let one = shown.removal.clone().unwrap_or_default();
     let signatures = html! { @for signed in &one.signatures { (step(v, Some(signed)).unwrap_or_default()) } };
     let steps = Steps::default()
-        .step(v.t("提出", "Proposed"), step(v, one.proposal.as_ref()), "")
-        .step(v.t("保密审查", "Secrecy office"), step(v, one.approvals.first()), &v.role("secrecy"))
-        .step(v.t("领导批准", "Head approves"), step(v, one.approvals.get(1)), &v.role("head"))
-        .step(v.t("交付签收", "Signed for"), step(v, one.signed.as_ref()), &one.executor)
-        .step(v.t("执行", "Executed"), step(v, one.execution.as_ref()), &one.executor)
-        .step(
-            v.t("监销签字", "Attested"),
-            (one.state == "closed").then_some(signatures),
-            v.t("两名监销人", "two supervisors"),
-        )
+        .step(v.t("ui-proposed"), step(v, one.proposal.as_ref()), "")
+        .step(v.t("removal-secrecy-office"), step(v, one.approvals.first()), &v.role("secrecy"))
+        .step(v.t("ui-head-approves"), step(v, one.approvals.get(1)), &v.role("head"))
+        .step(v.t("removal-signed-for"), step(v, one.signed.as_ref()), &one.executor)
+        .step(v.t("ui-executed"), step(v, one.execution.as_ref()), &one.executor)
+        .step(v.t("ui-attested"), (one.state == "closed").then_some(signatures), v.t("ui-two-supervisors"))
         .withdrawn(v, &one.withdrawn_by, &one.withdrawn_reason);
     let copies = shown.copies.iter().map(|copy| {
         let state = match (step(v, copy.ticked.as_ref()), copy.copy) {
             (Some(ticked), _) => html! { (copy.note) (ticked) },
             (None, Some(number)) if one.state == "executed" => {
-                parts::button(v, &format!("{}/copy?copy={number}", back(v)), v.t("登记销毁", "Tick off"))
+                parts::button(v, &format!("{}/copy?copy={number}", back(v)), v.t("removal-tick-off"))
             }
             (None, _) => html! {},
         };
         cells![v.value("copy.place", &copy.place), copy.keeper, state]
     });
-    let copies = table(v, "所在|销毁责任人|销毁情况", "Where|Who must destroy it|Destroyed")
+    let copies = table(v, "removal-copy-heads")
         .rows(copies.chain(shown.holders.iter().map(|part| {
             let address = crate::url::address("/holders/copies", &[("holder", &part.holder_id)]);
             cells![
                 parts::link(v, &address, &part.holder_id),
-                v.t("自动清除", "it erases by itself"),
+                v.t("removal-it-erases-by-itself"),
                 matter::said(v, "holder.state", &part.state)
             ]
         })))
-        .show(v.t("没有已知的副本。", "No copy is known."));
-    Page::new(t!(v, "涉密移交 {}", "Removal {}", one.removal_id))
-        .crumb("/removals", v.t("移交涉密载体", "Removals"))
+        .show(v.t("removal-no-copy-is-known"));
+    Page::new(t!(v, "removal-removal", removal = one.removal_id))
+        .crumb("/removals", v.t("ui-removals"))
         .beside(matter::state(v, "state", &one.state))
         .action(actions(v, &one))
         .show(html! {
             (steps.show(v))
             @if one.state == "approved" { (parts::note(Tone::Blue, html! {
-                (v.t("涉密内容不经过浏览器。请执行人在连接涉密载体的计算机上交付并签收：", "Secrets do not pass a browser. The executor hands them over at the machine with the carrier: "))
+                (v.t("removal-execute-help"))
                 code { "strongroom secret hand-over " (one.removal_id) }
             })) } @else if let Some(next) = missing(v, &one) {
-                (parts::note(Tone::Blue, t!(v, "尚缺：{}", "Missing: {}", next)))
+                (parts::note(Tone::Blue, t!(v, "removal-missing-next", next)))
             }
             .split {
-                .stack { (parts::section(v.t("资料", "Items"), listed(v, &shown))) (parts::section(v.t("副本", "Copies"), copies)) }
+                .stack { (parts::section(v.t("ui-items"), listed(v, &shown))) (parts::section(v.t("removal-copies"), copies)) }
                 .box { (facts(v, &shown)) }
             }
         })
@@ -119,8 +109,8 @@ async fn show(v: &Visit) -> Answer {
 /// The first thing that it waits for.
 fn missing(v: &Visit, one: &Removal) -> Option<String> {
     match (one.state.as_str(), one.copies_open, one.disks_pending + one.replicas_pending) {
-        ("executed", count @ 1.., _) => Some(t!(v, "销毁 {count} 份副本", "copies to destroy: {count}")),
-        ("executed", 0, 1..) => Some(v.t("各节点清除完毕", "the erasure on every node").to_owned()),
+        ("executed", count @ 1.., _) => Some(t!(v, "removal-copies-to-destroy-count", count)),
+        ("executed", 0, 1..) => Some(v.t("removal-erasure-on-every-node").to_owned()),
         _ => v.tell_all(&one.missing, &one.missing_typed).into_iter().next(),
     }
 }
@@ -134,47 +124,39 @@ fn actions(v: &Visit, one: &Removal) -> Markup {
     let awaited = unsigned.chain(["approved", "signed"].contains(&one.state.as_str()).then_some(&one.executor));
     html! {
         @if approves("proposed", Role::Secrecy) || approves("secrecy-approved", Role::Head) {
-            (parts::sign_button(v, &to("approve"), v.t("批准移交", "Approve")))
+            (parts::sign_button(v, &to("approve"), v.t("removal-approve")))
         }
-        @if one.state == "signed" && one.executor == v.me.name { (parts::sign_button(v, &to("execute"), v.t("执行移交", "Execute"))) }
+        @if one.state == "signed" && one.executor == v.me.name { (parts::sign_button(v, &to("execute"), v.t("removal-execute"))) }
         @if signs && one.disks_pending + one.replicas_pending + one.copies_open == 0 {
-            (parts::sign_button(v, &to("sign"), v.t("监销签字", "Attest")))
+            (parts::sign_button(v, &to("sign"), v.t("ui-attest")))
         }
-        @if one.execution.is_none() && one.state != "withdrawn" { (parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw"))) }
+        @if one.execution.is_none() && one.state != "withdrawn" { (parts::button(v, &to("withdraw"), v.t("ui-withdraw"))) }
         (super::replacement::buttons(v, &one.removal_id, awaited))
         // The certificate is for those who are shown the form.
-        @if one.state == "closed" && one.form.is_some() { (parts::main_button(v, &to("certificate"), v.t("下载移交证明", "Download the certificate"))) }
+        @if one.state == "closed" && one.form.is_some() { (parts::main_button(v, &to("certificate"), v.t("removal-download-certificate"))) }
     }
 }
 
 async fn propose(v: &Visit) -> Answer {
-    let title = v.t("提出涉密移交", "Propose a removal");
+    let title = v.t("removal-propose-title");
     let items = pick::items(v, title).await?;
     let executors = pick::people(v, Act::SecretExecute.roles(), "", &[&v.me.name]).await?;
     Form::new(title, "/removals")
         .about(parts::items(v, &items))
-        .about(parts::note(Tone::Amber, v.t("请勿在表中填写涉密内容。", "Write nothing secret into this form.")))
-        .field(Field::text("organ", v.t("接收单位", "Receiving organ")))
-        .field(Field::text("receiver", v.t("接收人", "Receiver")))
-        .field(
-            Field::area("key", v.t("接收人公钥", "The receiver's public key"))
-                .hint(v.t("粘贴接收人提供的 .pub 文件的全文。", "Paste the whole text of their .pub file.")),
-        )
-        .field(Field::text("carrier", v.t("涉密载体编号", "Number of the carrier")))
-        .field(Field::choice("executor", v.t("执行人", "Executor"), executors))
-        .field(Field::area("basis", v.t("依据", "Basis")))
-        .field(
-            Field::area("copies", v.t("系统之外的副本", "Copies outside the cluster"))
-                .optional()
-                .hint(v.t("每行一份，写作“所在=销毁责任人”。", "One a line, as “where=who must destroy it”.")),
-        )
+        .about(parts::note(Tone::Amber, v.t("removal-no-secrets")))
+        .field(Field::text("organ", v.t("removal-receiving-organ")))
+        .field(Field::text("receiver", v.t("removal-receiver")))
+        .field(Field::area("key", v.t("removal-receiver-public-key")).hint(v.t("removal-receiver-key-help")))
+        .field(Field::text("carrier", v.t("removal-number-of-carrier")))
+        .field(Field::choice("executor", v.t("removal-executor"), executors))
+        .field(Field::area("basis", v.t("ui-basis")))
+        .field(Field::area("copies", v.t("removal-copies-outside-cluster")).optional().hint(v.t("removal-copies-help")))
         .filled(v)?;
-    let key = pki::statement_key_of(v.get("key").as_bytes()).map_err(|_| {
-        v.mistake(v.t("接收人公钥不是 PEM 格式的 Ed25519 公钥", "The receiver's key is no Ed25519 public key in PEM"))
-    })?;
+    let key =
+        pki::statement_key_of(v.get("key").as_bytes()).map_err(|_| v.mistake(v.t("removal-receiver-key-invalid")))?;
     let mut copies = Vec::new();
     for line in v.get("copies").lines().filter(|line| !line.trim().is_empty()) {
-        let unnamed = || v.mistake(t!(v, "“{line}”没有写明销毁责任人", "“{line}” does not say who must destroy it"));
+        let unnamed = || v.mistake(t!(v, "removal-copy-line-incomplete", line));
         let (place, keeper) = line.rsplit_once(['=', '＝']).ok_or_else(unnamed)?;
         copies.push(ToldCopy { place: place.trim().to_owned(), keeper: keeper.trim().to_owned() });
     }
@@ -200,7 +182,7 @@ async fn approve(v: &Visit) -> Answer {
     let shown = read(v).await?;
     let about = html! { (facts(v, &shown)) (listed(v, &shown)) };
     let request = ApproveRemovalRequest { removal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "批准涉密移交 {}", "Approve removal {}", v.get("id")), back(v))
+    Signing::new(t!(v, "removal-approve-removal-id", id = v.get("id")), back(v))
         .about(about)
         .decide(v, request)
         .await?;
@@ -208,7 +190,7 @@ async fn approve(v: &Visit) -> Answer {
 }
 
 async fn withdraw(v: &Visit) -> Answer {
-    Form::new(t!(v, "撤回 {}", "Withdraw {}", v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
+    Form::new(t!(v, "ui-withdraw-id", id = v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
     v.ask(WithdrawRemovalRequest { removal_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
     v.done(&back(v))
 }
@@ -216,7 +198,7 @@ async fn withdraw(v: &Visit) -> Answer {
 async fn execute(v: &Visit) -> Answer {
     let shown = read(v).await?;
     let about = html! { (facts(v, &shown)) (listed(v, &shown)) };
-    let (one, title) = (shown.removal.unwrap_or_default(), t!(v, "执行涉密移交 {}", "Execute removal {}", v.get("id")));
+    let (one, title) = (shown.removal.unwrap_or_default(), t!(v, "removal-execute-removal-id", id = v.get("id")));
     let form = Form::new(&title, back(v)).about(&about);
     let supervisors =
         super::disposal::supervisors(v, form, &one.proposal.unwrap_or_default().principal, &one.units).await?;
@@ -232,10 +214,10 @@ async fn destroy_copy(v: &Visit) -> Answer {
         .filter(|copy| copy.ticked.is_none())
         .filter_map(|copy| Some((copy.copy?.to_string(), v.value("copy.place", &copy.place))))
         .collect();
-    Form::new(v.t("登记副本已销毁", "Tick a copy off"), back(v))
-        .field(Field::choice("copy", v.t("副本", "Copy"), open))
-        .field(pick::now(v, "at", v.t("销毁时间", "Destroyed at")))
-        .field(Field::area("note", v.t("销毁方式", "How")))
+    Form::new(v.t("removal-tick-copy-off"), back(v))
+        .field(Field::choice("copy", v.t("removal-copy"), open))
+        .field(pick::now(v, "at", v.t("removal-destroyed-at")))
+        .field(Field::area("note", v.t("removal-how")))
         .filled(v)?;
     let (copy, destroyed_unix_ms) = (v.parse("copy")?, v.instant("at")?);
     v.ask(DestroyCopyRequest {
@@ -251,7 +233,7 @@ async fn destroy_copy(v: &Visit) -> Answer {
 
 async fn sign(v: &Visit) -> Answer {
     let request = CloseRemovalRequest { removal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "监销签字 {}", "Attest removal {}", v.get("id")), back(v)).decide(v, request).await?;
+    Signing::new(t!(v, "removal-attest-removal-id", id = v.get("id")), back(v)).decide(v, request).await?;
     v.done(&back(v))
 }
 
@@ -266,15 +248,15 @@ fn facts(v: &Visit, shown: &ShowRemovalResponse) -> Facts {
     let is_erased = one.execution.is_some() && one.disks_pending + one.replicas_pending == 0;
     let lost = shown.parts.iter().filter(|part| part.state == "lost").count();
     Facts::new()
-        .fact(v.t("接收单位", "Receiving organ"), &form.organ)
-        .fact(v.t("接收人", "Receiver"), &form.receiver)
-        .fact(v.t("接收人公钥", "Their key"), hex::encode(&form.receiver_key))
-        .fact(v.t("涉密载体", "Carrier"), &form.carrier)
-        .fact(v.t("依据", "Basis"), &form.basis)
-        .fact(v.t("执行人", "Executor"), &one.executor)
-        .fact(v.t("监销人", "Supervisors"), v.join(one.supervisors))
+        .fact(v.t("removal-receiving-organ"), &form.organ)
+        .fact(v.t("removal-receiver"), &form.receiver)
+        .fact(v.t("removal-their-key"), hex::encode(&form.receiver_key))
+        .fact(v.t("removal-carrier"), &form.carrier)
+        .fact(v.t("ui-basis"), &form.basis)
+        .fact(v.t("removal-executor"), &one.executor)
+        .fact(v.t("ui-supervisors"), v.join(one.supervisors))
         .fact(
-            v.t("清除", "Erased"),
+            v.t("ui-erased"),
             if is_erased {
                 super::disposal::erased(v, lost)
             } else {
@@ -290,7 +272,7 @@ fn listed(v: &Visit, shown: &ShowRemovalResponse) -> Markup {
         let follows = html! { @for one in &item.obligations { (two_lines(v.value("follows it", &one.by), time::until(v, one.until_unix_ms))) } };
         cells![two_lines(id, v.unit(&item.unit_id)), parts::size(item.size_bytes), follows]
     });
-    table(v, "资料编号|大小|随附义务", "Item|Size|What follows it").rows(rows).show("")
+    table(v, "removal-item-heads").rows(rows).show("")
 }
 
 fn step(v: &Visit, step: Option<&RemovalStep>) -> Option<Markup> {

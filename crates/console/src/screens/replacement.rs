@@ -19,7 +19,7 @@ routes! {
 /// A button for each person who is waited for.
 pub(super) fn buttons<'a>(v: &Visit, matter: &str, awaited: impl IntoIterator<Item = &'a String>) -> Markup {
     html! { @if v.may(Act::DisposalReplace) { @for person in awaited {
-        (parts::button(v, &url::address("/replacements", &[("matter", matter), ("person", person)]), &t!(v, "更换 {person}", "Replace {person}")))
+        (parts::button(v, &url::address("/replacements", &[("matter", matter), ("person", person)]), &t!(v, "replacement-replace-person", person)))
     } } }
 }
 
@@ -30,17 +30,14 @@ async fn replace(v: &Visit) -> Answer {
         if matter_id.starts_with("RMV") { "removals" } else { "disposals" },
         url::segment(&matter_id)
     );
-    let title = t!(v, "在 {matter_id} 中更换 {person}", "Replace {person} in {matter_id}");
+    let title = t!(v, "replacement-replace-in", person, matter_id);
     let people = pick::people(v, Act::DisposalSign.roles(), "", &[&person, &v.me.name]).await?;
     Form::new(&title, &back)
-        .about(v.t(
-            "法制部门和局主要负责人须指定同一接替人并分别签署。",
-            "Legal and the head each sign for the same successor.",
-        ))
+        .about(v.t("replacement-help"))
         .fields(["matter", "person"].map(|name| Field::hidden(name, v.get(name))))
-        .field(Field::choice("successor", v.t("接替人", "Successor"), people))
+        .field(Field::choice("successor", v.t("replacement-successor"), people))
         .field(Field::reason(v))
-        .button(v.t("下一步：签署", "Go on to sign"))
+        .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let (successor, reason) = (v.text("successor"), v.text("reason"));
     let request = ReplacePersonRequest { matter_id, person, successor, reason, ..Default::default() };

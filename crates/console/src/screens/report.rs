@@ -42,7 +42,7 @@ impl Month {
     fn asked(v: &Visit) -> Result<Self, Stop> {
         let name = if v.has("month") { v.text("month") } else { time::written(v.now().0, "%Y-%m") };
         let from = format!("{name}-01").parse::<UnixMillis>();
-        let from = from.map_err(|_| v.mistake(v.t("月份应写作 2026-12", "A month is written like 2026-12")))?;
+        let from = from.map_err(|_| v.mistake(v.t("ui-month-unreadable")))?;
         Ok(Self { name: time::written(from.0, "%Y-%m"), from: from.0, to: from.plus_months_rounded_up(1).0 })
     }
 
@@ -53,7 +53,7 @@ impl Month {
     }
 
     fn field(&self, v: &Visit) -> Markup {
-        filter::input("month", "month", v.t("月份", "Month"), &self.name)
+        filter::input("month", "month", v.t("report-month"), &self.name)
     }
 }
 
@@ -71,25 +71,25 @@ fn answer(v: &Visit, sheet: &Sheet, conditions: &Markup, note: &str) -> Answer {
     }
     Page::new(&sheet.title).asset("lists.css").action(parts::print_button(v)).action(Sheet::buttons(v)).show(html! {
         (tabs(v))
-        form.box.conditions.no-print action=(v.path()) { .line { (filter::unit(v)) (conditions) button.btn.go { (v.t("查看", "Show")) } } }
+        form.box.conditions.no-print action=(v.path()) { .line { (filter::unit(v)) (conditions) button.btn.go { (v.t("ui-show")) } } }
         @if sheet.has_bars { (sheet.bars()) }
-        .box.sheet { (sheet.table(v).show(v.t("没有记录。可另选月份或单位。", "Nothing is entered. Try another month or unit."))) }
+        .box.sheet { (sheet.table(v).show(v.t("report-empty"))) }
         @if !note.is_empty() { p.small.dim { (note) } }
     })
 }
 
 fn tabs(v: &Visit) -> Markup {
     let tabs = [
-        ("/reports/overview", v.t("总览", "Overview")),
-        ("/reports/month", v.t("月度通报", "Monthly report")),
-        ("/reports/uses", v.t("调取使用登记", "Viewings and copies")),
-        ("/reports/interruptions", v.t("中断登记", "Interruptions")),
-        ("/reports/exemptions", v.t("免录登记", "Exemptions")),
-        ("/reports/devices", v.t("设备台账", "Devices")),
+        ("/reports/overview", v.t("report-overview")),
+        ("/reports/month", v.t("report-monthly-report")),
+        ("/reports/uses", v.t("report-viewings-and-copies")),
+        ("/reports/interruptions", v.t("report-interruptions")),
+        ("/reports/exemptions", v.t("report-exemptions")),
+        ("/reports/devices", v.t("report-devices")),
     ];
     let kept = ["month", "unit"].map(|name| (name, v.get(name)));
     html! {
-        nav.tabs aria-label=(v.t("登记簿与报表", "Registers and reports")) {
+        nav.tabs aria-label=(v.t("report-registers-and-reports")) {
             @for (path, words) in tabs.into_iter().filter(|(path, _)| v.may_open(path)) {
                 a href=(address(path, &kept)) aria-current=[(v.path() == path).then_some("page")] { (words) }
             }

@@ -60,11 +60,11 @@ async fn list(v: &Visit) -> Answer {
     };
     let (requests, next) = v.page(asked).await?;
     let tabs = [
-        ("", v.t("全部", "All")),
-        ("my-turn", v.t("轮到我", "My turn")),
-        ("mine", v.t("我提交的", "Mine")),
-        ("pending", v.t("待审批", "Pending")),
-        ("approved", v.t("已批准", "Approved")),
+        ("", v.t("ui-all")),
+        ("my-turn", v.t("request-my-turn")),
+        ("mine", v.t("request-mine")),
+        ("pending", v.t("request-pending")),
+        ("approved", v.t("request-approved")),
     ];
     let row = |request: &Request| {
         cells![
@@ -77,31 +77,27 @@ async fn list(v: &Visit) -> Answer {
         ]
     };
     let heads = [
-        v.t("编号", "Number"),
-        v.t("事项", "What"),
-        v.t("事由", "Reason"),
-        v.t("申请人", "Requester"),
-        v.t("提交时间", "Submitted"),
-        v.t("状态", "State"),
+        v.t("ui-number"),
+        v.t("ui-what"),
+        v.t("ui-reason"),
+        v.t("ui-requester"),
+        v.t("request-submitted-at"),
+        v.t("ui-state"),
     ];
     let table = Table::new(&heads).rows(requests.iter().map(row)).next(v, &next);
-    Page::new(if v.has("item") {
-        v.t("这件资料的申请", "Requests for this item")
-    } else {
-        v.t("申请", "Requests")
-    })
-    .action(parts::button(v, "/lists", v.t("查阅清单", "Viewing lists")))
-    .action(parts::main_button(
-        v,
-        &crate::url::address("/requests/new", &[("item", v.get("item"))]),
-        v.t("新的申请", "New request"),
-    ))
-    .show(html! {
-        .tabs { @for (name, words) in tabs {
-            a href=(v.here_with("which", name)) aria-current=[(name == which).then_some("page")] { (words) }
-        } }
-        .box { (table.show(v.t("没有这样的申请。", "There is no such request."))) }
-    })
+    Page::new(if v.has("item") { v.t("request-requests-for-this-item") } else { v.t("ui-requests") })
+        .action(parts::button(v, "/lists", v.t("ui-viewing-lists")))
+        .action(parts::main_button(
+            v,
+            &crate::url::address("/requests/new", &[("item", v.get("item"))]),
+            v.t("request-new-request"),
+        ))
+        .show(html! {
+            .tabs { @for (name, words) in tabs {
+                a href=(v.here_with("which", name)) aria-current=[(name == which).then_some("page")] { (words) }
+            } }
+            .box { (table.show(v.t("request-no-such-request"))) }
+        })
 }
 
 async fn show(v: &Visit) -> Answer {
@@ -112,40 +108,40 @@ async fn show(v: &Visit) -> Answer {
     let rule = act_of(&request).and_then(|act| profile.rule(act, request.fields.get(PURPOSE).map(String::as_str)).ok());
     let mut people = v.everybody().await;
     people.retain(|person| !has_part(&request, &person.principal_id));
-    let steps = Table::new(&[v.t("时间", "When"), v.t("行为人", "Who"), v.t("事项", "What"), v.t("存证", "Record")])
-        .numbers(&[3])
-        .rows(request.steps.iter().rev().map(|step| {
+    let steps = Table::new(&[v.t("ui-when"), v.t("ui-who"), v.t("ui-what"), v.t("ui-record")]).numbers(&[3]).rows(
+        request.steps.iter().rev().map(|step| {
             cells![time::at(v, step.at_unix_ms), step.by, v.value("act", &step.act), parts::record(v, step.record_seq)]
-        }));
+        }),
+    );
     let is_shown = request.act() == Act::View && request.state() == RequestState::Approved || awaits(v, &request);
     let handed_out = super::package::handed_out(v, &request).await?;
     Page::new(format!("{} {}", request.request_id, title(v, &request)))
-        .crumb("/requests", v.t("申请", "Requests"))
+        .crumb("/requests", v.t("ui-requests"))
         .beside(state(v, &request))
         .action(actions(v, &request, rule))
         .action(super::forms::button(v, "requests", &request.request_id))
         .action(parts::print_button(v))
         .show(html! {
             @if !request.lost_item_ids.is_empty() {
-                (parts::note(parts::Tone::Amber, t!(v, "其中 {} 件资料已灭失或部分灭失，无法完整提供。", "Items that are lost or damaged, and cannot be handed out whole: {}", request.lost_item_ids.len())))
+                (parts::note(parts::Tone::Amber, t!(v, "request-items-lost", count = request.lost_item_ids.len())))
             }
             (parts::chain(v, &chain(v, &request, &people, unit)))
             .split.wide {
                 .stack {
                     section.box {
-                        h2 { (v.t("申请的资料", "The items")) " " small { (v.t("批准只及于这些资料，增减须另行申请", "An approval covers these and no others")) } }
+                        h2 { (v.t("request-items")) " " small { (v.t("request-items-help")) } }
                         (parts::items(v, &items))
                         @if is_shown { (view_buttons(v, &request, &items)) }
                     }
                     (handed_out)
-                    (parts::section(v.t("经过", "History"), steps.show("")))
+                    (parts::section(v.t("ui-history"), steps.show("")))
                 }
                 .stack {
                     .box { (form(v, &request)) }
                     @if let Some(rule) = rule {
-                        (parts::section(v.t("为什么要这样批", "Why this chain"), html! {
+                        (parts::section(v.t("request-why-this-chain"), html! {
                             (parts::law(v, &rule.source.rule, &rule.source.article))
-                            p.small.dim { (v.t("现行制度的条文。申请、批准、提供须为不同的人。", "From the rules now in force. Different people ask, approve and hand out.")) }
+                            p.small.dim { (v.t("request-chain-help")) }
                         }))
                     }
                 }
@@ -157,14 +153,14 @@ fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Ste
     let step = |progress, title: &str, lines| Step { progress, title: words::capital(title), lines };
     let first = parts::record(v, request.steps.first().map_or(0, |step| step.record_seq));
     let lines = cells![request.requester, time::at(v, request.submitted_at_unix_ms), first];
-    let mut steps = vec![step(Progress::Done, v.t("提交", "Submitted"), lines)];
+    let mut steps = vec![step(Progress::Done, v.t("request-step-submitted"), lines)];
     steps.extend(request.approvals.iter().map(|approval| approved(v, approval)));
     let executors = holders(v, people, &executor_roles(request), unit);
-    let uses = t!(v, "已用 {} 次，共 {} 次", "{} of {} uses made", request.uses, request.uses_max);
-    let handing = v.t("提供并登记", "Handing out");
+    let uses = t!(v, "request-of-uses-made", uses = request.uses, uses_max = request.uses_max);
+    let handing = v.t("request-handing-out");
     match request.state() {
         RequestState::Pending => {
-            let lapses = t!(v, "{} 前不决定即失效", "lapses on {}", time::date(request.decide_by_unix_ms));
+            let lapses = t!(v, "request-lapses-on-decide-by", decide_by = time::date(request.decide_by_unix_ms));
             steps.extend(missing(request).iter().map(|missing| {
                 let lines = cells![holders(v, people, &roles_of(missing), unit), html! { span.late { (lapses) } }];
                 step(Progress::Now, &v.render(missing), lines)
@@ -172,7 +168,8 @@ fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Ste
             steps.push(step(Progress::Later, handing, cells![executors, v.role(&request.executor_role)]));
         }
         RequestState::Approved => {
-            let until = t!(v, "有效期至 {}", "good until {}", time::until(v, request.valid_until_unix_ms));
+            let until =
+                t!(v, "request-good-until-valid-until", valid_until = time::until(v, request.valid_until_unix_ms));
             steps.push(step(
                 if request.uses > 0 { Progress::Done } else { Progress::Now },
                 handing,
@@ -197,19 +194,19 @@ fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Ste
 fn approved(v: &Visit, approval: &Approval) -> Step {
     let Approval { witness, mandate_given_by, .. } = approval;
     let how = html! {
-        @if approval.said_at_unix_ms.is_some() { (t!(v, "口头批准，{witness} 在场", "said before {witness}")) }
-        @else if approval.form_item_id.is_empty() { (v.t("已签署", "signed")) }
-        @else { (parts::link(v, &parts::item_address(&approval.form_item_id), &t!(v, "签字件，{witness} 证明", "on paper, attested by {witness}"))) }
+        @if approval.said_at_unix_ms.is_some() { (t!(v, "request-said-before-witness", witness)) }
+        @else if approval.form_item_id.is_empty() { (v.t("request-signed")) }
+        @else { (parts::link(v, &parts::item_address(&approval.form_item_id), &t!(v, "request-on-paper-attested-by", witness))) }
         " · " (parts::record(v, approval.record_seq))
     };
     let mut lines = cells![approval.approver, time::at(v, approval.approved_at_unix_ms), how];
     if !mandate_given_by.is_empty() {
-        lines.extend(cells![t!(v, "经 {mandate_given_by} 授权", "by a mandate of {mandate_given_by}")]);
+        lines.extend(cells![t!(v, "request-by-mandate-of", mandate_given_by)]);
     }
     if let Some(by) = confirm_by(approval) {
-        lines.push(html! { span.late { (v.t("确认期限 ", "to be confirmed by ")) (time::at(v, by)) } });
+        lines.push(html! { span.late { (v.t("request-to-be-confirmed-by")) (time::at(v, by)) } });
     }
-    Step { progress: Progress::Done, title: t!(v, "{}批准", "Approved as {}", v.role(&approval.role)), lines }
+    Step { progress: Progress::Done, title: t!(v, "request-approved-as-role", role = v.role(&approval.role)), lines }
 }
 
 /// The steps that are likely to be the reader's. The cluster decides whether they are.
@@ -223,23 +220,23 @@ fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
     html! {
         @if is_pending {
             @if awaits(v, request) {
-                (parts::sign_button(v, &to("approve"), v.t("批准", "Approve")))
-                (parts::button(v, &to("reject"), v.t("驳回", "Reject")))
+                (parts::sign_button(v, &to("approve"), v.t("ui-approve")))
+                (parts::button(v, &to("reject"), v.t("request-reject")))
             }
-            @if request.paper.is_some() && is_free { (parts::sign_button(v, &to("attest"), v.t("证明签字件", "Attest the paper"))) }
-            @if rule.is_some_and(|rule| rule.paper) { (parts::button(v, &to("paper"), v.t("提交签字件", "File a signed paper"))) }
-            @if rule.is_some_and(|rule| rule.urgent_oral) { (parts::button(v, &to("oral"), v.t("登记口头批准", "Enter an oral approval"))) }
-            @if request.requester == v.me.name { (parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw"))) }
+            @if request.paper.is_some() && is_free { (parts::sign_button(v, &to("attest"), v.t("request-attest-paper"))) }
+            @if rule.is_some_and(|rule| rule.paper) { (parts::button(v, &to("paper"), v.t("request-file-signed-paper"))) }
+            @if rule.is_some_and(|rule| rule.urgent_oral) { (parts::button(v, &to("oral"), v.t("request-enter-oral-approval"))) }
+            @if request.requester == v.me.name { (parts::button(v, &to("withdraw"), v.t("ui-withdraw"))) }
         }
         @if request.approvals.iter().any(|approval| confirm_by(approval).is_some()) {
-            (parts::sign_button(v, &to("confirm"), v.t("确认口头批准", "Confirm the oral approval")))
+            (parts::sign_button(v, &to("confirm"), v.t("request-confirm-oral-approval")))
         }
         @if is_granted && request.act() != Act::View && is_free && is_named(executor_roles(request)) {
             (super::package::button(v, request, request.state() == RequestState::Approved))
-            (parts::button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("下载或剪辑原件", "Download or cut the originals")))
+            (parts::button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("request-download-or-cut-originals")))
         }
         @if (has_approved && (is_pending || is_granted)) || (is_granted && v.me.roles.contains(&Role::Legal)) {
-            (parts::button(v, &to("revoke"), v.t("撤销批准", "Revoke")))
+            (parts::button(v, &to("revoke"), v.t("request-revoke")))
         }
     }
 }
@@ -255,23 +252,20 @@ fn awaits(v: &Visit, request: &Request) -> bool {
 fn view_buttons(v: &Visit, request: &Request, items: &[Item]) -> Markup {
     html! { .buttons { @for item in items {
         @let address = format!("/view/{}?request={}", hex::encode(&item.item_id), segment(&request.request_id));
-        (parts::button(v, &address, &t!(v, "查阅 {}", "View {}", parts::item_name(item))))
+        (parts::button(v, &address, &t!(v, "ui-view-name", name = parts::item_name(item))))
     } } }
 }
 
 /// What the requester filled in.
 fn form(v: &Visit, request: &Request) -> Facts {
-    request.fields.iter().fold(
-        Facts::new().fact(v.t("申请人", "Requester"), &request.requester),
-        |facts, (name, value)| {
-            let value = match name.as_str() {
-                PURPOSE => v.word(Of::Purpose, value),
-                RECIPIENT_KIND => v.word(Of::Recipient, value),
-                _ => value.clone(),
-            };
-            facts.fact(&words::capital(&v.word(Of::Field, name)), value)
-        },
-    )
+    request.fields.iter().fold(Facts::new().fact(v.t("ui-requester"), &request.requester), |facts, (name, value)| {
+        let value = match name.as_str() {
+            PURPOSE => v.word(Of::Purpose, value),
+            RECIPIENT_KIND => v.word(Of::Recipient, value),
+            _ => value.clone(),
+        };
+        facts.fact(&words::capital(&v.word(Of::Field, name)), value)
+    })
 }
 
 async fn entry(v: &Visit) -> Result<Request, Stop> {
@@ -281,8 +275,8 @@ async fn entry(v: &Visit) -> Result<Request, Stop> {
 fn title(v: &Visit, request: &Request) -> String {
     let act = words::capital(&v.value("request act", act_of(request).map_or("", RequestAct::name)));
     match request.item_ids.len() {
-        1 => t!(v, "{act} 1 件资料", "{act} 1 item"),
-        count => t!(v, "{act} {count} 件资料", "{act} {count} items"),
+        1 => t!(v, "request-act-1-item", act),
+        count => t!(v, "request-act-count-items", act, count),
     }
 }
 

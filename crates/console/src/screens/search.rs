@@ -40,18 +40,17 @@ async fn search(v: &Visit) -> Answer {
     let (found, days) = futures::future::try_join(find(v, request), days).await?;
     let count = parts::count(found.count);
     let count = if found.count_is_exact {
-        t!(v, "共 {count} 件", "{count} found")
+        t!(v, "search-count-found", count)
     } else {
-        t!(v, "至少 {count} 件", "at least {count} found")
+        t!(v, "search-at-least-count-found", count)
     };
-    let page = Page::new(v.t("资料", "Items")).asset("lists.css");
-    let page =
-        page.beside(html! { span.dim { @if v.has("page") { (v.t("从本页起", "from this page on, ")) } (count) } });
+    let page = Page::new(v.t("ui-items")).asset("lists.css");
+    let page = page.beside(html! { span.dim { @if v.has("page") { (v.t("search-from-this-page-on")) } (count) } });
     page.action(html! { @if !found.hits.is_empty() { (hold_button(v)) (Sheet::buttons(v)) } }).show(html! {
         (conditions(v))
         (bars(v, &days.days, &|day| from.is_none_or(|from| from <= day) && to.is_none_or(|to| day < to)))
         @if found.indexing {
-            (parts::note(Tone::Amber, v.t("较早的资料正在编入索引，结果可能不全。", "Older items are still being indexed: some may be missing.")))
+            (parts::note(Tone::Amber, v.t("search-indexing")))
         }
         (results(v, &found))
     })
@@ -88,31 +87,31 @@ async fn find(v: &Visit, request: SearchItemsRequest) -> Result<SearchItemsRespo
 }
 
 fn conditions(v: &Visit) -> Markup {
-    let any = ("", v.t("不限", "Any"));
-    let marks = [any, ("unlabelled", v.t("缺标注", "Lacks labels")), ("quarantined", v.t("隔离中", "In quarantine"))];
+    let any = ("", v.t("search-any"));
+    let marks = [any, ("unlabelled", v.t("search-lacks-labels")), ("quarantined", v.t("search-in-quarantine"))];
     html! {
         form.box.conditions action="/items" {
             .line {
                 label {
-                    (v.t("关键词", "Words"))
-                    input type="search" name="q" value=(v.get("q")) placeholder=(v.t("汉字、拼音或首字母", "Also pinyin or initials"));
+                    (v.t("ui-words"))
+                    input type="search" name="q" value=(v.get("q")) placeholder=(v.t("search-also-pinyin-or-initials"));
                 }
                 (filter::unit(v))
-                (filter::input("date", "from", v.t("录制日期", "Recorded"), v.get("from")))
-                (filter::input("date", "to", v.t("至", "to"), v.get("to")))
-                (filter::choice(v, "mark", v.t("标记", "Mark"), &marks))
-                button.btn.go { (v.t("查找", "Search")) }
-                a href="/items" { (v.t("清除条件", "Clear")) }
+                (filter::input("date", "from", v.t("search-recorded"), v.get("from")))
+                (filter::input("date", "to", v.t("search-to"), v.get("to")))
+                (filter::choice(v, "mark", v.t("search-mark"), &marks))
+                button.btn.go { (v.t("search-search")) }
+                a href="/items" { (v.t("search-clear")) }
             }
             details open[FURTHER.iter().any(|name| v.has(name))] {
-                summary { (v.t("更多条件", "More conditions")) }
+                summary { (v.t("search-more-conditions")) }
                 .line {
-                    (filter::input("text", "officer", v.t("执法人员", "Officer"), v.get("officer")))
-                    (filter::input("text", "party", v.t("当事人", "Party"), v.get("party")))
-                    (filter::input("text", "place", v.t("地点", "Place"), v.get("place")))
-                    (filter::input("text", "device", v.t("设备号", "Device"), v.get("device")))
-                    (filter::input("text", "case", v.t("完整案号", "Case number"), v.get("case")))
-                    (filter::choice(v, "mine", v.t("来源", "By"), &[any, ("yes", v.t("本人", "Me"))]))
+                    (filter::input("text", "officer", v.t("ui-officer"), v.get("officer")))
+                    (filter::input("text", "party", v.t("ui-party"), v.get("party")))
+                    (filter::input("text", "place", v.t("ui-place"), v.get("place")))
+                    (filter::input("text", "device", v.t("ui-device-id"), v.get("device")))
+                    (filter::input("text", "case", v.t("search-case-number"), v.get("case")))
+                    (filter::choice(v, "mine", v.t("search-by"), &[any, ("yes", v.t("search-me"))]))
                 }
             }
         }
@@ -127,16 +126,16 @@ fn bars(v: &Visit, days: &[DayCount], is_chosen: &dyn Fn(i64) -> bool) -> Markup
         ["q", "unit", "mark", "bars"].into_iter().chain(FURTHER).map(|name| (name, v.get(name))).collect();
     let later = last.day_unix_ms.saturating_add(i64::from(BAR_DAYS) * DAY_MS).min(v.now().0);
     html! {
-        nav.box.days.no-print aria-label=(v.t("每天件数", "Items by day")) {
+        nav.box.days.no-print aria-label=(v.t("search-items-by-day")) {
             .small {
-                span.dim { (v.t("每天件数", "Items by day")) }
-                a href=(address("/calendar", &[("unit", v.get("unit"))])) { (v.t("按年月日浏览", "By year, month and day")) }
-                a href=(v.here_with("bars", &time::date(first.day_unix_ms.saturating_sub(1)))) { (v.t("‹ 更早", "‹ Earlier")) }
-                @if later.saturating_sub(last.day_unix_ms) >= DAY_MS { a href=(v.here_with("bars", &time::date(later))) { (v.t("更晚 ›", "Later ›")) } }
+                span.dim { (v.t("search-items-by-day")) }
+                a href=(address("/calendar", &[("unit", v.get("unit"))])) { (v.t("search-calendar")) }
+                a href=(v.here_with("bars", &time::date(first.day_unix_ms.saturating_sub(1)))) { (v.t("search-earlier")) }
+                @if later.saturating_sub(last.day_unix_ms) >= DAY_MS { a href=(v.here_with("bars", &time::date(later))) { (v.t("search-later")) } }
             }
             ol { @for day in days {
                 @let (date, height) = (time::date(day.day_unix_ms), day.items.saturating_mul(BAR_HEIGHT).div_ceil(most));
-                @let words = t!(v, "{date}：{} 件", "{date}, items: {}", parts::count(day.items));
+                @let words = t!(v, "search-date-items", date, items = parts::count(day.items));
                 @let only = address("/items", &[&kept[..], &[("from", date.as_str()), ("to", date.as_str())]].concat());
                 li { a.chosen[is_chosen(day.day_unix_ms)] href=(only) title=(words) {
                     svg viewBox={ "0 0 1 " (BAR_HEIGHT) } preserveAspectRatio="none" aria-hidden="true" {
@@ -153,26 +152,26 @@ fn bars(v: &Visit, days: &[DayCount], is_chosen: &dyn Fn(i64) -> bool) -> Markup
 
 fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
     let actions = [
-        ("/requests/new", v.t("申请调取使用", "Ask for them")),
-        ("/labels", v.t("标注", "Label")),
-        ("/cases/bind", v.t("关联入案", "Bind to a case")),
-        ("/activities/attach", v.t("归入执法活动", "Attach to an activity")),
-        ("/holds/new", v.t("设暂缓销毁", "Place a hold")),
-        ("/transcripts", v.t("检索文字记录", "Search transcripts")),
-        ("/lists/new", v.t("交人查阅", "Hand over for viewing")),
-        ("/inspections/target", v.t("定向检查", "Inspect")),
+        ("/requests/new", v.t("search-ask-for-them")),
+        ("/labels", v.t("ui-label")),
+        ("/cases/bind", v.t("ui-bind-to-case")),
+        ("/activities/attach", v.t("ui-attach-to-activity")),
+        ("/holds/new", v.t("search-place-hold")),
+        ("/transcripts", v.t("ui-search-transcripts")),
+        ("/lists/new", v.t("search-hand-over-for-viewing")),
+        ("/inspections/target", v.t("ui-inspect")),
     ];
     let actions: Vec<_> = actions.into_iter().filter(|(address, _)| v.may_open(address)).collect();
     let heads = [
         "",
-        v.t("录制时间", "Recorded"),
-        v.t("时长", "Length"),
-        v.t("名称", "Name"),
-        v.t("执法人员", "Officers"),
-        v.t("设备", "Device"),
-        v.t("案件", "Case"),
-        v.t("保存至", "Kept until"),
-        v.t("标记", "Marks"),
+        v.t("ui-recorded"),
+        v.t("ui-length"),
+        v.t("ui-name"),
+        v.t("ui-officers"),
+        v.t("ui-device"),
+        v.t("ui-case"),
+        v.t("ui-kept-until"),
+        v.t("search-marks"),
     ];
     let row = |(hit, item): (&Hit, &Item)| {
         let name = parts::item_name(item);
@@ -199,17 +198,17 @@ fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
             marks(v, item)
         ]
     };
-    let empty = v.t("没有符合条件的资料。可减少关键词，或放宽日期。", "Nothing fits. Try fewer words or more days.");
+    let empty = v.t("search-nothing-found");
     let table = Table::new(&heads).numbers(&[2]).rows(with_items(&found.hits).map(row)).next(v, &found.next_page_token);
     html! {
         form.hits action=[actions.first().map(|(address, _)| address)] {
             .box { (table.show(empty)) }
             @if !found.hits.is_empty() && !actions.is_empty() {
                 .actionbar {
-                    b { (v.t("已选 ", "Chosen: ")) span.tally {} (v.t(" 件", "")) }
+                    b { (v.t("search-chosen")) span.tally {} (v.t("search-count-suffix")) }
                     @for (index, (address, words)) in actions.iter().enumerate() { button.btn.go[index == 0] formaction=(address) { (words) } }
-                    a.btn href=(ticking(v, "yes")) { (v.t("全选本页", "Choose this page")) }
-                    a.btn href=(ticking(v, "")) { (v.t("取消选择", "Choose none")) }
+                    a.btn href=(ticking(v, "yes")) { (v.t("search-choose-this-page")) }
+                    a.btn href=(ticking(v, "")) { (v.t("search-choose-none")) }
                 }
             }
         }
@@ -227,7 +226,7 @@ fn hold_button(v: &Visit) -> Markup {
     let scope = ["unit", "device", "from", "to"].map(|name| (name, v.get(name)));
     let is_by_more = ["q", "mark"].into_iter().chain(FURTHER).any(|name| name != "device" && v.has(name));
     html! { @if !is_by_more && scope.iter().any(|(_, value)| !value.is_empty()) {
-        (parts::button(v, &address("/holds/new", &scope), v.t("全部暂缓销毁", "Hold all of these")))
+        (parts::button(v, &address("/holds/new", &scope), v.t("search-hold-all-of-these")))
     } }
 }
 
@@ -235,12 +234,12 @@ fn marks(v: &Visit, item: &Item) -> Markup {
     let missing = v.join(item.labels_missing.iter().map(|label| v.word(Of::Label, label)));
     html! {
         @if let Some(loss) = &item.loss { (parts::loss_tag(v, loss)) }
-        @if item.quarantined { (parts::tag(Tone::Amber, v.t("隔离中", "in quarantine"))) }
-        @if !item.hold_ids.is_empty() { (parts::tag(Tone::Blue, v.t("暂缓销毁", "on hold"))) }
-        @if !item.restriction.is_empty() { (parts::tag(Tone::Plain, v.t("限制处理", "restricted"))) }
+        @if item.quarantined { (parts::tag(Tone::Amber, v.t("search-quarantine-tag"))) }
+        @if !item.hold_ids.is_empty() { (parts::tag(Tone::Blue, v.t("ui-on-hold"))) }
+        @if !item.restriction.is_empty() { (parts::tag(Tone::Plain, v.t("search-restricted"))) }
         @if !["", "open"].contains(&item.class.as_str()) { (parts::tag(Tone::Plain, v.value("class", &item.class))) }
         @if !["", "video"].contains(&item.media_type.as_str()) { (parts::tag(Tone::Plain, v.value("media type", &item.media_type))) }
-        @if !missing.is_empty() && item.media_type != "document" { (parts::tag(Tone::Amber, t!(v, "缺标注：{missing}", "lacks: {missing}"))) }
+        @if !missing.is_empty() && item.media_type != "document" { (parts::tag(Tone::Amber, t!(v, "search-lacks-missing", missing))) }
         @for finding in &item.findings { (parts::tag(Tone::Amber, v.value("finding", finding))) }
     }
 }
@@ -261,20 +260,20 @@ fn marked(text: &str, matches: &[String]) -> Markup {
 async fn export(v: &Visit, request: SearchItemsRequest) -> Answer {
     let hits = Sheet::all(v, request).await?;
     let heads = [
-        v.t("资料编号", "Item"),
-        v.t("录制时间", "Recorded"),
-        v.t("时长", "Length"),
-        v.t("名称", "Name"),
-        v.t("单位", "Unit"),
-        v.t("执法人员", "Officers"),
-        v.t("当事人", "Party"),
-        v.t("地点", "Place"),
-        v.t("设备", "Device"),
-        v.t("案件", "Case"),
-        v.t("保存至", "Kept until"),
+        v.t("ui-item-id"),
+        v.t("ui-recorded"),
+        v.t("ui-length"),
+        v.t("ui-name"),
+        v.t("ui-unit"),
+        v.t("ui-officers"),
+        v.t("ui-party"),
+        v.t("ui-place"),
+        v.t("ui-device"),
+        v.t("ui-case"),
+        v.t("ui-kept-until"),
         "SHA-256",
     ];
-    let mut sheet = Sheet::new(v.t("资料清单", "List of items"), &heads);
+    let mut sheet = Sheet::new(v.t("search-list-of-items"), &heads);
     for (hit, item) in with_items(&hits) {
         sheet.texts([
             hex::encode(&item.item_id),

@@ -21,7 +21,7 @@ pub(super) fn door(v: &Visit) -> Markup {
     html! {
         @if !names.is_empty() {
             form.box method="post" action="/login/trial" {
-                h2 { (v.t("试用：选一个身份进入", "Trial: enter as somebody")) }
+                h2 { (v.t("trial-trial-enter-as-somebody")) }
                 (v.key_field())
                 input type="hidden" name="next" value=(v.get("next"));
                 .choices { @for name in names { button.btn name="who" value=(name) { (v.role(name)) } } }

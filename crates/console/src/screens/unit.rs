@@ -31,12 +31,8 @@ routes! {
     Form "/unit/{id}/end" [UnitPropose] end;
 }
 
-pub(super) const TABS: &[(&str, &str, &str)] = &[
-    ("/units", "单位", "Units"),
-    ("/people", "人员", "People"),
-    ("/mandates", "任命与授权", "Mandates"),
-    ("/profiles", "管理制度", "Rules"),
-];
+pub(super) const TABS: &[(&str, &str)] =
+    &[("/units", "ui-units"), ("/people", "ui-people"), ("/mandates", "ui-mandates"), ("/profiles", "ui-rules")];
 
 async fn list(v: &Visit) -> Answer {
     let units = v.ask(ListUnitsRequest {}).await?.units;
@@ -44,14 +40,12 @@ async fn list(v: &Visit) -> Answer {
     let waiting = changes.iter().map(|one| {
         let to = |verb: &str| format!("/units/{}/{verb}", one.record_seq);
         let state = match one.effective_at_unix_ms {
-            Some(at) => parts::tag(Tone::Blue, t!(v, "{} 生效", "in effect on {}", time::date(at))),
-            None => {
-                parts::tag(Tone::Amber, t!(v, "待{}或{}批准", "waits for {} or {}", v.role("legal"), v.role("head")))
-            }
+            Some(at) => parts::tag(Tone::Blue, t!(v, "unit-in-effect-on-date", date = time::date(at))),
+            None => parts::tag(Tone::Amber, t!(v, "unit-waits-for-or", legal = v.role("legal"), head = v.role("head"))),
         };
         let buttons = html! { .buttons {
-            @if one.effective_at_unix_ms.is_none() { (parts::sign_button(v, &to("approve"), v.t("批准", "Approve"))) }
-            (parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw")))
+            @if one.effective_at_unix_ms.is_none() { (parts::sign_button(v, &to("approve"), v.t("ui-approve"))) }
+            (parts::button(v, &to("withdraw"), v.t("ui-withdraw")))
         } };
         cells![
             two_lines(told(v, one.change.as_ref()), &one.basis),
@@ -60,7 +54,7 @@ async fn list(v: &Visit) -> Answer {
             buttons
         ]
     });
-    let waiting = table(v, "变更|提出|状态|", "Change|Proposed|State|").rows(waiting);
+    let waiting = table(v, "unit-change-heads").rows(waiting);
     let rows = units.iter().map(|one| {
         cells![
             parts::link(v, &address_of("unit", &one.unit_id), &one.full_name),
@@ -69,10 +63,10 @@ async fn list(v: &Visit) -> Answer {
             ended(v, one)
         ]
     });
-    Page::new(v.t("单位", "Units")).action(parts::main_button(v, "/units/new", v.t("登记单位", "Register a unit"))).show(html! {
+    Page::new(v.t("ui-units")).action(parts::main_button(v, "/units/new", v.t("unit-register-unit"))).show(html! {
         (matter::tabs(v, TABS))
-        @if !changes.is_empty() { (parts::section(v.t("尚未生效的变更", "Changes that wait"), waiting.show(""))) }
-        .box { (table(v, "名称|简称|适用制度|", "Name|Short name|Under the rules of|").rows(rows).show(v.t("还没有单位。", "No unit yet."))) }
+        @if !changes.is_empty() { (parts::section(v.t("unit-changes-that-wait"), waiting.show(""))) }
+        .box { (table(v, "unit-heads").rows(rows).show(v.t("unit-no-unit-yet"))) }
     })
 }
 
@@ -85,19 +79,19 @@ async fn show(v: &Visit) -> Answer {
     } else {
         html! {}
     };
-    let button = |verb: &str, zh: &str, en: &str| parts::button(v, &format!("{}/{verb}", back(v)), v.t(zh, en));
+    let button = |verb: &str, id| parts::button(v, &format!("{}/{verb}", back(v)), v.t(id));
     let facts = Facts::new()
-        .fact(v.t("简称", "Short name"), &one.unit_id)
-        .fact(v.t("适用制度", "Rules"), parts::link(v, &address_of("profile", &one.profile), &one.agency))
-        .fact(v.t("曾用名", "Former names"), html! { @for name in &shown.former_names { div { (name.full_name) " " (parts::record(v, name.record_seq)) } } })
-        .fact(v.t("承继的单位", "Successor of"), units(v, &shown.former_unit_ids));
+        .fact(v.t("unit-short-name"), &one.unit_id)
+        .fact(v.t("unit-rules"), parts::link(v, &address_of("profile", &one.profile), &one.agency))
+        .fact(v.t("unit-former-names"), html! { @for name in &shown.former_names { div { (name.full_name) " " (parts::record(v, name.record_seq)) } } })
+        .fact(v.t("unit-successor-of"), units(v, &shown.former_unit_ids));
     Page::new(&one.full_name)
-        .crumb("/units", v.t("单位", "Units"))
+        .crumb("/units", v.t("ui-units"))
         .beside(ended(v, &one))
         .action(super::forms::button(v, "units", &one.unit_id))
-        .action(parts::button(v, &url::address("/people", &[("unit", &one.unit_id)]), v.t("人员", "Its people")))
+        .action(parts::button(v, &url::address("/people", &[("unit", &one.unit_id)]), v.t("unit-its-people")))
         .action(html! { @if is_mine && one.ended_unix_ms.is_none() {
-            (button("keeper", "指定设备管理员", "Name a custodian")) (button("rename", "更名", "Rename")) (button("end", "合并或撤销", "Merge or abolish"))
+            (button("keeper", "unit-name-custodian")) (button("rename", "unit-rename")) (button("end", "unit-merge-or-abolish"))
         } })
         .show(html! { .box { (facts) } (keepers) })
 }
@@ -105,28 +99,20 @@ async fn show(v: &Visit) -> Answer {
 async fn keepers(v: &Visit) -> Result<Markup, Stop> {
     let terms = v.ask(ListKeepersRequest { unit_id: v.text("id") }).await?.terms;
     let rows = terms.iter().map(|term| {
-        let office = html! { (v.role(if term.deputy { "deputy" } else { "custodian" })) " " @if term.current { (parts::tag(Tone::Green, v.t("现任", "now"))) } };
+        let office = html! { (v.role(if term.deputy { "deputy" } else { "custodian" })) " " @if term.current { (parts::tag(Tone::Green, v.t("unit-now"))) } };
         cells![term.principal_id, office, time::date(term.from_unix_ms), time::until(v, term.until_unix_ms), parts::record(v, term.record_seq)]
     });
-    let table = table(v, "姓名|职务|起|止|", "Name|Office|From|Until|").rows(rows);
-    Ok(parts::section(
-        v.t("设备管理员", "Who keeps its devices"),
-        table.show(v.t(
-            "尚未指定专人：本单位的每一位管理员都可以收发设备。",
-            "Nobody is named, so every custodian of the unit issues and collects.",
-        )),
-    ))
+    let table = table(v, "unit-keeper-heads").rows(rows);
+    Ok(parts::section(v.t("unit-who-keeps-its-devices"), table.show(v.t("unit-no-keeper"))))
 }
 
 async fn add(v: &Visit) -> Answer {
     let profiles = v.ask(ListProfilesRequest {}).await?.profiles;
     let profiles = profiles.into_iter().map(|one| (one.name, format!("{} {}", one.agency, one.regulation))).collect();
-    Form::new(v.t("登记单位", "Register a unit"), "/units")
-        .field(Field::text("name", v.t("全称", "Full name")))
-        .field(
-            Field::text("unit", v.t("简称", "Short name")).hint(v.t("登记后不能更改。", "It cannot be changed later.")),
-        )
-        .field(Field::choice("profile", v.t("适用制度", "Rules"), profiles))
+    Form::new(v.t("unit-register-unit"), "/units")
+        .field(Field::text("name", v.t("unit-full-name")))
+        .field(Field::text("unit", v.t("unit-short-name")).hint(v.t("ui-cannot-changed-later")))
+        .field(Field::choice("profile", v.t("unit-rules"), profiles))
         .filled(v)?;
     let unit =
         Unit { unit_id: v.text("unit"), full_name: v.text("name"), profile: v.text("profile"), ..Default::default() };
@@ -136,14 +122,10 @@ async fn add(v: &Visit) -> Answer {
 
 async fn name_keeper(v: &Visit) -> Answer {
     let people = pick::people(v, &[Role::Custodian], v.get("id"), &[]).await?;
-    form(v, v.t("指定设备管理员", "Name a custodian"))
-        .field(Field::choice("person", v.t("人员", "Who"), people))
+    form(v, v.t("unit-name-custodian"))
+        .field(Field::choice("person", v.t("unit-who"), people))
         .field(pick::first_day(v))
-        .field(
-            Field::date("until", v.t("代理至", "As a deputy until"))
-                .optional()
-                .hint(v.t("只在临时代理时填写。", "Only for somebody who stands in.")),
-        )
+        .field(Field::date("until", v.t("unit-as-deputy-until")).optional().hint(v.t("unit-stand-in-help")))
         .filled(v)?;
     let (from_unix_ms, until_unix_ms) = (pick::beginning(v)?, pick::day_end(v, "until")?);
     v.ask(NameKeeperRequest {
@@ -158,8 +140,8 @@ async fn name_keeper(v: &Visit) -> Answer {
 }
 
 async fn rename(v: &Visit) -> Answer {
-    form(v, v.t("单位更名", "Rename the unit"))
-        .field(Field::text("name", v.t("新的全称", "New full name")))
+    form(v, v.t("unit-rename-unit"))
+        .field(Field::text("name", v.t("unit-new-full-name")))
         .fields(decision(v))
         .filled(v)?;
     let change = unit_change::Change::Rename(Rename { unit_id: v.text("id"), full_name: v.text("name") });
@@ -167,17 +149,14 @@ async fn rename(v: &Visit) -> Answer {
 }
 
 async fn end(v: &Visit) -> Answer {
-    let title = v.t("合并或撤销单位", "Merge or abolish the unit");
+    let title = v.t("unit-merge-or-abolish-unit");
     let others = v.units().into_iter().filter(|(id, _)| id != v.get("id")).collect();
     form(v, title)
-        .about(v.t(
-            "经法制部门或局主要负责人批准，至少 24 小时后生效。资料的保存期限不会缩短。",
-            "Legal or the head approves, and at least a day passes. No item is kept shorter.",
-        ))
-        .field(Field::choice("way", v.t("方式", "How"), v.values("way", &["merge", "abolish"])))
-        .field(Field::choice("successor", v.t("承继单位", "Successor"), others))
+        .about(v.t("unit-change-help"))
+        .field(Field::choice("way", v.t("unit-how"), v.values("way", &["merge", "abolish"])))
+        .field(Field::choice("successor", v.t("unit-successor"), others))
         .fields(decision(v))
-        .button(v.t("下一步：核对影响", "Count what moves"))
+        .button(v.t("unit-count-what-moves"))
         .filled(v)?;
     let successor_id = v.text("successor");
     let change = Some(match v.get("way") {
@@ -205,18 +184,18 @@ async fn propose(v: &Visit, change: UnitChange) -> Answer {
 async fn approve(v: &Visit) -> Answer {
     let one = waiting(v).await?;
     let facts = Facts::new()
-        .fact(v.t("变更", "Change"), told(v, one.change.as_ref()))
-        .fact(v.t("分别转入", "Goes elsewhere"), moved(v, one.change.as_ref()))
-        .fact(v.t("依据", "Basis"), &one.basis)
-        .fact(v.t("不早于", "Not before"), time::date(one.from_unix_ms));
+        .fact(v.t("unit-change"), told(v, one.change.as_ref()))
+        .fact(v.t("unit-goes-elsewhere"), moved(v, one.change.as_ref()))
+        .fact(v.t("ui-basis"), &one.basis)
+        .fact(v.t("unit-not-before"), time::date(one.from_unix_ms));
     let request = ApproveUnitChangeRequest { proposal_record_seq: one.record_seq, ..Default::default() };
-    Signing::new(v.t("批准单位变更", "Approve the change of units"), "/units").about(facts).decide(v, request).await?;
+    Signing::new(v.t("unit-approve-change-of-units"), "/units").about(facts).decide(v, request).await?;
     v.done("/units")
 }
 
 async fn withdraw(v: &Visit) -> Answer {
     let one = waiting(v).await.unwrap_or_default();
-    Form::new(v.t("撤回单位变更", "Withdraw the change"), "/units")
+    Form::new(v.t("unit-withdraw-change"), "/units")
         .about(told(v, one.change.as_ref()))
         .field(Field::reason(v))
         .filled(v)?;
@@ -232,7 +211,7 @@ async fn withdraw(v: &Visit) -> Answer {
 async fn waiting(v: &Visit) -> Result<WaitingUnitChange, Stop> {
     let number: u64 = v.parse("number")?;
     let found = v.ask(ListUnitChangesRequest {}).await?.changes.into_iter().find(|one| one.record_seq == number);
-    found.ok_or_else(|| v.mistake(v.t("这项变更已经生效或撤回", "This change has taken effect or was withdrawn")))
+    found.ok_or_else(|| v.mistake(v.t("unit-change-gone")))
 }
 
 /// What a change would move. The cluster counts this only before the change is proposed.
@@ -242,25 +221,23 @@ async fn effects(v: &Visit, change: Option<UnitChange>) -> Result<Markup, Stop> 
     let rows = shares.iter().map(|one| {
         cells![v.unit(&one.to_unit_id), one.people_count, one.device_count, one.case_count, one.request_count]
     });
-    let table = table(v, "转入|人员|设备|未归档案件|待批申请", "To|People|Devices|Open cases|Open requests")
-        .numbers(&[1, 2, 3, 4])
-        .rows(rows);
-    Ok(html! { p { b { (what) } } (table.show(v.t("没有需要转移的事项。", "Nothing moves."))) })
+    let table = table(v, "unit-effect-heads").numbers(&[1, 2, 3, 4]).rows(rows);
+    Ok(html! { p { b { (what) } } (table.show(v.t("unit-nothing-moves"))) })
 }
 
 fn told(v: &Visit, change: Option<&UnitChange>) -> String {
     match change.and_then(|change| change.change.as_ref()) {
         Some(unit_change::Change::Rename(one)) => {
-            t!(v, "{} 更名为 {}", "{} is renamed {}", v.unit(&one.unit_id), one.full_name)
+            t!(v, "unit-is-renamed", unit = v.unit(&one.unit_id), full_name = one.full_name)
         }
         Some(unit_change::Change::Merge(one)) => {
-            t!(v, "{} 并入 {}", "{} becomes part of {}", units(v, &one.unit_ids), v.unit(&one.successor_id))
+            t!(v, "unit-becomes-part-of", units = units(v, &one.unit_ids), successor = v.unit(&one.successor_id))
         }
         Some(unit_change::Change::Split(one)) => {
-            t!(v, "{} 拆分给 {}", "{} is divided among {}", v.unit(&one.unit_id), units(v, &one.successor_ids))
+            t!(v, "unit-is-divided-among", unit = v.unit(&one.unit_id), successors = units(v, &one.successor_ids))
         }
         Some(unit_change::Change::Abolish(one)) => {
-            t!(v, "撤销 {}，由 {} 承继", "{} ends, and {} succeeds it", v.unit(&one.unit_id), v.unit(&one.successor_id))
+            t!(v, "unit-ends-and-succeeds-it", unit = v.unit(&one.unit_id), successor = v.unit(&one.successor_id))
         }
         None => String::new(),
     }
@@ -277,13 +254,13 @@ fn moved(v: &Visit, change: Option<&UnitChange>) -> String {
 
 fn ended(v: &Visit, one: &Unit) -> Markup {
     html! { @if let Some(at) = one.ended_unix_ms {
-        (parts::tag(Tone::Plain, t!(v, "{} 起由 {} 承继", "ended on {}; now {}", time::date(at), units(v, &one.successor_ids))))
+        (parts::tag(Tone::Plain, t!(v, "unit-ended-on-now", date = time::date(at), successors = units(v, &one.successor_ids))))
     } }
 }
 
 /// The name of a unit; none stands for the whole agency.
 pub(super) fn scope(v: &Visit, unit: &str) -> String {
-    if unit.is_empty() { v.t("全机关", "whole agency").to_owned() } else { v.unit(unit) }
+    if unit.is_empty() { v.t("unit-whole-agency").to_owned() } else { v.unit(unit) }
 }
 
 fn units(v: &Visit, ids: &[String]) -> String {
@@ -292,10 +269,8 @@ fn units(v: &Visit, ids: &[String]) -> String {
 
 fn decision(v: &Visit) -> [Field; 2] {
     [
-        Field::text("basis", v.t("依据的文件", "The decision that it rests on")),
-        Field::date("from", v.t("生效日期", "From"))
-            .optional()
-            .hint(v.t("不填即尽早生效。", "Leave it empty for as soon as it may.")),
+        Field::text("basis", v.t("unit-decision-rests-on")),
+        Field::date("from", v.t("unit-from")).optional().hint(v.t("unit-effective-help")),
     ]
 }
 

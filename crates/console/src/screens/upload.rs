@@ -48,32 +48,26 @@ const KNOWN_LABELS: [&str; 5] = ["department", "device_no", "inspect_date", "rec
 async fn page(v: &Visit) -> Answer {
     let fields = fields(v).await?;
     let unfinished = unfinished(v).await?;
-    let about = v.t(
-        "没有采集站的单位用本页。资料入库后任何人都不能改、不能删。",
-        "For units without a station. Once it is in, nobody can change or delete it.",
-    );
-    let page = Page::new(v.t("上传", "Upload")).beside(html! { span.dim { (about) } });
+    let about = v.t("upload-help");
+    let page = Page::new(v.t("ui-upload")).beside(html! { span.dim { (about) } });
     page.asset("media.css").asset("upload.js").show(html! {
-        noscript { (parts::note(Tone::Amber, v.t("上传需要启用 JavaScript。", "Uploading needs JavaScript."))) }
+        noscript { (parts::note(Tone::Amber, v.t("upload-uploading-needs-javascript"))) }
         form.split #upload data-key=(v.form_key()) {
             .stack {
                 #drop {
                     div {
-                        b { (v.t("把记录仪里的文件或整个文件夹拖到这里", "Drop a recorder's files or a whole folder here")) }
-                        p.small.dim { (v.t(
-                            "断电、断网、换电脑都不要紧：七天之内再拖一次，从停下的地方继续。",
-                            "After a power cut, a broken link or at another PC: drop them again within seven days, and it goes on where it stopped.",
-                        )) }
+                        b { (v.t("upload-drop-here")) }
+                        p.small.dim { (v.t("upload-resume-help")) }
                     }
                     input.spoken #files type="file" multiple;
-                    label.btn for="files" { (v.t("选择文件", "Choose files")) }
+                    label.btn for="files" { (v.t("upload-choose-files")) }
                 }
                 (list(v))
                 (unfinished)
             }
-            (parts::section(v.t("这批文件", "These files"), html! { .stack {
+            (parts::section(v.t("upload-these-files"), html! { .stack {
                 @for field in &fields { (field.show(v)) }
-                button.btn.go #start disabled { (v.t("时间无误，开始上传", "The times are right: upload")) }
+                button.btn.go #start disabled { (v.t("upload-times-are-right-upload")) }
             } }))
         }
     })
@@ -87,7 +81,7 @@ async fn unfinished(v: &Visit) -> Result<Markup, Stop> {
     }
     let rows = uploads.iter().map(|one| {
         let form = [("device", &*one.device_id), ("unit", &one.unit_id), ("activity", &one.activity_id)];
-        let go_on = parts::button(v, &url::address("/upload", &form), v.t("接着传", "Go on"));
+        let go_on = parts::button(v, &url::address("/upload", &form), v.t("upload-go-on"));
         cells![
             two_lines(
                 parts::typed(&one.file_name),
@@ -99,13 +93,10 @@ async fn unfinished(v: &Visit) -> Result<Markup, Stop> {
             html! { @if one.sent_by == v.me.name { (go_on) } },
         ]
     });
-    let table = table(v, "文件|上传人|已收到|保留至|", "File|Sent by|Received|Kept until|").rows(rows).next(v, &next);
-    let advice = v.t(
-        "这些上传还没有回执，不要从记录仪中清除文件。按“接着传”，再把同一个文件拖进来。",
-        "These uploads have no receipt, so keep their files on the recorder. Press “Go on”, then drop the same file again.",
-    );
+    let table = table(v, "upload-unfinished-heads").rows(rows).next(v, &next);
+    let advice = v.t("upload-unfinished-help");
     Ok(
-        html! { #begun { (parts::section(v.t("没有传完的文件", "Unfinished uploads"), html! { p.small.dim { (advice) } (table.show("")) })) } },
+        html! { #begun { (parts::section(v.t("upload-unfinished-uploads"), html! { p.small.dim { (advice) } (table.show("")) })) } },
     )
 }
 
@@ -116,11 +107,8 @@ async fn fields(v: &Visit) -> Result<Vec<Field>, Stop> {
         return Ok(vec![
             Field::hidden("from", ""),
             Field::hidden("request", ""),
-            Field::choice("method", v.t("派生方式", "How it was made"), methods).hint(v.t(
-                "作为派生资料入库，时间以原件为准。",
-                "It is kept as a derived item, with the times of its original.",
-            )),
-            Field::text("tool", v.t("所用软件及版本", "Program and version")),
+            Field::choice("method", v.t("upload-how-it-was-made"), methods).hint(v.t("upload-derived-help")),
+            Field::text("tool", v.t("upload-program-and-version")),
         ]);
     }
     let is_own = |unit: &str| v.me.unit.is_empty() || v.me.unit == unit;
@@ -131,15 +119,15 @@ async fn fields(v: &Visit) -> Result<Vec<Field>, Stop> {
             listed.map(|device| (device.device_id.clone(), format!("{} {}", device.device_id, device.brand_model))),
         );
     }
-    devices.push((DeviceId::DESK.to_owned(), v.t("纸质文书的扫描件", "Scan of a paper").to_owned()));
+    devices.push((DeviceId::DESK.to_owned(), v.t("upload-scan-of-paper").to_owned()));
     let listed = v.ask(ListActivitiesRequest { page_size: 30, ..Default::default() }).await?.reports;
     let activities = listed.into_iter().filter_map(|report| report.activity);
     let activities =
         activities.map(|one| (one.activity_id, format!("{} {}", time::full(one.started_unix_ms), one.place)));
     let mut fields = vec![
-        Field::choice("device", v.t("设备", "Device"), devices),
-        Field::choice("unit", v.t("单位", "Unit"), v.units().into_iter().filter(|(unit, _)| is_own(unit)).collect()),
-        Field::suggest("activity", v.t("执法活动", "Activity"), activities.collect()).optional(),
+        Field::choice("device", v.t("ui-device"), devices),
+        Field::choice("unit", v.t("ui-unit"), v.units().into_iter().filter(|(unit, _)| is_own(unit)).collect()),
+        Field::suggest("activity", v.t("ui-activity"), activities.collect()).optional(),
     ];
     if v.may(Act::ItemLabel) {
         let required = v.profile(&v.me.unit).await?.labels.map(|labels| labels.required).unwrap_or_default();
@@ -154,17 +142,17 @@ async fn fields(v: &Visit) -> Result<Vec<Field>, Stop> {
 
 /// The table that the script fills, with all words that it says.
 fn list(v: &Visit) -> Markup {
-    let start = v.t("开始录制（设备时间）", "Start (device time)");
+    let start = v.t("ui-start-device-time");
     html! {
         .box #list hidden
-            data-waits=(v.t("排队", "waits")) data-reads=(v.t("正在读取", "reading")) data-sends=(v.t("已发送", "sent"))
-            data-resumes=(v.t("接着上次，已发送", "resumed, sent")) data-seals=(v.t("等待回执", "waits for its receipt"))
-            data-done=(v.t("✓ 回执已出", "✓ has its receipt")) data-again=(v.t("连接中断，正在重试", "broken off, trying again"))
-            data-failed=(v.t("未能上传，请再按一次上传", "not uploaded: press the button again"))
-            data-unreadable=(v.t("无法读取：请检查存储卡，再拖一次", "cannot be read: check the card and drop it again"))
+            data-waits=(v.t("upload-waits")) data-reads=(v.t("upload-reading")) data-sends=(v.t("ui-sent"))
+            data-resumes=(v.t("upload-resumed-sent")) data-seals=(v.t("upload-waits-for-its-receipt"))
+            data-done=(v.t("upload-has-its-receipt")) data-again=(v.t("upload-broken-off-trying-again"))
+            data-failed=(v.t("upload-not-sent"))
+            data-unreadable=(v.t("upload-file-unreadable"))
         { .scroll tabindex="0" { table {
             thead { tr {
-                @for head in [v.t("文件", "File"), start, v.t("时长", "Length"), v.t("大小", "Size"), v.t("状态", "State")] {
+                @for head in [v.t("ui-file"), start, v.t("ui-length"), v.t("ui-size"), v.t("ui-state")] {
                     th scope="col" { (head) }
                 }
                 td {}
@@ -176,20 +164,20 @@ fn list(v: &Visit) -> Markup {
             td { input type="datetime-local" step="1" required aria-label=(start); .source.small.dim {} }
             td.length {}
             td.size.nowrap {}
-            td { progress max="1" value="0" aria-label=(v.t("进度", "Progress")) {} .state {} }
+            td { progress max="1" value="0" aria-label=(v.t("ui-progress")) {} .state {} }
             td.nowrap {
-                a.receipt download hidden { (v.t("回执", "Receipt")) }
-                button.btn type="button" { (v.t("不传", "Leave out")) }
+                a.receipt download hidden { (v.t("ui-receipt")) }
+                button.btn type="button" { (v.t("upload-leave-out")) }
             }
         } }
         div role="status" {
             #unfinished hidden { (parts::note(Tone::Amber, html! {
-                b { (v.t("先不要清空记录仪。", "Do not clear the recorder yet. ")) }
-                (v.t("已有回执的文件：", "Files with a receipt: ")) span #count {}
+                b { (v.t("upload-keep-recorder")) }
+                (v.t("upload-files-with-receipt")) span #count {}
             })) }
             #finished hidden { (parts::note(Tone::Green, html! {
-                b { (v.t("以上文件都有回执，可以从记录仪中清除了。", "Every file above has its receipt, and may be cleared from the recorder. ")) }
-                a #receipts href="/upload/receipts" { (v.t("打印回执清单", "Print the list of receipts")) }
+                b { (v.t("upload-all-receipted")) }
+                a #receipts href="/upload/receipts" { (v.t("upload-print-list-of-receipts")) }
             })) }
         }
     }
@@ -269,14 +257,12 @@ async fn seal(v: &Visit) -> Answer {
     }
     let facts = (v.console.verify_receipt)(&sealed.receipt).map_err(|detail| ClientError::Protocol { detail })?;
     if (facts.cluster, facts.size_bytes, facts.sha256) != (v.client.cluster(), size_bytes, sha256) {
-        return Err(
-            v.mistake(v.t("回执与文件不符，请告知系统管理员", "The receipt is not of this file: tell the operators"))
-        );
+        return Err(v.mistake(v.t("upload-receipt-mismatch")));
     }
     let note = match label(v, facts.item).await {
-        _ if facts.sealed_as.quarantined => v.t("已隔离，请找保管人", "in quarantine: ask the custodian"),
+        _ if facts.sealed_as.quarantined => v.t("upload-in-quarantine-ask-custodian"),
         Ok(()) => "",
-        Err(_) => v.t("未能标注，请在资料页补上", "not labelled: do it on the item's page"),
+        Err(_) => v.t("upload-not-labelled"),
     };
     told(&[("item", &facts.item.to_string()), ("note", note)])
 }
@@ -306,16 +292,9 @@ async fn receipts(v: &Visit) -> Answer {
             item.sent_by,
         ]
     });
-    let heads = [
-        v.t("文件及其 SHA-256", "File and its SHA-256"),
-        v.t("设备", "Device"),
-        v.t("大小", "Size"),
-        v.t("入库", "Sealed"),
-        v.t("上传人", "Sent by"),
-    ];
-    let table =
-        Table::new(&heads).numbers(&[2]).rows(rows).show(v.t("还没有上传文件。", "No files were uploaded yet."));
-    let page = Page::new(v.t("入库回执清单", "List of receipts")).crumb("/upload", v.t("上传", "Upload"));
+    let heads = [v.t("ui-file-and-sha-256"), v.t("ui-device"), v.t("ui-size"), v.t("ui-sealed"), v.t("upload-sent-by")];
+    let table = Table::new(&heads).numbers(&[2]).rows(rows).show(v.t("upload-no-files-uploaded-yet"));
+    let page = Page::new(v.t("upload-list-of-receipts")).crumb("/upload", v.t("ui-upload"));
     page.action(parts::print_button(v)).show(html! { .box { (table) } })
 }
 

@@ -23,41 +23,40 @@ async fn list(v: &Visit) -> Answer {
     let (lists, next) = v.page(ListViewListsRequest::default()).await?;
     let row = |list: &ViewList| {
         let items = html! { @for (number, id) in (1_u32..).zip(&list.item_ids) {
-            (parts::link(v, &parts::item_address(id), &t!(v, "第 {number} 件", "item {number}"))) " "
+            (parts::link(v, &parts::item_address(id), &t!(v, "view-list-item-number", number))) " "
         } };
         let close = format!("/lists/{}/{}/close", segment(&list.viewer), list.record_seq);
         let state = html! {
-            @if list.open { (parts::button(v, &close, v.t("关闭", "Close"))) }
-            @else { (parts::tag(Tone::Plain, v.t("已关闭", "closed"))) (list.result) }
+            @if list.open { (parts::button(v, &close, v.t("view-list-close"))) }
+            @else { (parts::tag(Tone::Plain, v.t("view-list-state-closed"))) (list.result) }
         };
         let until = time::until(v, Some(list.until_unix_ms));
         cells![list.document, list.given_by, list.viewer, items, until, parts::record(v, list.record_seq), state]
     };
     let heads = [
-        v.t("案卷号", "Dossier"),
-        v.t("交付人", "Given by"),
-        v.t("查阅人", "Viewer"),
-        v.t("资料", "Items"),
-        v.t("有效期至", "Until"),
-        v.t("存证", "Record"),
-        v.t("结果", "Result"),
+        v.t("view-list-dossier"),
+        v.t("view-list-given-by"),
+        v.t("view-list-viewer"),
+        v.t("ui-items"),
+        v.t("view-list-until"),
+        v.t("ui-record"),
+        v.t("ui-result"),
     ];
     let table = Table::new(&heads).rows(lists.iter().map(row)).next(v, &next);
-    let empty =
-        v.t("没有查阅清单。可以在资料页交付查阅。", "There is no viewing list. One is given from an item's page.");
-    Page::new(v.t("查阅清单", "Viewing lists"))
-        .crumb("/requests", v.t("申请", "Requests"))
+    let empty = v.t("view-list-none");
+    Page::new(v.t("ui-viewing-lists"))
+        .crumb("/requests", v.t("ui-requests"))
         .show(html! { .box { (table.show(empty)) } })
 }
 
 async fn give(v: &Visit) -> Answer {
-    let (item_ids, title) = (v.item_ids()?, v.t("交付查阅", "Give for review"));
+    let (item_ids, title) = (v.item_ids()?, v.t("ui-give-for-review"));
     let (items, viewers) = (pick::items(v, title).await?, v.people(&[Role::Legal, Role::Head, Role::Inspector]).await);
     Form::new(title, "/lists")
         .about(parts::items(v, &items))
-        .field(Field::choice("viewer", v.t("查阅人", "Viewer"), viewers))
-        .field(Field::text("document", v.t("案卷号", "Number of the dossier")))
-        .field(Field::date("until", v.t("有效期至", "Until")).preset(time::date(v.now().plus_ms(7 * time::DAY_MS).0)))
+        .field(Field::choice("viewer", v.t("view-list-viewer"), viewers))
+        .field(Field::text("document", v.t("view-list-number-of-dossier")))
+        .field(Field::date("until", v.t("view-list-until")).preset(time::date(v.now().plus_ms(7 * time::DAY_MS).0)))
         .filled(v)?;
     let (viewer, document, until_unix_ms) = (v.text("viewer"), v.text("document"), v.day_end("until")?);
     v.ask(GiveViewListRequest { viewer, item_ids, document, until_unix_ms, ..Default::default() }).await?;
@@ -65,8 +64,8 @@ async fn give(v: &Visit) -> Answer {
 }
 
 async fn close(v: &Visit) -> Answer {
-    let result = Field::area("result", v.t("查阅结果", "What came of it"));
-    Form::new(v.t("关闭查阅清单", "Close the viewing list"), "/lists").field(result).filled(v)?;
+    let result = Field::area("result", v.t("view-list-what-came-of-it"));
+    Form::new(v.t("view-list-close-viewing-list"), "/lists").field(result).filled(v)?;
     let (viewer, list_record_seq, result) = (v.text("viewer"), v.parse("record")?, v.text("result"));
     v.ask(CloseViewListRequest { viewer, list_record_seq, result, ..Default::default() }).await?;
     v.done("/lists")

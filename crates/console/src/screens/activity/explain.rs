@@ -23,16 +23,16 @@ pub(super) fn listed(v: &Visit, report: &ActivityReport) -> Markup {
     let paper = |id: &[u8], words: &str| html! { @if !id.is_empty() { div { (parts::link(v, &parts::item_address(id), words)) } } };
     let papers = |first: &[u8], filed: &[Statement], seq: u64| {
         html! {
-            (paper(first, v.t("书面说明", "statement")))
-            @for one in filed { (paper(&one.item_id, v.t("补交的说明", "later statement"))) }
-            (parts::button(v, &format!("{}?record={seq}", to(v, "statement")), v.t("补交说明", "File a statement")))
+            (paper(first, v.t("activity-statement")))
+            @for one in filed { (paper(&one.item_id, v.t("activity-later-statement"))) }
+            (parts::button(v, &format!("{}?record={seq}", to(v, "statement")), v.t("activity-file-statement")))
         }
     };
     let interruptions = report.interruptions.iter().map(|one| {
         let length = time::span(v, one.to_unix_ms.saturating_sub(one.from_unix_ms));
-        let voice = paper(&one.voice_note_item_id, v.t("语音说明", "voice note"));
+        let voice = paper(&one.voice_note_item_id, v.t("activity-voice-note"));
         cells![
-            two_lines(t!(v, "中断 {length}", "interrupted for {length}"), time::at(v, one.from_unix_ms)),
+            two_lines(t!(v, "activity-interrupted-for-length", length), time::at(v, one.from_unix_ms)),
             two_lines(v.word(Of::Cause, &one.cause), &one.text),
             taken(v, &one.by, one.at_unix_ms, one.record_seq),
             html! { .stack { (voice) (papers(&one.statement_item_id, &one.filed, one.record_seq)) } },
@@ -41,8 +41,8 @@ pub(super) fn listed(v: &Visit, report: &ActivityReport) -> Markup {
     let exemptions = report.exemptions.iter().map(|one| {
         cells![
             two_lines(
-                v.t("免录", "not recorded"),
-                html! { @if !one.consented_by.is_empty() { (t!(v, "{} 同意", "{} agreed", one.consented_by)) } }
+                v.t("activity-not-recorded"),
+                html! { @if !one.consented_by.is_empty() { (t!(v, "activity-consented-by-agreed", consented_by = one.consented_by)) } }
             ),
             two_lines(
                 v.word(Of::Exemption, &one.cause),
@@ -52,9 +52,9 @@ pub(super) fn listed(v: &Visit, report: &ActivityReport) -> Markup {
             html! { .stack { (papers(&one.work_record_item_id, &one.filed, one.record_seq)) } },
         ]
     });
-    let table = table(v, "情形|原因|登记|材料", "What|Why|Entered|Papers").rows(interruptions).rows(exemptions);
+    let table = table(v, "activity-explanation-heads").rows(interruptions).rows(exemptions);
     html! { @if report.interruptions.len() + report.exemptions.len() > 0 {
-        (parts::section(v.t("中断和免录", "Interruptions and exemptions"), table.show("")))
+        (parts::section(v.t("activity-interruptions-and-exemptions"), table.show("")))
     } }
 }
 
@@ -66,24 +66,21 @@ pub(super) async fn interruption(v: &Visit) -> Answer {
     let [paper, reported] = paper_fields(v, &one, stated.as_ref().and_then(|stated| stated.report_to.as_ref())).await?;
     let causes: Vec<_> = stated.iter().flat_map(|stated| stated.causes.iter().chain(&stated.gaps)).cloned().collect();
     let voice = [
-        Field::choice("voice", v.t("含语音说明的录像", "Recording with the voice note"), pick::of_items(&recordings))
+        Field::choice("voice", v.t("activity-recording-with-voice-note"), pick::of_items(&recordings))
             .optional()
-            .hint(v.t(
-                "恢复记录时口头说明了原因的，选择那一段。",
-                "If the cause was spoken when recording resumed, choose that recording.",
-            )),
-        Field::number("second", v.t("语音说明从第几秒开始", "Second at which it is spoken")).optional(),
+            .hint(v.t("activity-voice-note-help")),
+        Field::number("second", v.t("activity-second-at-which-spoken")).optional(),
     ];
     let takes_paper = stated.as_ref().is_some_and(|stated| !stated.voice_note && stated.gaps.is_empty());
     let takes_report = takes_paper && stated.as_ref().is_some_and(|stated| stated.report_to.is_some());
-    form_about(v, &one, v.t("说明记录中断", "Explain an interruption"))
+    form_about(v, &one, v.t("activity-explain-interruption"))
         .about(
             html! { @if let Some(stated) = &stated { (parts::law(v, &stated.source.rule, &stated.source.article)) } },
         )
-        .field(Field::time("from", v.t("中断时间", "Stopped at")))
-        .field(Field::time("to", v.t("恢复时间", "Resumed at")))
-        .field(pick::code("cause", v.t("原因", "Cause"), &causes))
-        .field(Field::area("text", v.t("具体情况", "What happened")))
+        .field(Field::time("from", v.t("activity-stopped-at")))
+        .field(Field::time("to", v.t("activity-resumed-at")))
+        .field(pick::code("cause", v.t("ui-cause"), &causes))
+        .field(Field::area("text", v.t("activity-what-happened")))
         .fields(voice.into_iter().filter(|_| stated.as_ref().is_none_or(|stated| stated.voice_note)))
         .fields([
             if takes_paper { paper } else { paper.optional() },
@@ -92,7 +89,7 @@ pub(super) async fn interruption(v: &Visit) -> Answer {
         .fields(
             stated
                 .and_then(|stated| stated.kept_by)
-                .map(|_| Field::choice("keeper", v.t("书面报告留存人", "Who keeps the report"), keepers).optional()),
+                .map(|_| Field::choice("keeper", v.t("activity-who-keeps-report"), keepers).optional()),
         )
         .filled(v)?;
     let interruption = Interruption {
@@ -108,10 +105,7 @@ pub(super) async fn interruption(v: &Visit) -> Answer {
         kept_by: v.text("keeper"),
         ..Default::default()
     };
-    let remedy = v.t(
-        "请按条文的要求，在下表中补选说明材料和有关人员",
-        "Complete the form below with the explanation and the people that the article asks for",
-    );
+    let remedy = v.t("activity-explanation-incomplete");
     let request = RecordInterruptionRequest { interruption: Some(interruption), ..Default::default() };
     v.ask(request).await.map_err(|stop| matter::advised(stop, Reason::StatementMissing, remedy))?;
     v.done(&back(v))
@@ -121,27 +115,27 @@ pub(super) async fn exemption(v: &Visit) -> Answer {
     let (one, _) = read(v).await?;
     let stated = v.profile(&one.unit_id).await?.exemption;
     let papers = paper_fields(v, &one, stated.as_ref().and_then(|stated| stated.report_to.as_ref())).await?;
-    let basis = Field::text("basis", v.t("依据", "Legal basis"));
+    let basis = Field::text("basis", v.t("ui-legal-basis"));
     let takes_basis = stated.iter().flat_map(|stated| &stated.required).any(|field| field.name == "legal_basis");
     let consent = match stated.as_ref().map_or(&[][..], |stated| &stated.consent) {
         // Nobody has to agree, but the call takes an office and a time all the same.
         [] => vec![Field::hidden("office", "on_scene"), Field::hidden("at", time::full(v.now().0))],
         people => vec![
-            Field::text("consented_by", v.t("同意人", "Who agreed")).hint(named_by_text(v, people)),
+            Field::text("consented_by", v.t("activity-who-agreed")).hint(named_by_text(v, people)),
             Field::choice(
                 "office",
-                v.t("同意人身份", "In which office"),
+                v.t("activity-in-which-office"),
                 matter::choices(v, "office", &["on_scene", "case_unit"]),
             ),
-            Field::time("at", v.t("同意时间", "Agreed at")),
+            Field::time("at", v.t("activity-agreed-at")),
         ],
     };
-    form_about(v, &one, v.t("登记免录", "Record an exemption"))
+    form_about(v, &one, v.t("activity-record-exemption"))
         .about(
             html! { @if let Some(stated) = &stated { (parts::law(v, &stated.source.rule, &stated.source.article)) } },
         )
-        .field(pick::code("cause", v.t("原因", "Cause"), stated.as_ref().map_or(&[], |stated| &stated.reasons)))
-        .field(Field::area("text", v.t("具体情况", "What happened")))
+        .field(pick::code("cause", v.t("ui-cause"), stated.as_ref().map_or(&[], |stated| &stated.reasons)))
+        .field(Field::area("text", v.t("activity-what-happened")))
         .field(if takes_basis { basis } else { basis.optional() })
         .fields(consent)
         .fields(papers.map(Field::optional))
@@ -165,7 +159,7 @@ pub(super) async fn exemption(v: &Visit) -> Answer {
 pub(super) async fn statement(v: &Visit) -> Answer {
     let (one, report) = read(v).await?;
     let papers = paper_fields(v, &one, None).await?;
-    form_about(v, &one, v.t("补交书面说明", "File a statement")).fields(papers).filled(v)?;
+    form_about(v, &one, v.t("activity-file-statement-title")).fields(papers).filled(v)?;
     let (number, item_id, reported_to) = (v.parse::<u64>("record")?, v.item_id("paper")?, v.text("reported_to"));
     let exemption = report.exemptions.iter().any(|one| one.record_seq == number);
     v.ask(FileStatementRequest {
@@ -185,17 +179,17 @@ pub(super) async fn delay(v: &Visit) -> Answer {
     let number: u64 = v.parse("record")?;
     let given = one.moments.iter().find(|moment| moment.record_seq == number).cloned().unwrap_or_default();
     let facts = Facts::new()
-        .fact(v.t("延迟原因", "Reason given"), &given.delay_words)
-        .fact(v.t("说明人", "By"), &given.by)
-        .fact(v.t("返回单位", "Returned"), time::at(v, given.at_unix_ms));
-    form_about(v, &one, v.t("答复延迟原因", "Answer for the delay"))
+        .fact(v.t("activity-reason-given"), &given.delay_words)
+        .fact(v.t("activity-by"), &given.by)
+        .fact(v.t("activity-returned"), time::at(v, given.at_unix_ms));
+    form_about(v, &one, v.t("activity-answer-for-delay"))
         .about(facts)
         .field(Field::choice(
             "answer",
-            v.t("意见", "Answer"),
+            v.t("activity-answer"),
             matter::choices(v, "delay.state", &["confirmed", "refused"]),
         ))
-        .field(Field::area("reason", v.t("不予确认的理由", "Why it is refused")).optional())
+        .field(Field::area("reason", v.t("activity-why-it-is-refused")).optional())
         .filled(v)?;
     let refuse = v.get("answer") != "confirmed";
     let reason = if refuse { v.text("reason") } else { String::new() };
@@ -208,18 +202,15 @@ async fn paper_fields(v: &Visit, one: &Activity, report_to: Option<&Person>) -> 
     let papers = pick::papers(v, &one.unit_id).await?;
     let heads = pick::people(v, &[Role::UnitHead, Role::Approver], &one.unit_id, &[]).await?;
     Ok([
-        Field::choice("paper", v.t("书面说明", "Written statement"), papers).hint(v.t(
-            "先在“上传”中上传扫描件，再在这里选择。",
-            "Upload its scan under “Upload” first, and then choose it here.",
-        )),
-        Field::suggest("reported_to", v.t("已向谁报告", "Reported to"), heads)
+        Field::choice("paper", v.t("activity-written-statement"), papers).hint(v.t("ui-scan-help")),
+        Field::suggest("reported_to", v.t("ui-reported-to"), heads)
             .hint(named_by_text(v, report_to.cloned().as_slice())),
     ])
 }
 
 fn named_by_text(v: &Visit, people: &[Person]) -> String {
     let names = v.join(people.iter().map(|person| person.words.clone()));
-    if names.is_empty() { names } else { t!(v, "制度规定：{names}。", "The agency's rules name: {names}.") }
+    if names.is_empty() { names } else { t!(v, "activity-agency-rules-name", names) }
 }
 
 fn item_or_none(v: &Visit, name: &str) -> Result<Bytes, Stop> {

@@ -16,14 +16,14 @@ use crate::words::t;
 pub(super) async fn of_activity(v: &Visit) -> Answer {
     let (one, report) = read(v).await?;
     let items = super::recordings(v, &report).await;
-    for (name, value) in labels(v, form_about(v, &one, v.t("统一标注", "Label all")), &items, &one.party)? {
+    for (name, value) in labels(v, form_about(v, &one, v.t("activity-label-all")), &items, &one.party)? {
         v.ask(LabelActivityRequest { activity_id: v.text("id"), name, value, ..Default::default() }).await?;
     }
     v.done(&back(v))
 }
 
 pub(super) async fn of_items(v: &Visit) -> Answer {
-    let title = v.t("批量标注", "Label these items");
+    let title = v.t("activity-label-these-items");
     let items = pick::items(v, title).await?;
     let labels = labels(v, Form::new(title, "/items"), &items, "")?;
     for item in items {
@@ -45,25 +45,18 @@ fn labels(v: &Visit, form: Form, items: &[Item], party: &str) -> Result<BTreeMap
         match items.iter().filter(|item| item.labels_missing.contains(name)).count() {
             0 => field,
             count if *name == "party" && count == items.len() && !party.is_empty() => field.preset(party),
-            count => field.hint(t!(v, "有 {count} 件还缺这一项。", "Items that still lack it: {count}.")),
+            count => field.hint(t!(v, "activity-items-still-lack", count)),
         }
     });
     form.about(parts::items(v, items))
-        .about(v.t(
-            "填写的项目写到以上每一件资料上，不填的保持不变。",
-            "What you fill in goes to every item above. What you leave empty stays.",
-        ))
+        .about(v.t("activity-label-help"))
         .fields(fields)
-        .field(Field::text("name", v.t("其他标注：名称", "Another label: its name")).optional())
-        .field(Field::text("value", v.t("其他标注：内容", "Another label: its text")).optional())
+        .field(Field::text("name", v.t("ui-another-label-its-name")).optional())
+        .field(Field::text("value", v.t("ui-another-label-its-text")).optional())
         .filled(v)?;
     // Only what the form showed: a link can name any other label.
     let given = names.iter().map(|name| ((*name).clone(), v.text(&format!("label.{name}"))));
     let labels: BTreeMap<_, _> =
         given.chain([(v.text("name"), v.text("value"))]).filter(|(_, value)| !value.is_empty()).collect();
-    if labels.is_empty() {
-        Err(v.mistake(v.t("没有填写新的标注", "No new label was filled in")))
-    } else {
-        Ok(labels)
-    }
+    if labels.is_empty() { Err(v.mistake(v.t("ui-no-new-label"))) } else { Ok(labels) }
 }

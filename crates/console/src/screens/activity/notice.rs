@@ -17,7 +17,7 @@ pub(super) async fn list(v: &Visit) -> Answer {
     let rows = notices.iter().map(|one| {
         let about = html! {
             (named(v, "activity", &one.activity_id)) " " (named(v, "device", &one.device_id)) " " (named(v, "requests", &one.request_id))
-            @if !one.item_id.is_empty() { (parts::link(v, &parts::item_address(&one.item_id), v.t("资料", "item"))) }
+            @if !one.item_id.is_empty() { (parts::link(v, &parts::item_address(&one.item_id), v.t("activity-item"))) }
         };
         cells![
             two_lines(v.value("finding", &one.finding), v.join(one.prompts.iter().map(|prompt| prompt.words.clone()))),
@@ -26,15 +26,15 @@ pub(super) async fn list(v: &Visit) -> Answer {
             answer(v, one),
         ]
     });
-    let table = table(v, "提示|涉及|时间|处理", "Finding|About|When|Answer").rows(rows).next(v, &next);
-    Page::new(v.t("给负责人的提示", "Notices to heads"))
+    let table = table(v, "activity-notice-heads").rows(rows).next(v, &next);
+    Page::new(v.t("activity-notices-to-heads"))
         .action(match v.has("seen") {
-            true => parts::button(v, "/notices", v.t("只看未处理的", "Only open ones")),
-            false => parts::button(v, "/notices?seen=yes", v.t("包括已处理的", "Answered ones too")),
+            true => parts::button(v, "/notices", v.t("activity-only-open-ones")),
+            false => parts::button(v, "/notices?seen=yes", v.t("activity-answered-ones-too")),
         })
         .show(html! {
             (matter::tabs(v, super::TABS))
-            .box { (table.show(v.t("没有提示。设备遗失、整改逾期等情况会列在这里。", "No notices. A lost device or a late rectification would be listed here."))) }
+            .box { (table.show(v.t("activity-no-notices"))) }
         })
 }
 
@@ -47,16 +47,16 @@ fn answer(v: &Visit, one: &Notice) -> Markup {
     let seen = url::address(&format!("/notices/{}", one.record_seq), &[("unit", &one.unit_id)]);
     html! {
         @if !one.seen_by.is_empty() { (one.opinion) (taken(v, &one.seen_by, one.seen_unix_ms, 0)) }
-        @else if one.finding == "DELAY_TO_CONFIRM" { (parts::button(v, &about, v.t("查看执法活动", "Go to the activity"))) }
+        @else if one.finding == "DELAY_TO_CONFIRM" { (parts::button(v, &about, v.t("activity-go-to-activity"))) }
         @else if let Some(prompt) = one.prompts.first() { .buttons {
-            (parts::button(v, &url::address(&format!("{about}/keep"), &[("code", &prompt.trigger)]), v.t("长期保存", "Keep without end")))
-            (parts::button(v, &seen, v.t("不适用", "Does not apply")))
+            (parts::button(v, &url::address(&format!("{about}/keep"), &[("code", &prompt.trigger)]), v.t("ui-keep-without-end")))
+            (parts::button(v, &seen, v.t("activity-does-not-apply")))
         } }
         @else if one.finding == "MARKED_IMPORTANT" { .buttons {
-            (parts::button(v, &format!("{about}/keep"), v.t("长期保存", "Keep without end")))
-            (parts::button(v, &seen, v.t("阅知", "Acknowledge")))
+            (parts::button(v, &format!("{about}/keep"), v.t("ui-keep-without-end")))
+            (parts::button(v, &seen, v.t("activity-acknowledge")))
         } }
-        @else { (parts::button(v, &seen, v.t("阅知", "Acknowledge"))) }
+        @else { (parts::button(v, &seen, v.t("activity-acknowledge"))) }
     }
 }
 
@@ -65,14 +65,14 @@ pub(super) async fn acknowledge(v: &Visit) -> Answer {
     let open =
         v.ask(ListNoticesRequest { unit_id: unit_id.clone(), unseen_only: true, ..Default::default() }).await?.notices;
     let one = open.into_iter().find(|one| one.record_seq == number).unwrap_or_default();
-    Form::new(v.t("阅知提示", "Acknowledge the notice"), "/notices")
+    Form::new(v.t("activity-acknowledge-notice"), "/notices")
         .about(html! {
             b { (v.value("finding", &one.finding)) } " " (one.activity_id) (one.device_id) (one.request_id) " " (parts::record(v, number))
             @for prompt in &one.prompts { (parts::law(v, &prompt.rule, &prompt.article)) }
         })
         .field(match one.prompts.is_empty() {
-            true => Field::area("opinion", v.t("处理意见", "What you say to it")).optional(),
-            false => Field::area("opinion", v.t("不须长期保存的理由", "Why it need not be kept without end")),
+            true => Field::area("opinion", v.t("activity-what-you-say")).optional(),
+            false => Field::area("opinion", v.t("activity-dismissal-reason")),
         })
         .filled(v)?;
     v.ask(AcknowledgeNoticeRequest { unit_id, number, opinion: v.text("opinion"), ..Default::default() }).await?;

@@ -24,14 +24,11 @@ const LIST: &str = "/activities/proposed";
 
 pub(super) async fn list(v: &Visit) -> Answer {
     let listed = v.ask(ListVisitsRequest {}).await?;
-    let visits = table(v, "时间|时长|录像|同一时段的活动|", "When|Length|Recordings|Activity at that time|");
-    Page::new(v.t("待确认的录像", "Recordings to confirm")).show(html! {
+    let visits = table(v, "activity-visit-heads");
+    Page::new(v.t("activity-recordings-to-confirm")).show(html! {
         (matter::tabs(v, super::TABS))
         .box {
-            (visits.numbers(&[1]).rows(listed.visits.iter().map(|visit| row(v, visit))).show(v.t(
-                "没有待确认的录像。您近 7 天摄录、尚未归入执法活动的录像，会按时间分组列在这里。",
-                "Nothing to confirm. Your recordings of the last seven days that have no activity are listed here, grouped by time.",
-            )))
+            (visits.numbers(&[1]).rows(listed.visits.iter().map(|visit| row(v, visit))).show(v.t("activity-nothing-to-confirm")))
         }
         @if listed.cut { (parts::note(Tone::Plain, v.lang.render(&strongroom_types::msg!("visits-cut")))) }
     })
@@ -60,7 +57,7 @@ fn recordings(v: &Visit, visits: &[ProposedVisit], items: &[Item]) -> Markup {
     let row = |(at, item): (usize, &Item)| {
         let id = hex::encode(&item.item_id);
         let start = index_of(item).and_then(|index| visit?.item_starts_unix_ms.get(index).copied());
-        let view = url::address(&format!("/view/{id}"), &[("reason", v.t("确认执法活动", "confirming a visit"))]);
+        let view = url::address(&format!("/view/{id}"), &[("reason", v.t("activity-confirming-visit"))]);
         let before: Vec<_> = items[..at].iter().filter_map(index_of).collect();
         // What is left after a split is so close to the first part that it is proposed for the same activity.
         let apart = visit.and_then(|visit| match at {
@@ -71,9 +68,9 @@ fn recordings(v: &Visit, visits: &[ProposedVisit], items: &[Item]) -> Markup {
             _ => Some(confirm_address(v, visit, &before)),
         });
         let steps = html! { .buttons {
-            @if v.may_open(&view) { a.btn href=(view) target="_blank" { (v.t("观看", "Watch")) } }
-            @if let Some(apart) = apart { a.btn href=(apart) { (v.t("从这段起另算一次", "Another visit begins here")) } }
-            (parts::button(v, &url::address("/activities/disown", &[("item", &id)]), v.t("不是我录的", "Not mine")))
+            @if v.may_open(&view) { a.btn href=(view) target="_blank" { (v.t("activity-watch")) } }
+            @if let Some(apart) = apart { a.btn href=(apart) { (v.t("activity-another-visit-begins-here")) } }
+            (parts::button(v, &url::address("/activities/disown", &[("item", &id)]), v.t("activity-not-mine")))
         } };
         cells![
             two_lines(time::at(v, start.unwrap_or(item.recorded_start_unix_ms)), parts::item(v, item)),
@@ -81,20 +78,17 @@ fn recordings(v: &Visit, visits: &[ProposedVisit], items: &[Item]) -> Markup {
             steps
         ]
     };
-    table(v, "录像|时长|", "Recording|Length|").rows(items.iter().enumerate().map(row)).show("")
+    table(v, "activity-recording-heads").rows(items.iter().enumerate().map(row)).show("")
 }
 
 /// The recording leaves this person's visits, and the unit's head is told. It still counts as one without an activity.
 pub(super) async fn disown(v: &Visit) -> Answer {
-    let title = v.t("不是我录的", "Not mine");
+    let title = v.t("activity-not-mine");
     let items = pick::items(v, title).await?;
     Form::new(title, LIST)
         .about(parts::items(v, &items))
-        .about(v.t(
-            "录像照常保存，不再列入您待确认的录像；部门负责人会收到提醒，由其查明归属。",
-            "It is kept as before, and leaves your list. The unit's head is told, and finds out whose it is.",
-        ))
-        .field(Field::area("reason", v.t("情况说明（如借给了谁）", "What you know, such as who borrowed the camera")))
+        .about(v.t("activity-disown-help"))
+        .field(Field::area("reason", v.t("activity-disown-reason-help")))
         .filled(v)?;
     for item in items {
         let (name, value) = (DISOWNED.to_owned(), v.text("reason"));
@@ -107,11 +101,10 @@ fn row(v: &Visit, visit: &ProposedVisit) -> Vec<Markup> {
     let (start, is_new) = (visit.start_unix_ms, visit.activity_id.is_empty());
     let items: Vec<_> = (0..visit.item_ids.len()).collect();
     let count = html! {
-        (t!(v, "{} 段", "{}", items.len())) " "
-        @if visit.marked { (parts::tag(Tone::Amber, v.t("重点文件", "marked as important"))) }
+        (t!(v, "activity-count", count = items.len())) " "
+        @if visit.marked { (parts::tag(Tone::Amber, v.t("activity-marked-as-important"))) }
     };
-    let words =
-        if is_new { v.t("确认并标注", "Confirm and label") } else { v.t("归入并标注", "Attach and label") };
+    let words = if is_new { v.t("activity-confirm-and-label") } else { v.t("activity-attach-and-label") };
     cells![
         html! { (time::at(v, start)) " – " (time::written(visit.end_unix_ms, "%H:%M")) },
         time::recorded(v, start, visit.end_unix_ms, ""),
@@ -123,18 +116,18 @@ fn row(v: &Visit, visit: &ProposedVisit) -> Vec<Markup> {
 
 /// It makes several calls. Each is left out where it was made, so a form that broke off can be sent again.
 pub(super) async fn confirm(v: &Visit) -> Answer {
-    let title = v.t("确认并标注", "Confirm and label");
+    let title = v.t("activity-confirm-and-label");
     let (items, known) = (pick::items(v, title).await?, known(v).await?);
     let listed = v.ask(ListVisitsRequest {}).await?;
     let form = Form::new(title, LIST).about(recordings(v, &listed.visits, &items));
     let form = match &known {
-        Some(one) => form.about(html! { (v.t("归入：", "They go to: ")) (parts::link(v, &address_of("activity", &one.activity_id), &super::title(v, one))) }),
+        Some(one) => form.about(html! { (v.t("activity-they-go-to")) (parts::link(v, &address_of("activity", &one.activity_id), &super::title(v, one))) }),
         None => form.fields(change::fields(v, &like_the_last(v, listed.officer_number).await?)),
     };
     let needs_end = known.as_ref().is_none_or(|one| one.moments.iter().all(|moment| moment.name != "activity_ended"));
     let missing: BTreeSet<_> = items.iter().flat_map(|item| &item.labels_missing).collect();
     let asked = missing.into_iter().filter(|name| from_activity(name, &Activity::default()).is_none());
-    form.fields(needs_end.then(|| Field::time("ended_at", v.t("结束时间", "Ended at"))))
+    form.fields(needs_end.then(|| Field::time("ended_at", v.t("activity-ended-at"))))
         .fields(asked.map(|name| Field::text(&format!("label.{name}"), &v.word(Of::Label, name))))
         .filled(v)?;
 

@@ -16,9 +16,9 @@ use crate::visit::Visit;
 use crate::{pick, url};
 
 pub(super) async fn open(v: &Visit) -> Answer {
-    Form::new(v.t("建立案件", "Open a case"), "/cases")
-        .field(Field::text("case", v.t("案号", "Case number")))
-        .field(Field::text("title", v.t("案由", "What it is about")))
+    Form::new(v.t("case-open-case"), "/cases")
+        .field(Field::text("case", v.t("case-case-number")))
+        .field(Field::text("title", v.t("case-what-it-is-about")))
         .field(pick::unit(v))
         .filled(v)?;
     let (case_id, item_ids) = (v.text("case"), v.item_ids()?);
@@ -37,16 +37,16 @@ pub(super) async fn open(v: &Visit) -> Answer {
 }
 
 pub(super) async fn bind(v: &Visit) -> Answer {
-    let title = v.t("关联入案", "Bind to a case");
+    let title = v.t("ui-bind-to-case");
     let items = pick::items(v, title).await?;
     let cases = super::choices(v).await?;
     Form::new(title, "/cases")
         .about(parts::items(v, &items))
         .about(html! {
-            (v.t("关联后资料随案卷保存；关联错了须经两个岗位更正。", "They are then kept as long as its file. It takes two offices to undo this. "))
-            (parts::link(v, &with_items(v, "/cases/new", ""), v.t("还没有案件？先建立。", "No case yet? Open it first.")))
+            (v.t("case-bind-help"))
+            (parts::link(v, &with_items(v, "/cases/new", ""), v.t("case-open-first")))
         })
-        .field(Field::suggest("case", v.t("案号", "Case number"), cases))
+        .field(Field::suggest("case", v.t("case-case-number"), cases))
         .filled(v)?;
     let bound =
         v.ask(BindCaseRequest { case_id: v.text("case"), item_ids: v.item_ids()?, ..Default::default() }).await?;
@@ -57,7 +57,7 @@ pub(super) async fn bind(v: &Visit) -> Answer {
     let told = |item| v.render(&strongroom_types::msg!("item-left-out-as-gone", item = hex::encode(item)));
     crate::reply::Page::new(title).show(html! { .box {
         @for item in &bound.gone_item_ids { (parts::note(parts::Tone::Amber, told(item))) }
-        (parts::main_button(v, &case, v.t("其余已关联，打开案件", "The others are bound: open the case")))
+        (parts::main_button(v, &case, v.t("case-others-bound-open-case")))
     } })
 }
 
@@ -71,13 +71,10 @@ pub(super) async fn close(v: &Visit) -> Answer {
         Outcome::Mistaken,
     ];
     let outcomes = outcomes.map(|one| (i32::from(one).to_string(), super::outcome(v, one))).into();
-    form(v, v.t("结案", "Close the case"))
-        .about(v.t(
-            "结案后资料继续保存；保存期限从案卷归档起算。",
-            "Its items stay. Their term begins when the file is archived.",
-        ))
-        .field(Field::choice("outcome", v.t("案件结果", "Outcome"), outcomes))
-        .field(Field::area("reason", v.t("决定文书或事由", "Decision or reason")))
+    form(v, v.t("case-close-case"))
+        .about(v.t("case-close-help"))
+        .field(Field::choice("outcome", v.t("case-outcome"), outcomes))
+        .field(Field::area("reason", v.t("case-decision-or-reason")))
         .filled(v)?;
     v.ask(CloseCaseRequest {
         case_id: v.text("id"),
@@ -90,11 +87,11 @@ pub(super) async fn close(v: &Visit) -> Answer {
 }
 
 pub(super) async fn archive(v: &Visit) -> Answer {
-    let title = v.t("案卷归档", "Archive the file");
+    let title = v.t("case-archive-file");
     form(v, title)
-        .about(v.t("证据资料与案卷保存期限相同。", "Its evidence is kept as long as the file."))
+        .about(v.t("case-archive-help"))
         .fields(super::term_fields(v))
-        .button(v.t("下一步：签署", "Go on to sign"))
+        .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let (date_unix_ms, term_months, permanent) = (v.instant("date")?, super::term_months(v)?, v.has("permanent"));
     let request =
@@ -104,14 +101,14 @@ pub(super) async fn archive(v: &Visit) -> Answer {
 }
 
 pub(super) async fn reopen(v: &Visit) -> Answer {
-    form(v, v.t("重新办理", "Reopen the case")).field(Field::reason(v)).filled(v)?;
+    form(v, v.t("case-reopen-case")).field(Field::reason(v)).filled(v)?;
     v.ask(ReopenCaseRequest { case_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
     v.done(&back(v))
 }
 
 pub(super) async fn renumber(v: &Visit) -> Answer {
-    form(v, v.t("更正案号", "Correct the number"))
-        .field(Field::text("number", v.t("正确的案号", "The right number")).preset(v.get("id")))
+    form(v, v.t("case-correct-number"))
+        .field(Field::text("number", v.t("case-right-number")).preset(v.get("id")))
         .field(Field::reason(v))
         .filled(v)?;
     v.ask(RenumberCaseRequest {
@@ -125,10 +122,10 @@ pub(super) async fn renumber(v: &Visit) -> Answer {
 }
 
 pub(super) async fn offer(v: &Visit) -> Answer {
-    form(v, v.t("移交其他单位", "Offer to another unit"))
-        .about(v.t("对方接收之前，案件仍由原单位办理。", "The case stays with its unit until the other one takes it."))
-        .field(Field::choice("unit", v.t("接收单位", "Receiving unit"), v.units()))
-        .field(Field::text("document", v.t("文号", "Number of the letter")).optional())
+    form(v, v.t("case-offer-to-another-unit"))
+        .about(v.t("case-transfer-help"))
+        .field(Field::choice("unit", v.t("case-receiving-unit"), v.units()))
+        .field(Field::text("document", v.t("case-number-of-letter")).optional())
         .field(Field::reason(v))
         .filled(v)?;
     let (to_unit_id, reason, document) = (v.text("unit"), v.text("reason"), v.text("document"));
@@ -143,7 +140,7 @@ pub(super) async fn take(v: &Visit) -> Answer {
 }
 
 pub(super) async fn decline(v: &Visit) -> Answer {
-    Form::new(v.t("终止案件移交", "End the offer"), "/cases")
+    Form::new(v.t("case-end-offer"), "/cases")
         .about(html! { b { (v.get("id")) } })
         .field(Field::reason(v))
         .filled(v)?;

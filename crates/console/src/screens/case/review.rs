@@ -38,10 +38,10 @@ pub(super) async fn rows(v: &Visit) -> Answer {
     let names: Vec<_> =
         LABELS.into_iter().filter(|name| !name.starts_with(VERDICT) || v.me.roles.contains(&Role::Legal)).collect();
     let input = |item: &[u8], name: &str| format!("{}.{name}", hex::encode(item));
-    let mut form = Form::new(v.t("逐项填写与案审", "List and review each recording"), back(v))
+    let mut form = Form::new(v.t("case-review-title"), back(v))
         .about(html! { b { (parts::typed(&case.case_id)) } " " (parts::typed(&case.title)) })
         .about(left_out)
-        .about(t!(v, "第 {} 页，共 {} 页。", "Page {} of {}.", page + 1, ids.len().div_ceil(PAGE_ITEMS)));
+        .about(t!(v, "case-page-of-pages", page = page + 1, pages = ids.len().div_ceil(PAGE_ITEMS)));
     for item in &items {
         let field = |name| {
             let (id, words) = (input(&item.item_id, name), v.word(Of::Label, name));
@@ -49,7 +49,7 @@ pub(super) async fn rows(v: &Visit) -> Answer {
                 Field::choice(
                     &id,
                     &words,
-                    vec![("是".into(), v.t("是", "Yes").into()), ("否".into(), v.t("否", "No").into())],
+                    vec![("是".into(), v.t("case-yes").into()), ("否".into(), v.t("case-no").into())],
                 )
             } else {
                 Field::text(&id, &words)
@@ -59,27 +59,24 @@ pub(super) async fn rows(v: &Visit) -> Answer {
         };
         let view = url::address(
             &format!("/view/{}", hex::encode(&item.item_id)),
-            &[("reason", &t!(v, "案审 {}", "review of {}", case.case_id))],
+            &[("reason", &t!(v, "case-review-of-case", case = case.case_id))],
         );
         let length = time::recorded(v, item.recorded_start_unix_ms, item.recorded_end_unix_ms, &item.media_type);
         form = form.about(html! { @if let Some(report) = item.activity_ids.first().and_then(|id| visits.remove(id)) { (visit(v, &report)) } });
         form = form.about(html! { fieldset.line {
             legend {
                 (time::at(v, item.recorded_start_unix_ms)) " " (length) " " (parts::item(v, item)) " "
-                @if v.may_open(&view) { a.btn href=(view) target="player" { (v.t("播放", "Play")) } }
+                @if v.may_open(&view) { a.btn href=(view) target="player" { (v.t("ui-play")) } }
             }
             @for field in names.iter().copied().flat_map(field) { (field.show(v)) }
         } });
     }
-    form.button(v.t("保存", "Save")).filled(v)?;
+    form.button(v.t("case-save")).filled(v)?;
     let each: Vec<_> = items.iter().flat_map(|item| names.iter().map(move |name| (item, *name))).collect();
     let is_shown = |id: &str| each.iter().any(|(item, name)| input(&item.item_id, name) == id);
     let mut sent = v.input.iter().filter_map(|(name, _)| Some((name.strip_suffix(".before")?, v.get(name))));
     if sent.any(|(id, before)| v.get(id) != before && !is_shown(id)) {
-        return Err(v.mistake(v.t(
-            "没有保存：所填的资料中有的已不在本页，请核对后再保存",
-            "Nothing was saved: an item that you filled in is no longer on this page. Check it, and save again",
-        )));
+        return Err(v.mistake(v.t("case-review-page-changed")));
     }
     for (item, name) in each {
         // Only what was changed on the page, so that a colleague's newer words stay.
@@ -110,10 +107,10 @@ fn visit(v: &Visit, report: &ActivityReport) -> Markup {
     html! {
         h2 { (parts::link(v, &matter::address_of("activity", &one.activity_id), format!("{} {}", one.place, one.matter).trim())) " " (matter::state(v, "preserved", state)) }
         @for gap in &report.gaps { p.late {
-            (t!(v, "{} 至 {} 没有记录", "Nothing was recorded from {} to {}", clock(gap.from_unix_ms), clock(gap.to_unix_ms)))
+            (t!(v, "ui-nothing-recorded-from", from = clock(gap.from_unix_ms), to = clock(gap.to_unix_ms)))
             @match report.interruptions.iter().find(|told| gap.closed_by == Some(told.record_seq)) {
-                Some(told) => { (v.t("，说明：", "; explained: ")) (parts::typed(&told.text)) }
-                None => (v.t("，尚未说明", "; not explained")),
+                Some(told) => { (v.t("case-explained")) (parts::typed(&told.text)) }
+                None => (v.t("case-not-explained")),
             }
         } }
     }

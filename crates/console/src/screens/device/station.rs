@@ -12,11 +12,8 @@ use crate::words::t;
 
 pub(super) async fn list(v: &Visit) -> Answer {
     let stations = v.ask(ListStationsRequest::default()).await?.stations;
-    let heads = table(v, "采集站|最近报告|待入库|暂存空间|情况", "Station|Last heard|Waiting|Room|To note");
-    let listed = heads.rows(stations.iter().map(|one| row(v, one))).show(v.t(
-        "还没有采集站报告过。采集站启动后会自动列在这里。",
-        "No station has reported. Each is listed here once it runs.",
-    ));
+    let heads = table(v, "device-station-heads");
+    let listed = heads.rows(stations.iter().map(|one| row(v, one))).show(v.t("device-no-stations"));
     let undocked = if v.may_open("/devices") && !stations.is_empty() {
         let (cameras, next) = v.page(ListUndockedRequest::default()).await?;
         let rows = cameras.iter().map(|one| {
@@ -27,31 +24,26 @@ pub(super) async fn list(v: &Visit) -> Answer {
                 time::at(v, one.since_unix_ms)
             ]
         });
-        let cameras = table(v, "设备|单位|持有人|上次接入或发放", "Device|Unit|Holder|Last docked or issued")
-            .rows(rows)
-            .next(v, &next);
-        parts::section(
-            v.t("三天未接入的设备", "Cameras that were not docked for three days"),
-            cameras.show(v.t("没有。", "None.")),
-        )
+        let cameras = table(v, "device-undocked-heads").rows(rows).next(v, &next);
+        parts::section(v.t("device-undocked"), cameras.show(v.t("device-none-undocked")))
     } else {
         html! {}
     };
-    Page::new(v.t("采集站", "Stations")).show(html! { (matter::tabs(v, super::TABS)) .box { (listed) } (undocked) })
+    Page::new(v.t("device-stations")).show(html! { (matter::tabs(v, super::TABS)) .box { (listed) } (undocked) })
 }
 
 fn row(v: &Visit, one: &Station) -> Vec<Markup> {
     let report = one.report.clone().unwrap_or_default();
     let backlog = match report.backlog_files {
-        0 => html! { (v.t("无", "nothing")) },
-        files => two_lines(t!(v, "{} 个文件", "files: {}", parts::count(files)), parts::size(report.backlog_bytes)),
+        0 => html! { (v.t("device-nothing")) },
+        files => two_lines(t!(v, "device-files", files = parts::count(files)), parts::size(report.backlog_bytes)),
     };
     let days = report.room_hours.map(|hours| hours / 24).filter(|days| *days <= 365);
     let concerns = html! {
         @for (index, (kind, text)) in one.concern_kinds.iter().zip(&one.concerns).enumerate() {
             div { (parts::tag(Tone::Amber, matter::said(v, "concern", kind))) (v.tell(text, one.concerns_typed.get(index))) }
         }
-        @if one.concerns.is_empty() { (parts::tag(Tone::Green, v.t("未报告异常", "reports no trouble"))) }
+        @if one.concerns.is_empty() { (parts::tag(Tone::Green, v.t("device-reports-no-trouble"))) }
     };
     cells![
         html! { .nowrap { (two_lines(
@@ -62,7 +54,7 @@ fn row(v: &Visit, one: &Station) -> Vec<Markup> {
         backlog,
         two_lines(
             html! { span.nowrap { (parts::size(report.room_bytes)) } },
-            days.map(|days| t!(v, "约 {days} 天", "about {days} days")).unwrap_or_default()
+            days.map(|days| t!(v, "device-about-days", days)).unwrap_or_default()
         ),
         concerns,
     ]

@@ -37,21 +37,18 @@ pub(super) async fn review(v: &Visit) -> Answer {
     let copy = streaming::viewing(v, Purpose::Copy)?;
     let draft = draft(v, &copy).await?;
     let back = format!("{}?draft={}", draft.desk, draft.id);
-    Form::new(v.t("核对遮挡处理件", "Check the masked copy"), &back)
+    Form::new(v.t("editor-check-masked-copy"), &back)
         .about(html! {
             link rel="stylesheet" href=(assets::address("media.css"));
-            p { (v.t(
-                "这是将要入库的成品，现在还没有入库。请从头到尾看一遍、听一遍；如有遗漏，请返回修改。",
-                "This is the result, and it is not kept yet. Watch it through, with its sound. If it shows what it should hide, go back.",
-            )) }
+            p { (v.t("editor-review-help")) }
             video #result src={ "/copying/" (copy.session) "/masked/" (draft.id) } controls playsinline {}
             @for note in &draft.made.notes { (parts::note(Tone::Amber, v.render(note))) }
         })
-        .field(Field::check("watched", v.t("本人已看过，应遮挡的内容均已遮挡", "I have watched it, and it hides all that it must")))
-        .button(v.t("入库", "Keep it"))
+        .field(Field::check("watched", v.t("editor-review-confirm")))
+        .button(v.t("editor-keep-it"))
         .filled(v)?;
     if !v.has("watched") {
-        return Err(v.mistake(v.t("请先看过成品，并勾选确认", "Watch it first, and tick that you have")));
+        return Err(v.mistake(v.t("editor-review-missing")));
     }
     let folder = v.console.workshop.scratch().map_err(|failure| v.failed(&failure))?;
     let file = folder.path().join(draft.made.file.file_name().unwrap_or_default());
@@ -80,11 +77,7 @@ pub(super) async fn range(v: &Visit) -> Answer {
 /// Its maker has it for as long as the cluster lets them read its original.
 async fn draft(v: &Visit, copy: &Viewing) -> Result<Arc<Draft>, Stop> {
     let last = copy.desk().draft.clone().filter(|last| last.id == v.get("item"));
-    let draft = last.ok_or_else(|| {
-        v.mistake(
-            v.t("这份成品已经入库，或已被新制作的取代", "This result is kept already, or a newer one has replaced it"),
-        )
-    })?;
+    let draft = last.ok_or_else(|| v.mistake(v.t("editor-result-gone")))?;
     let original: ItemId = convert::fixed("item_id", &draft.original.item_id)?;
     if let Err(error) = v.client.read(copy.session, original, 0..1).next().await {
         copy.desk().draft.take_if(|_| error.refusal().is_some() && !error.is_outage());

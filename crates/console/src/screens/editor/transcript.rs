@@ -38,7 +38,7 @@ pub(super) async fn write(v: &Visit) -> Answer {
         }
         let typed = v.get("lines").parse::<Transcript>().map_err(|error| Refusal::invalid(error.0))?;
         if typed.lines.is_empty() {
-            return Err(v.mistake(v.t("还没有内容", "Nothing is written yet")));
+            return Err(v.mistake(v.t("editor-nothing-is-written-yet")));
         }
         let transcript = Transcript { is_draft: v.has("machine") && !v.has("heard"), ..typed };
         let sealed = seal(v, &copy, &item, transcript.made(&item.file_name, folder.path())).await?;
@@ -60,44 +60,44 @@ pub(super) async fn write(v: &Visit) -> Answer {
         }
     }
     let length_s = probed.length_s;
-    let page = Page::new(v.t("文字记录", "Transcript")).crumb(&here, parts::item_name(&item));
+    let page = Page::new(v.t("ui-transcript")).crumb(&here, parts::item_name(&item));
     page.asset("media.css").asset("transcript.js").show(html! { .halves {
         .box.stack {
             (player::track_notes(v, &probed.tracks))
             (player::track_links(v, &probed.tracks))
             video #film data-address={ (here) "/edit/" (v.get("index")) } data-choice=(player::choice_query(&probed.tracks)) data-converted data-length=[length_s] playsinline {}
-            input #place type="range" min="0" max=(length_s.unwrap_or(0.0)) step="any" value="0" aria-label=(v.t("播放位置", "Position"));
+            input #place type="range" min="0" max=(length_s.unwrap_or(0.0)) step="any" value="0" aria-label=(v.t("ui-position"));
             .buttons {
-                button.btn #toggle type="button" { (v.t("播放／暂停（Esc）", "Play or pause (Esc)")) }
-                button.btn #stamp type="button" { (v.t("到这里为一句（Ctrl+Enter）", "A line up to here (Ctrl+Enter)")) }
+                button.btn #toggle type="button" { (v.t("editor-play-or-pause-esc")) }
+                button.btn #stamp type="button" { (v.t("editor-line-up-ctrl-enter")) }
             }
-            #unplayable role="alert" hidden { (parts::note(Tone::Amber, v.t("无法播放这件资料。", "This item cannot be played."))) }
+            #unplayable role="alert" hidden { (parts::note(Tone::Amber, v.t("editor-item-cannot-played"))) }
         }
         form.box.stack method="post" action=(v.here()) {
             (v.key_field())
             @if let Some(problem) = problem { div role="alert" { (parts::note(Tone::Amber, problem)) } }
             .field {
-                label for="lines" { (v.t("每句一行，如：0:05-0:09 执法人员：请出示证件", "One line each, such as: 0:05-0:09 officer: your licence, please")) }
+                label for="lines" { (v.t("editor-transcript-help")) }
                 textarea #lines name="lines" rows="18" { (lines) }
             }
             @if is_by_machine {
                 input type="hidden" name="machine" value="yes";
-                (parts::note(Tone::Amber, v.t("这是机器识别的草稿。未经核对的，入库后标明为机器识别。", "A machine made this draft. Unless you confirm it, it is kept marked as that.")))
-                (Field::check("heard", v.t("本人已逐句听过并核对", "I have listened to it and checked each line")).show(v))
+                (parts::note(Tone::Amber, v.t("editor-machine-draft")))
+                (Field::check("heard", v.t("editor-transcript-confirm")).show(v))
             }
             .buttons {
-                button.btn.go { (v.t("入库", "Keep it")) }
-                button.btn name="print" value="yes" { (v.t("入库并下载 PDF", "Keep it, and download the PDF")) }
+                button.btn.go { (v.t("editor-keep-it")) }
+                button.btn name="print" value="yes" { (v.t("editor-keep-and-download-pdf")) }
                 @if recogniser().is_some() && lines.is_empty() {
-                    button.btn #recognise name="recognise" value="yes" { (v.t("机器识别草稿", "Let the machine draft it")) }
+                    button.btn #recognise name="recognise" value="yes" { (v.t("editor-let-machine-draft-it")) }
                 }
                 @for draft in drafts.iter().filter(|_| lines.is_empty()) {
                     button.btn name="load" value=(hex::encode(&draft.item_id)) {
-                        (v.t("核对草稿 ", "Check the draft ")) (parts::typed(&parts::item_name(draft)))
+                        (v.t("editor-check-draft")) (parts::typed(&parts::item_name(draft)))
                     }
                 }
             }
-            p #working role="status" hidden { (v.t("正在识别，请不要关闭本页。", "It is listening. Keep this page open.")) " " progress {} }
+            p #working role="status" hidden { (v.t("editor-listening-keep-page-open")) " " progress {} }
         }
     } })
 }
@@ -117,5 +117,5 @@ pub(super) async fn load(v: &Visit, copy: &Viewing, draft: &Item) -> Result<Tran
         }
         None => player::read_transcript(v, draft, copy.reason.clone()).await?,
     };
-    read.ok_or_else(|| v.mistake(v.t("文字记录不是 WebVTT 或 SRT 格式", "The transcript is neither WebVTT nor SRT")))
+    read.ok_or_else(|| v.mistake(v.t("editor-transcript-format-unknown")))
 }

@@ -21,29 +21,21 @@ pub(super) fn disks(v: &Visit, year: &[Sample], day: &[Sample]) -> Markup {
     let growth = daily_growth(samples);
     let after = |days: f64| now.saturating_add((days * DAY_MS as f64) as i64);
     let sentence = match growth.map(|growth| (FULL_PERCENT - full) / growth) {
-        _ if full >= FULL_PERCENT => t!(v, "已超过 {FULL_PERCENT} %，请增加磁盘", "Above {FULL_PERCENT} %: add disks"),
-        None => t!(
-            v,
-            "记录满一周后，推算何时到 {FULL_PERCENT} %",
-            "After a week it says when {FULL_PERCENT} % will be reached"
-        ),
+        _ if full >= FULL_PERCENT => t!(v, "health-above-add-disks", full_percent = FULL_PERCENT),
+        None => t!(v, "health-forecast-too-early", full_percent = FULL_PERCENT),
         Some(days @ 0.0..3650.0) => {
             let (day, left) = (time::date(after(days)), growth::days_until_full(samples).unwrap_or_default());
-            t!(
-                v,
-                "照此速度，{day} 到 {FULL_PERCENT} %，{left} 天后写满",
-                "At this rate {FULL_PERCENT} % on {day}, and full in {left} days"
-            )
+            t!(v, "health-forecast-full", full_percent = FULL_PERCENT, day, left)
         }
         Some(_) => {
-            t!(v, "照此速度，十年内到不了 {FULL_PERCENT} %", "At this rate below {FULL_PERCENT} % for ten years")
+            t!(v, "health-forecast-far", full_percent = FULL_PERCENT)
         }
     };
     let ahead = growth.filter(|growth| *growth > 0.0).map(|growth| {
         let days = ((100.0 - full) / growth).min(365.0);
         (after(days), full + growth * days)
     });
-    let (title, unit) = (v.t("磁盘使用", "Disk use"), &|value| format!("{value:.0} %"));
+    let (title, unit) = (v.t("health-disk-use"), &|value| format!("{value:.0} %"));
     Plot { title, sentence, points, top_min: 100.0, unit, ahead, limit: Some(FULL_PERCENT) }.show()
 }
 
@@ -57,8 +49,8 @@ pub(super) fn ingest(v: &Visit, day: &[Sample]) -> Markup {
     let points = [&first].into_iter().chain(day).zip(day).map(rate).collect();
     let span = time::span(v, last.at_unix_ms.saturating_sub(first.at_unix_ms));
     let bytes = size(last.ingested_bytes.saturating_sub(first.ingested_bytes));
-    let sentence = t!(v, "最近 {span}入库 {bytes}", "{bytes} in the last {span}");
-    let (title, unit) = (v.t("入库速度", "Ingest"), &|value| format!("{}/s", size(value as u64)));
+    let sentence = t!(v, "health-in-last", bytes, span);
+    let (title, unit) = (v.t("health-ingest"), &|value| format!("{}/s", size(value as u64)));
     Plot { title, sentence, points, top_min: 1e6, unit, ahead: None, limit: None }.show()
 }
 
@@ -66,32 +58,32 @@ pub(super) fn repair(v: &Visit, day: &[Sample], repair: &ShowRepairResponse) -> 
     let now = day.last().copied().unwrap_or_default();
     let (left_ms, bad) = (i64::try_from(repair.left_ms).unwrap_or(i64::MAX), count(now.bad_shards));
     let sentence = if left_ms > 0 {
-        t!(v, "还要约 {}，每秒 {}", "About {} more, at {}/s", time::span(v, left_ms), size(repair.rate_bytes))
+        t!(v, "health-about-more-at-s", left = time::span(v, left_ms), rate_bytes = size(repair.rate_bytes))
     } else if repair.waiting_volumes > 0 {
-        t!(v, "{} 个卷等待迁移", "Volumes that wait to be moved: {}", repair.waiting_volumes)
+        t!(v, "health-volumes-wait-moved", waiting_volumes = repair.waiting_volumes)
     } else if now.bad_shards > 0 {
-        t!(v, "另有 {bad} 个坏分片等待修复", "Besides, bad shards that wait for repair: {bad}")
+        t!(v, "health-bad-shards", bad)
     } else {
-        t!(v, "没有等待修复的内容", "Nothing waits for repair")
+        t!(v, "health-nothing-waits-for-repair")
     };
     let ahead = (left_ms > 0).then_some((now.at_unix_ms.saturating_add(left_ms), 0.0));
-    let (title, points) = (v.t("待重建", "Left to rebuild"), points(day, |sample| sample.moving_bytes as f64));
+    let (title, points) = (v.t("health-left-to-rebuild"), points(day, |sample| sample.moving_bytes as f64));
     Plot { title, sentence, points, top_min: 1e6, unit: &|value| size(value as u64), ahead, limit: None }.show()
 }
 
 pub(super) fn clock(v: &Visit, day: &[Sample]) -> Markup {
-    let sentence = t!(v, "相差 24 小时以上才会冻结销毁", "Disposal freezes only beyond 24 hours");
+    let sentence = t!(v, "health-clock-help");
     lag(
         v,
-        v.t("合规时钟偏差", "Compliance clock is off by"),
+        v.t("health-compliance-clock-off-by"),
         sentence,
         points(day, |sample| sample.clock_lag_ms.unsigned_abs() as f64),
     )
 }
 
 pub(super) fn checkpoint(v: &Visit, day: &[Sample], waiting: u64) -> Markup {
-    let sentence = t!(v, "{waiting} 条存证尚未联署", "Records that are not cosigned yet: {waiting}");
-    lag(v, v.t("等待校验点", "Wait for a checkpoint"), sentence, points(day, |sample| sample.checkpoint_lag_ms as f64))
+    let sentence = t!(v, "health-records-not-cosigned-yet", waiting);
+    lag(v, v.t("health-wait-for-checkpoint"), sentence, points(day, |sample| sample.checkpoint_lag_ms as f64))
 }
 
 /// How much of the room for shards is taken.

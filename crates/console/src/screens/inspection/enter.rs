@@ -21,7 +21,7 @@ use crate::visit::Visit;
 use crate::{pick, time};
 
 pub(super) async fn draw(v: &Visit) -> Answer {
-    let title = v.t("发起抽查", "Draw a sample");
+    let title = v.t("inspection-draw-sample");
     let stated = v.profile(v.get("unit")).await?.inspection;
     let ratio = stated.as_ref().and_then(|stated| stated.ratio_percent).map(|ratio| ratio.to_string());
     Form::new(title, "/inspections")
@@ -29,19 +29,15 @@ pub(super) async fn draw(v: &Visit) -> Answer {
             html! { @if let Some(stated) = &stated { (parts::law(v, &stated.source.rule, &stated.source.article)) } },
         )
         .field(if v.me.unit.is_empty() {
-            pick::unit(v).optional().hint(v.t("不选即全机关。", "None means the whole agency."))
+            pick::unit(v).optional().hint(v.t("ui-none-means-whole-agency"))
         } else {
             pick::unit(v)
         })
-        .field(Field::date("from", v.t("起始日期", "First day")).preset(time::written(v.now().0, "%Y-%m-01")))
-        .field(Field::date("to", v.t("截止日期", "Last day")).preset(time::date(v.now().0)))
-        .field(Field::number("ratio", v.t("抽查比例（%）", "Share, in percent")).preset(ratio.unwrap_or_default()))
-        .field(
-            Field::reason(v)
-                .optional()
-                .hint(v.t("对同一范围再次抽样时必须填写。", "Needed if the same items were drawn from before.")),
-        )
-        .button(v.t("下一步：核对数量", "Count the items"))
+        .field(Field::date("from", v.t("inspection-first-day")).preset(time::written(v.now().0, "%Y-%m-01")))
+        .field(Field::date("to", v.t("ui-last-day")).preset(time::date(v.now().0)))
+        .field(Field::number("ratio", v.t("inspection-share-in-percent")).preset(ratio.unwrap_or_default()))
+        .field(Field::reason(v).optional().hint(v.t("inspection-redraw-reason-help")))
+        .button(v.t("inspection-count-items"))
         .filled(v)?;
     let query = Some(DrawQuery {
         unit_id: v.text("unit"),
@@ -53,13 +49,10 @@ pub(super) async fn draw(v: &Visit) -> Answer {
     if !matter::is_confirmed(v) {
         let counts = v.ask(PreviewDrawRequest { query, ratio_percent }).await?;
         let facts = Facts::new()
-            .fact(v.t("范围内的资料", "Items in all"), counts.item_count)
-            .fact(v.t("将抽取", "To be drawn"), counts.sample_count)
-            .fact(v.t("重复抽样", "Repeats"), named(v, "inspections", &counts.repeats_draw_id));
-        let follows = v.t(
-            "抽样一经登记不能撤回，抽中的每一件都要登记结果。",
-            "A draw cannot be taken back, and every item that is drawn needs a result.",
-        );
+            .fact(v.t("inspection-items-in-all"), counts.item_count)
+            .fact(v.t("inspection-to-be-drawn"), counts.sample_count)
+            .fact(v.t("inspection-repeats"), named(v, "inspections", &counts.repeats_draw_id));
+        let follows = v.t("inspection-draw-help");
         return matter::preview(v, title, "/inspections", html! { (facts) p { (follows) } });
     }
     let draw =
@@ -68,11 +61,11 @@ pub(super) async fn draw(v: &Visit) -> Answer {
 }
 
 pub(super) async fn target(v: &Visit) -> Answer {
-    let title = v.t("按投诉检查", "Inspect a complaint");
+    let title = v.t("inspection-inspect-complaint");
     let items = pick::items(v, title).await?;
     Form::new(title, "/inspections/targeted")
         .about(parts::items(v, &items))
-        .field(Field::text("complaint", v.t("投诉编号", "Number of the complaint")))
+        .field(Field::text("complaint", v.t("inspection-number-of-complaint")))
         .field(Field::reason(v))
         .filled(v)?;
     let request = TargetItemsRequest {
@@ -95,23 +88,23 @@ pub(super) async fn result(v: &Visit) -> Answer {
         let preset = before.heads.get(code).map_or("", |head| if head.met { "met" } else { "not met" });
         Field::choice(&format!("head.{code}"), words, v.values("found", &["met", "not met"])).preset(preset)
     };
-    Form::new(v.t("登记检查结果", "Enter the result"), back(v))
+    Form::new(v.t("inspection-enter-result-title"), back(v))
         .about(parts::items(v, &[item]))
         .fields(stated.iter().flat_map(|stated| &stated.heads).map(|head| verdict(&head.code, &head.words)))
         .fields(
             stated.iter().flat_map(|stated| &stated.points).map(|point| verdict(&point.code, &point.words).optional()),
         )
         .field(
-            Field::area("problem", v.t("发现的问题", "The problem"))
+            Field::area("problem", v.t("inspection-problem"))
                 .optional()
                 .preset(&before.problem)
-                .hint(v.t("有不符合的项目时必须填写。", "Needed if something is not met.")),
+                .hint(v.t("inspection-note-help")),
         )
-        .field(Field::text("measure", v.t("整改措施", "What is to be put right")).optional())
-        .field(Field::choice("responsible", v.t("整改责任人", "By whom"), people).optional())
-        .field(Field::date("due", v.t("整改期限", "By when")).optional())
-        .field(Field::text("period", v.t("通报期", "Period of the report")).optional().preset(&before.report_period))
-        .fields((corrects_record_seq > 0).then(|| Field::area("reason", v.t("更正的理由", "Why it is corrected"))))
+        .field(Field::text("measure", v.t("inspection-what-put-right")).optional())
+        .field(Field::choice("responsible", v.t("inspection-by-whom"), people).optional())
+        .field(Field::date("due", v.t("inspection-by-when")).optional())
+        .field(Field::text("period", v.t("inspection-period-of-report")).optional().preset(&before.report_period))
+        .fields((corrects_record_seq > 0).then(|| Field::area("reason", v.t("inspection-why-it-is-corrected"))))
         .filled(v)?;
     let rectification = match ["measure", "responsible", "due"].map(|name| v.has(name)) {
         [false, false, false] => None,
@@ -121,9 +114,7 @@ pub(super) async fn result(v: &Visit) -> Answer {
             due_unix_ms: v.day_end("due")?,
         }),
         _ => {
-            return Err(v.mistake(
-                v.t("要求整改时，措施、责任人和期限都须填写", "A rectification says what, by whom and by when"),
-            ));
+            return Err(v.mistake(v.t("inspection-rectification-incomplete")));
         }
     };
     let mut heads = BTreeMap::new();
@@ -155,12 +146,12 @@ pub(super) async fn rectify(v: &Visit) -> Answer {
     let inbox = v.ask(ListInboxRequest {}).await?.entries;
     let asked = inbox.into_iter().find(|entry| entry.record_seq == Some(entry_record_seq)).unwrap_or_default();
     let facts = Facts::new()
-        .fact(v.t("整改措施", "To be put right"), &asked.text)
-        .fact(v.t("期限", "By"), asked.due_unix_ms.map(|due| time::until(v, Some(due))).unwrap_or_default());
-    Form::new(v.t("报告整改", "Report a rectification"), "/")
+        .fact(v.t("inspection-to-be-put-right"), &asked.text)
+        .fact(v.t("inspection-by"), asked.due_unix_ms.map(|due| time::until(v, Some(due))).unwrap_or_default());
+    Form::new(v.t("inspection-report-rectification"), "/")
         .about(parts::items(v, &items))
         .about(facts)
-        .field(Field::area("done", v.t("整改情况", "What was done")))
+        .field(Field::area("done", v.t("inspection-what-was-done")))
         .filled(v)?;
     v.ask(AnswerRectificationRequest {
         inspection: Some(inspection(v)),
@@ -179,20 +170,17 @@ pub(super) async fn consequence(v: &Visit) -> Answer {
         id => (enter_consequence_request::About::ActivityId(id.to_owned()), address_of("activity", id)),
     };
     let people = pick::people(v, &Role::ALL, &v.me.unit, &[]).await?;
-    let (label, sanctions) = (v.t("追究方式", "Sanction"), v.words(Of::Sanction));
-    Form::new(v.t("登记责任追究", "Enter a sanction"), &back)
-        .about(v.t(
-            "只登记机关已经作出的决定；登记后记入存证日志。",
-            "Enter only what the office has decided. It goes into the ledger.",
-        ))
-        .field(Field::suggest("person", v.t("责任人", "Whom it concerns"), people))
+    let (label, sanctions) = (v.t("inspection-sanction"), v.words(Of::Sanction));
+    Form::new(v.t("inspection-enter-sanction"), &back)
+        .about(v.t("inspection-consequence-help"))
+        .field(Field::suggest("person", v.t("inspection-whom-it-concerns"), people))
         .field(if sanctions.is_empty() {
             Field::text("sanction", label)
         } else {
             Field::choice("sanction", label, sanctions)
         })
-        .field(Field::text("decided_by", v.t("作出决定的机构", "Who decided")))
-        .field(Field::text("document", v.t("决定文号", "Number of the decision")).optional())
+        .field(Field::text("decided_by", v.t("inspection-who-decided")))
+        .field(Field::text("document", v.t("inspection-number-of-decision")).optional())
         .field(Field::reason(v))
         .filled(v)?;
     v.ask(EnterConsequenceRequest {

@@ -18,9 +18,9 @@ use crate::words::t;
 pub(super) async fn extend(v: &Visit) -> Answer {
     let item = entry(v).await?;
     let until = time::until(v, item.kept_until_unix_ms);
-    form(v, &item, v.t("延长保存", "Keep longer"))
-        .about(t!(v, "现保存期限：{until}。期限只能延长，不能缩短。", "Now kept until: {until}. A term can only grow."))
-        .field(Field::date("until", v.t("保存至", "Keep until")))
+    form(v, &item, v.t("ui-keep-longer"))
+        .about(t!(v, "item-extend-help", until))
+        .field(Field::date("until", v.t("item-keep-until")))
         .field(Field::reason(v))
         .filled(v)?;
     let (item_id, until_unix_ms) = (item.item_id.clone(), v.day_end("until")?);
@@ -32,16 +32,10 @@ pub(super) async fn label(v: &Visit) -> Answer {
     let item = entry(v).await?;
     let missing = item.labels_missing.iter().filter(|name| !item.labels.contains_key(*name));
     let names: Vec<_> = missing.chain(item.labels.keys()).collect();
-    let mut form = form(v, &item, v.t("标注", "Label")).about(
-        v.t("标注只追加：原先的内容仍留在存证日志中。", "Labels are appended: earlier values stay in the ledger."),
-    );
+    let mut form = form(v, &item, v.t("ui-label")).about(v.t("item-label-help"));
     for name in &names {
         let before = item.labels.get(*name).cloned().unwrap_or_default();
-        let hint = if before.is_empty() {
-            v.t("制度要求标注这一项。", "The agency's rules ask for this label.")
-        } else {
-            ""
-        };
+        let hint = if before.is_empty() { v.t("item-label-required") } else { "" };
         // Only what this person changes is sent, so that a colleague's newer label stays.
         form = form
             .field(
@@ -50,16 +44,16 @@ pub(super) async fn label(v: &Visit) -> Answer {
             .field(Field::hidden(&format!("before.{name}"), before));
     }
     let suggested = v.words(Of::Label).into_iter().filter(|(code, _)| !names.contains(&code)).collect();
-    form.field(Field::suggest("name", v.t("其他标注：名称", "Another label: its name"), suggested).optional())
-        .field(Field::text("value", v.t("其他标注：内容", "Another label: its text")).optional())
-        .button(v.t("保存标注", "Save labels"))
+    form.field(Field::suggest("name", v.t("ui-another-label-its-name"), suggested).optional())
+        .field(Field::text("value", v.t("ui-another-label-its-text")).optional())
+        .button(v.t("ui-save-labels"))
         .filled(v)?;
     let typed = names.iter().map(|name| ((*name).clone(), v.text(&format!("label.{name}"))));
     let mut labels: Vec<_> =
         typed.filter(|(name, value)| !value.is_empty() && value != v.get(&format!("before.{name}"))).collect();
     labels.extend((v.has("name") || v.has("value")).then(|| (v.text("name"), v.text("value"))));
     if labels.is_empty() {
-        return Err(v.mistake(v.t("没有填写新的标注", "No new label was filled in")));
+        return Err(v.mistake(v.t("ui-no-new-label")));
     }
     labels.sort();
     for (name, value) in labels {
@@ -71,12 +65,12 @@ pub(super) async fn label(v: &Visit) -> Answer {
 pub(super) async fn disc(v: &Visit) -> Answer {
     let item = entry(v).await?;
     let ask = format!("/requests/new?item={}", hex::encode(&item.item_id));
-    form(v, &item, v.t("登记长期留存光盘", "Record its disc"))
+    form(v, &item, v.t("item-record-its-disc"))
         .about(html! {
-            (v.t("经复制申请制作光盘镜像，刻录并核验后在此登记。", "Make a disc image under a request to copy, burn and verify it, and then record it here. "))
-            (parts::button(v, &ask, v.t("申请调取使用", "Ask for it")))
+            (v.t("item-disc-help"))
+            (parts::button(v, &ask, v.t("item-ask-for-it")))
         })
-        .field(Field::text("disc", v.t("光盘编号及存放地点", "Number and place of the disc")))
+        .field(Field::text("disc", v.t("item-number-and-place-disc")))
         .filled(v)?;
     let (item_id, name) = (item.item_id.clone(), DISC.to_owned());
     v.ask(LabelItemRequest { item_id, name, value: v.text("disc"), ..Default::default() }).await?;
@@ -88,22 +82,15 @@ pub(super) async fn keep(v: &Visit) -> Answer {
     let triggers =
         v.profile_of(std::slice::from_ref(&item)).await?.long_term.map(|long| long.triggers).unwrap_or_default();
     if triggers.is_empty() {
-        let page =
-            Page::new(v.t("长期保存", "Keep without end")).crumb(item_address(&item.item_id), parts::item_name(&item));
-        return page.show(parts::note(
-            Tone::Blue,
-            v.t(
-                "本机关的制度没有规定长期保存的情形；可以延长保存或者暂缓销毁",
-                "The agency's rules name no reason to keep without end; keep it longer, or place a hold",
-            ),
-        ));
+        let page = Page::new(v.t("ui-keep-without-end")).crumb(item_address(&item.item_id), parts::item_name(&item));
+        return page.show(parts::note(Tone::Blue, v.t("item-no-triggers")));
     }
     let choices = triggers.into_iter().map(|trigger| (trigger.code, trigger.words)).collect();
-    form(v, &item, v.t("长期保存", "Keep without end"))
-        .about(v.t("同一执法活动的全部资料将一并长期保存。", "Everything of the same activity is kept with it."))
-        .field(Field::choice("code", v.t("情形", "Circumstance"), choices))
-        .field(Field::area("basis", v.t("依据", "Basis")))
-        .field(Field::check("only_this", v.t("只保存这一件", "Keep only this item")))
+    form(v, &item, v.t("ui-keep-without-end"))
+        .about(v.t("item-keep-help"))
+        .field(Field::choice("code", v.t("ui-circumstance"), choices))
+        .field(Field::area("basis", v.t("ui-basis")))
+        .field(Field::check("only_this", v.t("item-keep-only-this-item")))
         .filled(v)?;
     let (code, basis, only_this) = (v.text("code"), v.text("basis"), v.has("only_this"));
     v.ask(TriggerItemRequest { item_id: item.item_id.clone(), code, basis, only_this, ..Default::default() }).await?;
@@ -113,14 +100,9 @@ pub(super) async fn keep(v: &Visit) -> Answer {
 pub(super) async fn restrict(v: &Visit) -> Answer {
     let item = entry(v).await?;
     let kinds = v.values("restriction", &["personal-information", "non-duty", "suspected-secret"]);
-    form(v, &item, v.t("限制处理", "Restrict"))
-        .about(
-            v.t(
-                "立即生效：此后只能经法定程序查阅、调取。",
-                "From now on only a lawful chain shows it or hands it out.",
-            ),
-        )
-        .field(Field::choice("kind", v.t("类型", "Kind"), kinds))
+    form(v, &item, v.t("item-restrict"))
+        .about(v.t("item-restrict-help"))
+        .field(Field::choice("kind", v.t("ui-kind"), kinds))
         .field(Field::reason(v))
         .filled(v)?;
     let (kind, reason) = (v.text("kind"), v.text("reason"));
@@ -130,7 +112,7 @@ pub(super) async fn restrict(v: &Visit) -> Answer {
 
 pub(super) async fn unrestrict(v: &Visit) -> Answer {
     let item = entry(v).await?;
-    form(v, &item, v.t("解除限制", "End the restriction")).field(Field::reason(v)).filled(v)?;
+    form(v, &item, v.t("item-end-restriction")).field(Field::reason(v)).filled(v)?;
     v.ask(UnrestrictItemRequest { item_id: item.item_id.clone(), reason: v.text("reason"), ..Default::default() })
         .await?;
     v.done(&item_address(&item.item_id))
@@ -139,14 +121,11 @@ pub(super) async fn unrestrict(v: &Visit) -> Answer {
 pub(super) async fn withdraw(v: &Visit) -> Answer {
     let item = entry(v).await?;
     let requests = format!("/requests?item={}", hex::encode(&item.item_id));
-    form(v, &item, v.t("作废", "Withdraw"))
-        .about(v.t(
-            "立即生效，不能撤销：资料仍予保存，但列有这一件的申请都不能再办理。",
-            "It counts at once, and for good: the item is kept, and no request that names it can go on.",
-        ))
+    form(v, &item, v.t("item-withdraw"))
+        .about(v.t("item-withdraw-help"))
         .about(html! {
-            (v.t("已经交付的副本不会收回，请通知接收人：", "Copies that were handed out stay where they are, so tell their receivers: "))
-            (parts::link(v, &requests, v.t("有关的申请", "Its requests")))
+            (v.t("item-tell-receivers"))
+            (parts::link(v, &requests, v.t("item-its-requests")))
         })
         .field(Field::reason(v))
         .filled(v)?;
@@ -158,9 +137,9 @@ pub(super) async fn withdraw(v: &Visit) -> Answer {
 pub(super) async fn classify(v: &Visit) -> Answer {
     let item = entry(v).await?;
     let classes = v.values("class", &["open", "personal-privacy", "trade-secret", "state-secret"]);
-    form(v, &item, v.t("定密", "Classify"))
-        .field(Field::choice("class", v.t("密级", "Class"), classes).preset(&item.class))
-        .field(Field::area("basis", v.t("依据", "Basis")))
+    form(v, &item, v.t("item-classify"))
+        .field(Field::choice("class", v.t("item-class"), classes).preset(&item.class))
+        .field(Field::area("basis", v.t("ui-basis")))
         .filled(v)?;
     let (class, basis) = (v.text("class"), v.text("basis"));
     v.ask(ClassifyItemRequest { item_id: item.item_id.clone(), class, basis, ..Default::default() }).await?;
@@ -169,17 +148,12 @@ pub(super) async fn classify(v: &Visit) -> Answer {
 
 pub(super) async fn correct(v: &Visit) -> Answer {
     let item = entry(v).await?;
-    let example =
-        t!(v, "现为 {}；不改则留空", "now {}; leave it empty to keep it", time::full(item.recorded_start_unix_ms));
-    form(v, &item, v.t("更正时间或种类", "Correct times or type"))
-        .field(Field::text("start", v.t("开始录制（设备时间）", "Start (device time)")).hint(example).optional())
+    let example = t!(v, "item-now-leave-empty-keep", recorded_start = time::full(item.recorded_start_unix_ms));
+    form(v, &item, v.t("item-correct-times-or-type"))
+        .field(Field::text("start", v.t("ui-start-device-time")).hint(example).optional())
+        .field(Field::number("seconds", v.t("item-length-in-seconds")).hint(v.t("item-length-help")).optional())
         .field(
-            Field::number("seconds", v.t("时长（秒）", "Length in seconds"))
-                .hint(v.t("不明填 0；不改则留空", "0 if unknown; leave it empty to keep it"))
-                .optional(),
-        )
-        .field(
-            Field::choice("type", v.t("资料种类", "Media type"), v.values("media type", &["video", "audio", "photo"]))
+            Field::choice("type", v.t("item-media-type"), v.values("media type", &["video", "audio", "photo"]))
                 .optional(),
         )
         .field(Field::reason(v))

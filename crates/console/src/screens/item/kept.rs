@@ -19,17 +19,13 @@ pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup 
     let place = |ms: i64| format!("{:.1}%", (ms.saturating_sub(start) as f64 / span * DATED_PERCENT).max(0.3));
     let day = time::until(v, why.kept_until_unix_ms);
     let verdict = match why.kept_until_unix_ms {
-        None => t!(v, "必须保存，没有到期日", "It must be kept, without an end"),
-        Some(until) if until > now => t!(v, "必须保存至 {day}", "It must be kept until {day}"),
-        Some(_) => t!(
-            v,
-            "保存期限至 {day}；经批准销毁之前仍然保存",
-            "Its term ran until {day}; it stays until a disposal is approved"
-        ),
+        None => t!(v, "item-must-kept-without-end"),
+        Some(until) if until > now => t!(v, "item-must-kept-until", day),
+        Some(_) => t!(v, "item-term-ended", day),
     };
     html! {
         section.box.kept {
-            h2 { (verdict) @if why.reasons.len() > 1 { " " small { (v.t("几个理由中最长的算数", "The longest reason counts")) } } }
+            h2 { (verdict) @if why.reasons.len() > 1 { " " small { (v.t("item-longest-reason-counts")) } } }
             @for (index, reason) in why.reasons.iter().enumerate() {
                 .reason {
                     (told(v, reason, item))
@@ -39,7 +35,7 @@ pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup 
                             text x=(place(until)) dx="6" y="31" { (time::until(v, Some(until))) }
                         } @else { svg x="96%" y="17" { path d="M0 0l11 10-11 10z" {} } }
                         line x1=(place(now)) x2=(place(now)) y2="100%" {}
-                        @if index == 0 { text x=(place(now)) dx="5" y="12" { (v.t("今天", "today")) } }
+                        @if index == 0 { text x=(place(now)) dx="5" y="12" { (v.t("ui-today")) } }
                     }
                 }
             }
@@ -49,16 +45,15 @@ pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup 
 
 fn told(v: &Visit, reason: &RetentionReason, item: &Item) -> Markup {
     let start = item.retention_start_unix_ms;
-    let text = v.t(&reason.text_zh, &reason.text_en).replace(&UnixMillis(start).to_string(), &time::date(start));
+    let text =
+        v.lang.pick(&reason.text_en, &reason.text_zh).replace(&UnixMillis(start).to_string(), &time::date(start));
     let text = text.replace(&format!("配置 {} ", item.profile), "").replace(&format!(" {}", item.profile), "");
     let in_words = |text: String, (code, words)| text.replace(&format!("情形 {code}，"), &format!("情形“{words}”，"));
     let text = v.words(Of::Trigger).into_iter().fold(text, in_words);
     let mut text = translate::short_times(&text);
     if !item.derived_from_item_id.is_empty() {
         let original = hex::encode(&item.derived_from_item_id);
-        text = text
-            .replace(&format!("所涉资料 {original} "), "原件")
-            .replace(&original, v.t("（原件）", "(the original)"));
+        text = text.replace(&format!("所涉资料 {original} "), "原件").replace(&original, v.t("item-original"));
     }
     // Where a reason rests on an article, the cluster puts its words last.
     let floor = text.split_once("起算。").map(|(said, article)| (&text[..said.len() + "起算".len()], article));
@@ -70,7 +65,7 @@ fn told(v: &Visit, reason: &RetentionReason, item: &Item) -> Markup {
             b { (parts::typed(said)) }
             @if !article.is_empty() { p.quote lang="zh-CN" { "“" (article) "”" } }
             p.small.dim {
-                @if reason.until_unix_ms.is_some() { (v.t("至 ", "until ")) }
+                @if reason.until_unix_ms.is_some() { (v.t("item-until")) }
                 (until) " · " (reason.rule) " · " (parts::record(v, reason.record_seq))
             }
         }

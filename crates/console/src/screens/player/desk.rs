@@ -71,9 +71,9 @@ impl Visited {
                 && own.corrected_start_unix_ms < one.corrected_end_unix_ms
         };
         parts::section(
-            v.t("本次执法活动", "This visit"),
+            v.t("player-this-visit"),
             html! {
-                svg.timeline height=(devices.len() * LANE_HEIGHT) role="img" aria-label=(v.t("各记录仪的录制时段", "When each camera recorded")) {
+                svg.timeline height=(devices.len() * LANE_HEIGHT) role="img" aria-label=(v.t("player-when-each-camera-recorded")) {
                     @for gap in gaps { rect.gap x=(percent(gap.from_unix_ms - first)) width=(percent(gap.to_unix_ms - gap.from_unix_ms)) height="100%" {} }
                     @for one in items {
                         @let top = devices.binary_search(&&one.device_id).unwrap_or(0) * LANE_HEIGHT;
@@ -83,10 +83,10 @@ impl Visited {
                     @for (lane, device) in devices.iter().enumerate() { text y=(lane * LANE_HEIGHT + 12) { (device) } }
                 }
                 p.small.dim { (clock(first)) " – " (clock(last)) }
-                @for gap in gaps { p.late { (t!(v, "{} 至 {} 没有记录", "Nothing was recorded from {} to {}", clock(gap.from_unix_ms), clock(gap.to_unix_ms))) } }
+                @for gap in gaps { p.late { (t!(v, "ui-nothing-recorded-from", from = clock(gap.from_unix_ms), to = clock(gap.to_unix_ms))) } }
                 @for one in items.iter().filter(|one| one.item_id != own.item_id) { .buttons {
-                    (parts::button(v, &view(one, ""), &t!(v, "查阅 {}", "View {}", words(one))))
-                    @if overlaps(one) { (parts::button(v, &view(one, &viewing.session.to_string()), v.t("并排同步播放", "Play it in step"))) }
+                    (parts::button(v, &view(one, ""), &t!(v, "ui-view-name", name = words(one))))
+                    @if overlaps(one) { (parts::button(v, &view(one, &viewing.session.to_string()), v.t("player-play-it-in-step"))) }
                 } }
             },
         )
@@ -102,14 +102,14 @@ pub(super) fn strip(v: &Visit, here: &str, shown: &Shown) -> Markup {
     html! { @match shown {
         Shown::Media(Probed { is_still: false, tracks, length_s: Some(length_s), .. }) if tracks.picture().is_some() => .strip {
             @for at in (0..THUMBNAILS).map(|index| format!("{:.1}", length_s * f64::from(index) / f64::from(THUMBNAILS))) {
-                button type="button" data-seek=(at) { img src={ (here) "/picture?at=" (at) (super::tracks::query(tracks)) } alt=(t!(v, "第 {at} 秒", "At {at} s")); }
+                button type="button" data-seek=(at) { img src={ (here) "/picture?at=" (at) (super::tracks::query(tracks)) } alt=(t!(v, "player-at-s", at)); }
             }
         },
         Shown::Pages(count @ 2..) => .buttons {
             @let page = v.parse::<u32>("page").unwrap_or(1).clamp(1, *count);
-            @if page > 1 { a.btn href={ (here) "?page=" (page - 1) } { (v.t("上一页", "Previous")) } }
-            span { (t!(v, "第 {page} 页，共 {count} 页", "Page {page} of {count}")) }
-            @if page < *count { a.btn href={ (here) "?page=" (page + 1) } { (v.t("下一页", "Next")) } }
+            @if page > 1 { a.btn href={ (here) "?page=" (page - 1) } { (v.t("player-previous")) } }
+            span { (t!(v, "player-page-of-count", page, count)) }
+            @if page < *count { a.btn href={ (here) "?page=" (page + 1) } { (v.t("player-next")) } }
         },
         Shown::Media(_) | Shown::Pages(_) | Shown::Transcript(_) => {},
     } }
@@ -118,11 +118,11 @@ pub(super) fn strip(v: &Visit, here: &str, shown: &Shown) -> Markup {
 /// The labels that the item lacks.
 pub(super) fn labels(v: &Visit, here: &str, item: &Item) -> Markup {
     html! { @if v.may(Act::ItemLabel) && !item.labels_missing.is_empty() {
-        (parts::section(v.t("标注", "Labels"), html! { form #labels .stack method="post" action={ (here) "/label" } {
+        (parts::section(v.t("ui-labels"), html! { form #labels .stack method="post" action={ (here) "/label" } {
             (v.key_field())
             input type="hidden" name="at" value="0";
             @for name in &item.labels_missing { (Field::text(&format!("label.{name}"), &v.word(Of::Label, name)).optional().show(v)) }
-            div { button.btn.go { (v.t("保存标注", "Save labels")) } }
+            div { button.btn.go { (v.t("ui-save-labels")) } }
         } }))
     } }
 }

@@ -56,7 +56,7 @@ pub(super) async fn shown<'a>(v: &Visit, viewing: &'a Viewing) -> Result<&'a Sho
 /// The video or image element. `play.js` gives it its address. A second camera began `later_ms` after the first.
 pub(super) fn element(v: &Visit, viewing: &Viewing, shown: &Shown, id: &str, later_ms: i64) -> Markup {
     let here = format!("/viewing/{}", viewing.session);
-    let alt = v.t("正在查阅的图像", "The picture that is viewed");
+    let alt = v.t("player-picture-that-is-viewed");
     html! { @match shown {
         Shown::Transcript(transcript) => .box.transcript { (super::words::lines(v, transcript, "")) },
         Shown::Pages(_) => { img id=(id) .page alt=(alt) data-source={ (here) "/picture?page=" (v.parse::<u32>("page").unwrap_or(1)) }; },

@@ -25,17 +25,9 @@ pub(crate) fn query(tracks: &Tracks) -> String {
 pub(crate) fn notes(v: &Visit, tracks: &Tracks) -> Markup {
     let (pictures, sounds, others) = (tracks.pictures.len(), tracks.sounds.len(), tracks.others);
     html! {
-        @if pictures > 1 || sounds > 1 { (parts::note(Tone::Amber, t!(
-            v,
-            "此文件含 {pictures} 路画面、{sounds} 路声音，一次只播放各一路。",
-            "This file has {pictures} picture and {sounds} sound tracks, and one of each plays at a time."
-        ))) }
+        @if pictures > 1 || sounds > 1 { (parts::note(Tone::Amber, t!(v, "player-several-tracks", pictures, sounds))) }
         @for note in tracks.unplayable() { (parts::note(Tone::Amber, v.render(&note))) }
-        @if others > 0 { p.small.dim { (t!(
-            v,
-            "此文件另含 {others} 路字幕或数据（如位置），这里不显示。",
-            "Tracks of subtitles or data, such as positions, are not shown here. This file has {others}."
-        )) } }
+        @if others > 0 { p.small.dim { (t!(v, "player-other-tracks", others)) } }
     }
 }
 
@@ -75,5 +67,5 @@ fn playable(v: &Visit, name: &str, all: &[Track]) -> Vec<(usize, String)> {
 }
 
 fn label<'a>(v: &Visit, name: &str) -> &'a str {
-    if name == "picture" { v.t("画面", "Picture") } else { v.t("声音", "Sound") }
+    if name == "picture" { v.t("player-picture") } else { v.t("player-sound") }
 }

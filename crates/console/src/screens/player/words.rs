@@ -27,13 +27,13 @@ pub(super) fn lines(v: &Visit, transcript: &Transcript, sought: &str) -> Markup 
         cells![format!("{:.8}", line.from.to_string()), parts::typed(&line.speaker), parts::typed(&line.words)]
     });
     html! {
-        @if transcript.is_draft { (parts::note(Tone::Amber, v.t("机器识别，未经人工核对", "Machine-made, not confirmed"))) }
-        (table(v, "位置|说话人|内容", "At|Speaker|Words").rows(rows).show(v.t("没有找到。", "Nothing was found.")))
+        @if transcript.is_draft { (parts::note(Tone::Amber, v.t("player-machine-made-not-confirmed"))) }
+        (table(v, "player-word-heads").rows(rows).show(v.t("player-nothing-was-found")))
     }
 }
 
 pub(super) async fn search(v: &Visit) -> Answer {
-    let title = v.t("检索文字记录", "Search transcripts");
+    let title = v.t("ui-search-transcripts");
     let ids = if v.has("whole") {
         v.client.evidence_of(v.get("whole")).await?
     } else {
@@ -48,27 +48,21 @@ pub(super) async fn search(v: &Visit) -> Answer {
     Form::new(title, "/items")
         .about(parts::items(v, &items))
         .about(left_out.clone())
-        .about(
-            v.t("检索即查阅：每份文字记录各记一次查阅。", "A search is a view, and is recorded for each transcript."),
-        )
-        .field(Field::text("sought", v.t("关键词", "Words")))
+        .about(v.t("player-search-help"))
+        .field(Field::text("sought", v.t("ui-words")))
         .field(Field::reason(v))
         .filled(v)?;
     let mut found = Vec::new();
     for item in &items {
         let shown = match read(v, item, v.text("reason")).await {
             Ok(Some(transcript)) => lines(v, &transcript, v.get("sought")),
-            Ok(None) => parts::note(
-                Tone::Amber,
-                v.t("未检索：不是 WebVTT 或 SRT 格式。", "Not searched: it is neither WebVTT nor SRT."),
-            ),
+            Ok(None) => parts::note(Tone::Amber, v.t("player-format-unknown")),
             Err(Stop::Failed(error)) if !error.is_outage() => parts::note(
                 Tone::Amber,
                 t!(
                     v,
-                    "未检索：{}",
-                    "Not searched: {}",
-                    error.refusal().map(|refusal| v.render(&refusal.message)).unwrap_or_default()
+                    "player-not-searched-reason",
+                    reason = error.refusal().map(|refusal| v.render(&refusal.message)).unwrap_or_default()
                 ),
             ),
             Err(stop) => return Err(stop),
@@ -77,18 +71,14 @@ pub(super) async fn search(v: &Visit) -> Answer {
     }
     Page::new(title).beside(parts::typed(v.get("sought"))).show(html! {
         (left_out)
-        @if found.is_empty() && left_out.0.is_empty() { .box { (v.t("这些资料没有文字记录。", "These items have no transcript.")) } }
+        @if found.is_empty() && left_out.0.is_empty() { .box { (v.t("player-items-no-transcript")) } }
         @for one in found { (one) }
     })
 }
 
 async fn entries(v: &Visit, ids: &[bytes::Bytes]) -> Result<Vec<Item>, Stop> {
     if ids.len() > ITEMS_MAX {
-        return Err(v.mistake(t!(
-            v,
-            "一次最多检索 {ITEMS_MAX} 件资料，请在资料页分批选择",
-            "A search takes {ITEMS_MAX} items: choose some in the list of items"
-        )));
+        return Err(v.mistake(t!(v, "player-too-many-items", items_max = ITEMS_MAX)));
     }
     v.entries(ids).await
 }

@@ -19,29 +19,25 @@ pub(super) async fn choose(v: &Visit) -> Answer {
     let is_open = |item: Option<&toml_edit::Item>| item.is_none_or(|item| item.get("unspecified").is_some());
     let open: Vec<_> =
         ACTS.into_iter().filter(|act| is_open(toml.get("acts").and_then(|acts| acts.get(act)))).collect();
-    let (title, has_floor) =
-        (v.t("确定制度没有规定的事项", "Choose what the text leaves open"), !is_open(toml.get("floor")));
+    let (title, has_floor) = (v.t("profile-settle-title"), !is_open(toml.get("floor")));
     let who = |name: &str, words: &str, offered: &[Role], usual: Role| {
         Field::several(name, words, roles(v, offered)).preset(usual.name())
     };
     Form::new(title, address_of("profile", v.get("id")))
-        .field(Field::text("basis", v.t("依据（本机关的文件及文号）", "The agency's decision, with its number")))
-        .fields(
-            (!has_floor)
-                .then(|| Field::number("months", v.t("最低保存期限（月）", "Kept at least, in months")).optional()),
-        )
-        .field(Field::several("acts", v.t("适用于", "For"), v.values("request act", &open)).optional())
-        .field(who("requesters", v.t("谁可以申请", "Who may ask"), Act::RequestSubmit.roles(), Role::Legal))
+        .field(Field::text("basis", v.t("profile-agency-decision-with-number")))
+        .fields((!has_floor).then(|| Field::number("months", v.t("profile-minimum-months")).optional()))
+        .field(Field::several("acts", v.t("profile-for"), v.values("request act", &open)).optional())
+        .field(who("requesters", v.t("profile-who-may-ask"), Act::RequestSubmit.roles(), Role::Legal))
         .field(who(
             "approvers",
-            v.t("由谁批准（其中一人）", "Who approves (one of them)"),
+            v.t("profile-who-approves-one-them"),
             &[Role::UnitHead, Role::Legal, Role::Approver, Role::Head],
             Role::Head,
         ))
-        .field(who("executors", v.t("由谁提供", "Who hands out"), &[Role::Custodian, Role::Archivist], Role::Custodian))
-        .field(Field::number("valid-days", v.t("批准后有效天数", "Days for which an approval is good")).preset("30"))
-        .field(Field::number("uses", v.t("可用次数", "Uses")).preset("1"))
-        .button(v.t("下一步：核对影响", "See what it changes"))
+        .field(who("executors", v.t("profile-who-hands-out"), &[Role::Custodian, Role::Archivist], Role::Custodian))
+        .field(Field::number("valid-days", v.t("profile-approval-days")).preset("30"))
+        .field(Field::number("uses", v.t("profile-uses")).preset("1"))
+        .button(v.t("profile-see-what-it-changes"))
         .filled(v)?;
     let chosen = v.all("acts");
     for act in open.iter().filter(|act| chosen.iter().any(|one| one == *act)) {
@@ -61,7 +57,7 @@ pub(super) async fn choose(v: &Visit) -> Answer {
         settled(v, &mut toml["floor"], "C4")["months"] = value(months);
     }
     if toml.to_string() == text {
-        return Err(v.mistake(v.t("没有选择任何事项", "Nothing was chosen")));
+        return Err(v.mistake(v.t("profile-nothing-was-chosen")));
     }
     super::submit(v, title, toml.to_string()).await
 }

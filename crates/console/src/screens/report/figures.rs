@@ -23,28 +23,28 @@ pub(super) enum Column {
     Punctuality,
 }
 
-const COLUMNS: [(Column, &str, &str); 21] = [
-    (Column::Count(Figure::Activities), "执法活动", "Activities"),
-    (Column::Count(Figure::Recorded), "已记录", "Recorded"),
-    (Column::Count(Figure::Exempt), "免录", "Exempt"),
-    (Column::Count(Figure::DeviceSealed), "涉密封存", "Device sealed"),
-    (Column::Count(Figure::NotRecorded), "应录未录", "Not recorded"),
-    (Column::Count(Figure::NotEnded), "尚未结束", "Not ended"),
-    (Column::Coverage, "记录率", "Coverage"),
-    (Column::Count(Figure::OnTime), "按时入库", "On time"),
-    (Column::Count(Figure::Late), "逾期入库", "Late"),
-    (Column::Punctuality, "按时率", "Share on time"),
-    (Column::Count(Figure::NotBroughtIn), "逾期未入库", "Overdue"),
-    (Column::Count(Figure::Unassigned), "未归入活动", "Without activity"),
-    (Column::Count(Figure::Undated), "录制时间不明", "Time unknown"),
-    (Column::Interruptions, "中断已登记", "Gaps explained"),
-    (Column::Count(Figure::Gaps), "间断未说明", "Gaps open"),
-    (Column::Count(Figure::LabelledLate), "逾期标注", "Labels late"),
-    (Column::Count(Figure::Unlabelled), "逾期未标注", "Labels overdue"),
-    (Column::Count(Figure::Met), "抽查符合", "Spot checks met"),
-    (Column::Count(Figure::NotMet), "抽查不符合", "Spot checks not met"),
-    (Column::Count(Figure::Faults), "设备故障", "Device faults"),
-    (Column::Count(Figure::Losses), "设备遗失", "Devices lost"),
+const COLUMNS: [(Column, &str); 21] = [
+    (Column::Count(Figure::Activities), "ui-activities"),
+    (Column::Count(Figure::Recorded), "report-recorded"),
+    (Column::Count(Figure::Exempt), "report-exempt"),
+    (Column::Count(Figure::DeviceSealed), "report-device-sealed"),
+    (Column::Count(Figure::NotRecorded), "report-not-recorded"),
+    (Column::Count(Figure::NotEnded), "report-not-ended"),
+    (Column::Coverage, "report-coverage"),
+    (Column::Count(Figure::OnTime), "report-on-time"),
+    (Column::Count(Figure::Late), "report-late"),
+    (Column::Punctuality, "report-share-on-time"),
+    (Column::Count(Figure::NotBroughtIn), "report-overdue"),
+    (Column::Count(Figure::Unassigned), "report-without-activity"),
+    (Column::Count(Figure::Undated), "report-time-unknown"),
+    (Column::Interruptions, "report-gaps-explained"),
+    (Column::Count(Figure::Gaps), "report-gaps-open"),
+    (Column::Count(Figure::LabelledLate), "report-labels-late"),
+    (Column::Count(Figure::Unlabelled), "report-labels-overdue"),
+    (Column::Count(Figure::Met), "report-spot-checks-met"),
+    (Column::Count(Figure::NotMet), "report-spot-checks-not-met"),
+    (Column::Count(Figure::Faults), "report-device-faults"),
+    (Column::Count(Figure::Losses), "report-devices-lost"),
 ];
 
 type Sums = BTreeMap<Column, u64>;
@@ -53,9 +53,9 @@ type Whose = (String, String);
 
 pub(super) async fn month(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
-    let mut heads = vec![if v.has("by") { v.t("人员", "Person") } else { v.t("单位", "Unit") }];
-    heads.extend(COLUMNS.map(|(_, zh, en)| v.t(zh, en)));
-    let (mut sheet, mut total) = (Sheet::new(&month.title(v, v.t("月度通报", "Monthly report")), &heads), Sums::new());
+    let mut heads = vec![if v.has("by") { v.t("ui-person") } else { v.t("ui-unit") }];
+    heads.extend(COLUMNS.map(|(_, id)| v.t(id)));
+    let (mut sheet, mut total) = (Sheet::new(&month.title(v, v.t("report-monthly-report")), &heads), Sums::new());
     for (whose, sums) in sums(v, &month).await? {
         sheet
             .texts([format!("{} {}", v.unit(&whose.0), whose.1).trim().to_owned()])
@@ -63,24 +63,18 @@ pub(super) async fn month(v: &Visit) -> Answer {
         sums.into_iter().for_each(|(column, count)| *total.entry(column).or_default() += count);
     }
     if sheet.rows.len() > 1 {
-        sheet.texts([v.t("合计", "Total").to_owned()]).extend(cells(&month, &(v.text("unit"), String::new()), &total));
+        sheet.texts([v.t("report-total").to_owned()]).extend(cells(&month, &(v.text("unit"), String::new()), &total));
     }
-    let by = [("", v.t("单位", "Unit")), ("person", v.t("人员", "Person"))];
-    let note = v.t(
-        "统计本月开始的执法活动及其资料，以及本月录制而未归入活动的资料，截至此刻。记录率＝已记录÷（执法活动－免录－涉密封存）。按时率＝按时入库÷（按时入库＋逾期入库），按件计。抽查结果按登记的月份计，计入被抽查录像的执法人员。已依法销毁的资料照常计入。按人员分列时，执法活动计入列名第一的执法人员，其余资料计入录制时的设备持有人。",
-        "Activities that began in this month with their items, and recordings without an activity, as they stand now. \
-         Coverage = recorded ÷ (activities − exempt − device sealed). Share on time = on time ÷ (on time + late), of items. \
-         A spot check counts in the month in which its result was entered, for whoever recorded. Items that were disposed of still count. \
-         By person, an activity counts for the officer who is named first, and other recordings for whoever had the device.",
-    );
+    let by = [("", v.t("ui-unit")), ("person", v.t("ui-person"))];
+    let note = v.t("report-figures-help");
     sheet.has_bars = true;
-    answer(v, &sheet, &html! { (month.field(v)) (filter::choice(v, "by", v.t("分列", "A line for each"), &by)) }, note)
+    answer(v, &sheet, &html! { (month.field(v)) (filter::choice(v, "by", v.t("report-line-for-each"), &by)) }, note)
 }
 
 pub(super) async fn counted(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
     let of_column =
-        |(column, zh, en)| if let Column::Count(figure) = column { Some((figure.name(), v.t(zh, en))) } else { None };
+        |(column, id)| if let Column::Count(figure) = column { Some((figure.name(), v.t(id))) } else { None };
     let figures: Vec<_> = COLUMNS.into_iter().filter_map(of_column).collect();
     let (figure, words) = *figures.iter().find(|(name, _)| *name == v.get("figure")).unwrap_or(&figures[0]);
     let mut all =
@@ -88,13 +82,13 @@ pub(super) async fn counted(v: &Visit) -> Answer {
             .await?;
     all.sort_by_key(|one| (one.at_unix_ms, one.record_seq));
     let heads = [
-        v.t("时间", "Time"),
-        v.t("单位", "Unit"),
-        v.t("人员", "Person"),
-        v.t("执法活动", "Activity"),
-        v.t("设备", "Device"),
-        v.t("资料编号", "Item"),
-        v.t("存证", "Record"),
+        v.t("report-time"),
+        v.t("ui-unit"),
+        v.t("ui-person"),
+        v.t("ui-activity"),
+        v.t("ui-device"),
+        v.t("ui-item-id"),
+        v.t("ui-record"),
     ];
     let mut sheet = Sheet::new(&month.title(v, words), &heads);
     for one in all {
@@ -107,8 +101,8 @@ pub(super) async fn counted(v: &Visit) -> Answer {
     }
     let conditions = html! {
         (month.field(v))
-        (filter::choice(v, "figure", v.t("项目", "Figure"), &figures))
-        (filter::input("text", "person", v.t("人员", "Person"), v.get("person")))
+        (filter::choice(v, "figure", v.t("report-figure"), &figures))
+        (filter::input("text", "person", v.t("ui-person"), v.get("person")))
     };
     answer(v, &sheet, &conditions, "")
 }
@@ -138,7 +132,7 @@ pub(super) async fn sums(v: &Visit, month: &Month) -> Result<BTreeMap<Whose, Sum
         if column == Some(Column::Count(Figure::Activities)) {
             activities.entry(one.unit_id).or_default().insert(one.activity_id, whose.clone());
         }
-        if let Some((column, ..)) = COLUMNS.into_iter().find(|(known, ..)| Some(*known) == column) {
+        if let Some((column, _)) = COLUMNS.into_iter().find(|(known, _)| Some(*known) == column) {
             add(whose, column);
         }
         true
@@ -158,7 +152,7 @@ pub(super) async fn sums(v: &Visit, month: &Month) -> Result<BTreeMap<Whose, Sum
 
 fn cells(month: &Month, (unit, person): &Whose, sums: &Sums) -> [Cell; COLUMNS.len()] {
     let count = |figure| sums.get(&Column::Count(figure)).copied().unwrap_or(0);
-    COLUMNS.map(|(column, ..)| match column {
+    COLUMNS.map(|(column, _)| match column {
         Column::Count(figure) => {
             let query = [("figure", figure.name()), ("month", &month.name), ("unit", unit), ("person", person)];
             Cell::Number(count(figure), Some(address("/reports/counted", &query)))

@@ -71,20 +71,20 @@ pub(super) async fn show(v: &Visit) -> Answer {
         charts.iter_mut().zip(bars).for_each(|(chart, bar)| chart.push(bar));
     }
     let titles = [
-        v.t("本月记录率", "Recorded, this month"),
-        v.t("本月逾期入库", "Brought in late, this month"),
-        v.t("本月未说明的间断", "Gaps without explanation, this month"),
-        v.t("现在待审批的申请", "Requests that wait now"),
-        v.t("现在待处理的提醒", "Notices that wait now"),
-        v.t("现在保存的资料", "Stored now"),
+        v.t("report-recorded-this-month"),
+        v.t("report-brought-in-late-month"),
+        v.t("report-gaps-without-explanation-month"),
+        v.t("report-requests-that-wait-now"),
+        v.t("report-notices-that-wait-now"),
+        v.t("report-stored-now"),
     ];
     let free = stored.free_bytes.map(short_size);
-    let page = Page::new(format!("{} {}", v.t("总览", "Overview"), month.name)).asset("lists.css");
+    let page = Page::new(format!("{} {}", v.t("report-overview"), month.name)).asset("lists.css");
     page.action(parts::print_button(v)).show(html! {
         (tabs(v))
-        form.box.conditions.no-print action=(v.path()) { .line { (month.field(v)) button.btn.go { (v.t("查看", "Show")) } } }
+        form.box.conditions.no-print action=(v.path()) { .line { (month.field(v)) button.btn.go { (v.t("ui-show")) } } }
         .halves { @for (index, (title, bars)) in titles.iter().zip(&charts).enumerate() { (chart(title, bars, (1..=4).contains(&index))) } }
-        @if let Some(free) = free { p.small.dim { (t!(v, "全部磁盘还有 {free} 可用，冗余数据也要占用这些空间。", "All disks have {free} free, which also has to hold the redundancy.")) } }
+        @if let Some(free) = free { p.small.dim { (t!(v, "report-free-space", free)) } }
     })
 }
 

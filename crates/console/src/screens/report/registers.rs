@@ -27,7 +27,7 @@ pub(super) async fn uses(v: &Visit) -> Answer {
     let uses: Vec<_> = all.iter().rev().filter(|one| register.is_empty() || one.title == register).collect();
     let sheet =
         if register.is_empty() { of_all(v, &month, &uses) } else { of_register(v, &month.title(v, register), &uses) };
-    let any = ("", v.t("全部", "All"));
+    let any = ("", v.t("ui-all"));
     let acts = v.values("request act", &["view", "copy", "transfer", "provide"]);
     let acts: Vec<_> =
         [any].into_iter().chain(acts.iter().map(|(code, words)| (code.as_str(), words.as_str()))).collect();
@@ -35,22 +35,22 @@ pub(super) async fn uses(v: &Visit) -> Answer {
     let titles: Vec<_> = titles.into_iter().map(|title| if title.is_empty() { any } else { (title, title) }).collect();
     let conditions = html! {
         (month.field(v))
-        (filter::choice(v, "act", v.t("方式", "Act"), &acts))
-        @if titles.len() > 1 { (filter::choice(v, "register", v.t("登记簿", "Register"), &titles)) }
+        (filter::choice(v, "act", v.t("report-act"), &acts))
+        @if titles.len() > 1 { (filter::choice(v, "register", v.t("report-register"), &titles)) }
     };
     answer(v, &sheet, &conditions, "")
 }
 
 fn of_all(v: &Visit, month: &Month, uses: &[&Use]) -> Sheet {
     let heads = [
-        v.t("时间", "Time"),
-        v.t("方式", "Act"),
-        v.t("资料编号（前 12 位）", "Items (first 12 digits)"),
-        v.t("事由", "Reason"),
-        v.t("申请人", "Requester"),
+        v.t("report-time"),
+        v.t("report-act"),
+        v.t("report-items-first-12-digits"),
+        v.t("ui-reason"),
+        v.t("ui-requester"),
     ];
     let mut sheet =
-        Sheet::new(&month.title(v, v.t("调取使用登记", "Viewings and copies")), &[&heads[..], &last_heads(v)].concat());
+        Sheet::new(&month.title(v, v.t("report-viewings-and-copies")), &[&heads[..], &last_heads(v)].concat());
     for one in uses {
         let items = v.join(one.item_ids.iter().map(|id| hex::encode(&id[..id.len().min(6)])));
         let texts = [
@@ -81,7 +81,7 @@ fn of_register(v: &Visit, title: &str, uses: &[&Use]) -> Sheet {
 }
 
 fn last_heads(v: &Visit) -> [&'static str; 4] {
-    [v.t("批准人", "Approved by"), v.t("经办人", "Done by"), v.t("申请", "Request"), v.t("存证", "Record")]
+    [v.t("ui-approved-by"), v.t("report-done-by"), v.t("report-request"), v.t("ui-record")]
 }
 
 fn last_cells(v: &Visit, one: &Use) -> [Cell; 4] {
@@ -89,7 +89,7 @@ fn last_cells(v: &Visit, one: &Use) -> [Cell; 4] {
     let is_broken_off = one.act != "view" && one.ended_unix_ms.is_some() && !one.complete;
     [
         Cell::Text(approvers),
-        Cell::Text(format!("{}{}", one.by, if is_broken_off { v.t("（已中止）", " (broken off)") } else { "" })),
+        Cell::Text(format!("{}{}", one.by, if is_broken_off { v.t("report-broken-off") } else { "" })),
         Cell::named("requests", &one.request_id),
         Cell::record(one.record_seq),
     ]
@@ -98,17 +98,17 @@ fn last_cells(v: &Visit, one: &Use) -> [Cell; 4] {
 pub(super) async fn interruptions(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
     let heads = [
-        v.t("单位", "Unit"),
-        v.t("执法活动", "Activity"),
-        v.t("中断时间", "From"),
-        v.t("恢复时间", "To"),
-        v.t("原因", "Cause"),
-        v.t("说明", "Explanation"),
-        v.t("报告对象", "Reported to"),
-        v.t("登记人", "Entered by"),
-        v.t("存证", "Record"),
+        v.t("ui-unit"),
+        v.t("ui-activity"),
+        v.t("report-from"),
+        v.t("report-to"),
+        v.t("ui-cause"),
+        v.t("report-explanation"),
+        v.t("report-reported-to"),
+        v.t("report-entered-by"),
+        v.t("ui-record"),
     ];
-    let mut sheet = Sheet::new(&month.title(v, v.t("中断登记", "Interruptions")), &heads);
+    let mut sheet = Sheet::new(&month.title(v, v.t("report-interruptions")), &heads);
     for one in
         entered(v, &month, |unit_id| ListInterruptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms)
             .await?
@@ -125,18 +125,18 @@ pub(super) async fn interruptions(v: &Visit) -> Answer {
 pub(super) async fn exemptions(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
     let heads = [
-        v.t("单位", "Unit"),
-        v.t("执法活动", "Activity"),
-        v.t("原因", "Cause"),
-        v.t("说明", "Explanation"),
-        v.t("依据", "Legal basis"),
-        v.t("同意人", "Consented by"),
-        v.t("同意时间", "Consented at"),
-        v.t("异常", "Findings"),
-        v.t("登记人", "Entered by"),
-        v.t("存证", "Record"),
+        v.t("ui-unit"),
+        v.t("ui-activity"),
+        v.t("ui-cause"),
+        v.t("report-explanation"),
+        v.t("ui-legal-basis"),
+        v.t("report-consented-by"),
+        v.t("report-consented-at"),
+        v.t("ui-findings"),
+        v.t("report-entered-by"),
+        v.t("ui-record"),
     ];
-    let mut sheet = Sheet::new(&month.title(v, v.t("免录登记", "Exemptions")), &heads);
+    let mut sheet = Sheet::new(&month.title(v, v.t("report-exemptions")), &heads);
     for one in
         entered(v, &month, |unit_id| ListExemptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms)
             .await?
@@ -154,16 +154,16 @@ pub(super) async fn exemptions(v: &Visit) -> Answer {
 
 pub(super) async fn devices(v: &Visit) -> Answer {
     let heads = [
-        v.t("设备号", "Device"),
-        v.t("单位", "Unit"),
-        v.t("类型", "Kind"),
-        v.t("品牌型号", "Brand and model"),
-        v.t("资产编号", "Asset number"),
-        v.t("配件", "Accessories"),
-        v.t("专管人", "Custodian"),
-        v.t("使用人", "User"),
+        v.t("ui-device-id"),
+        v.t("ui-unit"),
+        v.t("ui-kind"),
+        v.t("ui-brand-and-model"),
+        v.t("ui-asset-number"),
+        v.t("ui-accessories"),
+        v.t("ui-custodian"),
+        v.t("report-user"),
     ];
-    let mut sheet = Sheet::new(&format!("{} {}", v.t("设备台账", "Devices"), time::date(v.now().0)), &heads);
+    let mut sheet = Sheet::new(&format!("{} {}", v.t("report-devices"), time::date(v.now().0)), &heads);
     let mut users = std::collections::BTreeMap::new();
     if v.may(strongroom_profile::act::Act::DeviceLedger) {
         let states = Sheet::all(v, ListDeviceStatesRequest { unit_id: v.text("unit"), ..Default::default() }).await?;
@@ -210,5 +210,5 @@ async fn entered<Q: Paged<Row: Send>>(
 }
 
 fn cause(v: &Visit, code: &str, words: &str) -> String {
-    v.t(if words.is_empty() { code } else { words }, code).replace('_', " ")
+    v.lang.pick(code, if words.is_empty() { code } else { words }).replace('_', " ")
 }

@@ -17,9 +17,8 @@ pub(super) async fn show(v: &Visit) -> Answer {
     };
     let mut steps = Sheet::all(v, ListTrailRequest { subject: Some(subject), ..Default::default() }).await?;
     steps.sort_by_key(|step| (step.record_seq, step.act.is_empty()));
-    let heads: Vec<_> =
-        v.t("时间|人员|事项|结果|详情|存证", "Time|Person|What|Result|Details|Record").split('|').collect();
-    let mut sheet = Sheet::new(&t!(v, "责任倒查 {id}", "Trail of {id}"), &heads);
+    let heads: Vec<_> = v.t("report-trail-heads").split('|').collect();
+    let mut sheet = Sheet::new(&t!(v, "report-trail-of-id", id), &heads);
     for step in steps {
         let what = if step.act.is_empty() { v.value("figure", &step.finding) } else { v.value("act", &step.act) };
         let facts = step
@@ -28,14 +27,19 @@ pub(super) async fn show(v: &Visit) -> Answer {
             .filter(|(_, value)| *value != id)
             .map(|(name, value)| v.fact(name, value, &step.facts_typed));
         let facts: Vec<_> = facts.map(|(name, value)| v.lang.pair(name, value)).collect();
-        let texts =
-            [time::full(step.at_unix_ms), step.by, what, v.value("result", &step.result), facts.join(v.t("；", "; "))];
+        let texts = [
+            time::full(step.at_unix_ms),
+            step.by,
+            what,
+            v.value("result", &step.result),
+            facts.join(v.t("report-semicolon")),
+        ];
         sheet.texts(texts).push(Cell::record(step.record_seq));
     }
     if v.has("format") {
         return sheet.download(v);
     }
-    let page = Page::new(&sheet.title).crumb(matter::address_of(kind, id), v.t("返回", "Back")).asset("lists.css");
+    let page = Page::new(&sheet.title).crumb(matter::address_of(kind, id), v.t("ui-back")).asset("lists.css");
     page.action(parts::print_button(v))
         .action(Sheet::buttons(v))
         .show(html! { .box.sheet.trail { (sheet.table(v).show("")) } })

@@ -25,21 +25,18 @@ pub(super) async fn approve(v: &Visit) -> Answer {
     }
     let executor = v.role(&request.executor_role);
     let about = Facts::new()
-        .fact(v.t("提交", "Submitted"), time::at(v, request.submitted_at_unix_ms))
-        .fact(v.t("已批准", "Approved by"), v.join(request.approvals.iter().map(|approval| approval.approver.clone())))
-        .fact(v.t("尚缺", "Missing"), v.render(&Joint::Semicolon.of(super::missing(&request))))
+        .fact(v.t("request-step-submitted"), time::at(v, request.submitted_at_unix_ms))
+        .fact(v.t("request-approved-by"), v.join(request.approvals.iter().map(|approval| approval.approver.clone())))
+        .fact(v.t("request-missing"), v.render(&Joint::Semicolon.of(super::missing(&request))))
+        .fact(v.t("request-then"), t!(v, "request-hands-it-out-uses", executor, uses_max = request.uses_max))
         .fact(
-            v.t("然后", "Then"),
-            t!(v, "由{executor}提供，至多 {} 次", "{executor} hands it out; uses: {}", request.uses_max),
-        )
-        .fact(
-            v.t("如不决定", "If nobody decides"),
-            t!(v, "申请于 {} 失效", "it lapses on {}", time::date(request.decide_by_unix_ms)),
+            v.t("request-if-nobody-decides"),
+            t!(v, "request-it-lapses-on", decide_by = time::date(request.decide_by_unix_ms)),
         );
-    Signing::new(t!(v, "批准{}？", "Approve: {}?", title(v, &request).to_lowercase()), &back)
+    Signing::new(t!(v, "request-approve-title", title = title(v, &request).to_lowercase()), &back)
         .about(about)
         .about(html! { @if request.item_ids.len() <= 8 { (super::view_buttons(v, &request, &v.items(&request.item_ids).await)) } })
-        .otherwise(parts::button(v, &format!("{back}/reject"), v.t("驳回", "Reject")))
+        .otherwise(parts::button(v, &format!("{back}/reject"), v.t("request-reject")))
         .decide(v, ApproveRequestRequest { request_id: v.text("request"), ..Default::default() })
         .await?;
     v.done(&back)
@@ -47,7 +44,7 @@ pub(super) async fn approve(v: &Visit) -> Answer {
 
 pub(super) async fn reject(v: &Visit) -> Answer {
     let request = entry(v).await?;
-    form(v, &request, v.t("驳回申请", "Reject the request")).field(Field::reason(v)).filled(v)?;
+    form(v, &request, v.t("request-reject-request")).field(Field::reason(v)).filled(v)?;
     v.ask(RejectRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
         .await?;
     v.done(&address_of(&request))
@@ -55,7 +52,7 @@ pub(super) async fn reject(v: &Visit) -> Answer {
 
 pub(super) async fn withdraw(v: &Visit) -> Answer {
     let request = entry(v).await?;
-    form(v, &request, v.t("撤回申请", "Withdraw the request")).field(Field::reason(v)).filled(v)?;
+    form(v, &request, v.t("request-withdraw-request")).field(Field::reason(v)).filled(v)?;
     v.ask(WithdrawRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
         .await?;
     v.done(&address_of(&request))
@@ -63,11 +60,8 @@ pub(super) async fn withdraw(v: &Visit) -> Answer {
 
 pub(super) async fn revoke(v: &Visit) -> Answer {
     let request = entry(v).await?;
-    form(v, &request, v.t("撤销批准", "Revoke the approval"))
-        .about(v.t(
-            "申请随之终止，正在进行的查阅和复制也将停止。",
-            "The request ends with it, and so do views and copies under way.",
-        ))
+    form(v, &request, v.t("request-revoke-approval"))
+        .about(v.t("request-revoke-help"))
         .field(Field::reason(v))
         .filled(v)?;
     v.ask(RevokeRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
@@ -79,11 +73,10 @@ pub(super) async fn file_paper(v: &Visit) -> Answer {
     let request = entry(v).await?;
     let approvers = v.people(Act::RequestApprove.roles()).await;
     let papers = pick::papers(v, "").await?;
-    let hint =
-        v.t("先在“上传”中上传扫描件，再在这里选择。", "Upload its scan under “Upload” first, and then choose it here.");
-    form(v, &request, v.t("提交签字件", "File a signed paper"))
-        .field(Field::choice("scan", v.t("扫描件", "The scan"), papers).hint(hint))
-        .field(Field::choice("approver", v.t("签字人", "Signed by"), approvers))
+    let hint = v.t("ui-scan-help");
+    form(v, &request, v.t("request-file-signed-paper"))
+        .field(Field::choice("scan", v.t("request-scan"), papers).hint(hint))
+        .field(Field::choice("approver", v.t("request-signed-by"), approvers))
         .filled(v)?;
     let (request_id, form_item_id, approver) = (v.text("request"), v.item_id("scan")?, v.text("approver"));
     v.ask(FilePaperRequest { request_id, form_item_id, approver, ..Default::default() }).await?;
@@ -96,12 +89,12 @@ pub(super) async fn attest(v: &Visit) -> Answer {
     let Some(paper) = &request.paper else { return Ok(Reply::redirect(&back)) };
     let view =
         format!("/view/{}?request={}", hex::encode(&paper.form_item_id), crate::url::segment(&request.request_id));
-    let scan = parts::link(v, &view, v.t("打开扫描件", "Open the scan"));
+    let scan = parts::link(v, &view, v.t("request-open-scan"));
     let facts =
-        super::form(v, &request).fact(v.t("签字人", "Signed by"), &paper.approver).fact(v.t("签字件", "Paper"), scan);
+        super::form(v, &request).fact(v.t("request-signed-by"), &paper.approver).fact(v.t("request-paper"), scan);
     let attest =
         AttestPaperRequest { request_id: v.text("request"), paper_record_seq: paper.record_seq, ..Default::default() };
-    Signing::new(v.t("证明签字件", "Attest the signed paper"), &back)
+    Signing::new(v.t("request-attest-signed-paper"), &back)
         .about(named(v, &request))
         .about(facts)
         .decide(v, attest)
@@ -112,12 +105,12 @@ pub(super) async fn attest(v: &Visit) -> Answer {
 pub(super) async fn enter_oral(v: &Visit) -> Answer {
     let request = entry(v).await?;
     let (approvers, people) = (v.people(Act::RequestApprove.roles()).await, v.people(&[]).await);
-    let title = v.t("登记口头批准", "Enter an oral approval");
+    let title = v.t("request-enter-oral-approval");
     form(v, &request, title)
-        .field(Field::choice("approver", v.t("批准人", "Approved by"), approvers))
-        .field(Field::choice("witness", v.t("在场证明人", "Heard by"), people))
-        .field(Field::time("said_at", v.t("批准时间", "Said at")).preset(time::full(v.now().0)))
-        .field(Field::area("reason", v.t("紧急事由", "Why it could not wait")))
+        .field(Field::choice("approver", v.t("ui-approved-by"), approvers))
+        .field(Field::choice("witness", v.t("request-heard-by"), people))
+        .field(Field::time("said_at", v.t("request-said-at")).preset(time::full(v.now().0)))
+        .field(Field::area("reason", v.t("request-why-could-not-wait")))
         .filled(v)?;
     let enter = EnterOralApprovalRequest {
         request_id: v.text("request"),
@@ -133,7 +126,7 @@ pub(super) async fn enter_oral(v: &Visit) -> Answer {
 
 pub(super) async fn confirm(v: &Visit) -> Answer {
     let request = entry(v).await?;
-    Signing::new(v.t("确认口头批准", "Confirm the oral approval"), address_of(&request))
+    Signing::new(v.t("request-confirm-oral-approval"), address_of(&request))
         .about(named(v, &request))
         .about(super::form(v, &request))
         .decide(v, ConfirmOralApprovalRequest { request_id: v.text("request"), ..Default::default() })

@@ -26,7 +26,7 @@ use crate::{pick, url};
 pub(super) async fn ask(v: &Visit) -> Answer {
     let (item_ids, left_out) =
         if v.has("whole") { Box::pin(v.client.whole_case(v.get("whole"))).await? } else { (v.item_ids()?, Vec::new()) };
-    let page = Page::new(v.t("申请调取使用", "Ask for footage")).crumb("/requests", v.t("申请", "Requests"));
+    let page = Page::new(v.t("request-ask-for-footage")).crumb("/requests", v.t("ui-requests"));
     let items = if v.has("whole") { v.items(&item_ids).await } else { pick::items(v, &page.title).await? };
     let count = item_ids.len().div_ceil(limits::REQUEST_ITEMS_MAX);
     let profile = v.profile_of(&items).await?;
@@ -52,20 +52,20 @@ pub(super) async fn ask(v: &Visit) -> Answer {
         fields.push(field(v, rule, RECIPIENT).optional());
     }
     let follows = Facts::new()
-        .fact(v.t("审批", "Approval"), approvers(v, rule))
-        .fact(v.t("提供", "Handed out by"), roles(v, &rule.executors))
+        .fact(v.t("request-approval"), approvers(v, rule))
+        .fact(v.t("request-handed-out-by"), roles(v, &rule.executors))
         .fact(
-            v.t("批准以后", "Once approved"),
-            t!(v, "{} 天内可用 {} 次", "good for {} days; uses: {}", rule.valid_days, rule.uses),
+            v.t("request-once-approved"),
+            t!(v, "request-good-for-days-uses", valid_days = rule.valid_days, uses = rule.uses),
         );
-    Form::new(t!(v, "申请{}", "Ask to {}", named(v, act, rule)), address(v, "", ""))
+    Form::new(t!(v, "request-ask-to-act", act = named(v, act, rule)), address(v, "", ""))
         .about(parts::items(v, &items))
         .about(html! { @for item in left_out.iter().map(hex::encode) { (parts::note(parts::Tone::Amber, v.render(&strongroom_types::msg!("derived-item-left-out", item)))) } })
         .about(parts::law(v, &rule.source.rule, &rule.source.article))
         .about(follows)
-        .about(html! { @if count > 1 { (parts::note(parts::Tone::Blue, t!(v, "每份申请最多 1000 件资料，将提交 {count} 份申请，须分别批准。", "A request takes 1,000 items, so {count} are submitted, and each is approved."))) } })
+        .about(html! { @if count > 1 { (parts::note(parts::Tone::Blue, t!(v, "request-split", count))) } })
         .fields(fields)
-        .button(v.t("提交申请", "Submit the request"))
+        .button(v.t("request-submit-request"))
         .filled(v)?;
     let given = names.into_iter().chain([PURPOSE]).filter(|name| v.has(name));
     let (fields, mut next) =
@@ -84,37 +84,33 @@ pub(super) async fn ask(v: &Visit) -> Answer {
 
 /// Every use that the rules know. What the reader may not ask for stands there too, with who may.
 fn choices(v: &Visit, profile: &Profile, items: &[Item]) -> Markup {
-    let mut table = Table::new(&[v.t("用途", "Use"), v.t("审批", "Approval"), ""]).numbers(&[2]);
+    let mut table = Table::new(&[v.t("request-use"), v.t("request-approval"), ""]).numbers(&[2]);
     for (_, act) in ACTS {
         let rules = profile.acts.get(&act).map_or(&[][..], Vec::as_slice);
         let name = html! { b { (words::capital(&v.value("request act", act.name()))) } };
         let closed = |why: &str| [cells![name, html! { span.dim { (why) } }, ""]];
         table = if rules.is_empty() {
-            table
-                .rows(closed(v.t("本机关的制度未规定由谁审批，不能申请", "The agency's rules name no approver for it")))
+            table.rows(closed(v.t("request-no-approver")))
         } else if act == RequestAct::Publish && items.iter().any(|item| item.derivation_method != Method::Masked.name())
         {
-            table.rows(closed(v.t(
-                "原件不得公开：请申请复制，遮挡处理后再公开",
-                "No original is published: ask for a copy, and mask it",
-            )))
+            table.rows(closed(v.t("request-original-not-published")))
         } else {
             table.rows(rules.iter().map(|rule| choice(v, act, rule)))
         };
     }
     html! {
-        (parts::section(v.t("作什么用？", "What for?"), table.show("")))
-        (parts::section(v.t("申请的资料", "The items"), parts::items(v, items)))
+        (parts::section(v.t("request-what-for"), table.show("")))
+        (parts::section(v.t("request-items"), parts::items(v, items)))
     }
 }
 
 fn choice(v: &Visit, act: RequestAct, rule: &ActRule) -> Vec<Markup> {
     let purpose = rule.purpose.as_ref().map_or("", |purpose| &purpose.code);
     let step = if v.me.roles.iter().any(|role| rule.requesters.contains(role)) {
-        let words = t!(v, "申请{}", "Ask to {}", v.value("request act", act.name()));
+        let words = t!(v, "request-ask-to-act", act = v.value("request act", act.name()));
         parts::main_button(v, &address(v, act.name(), purpose), &words)
     } else {
-        html! { span.dim { (t!(v, "须由{}申请", "for {} to ask", roles(v, &rule.requesters))) } }
+        html! { span.dim { (t!(v, "request-for-requesters-to-ask", requesters = roles(v, &rule.requesters))) } }
     };
     let what =
         html! { b { (words::capital(&named(v, act, rule))) } p.quote lang="zh-CN" { "“" (rule.source.article) "”" } };
@@ -150,18 +146,16 @@ fn address(v: &Visit, act: &str, purpose: &str) -> String {
 }
 
 fn named(v: &Visit, act: RequestAct, rule: &ActRule) -> String {
-    let purpose =
-        rule.purpose.as_ref().map(|purpose| v.lang.in_brackets(v.t(&purpose.words, &purpose.code.replace('_', " "))));
+    let purpose = rule
+        .purpose
+        .as_ref()
+        .map(|purpose| v.lang.in_brackets(v.lang.pick(&purpose.code.replace('_', " "), &purpose.words)));
     v.value("request act", act.name()) + &purpose.unwrap_or_default()
 }
 
 fn approvers(v: &Visit, rule: &ActRule) -> String {
     let missing = rule.approvers.missing(&[]);
-    if missing.is_empty() {
-        t!(v, "无须审批，登记即可", "none: it is only registered")
-    } else {
-        v.render(&Joint::Semicolon.of(&missing))
-    }
+    if missing.is_empty() { t!(v, "request-none-only-registered") } else { v.render(&Joint::Semicolon.of(&missing)) }
 }
 
 fn roles(v: &Visit, roles: &[Role]) -> String {

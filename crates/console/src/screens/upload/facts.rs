@@ -60,9 +60,7 @@ pub(super) async fn read(v: &Visit) -> Answer {
     let read = strongroom_media::describe(&entry, &content, &Typed { start: v.optional("start")?, ..Typed::default() });
     let findings = read.facts.findings.iter().map(|finding| v.value("finding", finding.name()));
     let source = match read.facts.start_source {
-        Source::FileSystem => {
-            v.t("按文件的修改时间推算，请核对", "from the file's modification time: check it").to_owned()
-        }
+        Source::FileSystem => v.t("upload-time-from-file").to_owned(),
         source => v.value("start source", source.name()),
     };
     // A file that was chosen by itself is always taken.
@@ -78,17 +76,7 @@ pub(super) async fn read(v: &Visit) -> Answer {
         ("start_ms", &read.start.0.to_string()),
         ("length", &crate::time::recorded(v, read.start.0, read.end.0, &original.media_type)),
         ("source", &[source].into_iter().chain(findings).collect::<Vec<_>>().join(" · ")),
-        (
-            "left_out",
-            if is_other {
-                v.t(
-                    "不是记录，不上传；需要的请单独选择",
-                    "no recording, so it is left out; choose it by itself to take it",
-                )
-            } else {
-                ""
-            },
-        ),
+        ("left_out", if is_other { v.t("upload-no-recording") } else { "" }),
         ("companion", if read.facts.is_companion { "yes" } else { "" }),
         ("read", &hex::encode(original.encode_to_vec())),
     ])
@@ -115,8 +103,5 @@ pub(super) fn answered(v: &Visit) -> Result<OriginalDescription, Stop> {
 }
 
 fn not_ours(v: &Visit) -> Stop {
-    v.mistake(v.t(
-        "文件信息不完整：请刷新页面，再拖一次",
-        "The file's facts are incomplete: load the page again and drop it once more",
-    ))
+    v.mistake(v.t("upload-facts-incomplete"))
 }
