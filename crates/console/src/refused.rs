@@ -54,7 +54,7 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
     if is_by_rule && roles.is_empty() && offers.is_empty() {
         roles = usual_helpers(v, refusal.reason);
     }
-    let mut message = v.without_profiles(v.render(&refusal.message));
+    let mut message = v.render(&refusal.message);
     let matter = v.lang.pair(form.as_ref().map_or(title, |form| &form.page.title), &message);
     let helpers = helpers(v, if is_by_rule || status == StatusCode::NOT_FOUND { &roles } else { &[] }, &matter).await;
     if !refusal.article.is_empty() {
@@ -69,7 +69,7 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
             message = message.replace(&hex::encode(&item.item_id), &parts::item_name(&item));
         }
     }
-    let remedy = v.advice(&refusal.remedy);
+    let remedy = v.render(&refusal.remedy);
     let told = html! {
         section.box.refusal role="alert" {
             h2 { (heading(v, refusal.reason)) }

@@ -4,19 +4,19 @@
 use std::collections::BTreeMap;
 
 use strongroom_client::Failure;
-use strongroom_i18n::Lang;
+use strongroom_i18n::{Lang, pages};
 use strongroom_profile::words::{Of, VERDICT};
-use strongroom_proto::admin::{AgencyWords, Word};
+use strongroom_proto::admin::Word;
 use strongroom_proto::identity::Person;
 use strongroom_proto::message::Message as WireMessage;
 use strongroom_proto::typed;
-use strongroom_types::{Message, Role, UnixMillis};
+use strongroom_types::{Message, Role};
 
 use crate::form::Choices;
 use crate::reply::Stop;
+use crate::session;
 use crate::visit::Visit;
 use crate::words::{self, t};
-use crate::{session, time};
 
 /// Labels that the console writes, and that a profile need not name, with the ids of their words.
 const OWN_LABELS: [(&str, &str); 7] = [
@@ -32,7 +32,7 @@ const OWN_LABELS: [(&str, &str); 7] = [
 impl Visit {
     /// A message of the cluster, such as what a request still lacks. Commands to type are left out.
     pub(crate) fn render(&self, message: &Message) -> String {
-        short_times(&without_commands(&self.lang.render(message)))
+        pages::render(self.lang, message)
     }
 
     /// Like [`Self::render`], of a pair of fields in an answer.
@@ -45,26 +45,14 @@ impl Visit {
         typed::read_all(english, messages).iter().map(|message| self.render(message)).collect()
     }
 
-    /// The remedy of a refusal, as far as it can be followed in a browser.
-    pub(crate) fn advice(&self, remedy: &Message) -> String {
-        short_times(&for_browsers(&self.lang.render(remedy)))
-    }
-
     /// A failure of work that the console does itself, with its remedy.
     pub(crate) fn failed(&self, failure: &Failure) -> Stop {
         self.mistake(self.failure(failure))
     }
 
-    /// Its words. Where the console's files lie is nothing for a page.
+    /// The words of a failure. A page does not show where the console's files lie.
     pub(crate) fn failure(&self, failure: &Failure) -> String {
         without_folders(&failure.render(self.lang))
-    }
-
-    /// A sentence about the agency's rules, without the id of their profile.
-    pub(crate) fn without_profiles(&self, sentence: String) -> String {
-        self.known.agencies.iter().fold(sentence, |sentence, AgencyWords { profile, .. }| {
-            sentence.replace(&format!("配置 {profile} "), "").replace(&format!("profile {profile} "), "the profile ")
-        })
     }
 
     /// A code under its head in `zh.ftl`: `value("state", "pending")`, `value("act", "item.seal")`.
@@ -120,12 +108,12 @@ impl Visit {
     /// The name and the value of a record's fact.
     pub(crate) fn fact(&self, name: &str, value: &str, messages: &BTreeMap<String, WireMessage>) -> (String, String) {
         let value = match name {
-            _ if let Some(message) = typed::fact(name, value, messages) => short_times(&self.lang.render(&message)),
+            _ if let Some(message) = typed::fact(name, value, messages) => pages::render_whole(self.lang, &message),
             "label" => self.word(Of::Label, value),
             "trigger" => self.word(Of::Trigger, value),
             "purpose" => self.word(Of::Purpose, value),
             "activity_kind" => self.word(Of::Activity, value),
-            _ => short_times(&self.lang.value(&name.replace('_', " "), value)),
+            _ => pages::short_times(&self.lang.value(&name.replace('_', " "), value)),
         };
         (self.lang.name("facts", name), value)
     }
@@ -163,16 +151,6 @@ impl Visit {
     }
 }
 
-/// A text whose instants are written as on every page: `2026-12-15 09:05:00`.
-pub(crate) fn short_times(text: &str) -> String {
-    let short = |piece: &str| {
-        let (before, instant) =
-            piece.split_at_checked(piece.len().checked_sub("2026-12-15T09:05:00.000+08:00".len())?)?;
-        Some(format!("{before}{}", time::full(UnixMillis::from_rfc_3339(instant)?.0)))
-    };
-    text.split_inclusive("+08:00").map(|piece| short(piece).unwrap_or_else(|| piece.to_owned())).collect()
-}
-
 /// A text with only the last name of each absolute path.
 fn without_folders(text: &str) -> String {
     let pieces = text.split_inclusive([' ', '\n', '"', '\'', ':', '：', '“']);
@@ -181,62 +159,13 @@ fn without_folders(text: &str) -> String {
         .collect()
 }
 
-/// How a command or one of its options begins in a sentence.
-const COMMANDS: [&str; 2] = ["`strongroom ", "`--"];
-/// What stands before a command that a sentence can do without.
-const JOINTS: [&str; 7] = [": ", "：", ", ", "，", "、", " or ", " 或 "];
-const CLAUSE_ENDS: [char; 2] = [';', '；'];
-
-/// A sentence without the commands that are only added to it, as after a colon.
-fn without_commands(sentence: &str) -> String {
-    let (mut said, mut rest) = (String::new(), sentence);
-    while let Some(start) = COMMANDS.iter().filter_map(|opening| rest.find(opening)).min()
-        && let Some((_, after)) = rest[start + 1..].split_once('`')
-    {
-        let goes_on = after.starts_with(' ') && !JOINTS.iter().any(|joint| after.starts_with(joint));
-        let before = JOINTS.iter().find_map(|joint| rest[..start].strip_suffix(joint)).filter(|_| !goes_on);
-        said.push_str(before.unwrap_or(&rest[..rest.len() - after.len()]));
-        rest = after;
-    }
-    said + rest
-}
-
-/// Advice without commands, and without the clauses that make no sense then.
-fn for_browsers(advice: &str) -> String {
-    let advice = without_commands(advice);
-    let clauses = advice.split_inclusive(CLAUSE_ENDS);
-    let kept: String = clauses.filter(|clause| !COMMANDS.iter().any(|opening| clause.contains(opening))).collect();
-    kept.trim().trim_end_matches(CLAUSE_ENDS).to_owned()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn instants_in_a_sentence_are_short() {
-        assert_eq!(short_times("自 2026-12-25T15:11:54.317+08:00 起，+08:00"), "自 2026-12-25 15:11:54 起，+08:00");
-    }
-
-    #[test]
     fn a_failure_names_no_folder() {
         let told = "未能完成：/var/scratch-1/a.jpg: 1/2 / 3 at path \"/tmp/x/b\"";
         assert_eq!(without_folders(told), "未能完成：a.jpg: 1/2 / 3 at path \"b\"");
-    }
-
-    #[test]
-    fn advice_names_no_command_and_no_option() {
-        for (advice, expected) in [
-            ("give the term: `--term-months N` or `--permanent`", "give the term"),
-            ("请分别抽样：`--unit`、`--from`、`--to`", "请分别抽样"),
-            ("say which: `--field purpose=…`, one of a, b", "say which, one of a, b"),
-            ("say why: `--reason`; the record names it", "say why; the record names it"),
-            ("请扩大范围；可用 `--dry-run` 查看数量", "请扩大范围"),
-            ("sign it first, `strongroom disposal sign`", "sign it first"),
-            ("see `strongroom case show 7`", ""),
-            ("fill in `place`", "fill in `place`"),
-        ] {
-            assert_eq!(for_browsers(advice), expected);
-        }
     }
 }

@@ -43,8 +43,13 @@ const LENGTHS: [&str; 8] = [
 
 /// A message in Chinese.
 pub(crate) fn render(message: &Message) -> String {
+    render_by(&CHINESE, message)
+}
+
+/// The same with the sentences of this catalogue.
+pub(crate) fn render_by(catalogue: &Catalogue, message: &Message) -> String {
     let unmarked = |text: Box<str>| text.replace(SEAM, "\u{fffd}").into();
-    let text = Chinese.render(&message.clone().map(&|part| match part {
+    let text = Chinese(catalogue).render(&message.clone().map(&|part| match part {
         Message::Text(text) => Message::Text(unmarked(text)),
         Message::Term(code) => Message::Term(unmarked(code)),
         Message::Prose(english) => Message::Prose(unmarked(english)),
@@ -79,11 +84,11 @@ pub(crate) fn render(message: &Message) -> String {
 /// Marks where a translated argument meets its sentence. Unicode keeps this character for such use within a program.
 const SEAM: char = '\u{fdd0}';
 
-struct Chinese;
+struct Chinese<'a>(&'a Catalogue);
 
-impl Language for Chinese {
+impl Language for Chinese<'_> {
     fn catalogue(&self) -> &Catalogue {
-        &CHINESE
+        self.0
     }
 
     fn term(&self, code: &str) -> String {

@@ -3,12 +3,20 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use strongroom_types::Message;
 use strongroom_types::message::{Catalogue, Language, source};
+use strongroom_types::{Joint, Message, UnixMillis};
 
-use crate::{Lang, cell};
+use crate::{Lang, cell, chinese, version_1};
 
 static OWN: LazyLock<[Own; 2]> = LazyLock::new(|| ["en", "zh"].map(Own::load));
+
+/// `en.ftl` and `zh.ftl` without the parts that only a terminal shows.
+static SHARED: LazyLock<[Catalogue; 2]> = LazyLock::new(|| {
+    ["en", "zh"].map(|language| Catalogue::for_pages(language, &[&source(&format!("{language}.ftl"))]))
+});
+
+/// The beginnings of a command and of an option in a sentence.
+const COMMANDS: [&str; 2] = ["`strongroom ", "`--"];
 
 /// The console's catalogue of one language.
 struct Own {
@@ -35,6 +43,65 @@ pub fn inbox_step(lang: Lang, kind: &str) -> String {
     }
 }
 
+/// A message without the parts that only a terminal shows, such as commands to type.
+pub fn render(lang: Lang, message: &Message) -> String {
+    render_by(of(&SHARED, lang), lang, message)
+}
+
+/// A message of a record. Nothing is left out of it, but its times are those of a page.
+pub fn render_whole(lang: Lang, message: &Message) -> String {
+    render_by(lang.catalogue(), lang, message)
+}
+
+/// A text without types, such as a library's error or a stored fact, with its instants as `2026-12-15 09:05:00`.
+pub fn short_times(text: &str) -> String {
+    let short = |piece: &str| {
+        let (before, instant) =
+            piece.split_at_checked(piece.len().checked_sub("2026-12-15T09:05:00.000+08:00".len())?)?;
+        let time = UnixMillis::from_rfc_3339(instant)?.to_string();
+        Some(format!("{before}{}", time.split_once('.')?.0.replace('T', " ")))
+    };
+    text.split_inclusive("+08:00").map(|piece| short(piece).unwrap_or_else(|| piece.to_owned())).collect()
+}
+
+fn render_by(catalogue: &Catalogue, lang: Lang, message: &Message) -> String {
+    let render = |message: &Message| match lang {
+        Lang::En => English(catalogue).render(message),
+        Lang::Zh => chinese::render_by(catalogue, message),
+    };
+    // An old sentence loses its commands by way of its entry. Other English keeps its own wording.
+    let recognised = message.clone().map(&|part| match part {
+        Message::Prose(english) if lang == Lang::Zh || COMMANDS.iter().any(|opening| english.contains(opening)) => {
+            Joint::Nothing.of([version_1::recognise(&english)])
+        }
+        other => other,
+    });
+    let is_shown = |part: &Message| part.is_empty() || !render(part).is_empty();
+    render(&recognised.map(&|part| match part {
+        Message::Text(text) => Message::text(short_times(&text)),
+        // A part that only a terminal shows takes its joint with it.
+        Message::List(joint, parts) => Message::List(joint, parts.into_iter().filter(is_shown).collect()),
+        other => other,
+    }))
+}
+
+/// English with the times of a page. Chinese writes them alike everywhere.
+struct English<'a>(&'a Catalogue);
+
+impl Language for English<'_> {
+    fn catalogue(&self) -> &Catalogue {
+        self.0
+    }
+
+    fn time(&self, time: UnixMillis) -> String {
+        short_times(&time.to_string())
+    }
+
+    fn prose(&self, english: &str) -> String {
+        short_times(english)
+    }
+}
+
 impl Own {
     fn load(language: &str) -> Self {
         let source = source(&format!("console/{language}.ftl"));
@@ -55,5 +122,51 @@ fn of<T>([english, chinese]: &[T; 2], lang: Lang) -> &T {
     match lang {
         Lang::En => english,
         Lang::Zh => chinese,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_types::msg;
+
+    use super::*;
+
+    #[test]
+    fn instants_in_a_sentence_are_short() {
+        assert_eq!(short_times("自 2026-12-25T15:11:54.317+08:00 起，+08:00"), "自 2026-12-25 15:11:54 起，+08:00");
+        let time = Message::Time("2026-12-25T15:11:54.317+08:00".parse().expect("a time"));
+        assert_eq!(render(Lang::En, &time), "2026-12-25 15:11:54");
+    }
+
+    #[test]
+    fn no_remedy_names_a_command_or_an_option() {
+        for (lang, file) in [(Lang::En, "en.ftl"), (Lang::Zh, "zh.ftl")] {
+            let source = source(file);
+            for (id, _) in
+                source.lines().filter(|line| line.starts_with("hint-")).filter_map(|line| line.split_once(" ="))
+            {
+                let text = of(&SHARED, lang).text(id, None).expect("a sentence");
+                assert!(!COMMANDS.iter().any(|opening| text.contains(opening)), "{file}: {id} = {text}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_part_for_terminals_leaves_no_joint_and_typed_text_has_no_marks() {
+        let command = msg!("hint-bare-command", command = "strongroom status");
+        let typed = "<cli>a</cli>, `--b`";
+        let list = Joint::Semicolon.of([command.clone(), Message::text(typed), command.clone()]);
+        for lang in [Lang::En, Lang::Zh] {
+            assert_eq!(render(lang, &list), typed);
+            assert_eq!([render_whole(lang, &command), lang.render(&command)], ["`strongroom status`"; 2]);
+        }
+    }
+
+    #[test]
+    fn only_a_terminal_names_the_profile() {
+        let message = msg!("profile-inspectors-unspecified", profile = "p");
+        assert_eq!(render(Lang::En, &message), "the profile does not say who inspects");
+        assert_eq!(render(Lang::Zh, &message), "管理制度未规定抽查人员");
+        assert_eq!(message.english(), "profile p does not say who inspects");
     }
 }

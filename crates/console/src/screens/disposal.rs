@@ -9,7 +9,6 @@ use strongroom_proto::disposal::{
     close_lost_request,
 };
 use strongroom_proto::search::ListDueRequest;
-use strongroom_proto::typed;
 use strongroom_types::{DiskId, Reason, Role, UnixMillis};
 
 use crate::form::{self, Choices, Field, Form};
@@ -290,11 +289,7 @@ async fn propose(v: &Visit) -> Answer {
                     Tone::Amber,
                     two_lines(
                         why,
-                        format!(
-                            "{} · {}",
-                            verdict.rule,
-                            v.advice(&typed::read(&verdict.remedy, verdict.remedy_typed.as_ref()))
-                        ),
+                        format!("{} · {}", verdict.rule, v.tell(&verdict.remedy, verdict.remedy_typed.as_ref())),
                     ),
                 ));
             }

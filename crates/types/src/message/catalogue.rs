@@ -41,17 +41,27 @@ const EXACT_MAX: u64 = 1 << 53;
 pub struct Catalogue(FluentBundle<FluentResource>);
 
 impl Catalogue {
-    /// Reads Fluent sources.
+    /// Reads Fluent sources for terminals, logs and JSON: with the parts `<cli>…</cli>`, and without `<web>…</web>`.
     ///
     /// # Panics
     /// If a source has a syntax error, or defines an id again.
     #[must_use]
     pub fn new(language: &str, sources: &[&str]) -> Self {
+        Self::load(language, sources.iter().map(|source| resolved(source, "cli", "web")))
+    }
+
+    /// Like [`Self::new`], for the console: with the parts `<web>…</web>`, and without `<cli>…</cli>`.
+    #[must_use]
+    pub fn for_pages(language: &str, sources: &[&str]) -> Self {
+        Self::load(language, sources.iter().map(|source| resolved(source, "web", "cli")))
+    }
+
+    fn load(language: &str, sources: impl Iterator<Item = String>) -> Self {
         let mut bundle = FluentBundle::new_concurrent(vec![language.parse().expect("a language tag")]);
         // Terminals print the isolation marks as boxes, and both languages run left to right.
         bundle.set_use_isolating(false);
         for source in sources {
-            let resource = FluentResource::try_new((*source).to_owned()).map_err(|(_, errors)| errors);
+            let resource = FluentResource::try_new(source).map_err(|(_, errors)| errors);
             bundle.add_resource(resource.expect("a catalogue is Fluent")).expect("a catalogue has each id once");
         }
         Self(bundle)
@@ -99,6 +109,18 @@ impl Catalogue {
         let sentence = self.0.format_pattern(pattern, Some(&arguments), &mut errors).into_owned();
         errors.is_empty().then_some(sentence)
     }
+}
+
+/// A source without its marks and without the `hidden` parts. Marks are resolved here and never in a rendered sentence,
+/// where an argument could hold one.
+fn resolved(source: &str, shown: &str, hidden: &str) -> String {
+    let source = source.replace(&format!("<{shown}>"), "").replace(&format!("</{shown}>"), "");
+    let (opening, closing) = (format!("<{hidden}>"), format!("</{hidden}>"));
+    let mut pieces = source.split(&opening);
+    let first = pieces.next();
+    let others = pieces.map(|piece| piece.split_once(&closing).expect("a catalogue closes each mark").1);
+    // Fluent has no empty entries, but it has empty strings.
+    first.into_iter().chain(others).collect::<Vec<_>>().join(r#"{ "" }"#)
 }
 
 /// How a language writes messages. The defaults are those of English.

@@ -1,13 +1,14 @@
 //! Why an item is kept and until when: each reason in words, and as a bar on one scale of time.
 
 use maud::{Markup, html};
+use strongroom_i18n::pages;
 use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{ExplainItemResponse, Item, RetentionReason};
 use strongroom_types::UnixMillis;
 
 use crate::visit::Visit;
 use crate::words::t;
-use crate::{parts, time, translate};
+use crate::{parts, time};
 
 /// The latest date stands at this percentage of the width. Only a bar without an end goes further.
 const DATED_PERCENT: f64 = 72.0;
@@ -50,7 +51,7 @@ fn told(v: &Visit, reason: &RetentionReason, item: &Item) -> Markup {
     let text = text.replace(&format!("配置 {} ", item.profile), "").replace(&format!(" {}", item.profile), "");
     let in_words = |text: String, (code, words)| text.replace(&format!("情形 {code}，"), &format!("情形“{words}”，"));
     let text = v.words(Of::Trigger).into_iter().fold(text, in_words);
-    let mut text = translate::short_times(&text);
+    let mut text = pages::short_times(&text);
     if !item.derived_from_item_id.is_empty() {
         let original = hex::encode(&item.derived_from_item_id);
         text = text.replace(&format!("所涉资料 {original} "), "原件").replace(&original, v.t("item-original"));
