@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_client::Failure;
-use strongroom_i18n::{Lang, pages};
+use strongroom_i18n::{Lang, cell, pages};
 use strongroom_profile::words::{Of, VERDICT};
 use strongroom_proto::admin::Word;
 use strongroom_proto::identity::Person;
@@ -55,26 +55,20 @@ impl Visit {
         without_folders(&failure.render(self.lang))
     }
 
-    /// A code under its head in `zh.ftl`: `value("state", "pending")`, `value("act", "item.seal")`.
-    pub(crate) fn value(&self, head: &str, code: &str) -> String {
+    /// A code of a set in `zh.ftl`: `value("state", "pending")`, `value("act", "item.seal")`.
+    pub(crate) fn value(&self, set: &'static str, code: &str) -> String {
         match self.lang {
             Lang::En if code.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') => {
                 code.to_lowercase().replace('_', " ")
             }
-            Lang::En if head == "act" => words::capital(&code.replace('.', ": ").replace('-', " ")),
-            Lang::En | Lang::Zh => self.lang.value(head, code),
+            Lang::En if set == "act" => words::capital(&code.replace('.', ": ").replace('-', " ")),
+            Lang::En | Lang::Zh => cell::code(set, code).render(self.lang),
         }
     }
 
-    /// The state in a wire enum's `as_str_name()`, such as `HOLD_STATE_STANDING`.
-    pub(crate) fn state(&self, head: &str, wire_name: &str) -> String {
-        let code = wire_name.split_once("STATE_").map_or(wire_name, |(_, code)| code);
-        self.value(head, &code.to_lowercase().replace('_', "-"))
-    }
-
-    /// These codes to choose from, each said under `head`.
-    pub(crate) fn values(&self, head: &str, codes: &[&str]) -> Choices {
-        codes.iter().map(|code| ((*code).to_owned(), self.value(head, code))).collect()
+    /// These codes to choose from, in the words of their set.
+    pub(crate) fn values(&self, set: &'static str, codes: &[&str]) -> Choices {
+        codes.iter().map(|code| ((*code).to_owned(), self.value(set, code))).collect()
     }
 
     /// What the agency calls the holders of a role.
@@ -113,7 +107,7 @@ impl Visit {
             "trigger" => self.word(Of::Trigger, value),
             "purpose" => self.word(Of::Purpose, value),
             "activity_kind" => self.word(Of::Activity, value),
-            _ => pages::short_times(&self.lang.value(&name.replace('_', " "), value)),
+            _ => pages::short_times(&self.lang.fact(&name.replace('_', " "), value)),
         };
         (self.lang.name("facts", name), value)
     }

@@ -279,7 +279,7 @@ impl Reporter for Job {
     }
 
     fn count(&self, name: &'static str, total: u64) -> Progress {
-        self.bytes(self.lang.word(name), total)
+        self.bytes(&self.lang.head(name), total)
     }
 }
 

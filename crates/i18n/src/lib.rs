@@ -1,6 +1,5 @@
-//! The two languages that people are spoken to in. The code speaks English, and what people read is said in theirs where it is
-//! shown: [`Lang::word`] for heads, [`Lang::value`] for what stands under them, [`Lang::render`] for messages and hints. JSON and
-//! records stay as they are, and so do names, numbers and what people typed. The command line and the console share it.
+//! Chinese and English for the command line and the console. Text is translated where it is shown: [`Lang::head`] for
+//! heads, [`cell`] for values, [`Lang::render`] for messages. JSON, records, names and typed text stay as they are.
 
 pub mod agency;
 pub mod cell;
@@ -74,12 +73,17 @@ impl Lang {
         }
     }
 
-    /// What stands under a head of a table or beside the name of a fact.
-    pub fn value(self, head: &str, english: &str) -> String {
+    /// The text of a record's fact. The wire gives it no type, so its name says how it is read.
+    pub fn fact(self, name: &str, english: &str) -> String {
         match self {
             Self::En => english.to_owned(),
-            Self::Zh => chinese::value(head, english),
+            Self::Zh => chinese::value(name, english),
         }
+    }
+
+    /// A text under a head. New code uses [`cell`] or [`Self::fact`].
+    pub fn value(self, head: &str, english: &str) -> String {
+        self.fact(head, english)
     }
 
     /// A subject and a statement about it.
@@ -87,7 +91,7 @@ impl Lang {
         format!("{about}{}{said}", self.pick(": ", "："))
     }
 
-    /// What stands behind a word to say more of it.
+    /// A remark in brackets, to follow a word.
     pub fn in_brackets(self, said: impl Display) -> String {
         match self {
             Self::En => format!(" ({said})"),

@@ -38,20 +38,18 @@ pub(crate) fn named(v: &Visit, kind: &str, id: &str) -> Markup {
 }
 
 /// A code in words: in English with spaces between them.
-pub(crate) fn said(v: &Visit, head: &str, code: &str) -> String {
-    v.value(head, code).replace(['_', '-'], " ")
+pub(crate) fn said(v: &Visit, set: &'static str, code: &str) -> String {
+    v.value(set, code).replace(['_', '-'], " ")
 }
 
 /// These codes to choose from.
-pub(crate) fn choices(v: &Visit, head: &str, codes: &[&str]) -> Choices {
-    codes.iter().map(|code| ((*code).to_owned(), said(v, head, code))).collect()
+pub(crate) fn choices(v: &Visit, set: &'static str, codes: &[&str]) -> Choices {
+    codes.iter().map(|code| ((*code).to_owned(), said(v, set, code))).collect()
 }
 
-/// A state as a tag, from its code or from the name of a wire enum. What waits for somebody is amber.
-pub(crate) fn state(v: &Visit, head: &str, code: &str) -> Markup {
-    let code =
-        code.split_once("_STATE_").map_or_else(|| code.to_owned(), |(_, end)| end.to_lowercase().replace('_', "-"));
-    let tone = match code.as_str() {
+/// A state as a tag. A state that waits for somebody is amber.
+pub(crate) fn state(v: &Visit, set: &'static str, code: &str) -> Markup {
+    let tone = match code {
         "" => return html! {},
         "closed" | "archived" | "in-force" | "in force" | "complete" | "completed" | "on_time" | "answered"
         | "taken" | "confirmed" | "store" | "no open gap" => Tone::Green,
@@ -60,7 +58,7 @@ pub(crate) fn state(v: &Visit, head: &str, code: &str) -> Markup {
         | "disposed" | "gone" | "partly_gone" | "fixity_unknown" => Tone::Plain,
         _ => Tone::Amber,
     };
-    parts::tag(tone, said(v, head, &code))
+    parts::tag(tone, said(v, set, code))
 }
 
 pub(crate) fn findings(v: &Visit, findings: &[String]) -> Markup {

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use maud::{Markup, Render as _, html};
+use strongroom_proto::Worded as _;
 use strongroom_proto::activity::ShowActivityRequest;
 use strongroom_proto::case::{
     Binding, Case, CaseState, ListCaseItemsRequest, ListCasesRequest, ListTransfersRequest, Outcome, ShowCaseRequest,
@@ -42,15 +43,15 @@ routes! {
 const LOOKS_MAX: usize = 50;
 
 async fn list(v: &Visit) -> Answer {
-    let states = [CaseState::Open, CaseState::Closed, CaseState::Archived].map(|state| state.as_str_name());
+    let states = [CaseState::Open, CaseState::Closed, CaseState::Archived];
     let (cases, next) = find(v, v.get("q"), v.get("state")).await?;
     let offers = v.ask(ListTransfersRequest::default()).await?.transfers;
     let rows = cases.iter().map(|case| {
-        let state = matter::state(v, "case.state", case.state().as_str_name());
+        let state = matter::state(v, "case.state", case.state().word());
         cells![named(v, "case", &case.case_id), case.title, v.unit(&case.unit_id), case.items, state, kept(v, case)]
     });
     let table = table(v, "case-heads").numbers(&[3]).rows(rows).next(v, &next);
-    let states = states.map(|state| (state.to_owned(), v.state("case.state", state))).into();
+    let states = states.map(|state| (state.as_str_name().to_owned(), v.value("case.state", state.word()))).into();
     let filters = vec![Field::text("q", v.t("case-number-or-title")), Field::choice("state", v.t("ui-state"), states)];
     let none = match v.has("q") {
         true => v.t("case-none-found"),
@@ -109,7 +110,7 @@ async fn show(v: &Visit) -> Answer {
     let evidence = evidence(v, &bindings, &items).next(v, &next).show(v.t("case-no-item-bound-yet"));
     Page::new(&case.case_id)
         .crumb("/cases", v.t("ui-cases"))
-        .beside(matter::state(v, "case.state", case.state().as_str_name()))
+        .beside(matter::state(v, "case.state", case.state().word()))
         .action(actions)
         .action(parts::button(v, &format!("{}/review", back(v)), v.t("case-list-and-review")))
         .action(parts::button(
@@ -245,8 +246,7 @@ fn kept(v: &Visit, case: &Case) -> String {
 }
 
 fn outcome(v: &Visit, outcome: Outcome) -> String {
-    let code = outcome.as_str_name().trim_start_matches("OUTCOME_").to_lowercase().replace('_', "-");
-    if outcome == Outcome::Unspecified { String::new() } else { said(v, "outcome", &code) }
+    said(v, "outcome", outcome.word())
 }
 
 /// The term of a file; no months stand for a permanent one.

@@ -2,6 +2,7 @@
 
 use maud::{Markup, Render as _, html};
 use strongroom_profile::act::Act;
+use strongroom_proto::Worded as _;
 use strongroom_proto::catalog::{ExplainItemRequest, ListItemRecordsRequest};
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, Archive, Binding, Correction, CorrectionState, ListCorrectionsRequest, Mark, Mistake,
@@ -36,7 +37,7 @@ async fn list(v: &Visit) -> Answer {
             named(v, "corrections", &one.correction_id),
             two_lines(effect(v, one), &one.reason),
             step(v, one.proposed.as_ref()).unwrap_or_default(),
-            matter::state(v, "state", one.state().as_str_name()),
+            matter::state(v, "state", one.state().word()),
         ]
     });
     let table = table(v, "correction-heads").rows(rows).next(v, &next);
@@ -61,7 +62,7 @@ async fn show(v: &Visit) -> Answer {
     let waits = one.state() == CorrectionState::Proposed;
     Page::new(t!(v, "correction-correction", correction = one.correction_id))
         .crumb("/corrections", v.t("ui-corrections"))
-        .beside(matter::state(v, "state", one.state().as_str_name()))
+        .beside(matter::state(v, "state", one.state().word()))
         .action(html! {
             @if waits && v.me.roles.contains(&other) && proposed.principal_id != v.me.name {
                 (parts::sign_button(v, &format!("{}/approve", back(v)), v.t("correction-approve")))

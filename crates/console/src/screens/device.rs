@@ -173,7 +173,7 @@ async fn register(v: &Visit, entry_count: u64) -> Result<Markup, Stop> {
 fn detail(v: &Visit, name: &str, value: &str) -> String {
     let value = match name {
         "way" => said(v, "way", value),
-        "shows_time" => v.value("facts", value),
+        "shows_time" => v.lang.fact("facts", value),
         "field" => v.lang.name("details", value),
         "clock_offset_ms" => t!(v, "device-value", value),
         "found_at" | "noticed_at" => value.parse().map_or_else(|_| value.to_owned(), |UnixMillis(ms)| time::full(ms)),

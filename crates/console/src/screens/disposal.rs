@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use strongroom_profile::act::Act;
+use strongroom_proto::Worded as _;
 use strongroom_proto::disposal::{
     ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, DueItems, ExecuteDisposalRequest,
     Execution, FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest,
@@ -104,7 +105,7 @@ async fn list(v: &Visit) -> Answer {
             two_lines(&batch.basis, v.join(batch.units.iter().map(|unit| v.unit(unit)))),
             batch.item_count,
             step(v, batch.proposal.as_ref()).unwrap_or_default(),
-            matter::state(v, "state", batch.state().as_str_name()),
+            matter::state(v, "state", batch.state().word()),
             next_step(v, batch),
         ]
     });
@@ -175,7 +176,7 @@ async fn show(v: &Visit) -> Answer {
     let (pending, next) = (pending(v, &shown.parts), next_step(v, &batch));
     Page::new(t!(v, "disposal-disposal", disposal = batch.disposal_id))
         .crumb("/disposals", v.t("disposal-batches"))
-        .beside(matter::state(v, "state", batch.state().as_str_name()))
+        .beside(matter::state(v, "state", batch.state().word()))
         .action(actions(v, &batch))
         .action(super::forms::button(v, "disposals", &batch.disposal_id))
         .action(parts::print_button(v))
@@ -399,7 +400,7 @@ async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
                 batch.item_count,
                 disposed,
                 dropped,
-                matter::state(v, "state", batch.state().as_str_name())
+                matter::state(v, "state", batch.state().word())
             ]
         });
         return table(v, "disposal-series-heads").numbers(&[1, 2, 3]).rows(rows).show("");

@@ -127,7 +127,7 @@ fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) ->
             ),
         };
         let unknown = || v.t("health-unknown").to_owned();
-        let offset = node.clock_offset_ms.map_or_else(unknown, |ms| v.value("clock offset", &length_text(ms)));
+        let offset = node.clock_offset_ms.map_or_else(unknown, length_text);
         let unreached = if node.view_known { v.join(node.unreached_nodes.clone()) } else { unknown() };
         cells![node.district, node.name, v.value("raft role", &node.raft_role), full, good, offset, unreached, state]
     };

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use strongroom_profile::words::Of;
+use strongroom_proto::Worded as _;
 use strongroom_proto::hold::{
     Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope,
     ShowHoldRequest,
@@ -36,7 +37,7 @@ async fn list(v: &Visit) -> Answer {
             two_lines(&hold.authority, &hold.document),
             covered(v, hold),
             taken(v, &hold.placed_by, hold.placed_at_unix_ms, hold.record_seq),
-            matter::state(v, "state", hold.state().as_str_name()),
+            matter::state(v, "state", hold.state().word()),
         ]
     });
     let table = table(v, "hold-heads").rows(rows).next(v, &next);
@@ -78,7 +79,7 @@ async fn show(v: &Visit) -> Answer {
     Page::new(&hold.hold_id)
         .crumb("/holds", v.t("ui-holds"))
         .action(super::forms::button(v, "holds", &hold.hold_id))
-        .beside(matter::state(v, "state", hold.state().as_str_name()))
+        .beside(matter::state(v, "state", hold.state().word()))
         .action(html! { @if hold.state() != HoldState::Released {
             @if is_my_turn { (parts::sign_button(v, &format!("{}/release", back(v)), v.t("hold-release"))) }
             (parts::button(v, &widen, v.t("hold-widen")))

@@ -3,6 +3,7 @@
 mod enter;
 
 use maud::{Markup, html};
+use strongroom_proto::Worded as _;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::inspection::{
     Draw, DrawState, FetchDrawProofRequest, InspectionRef, ListDrawsRequest, ListTargetsRequest, ResultEntry,
@@ -184,7 +185,7 @@ fn drawn(v: &Visit, draw: &Draw) -> Markup {
         DrawState::Completed => parts::tag(Tone::Green, v.t("inspection-drawn")),
         DrawState::Committing | DrawState::Revealing => parts::tag(Tone::Blue, v.t("inspection-drawing")),
         state @ (DrawState::Overdue | DrawState::Void | DrawState::Unspecified) => {
-            matter::state(v, "state", state.as_str_name())
+            matter::state(v, "state", state.word())
         }
     }
 }

@@ -9,6 +9,7 @@ use strongroom_profile::{
     fields::{PURPOSE, RECIPIENT_KIND},
     words::Of,
 };
+use strongroom_proto::Worded as _;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert::required;
 use strongroom_proto::identity::Person;
@@ -184,8 +185,8 @@ fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Ste
         | RequestState::Revoked
         | RequestState::Lapsed => {
             steps.extend((request.uses > 0).then(|| step(Progress::Done, handing, cells![uses])));
-            let ended = v.state("state", request.state().as_str_name());
-            steps.push(step(Progress::Ended, &ended, cells![v.value("rejection", &request.rejection)]));
+            let ended = v.value("state", request.state().word());
+            steps.push(step(Progress::Ended, &ended, cells![v.lang.fact("rejection", &request.rejection)]));
         }
     }
     steps
@@ -283,7 +284,7 @@ fn title(v: &Visit, request: &Request) -> String {
 fn state(v: &Visit, request: &Request) -> Markup {
     let tones = [(RequestState::Pending, Tone::Amber), (RequestState::Approved, Tone::Green)];
     let tone = tones.into_iter().find(|(state, _)| *state == request.state()).map_or(Tone::Plain, |(_, tone)| tone);
-    parts::tag(tone, v.state("state", request.state().as_str_name()))
+    parts::tag(tone, v.value("state", request.state().word()))
 }
 
 fn has_part(request: &Request, person: &str) -> bool {
