@@ -1,5 +1,5 @@
 ### The console's own words, by screen. Those that several screens use are `ui-…`.
-### The heads of a table are one entry, with `|` between them.
+### The heads of a table are one entry, with `|` between them. Those of typed columns are `SCREEN-NAME` or `ui-NAME`.
 
 ## ui
 
@@ -749,24 +749,11 @@ health-nothing = Nothing.
 health-maintenance = maintenance:{ " " }
 health-counts-as-lost-from = counts as lost from{ " " }
 health-unknown = unknown
-health-district = District
-health-node = Node
-health-role = Role
 health-disk-use = Disk use
-health-good-disks = Good disks
-health-clock-offset = Clock offset
-health-does-not-reach = Does not reach
 health-volume = Volume
 health-nodes = Nodes
 health-on-their-way = On their way
 health-never = never
-health-archived = Archived
-health-not-yet = Not yet
-health-lag = Lag
-health-decisions-waiting = Decisions waiting
-health-metadata-of = Metadata of
-health-read-back = Read back
-health-drill-passed = Drill passed
 health-no-archive = There is none: if all districts are destroyed, the footage is gone.
 health-archives-unknown = Unknown: the node did not list its archives.
 health-off-site-archives = Off-site archives
@@ -798,6 +785,8 @@ health-clock-help = Disposal freezes only beyond 24 hours
 health-compliance-clock-off-by = Compliance clock is off by
 health-records-not-cosigned-yet = Records that are not cosigned yet: { $waiting }
 health-wait-for-checkpoint = Wait for a checkpoint
+health-node-heads = District|Node|Role|Disk use|Good disks|Clock offset|Does not reach|State
+health-archive-heads = Name|Archived|Not yet|Lag|Decisions waiting|Metadata of|Read back|Drill passed
 
 ## help
 
@@ -1144,7 +1133,6 @@ keys-invite-somebody = Invite somebody
 keys-help = Everybody should have two keys, to revoke a lost one at once with the other. The security officer gives invitations.
 keys-keys-of-other-people = Keys of other people
 keys-since = Since
-keys-last-used = Last used
 keys-none = No key yet. The security officer gives invitations.
 keys-may-have-been-copied = may have been copied
 keys-register = Register
@@ -1165,6 +1153,7 @@ keys-screen-must-show = The person's own screen must show:{ " " }
 keys-other-code = The code above the button is another one: that of this decision.
 keys-revoke-key = Revoke the key
 keys-revoke-help = It ends at once and for good, and so do its logins. What it has signed stays valid.
+keys-heads = Person|Name|Check code|State|Since|Last used|
 
 ## layout
 
@@ -1570,7 +1559,6 @@ report-stored-now = Stored now
 report-free-space = All disks have { $free } free, which also has to hold the redundancy.
 report-act = Act
 report-register = Register
-report-items-first-12-digits = Items (first 12 digits)
 report-done-by = Done by
 report-request = Request
 report-broken-off = { " " }(broken off)
@@ -1585,6 +1573,7 @@ report-user = User
 report-trail-heads = Time|Person|What|Result|Details|Record
 report-trail-of-id = Trail of { $id }
 report-semicolon = ;{ " " }
+report-use-heads = Time|Act|Items (first 12 digits)|Reason|Requester
 
 ## request
 
@@ -1592,7 +1581,6 @@ request-my-turn = My turn
 request-mine = Mine
 request-pending = Pending
 request-approved = Approved
-request-submitted-at = Submitted
 request-requests-for-this-item = Requests for this item
 request-new-request = New request
 request-no-such-request = There is no such request.
@@ -1654,6 +1642,7 @@ request-original-not-published = No original is published: ask for a copy, and m
 request-what-for = What for?
 request-for-requesters-to-ask = for { $requesters } to ask
 request-none-only-registered = none: it is only registered
+request-heads = Number|What|Reason|Requester|Submitted|State
 
 ## search
 
@@ -1665,7 +1654,7 @@ search-any = Any
 search-lacks-labels = Lacks labels
 search-in-quarantine = In quarantine
 search-also-pinyin-or-initials = Also pinyin or initials
-search-recorded = Recorded
+search-recorded-in = Recorded
 search-to = to
 search-mark = Mark
 search-search = Search
@@ -1682,7 +1671,6 @@ search-date-items = { $date }, items: { $items }
 search-ask-for-them = Ask for them
 search-place-hold = Place a hold
 search-hand-over-for-viewing = Hand over for viewing
-search-marks = Marks
 search-nothing-found = Nothing fits. Try fewer words or more days.
 search-chosen = Chosen:{ " " }
 search-count-suffix = { "" }
@@ -1701,6 +1689,8 @@ search-calendar-heads = Month|Days
 search-year-no-items = This year has no items.
 search-items-of-year = Items of { $year }
 search-year = Year
+search-sha256 = SHA-256
+search-heads = |Recorded|Length|Name|Officers|Device|Case|Kept until|Marks
 
 ## sign
 
@@ -1726,16 +1716,13 @@ signed-signed-in-my-name = Signed in my name
 signed-disputes = What people say that they did not sign
 signed-none = Nothing was signed in your name yet.
 signed-compare-help = Other consoles must show the same list. Compare now and then:
-signed-signer = Signer
-signed-decision = Decision
-signed-about = About
-signed-through = Through
 signed-certificate = certificate
 signed-disowned = disowned
 signed-dispute = Not signed by me
 signed-dispute-title = Not signed by me
 signed-dispute-help = The passkey that signed is revoked at once, which may log you out. A request, disposal, removal, correction, profile, change of units, mandate, key or first step of a release is withdrawn if it still can be. The head, security officers and auditors will see this.
 signed-dispute-limits = Other decisions stay, and a certificate is not replaced by this: call the security officer now.
+signed-heads = When|Signer|Decision|About|Through|Record|
 
 ## streaming
 
@@ -1841,11 +1828,10 @@ upload-facts-incomplete = The file's facts are incomplete: load the page again a
 view-list-item-number = item { $number }
 view-list-close = Close
 view-list-state-closed = closed
-view-list-dossier = Dossier
-view-list-given-by = Given by
 view-list-viewer = Viewer
 view-list-until = Until
 view-list-none = There is no viewing list. One is given from an item's page.
 view-list-number-of-dossier = Number of the dossier
 view-list-what-came-of-it = What came of it
 view-list-close-viewing-list = Close the viewing list
+view-list-heads = Dossier|Given by|Viewer|Items|Until|Record|Result

@@ -1,5 +1,5 @@
 ### The console's own words, by screen. Those that several screens use are `ui-…`.
-### The heads of a table are one entry, with `|` between them.
+### The heads of a table are one entry, with `|` between them. Those of typed columns are `SCREEN-NAME` or `ui-NAME`.
 
 ## ui
 
@@ -749,24 +749,11 @@ health-nothing = 没有需要处理的事。
 health-maintenance = 停机维护：
 health-counts-as-lost-from = 按灭失处理的起始时间：
 health-unknown = 未知
-health-district = 机房区域
-health-node = 节点
-health-role = 角色
 health-disk-use = 磁盘使用
-health-good-disks = 在用磁盘
-health-clock-offset = 时钟偏差
-health-does-not-reach = 连不通
 health-volume = 卷
 health-nodes = 节点
 health-on-their-way = 正在迁移
 health-never = 从未
-health-archived = 已归档
-health-not-yet = 尚未归档
-health-lag = 滞后
-health-decisions-waiting = 未送出的决定
-health-metadata-of = 元数据时间
-health-read-back = 回读
-health-drill-passed = 演练通过
 health-no-archive = 没有异地归档：所有机房同时损毁时，资料无法找回。
 health-archives-unknown = 未知：节点没有给出异地归档的情况。
 health-off-site-archives = 异地归档
@@ -798,6 +785,8 @@ health-clock-help = 相差 24 小时以上才会冻结销毁
 health-compliance-clock-off-by = 合规时钟偏差
 health-records-not-cosigned-yet = { $waiting } 条存证尚未联署
 health-wait-for-checkpoint = 等待校验点
+health-node-heads = 机房区域|节点|角色|磁盘使用|在用磁盘|时钟偏差|连不通|状态
+health-archive-heads = 名称|已归档|尚未归档|滞后|未送出的决定|元数据时间|回读|演练通过
 
 ## help
 
@@ -1084,7 +1073,6 @@ keys-invite-somebody = 邀请申领密钥
 keys-help = 每人应有两把密钥：丢失一把时，可以用另一把立即撤销它。邀请码由安全管理员发给。
 keys-keys-of-other-people = 其他人员的密钥
 keys-since = 时间
-keys-last-used = 最近使用
 keys-none = 还没有密钥。邀请码由安全管理员发给。
 keys-may-have-been-copied = 疑似被复制
 keys-register = 登记
@@ -1105,6 +1093,7 @@ keys-screen-must-show = 本人屏幕上须显示：
 keys-other-code = 签署按钮上方的是本事项的核对码，与此不同。
 keys-revoke-key = 撤销密钥
 keys-revoke-help = 立即生效，不能恢复；用它进行的登录同时结束。此前的签署仍然有效。
+keys-heads = 人员|名称|核对码|状态|时间|最近使用|
 
 ## layout
 
@@ -1510,7 +1499,6 @@ report-stored-now = 现在保存的资料
 report-free-space = 全部磁盘还有 { $free } 可用，冗余数据也要占用这些空间。
 report-act = 方式
 report-register = 登记簿
-report-items-first-12-digits = 资料编号（前 12 位）
 report-done-by = 经办人
 report-request = 申请
 report-broken-off = （已中止）
@@ -1525,6 +1513,7 @@ report-user = 使用人
 report-trail-heads = 时间|人员|事项|结果|详情|存证
 report-trail-of-id = 责任倒查 { $id }
 report-semicolon = ；
+report-use-heads = 时间|方式|资料编号（前 12 位）|事由|申请人
 
 ## request
 
@@ -1532,7 +1521,6 @@ request-my-turn = 轮到我
 request-mine = 我提交的
 request-pending = 待审批
 request-approved = 已批准
-request-submitted-at = 提交时间
 request-requests-for-this-item = 这件资料的申请
 request-new-request = 新的申请
 request-no-such-request = 没有这样的申请。
@@ -1594,6 +1582,7 @@ request-original-not-published = 原件不得公开：请申请复制，遮挡�
 request-what-for = 作什么用？
 request-for-requesters-to-ask = 须由{ $requesters }申请
 request-none-only-registered = 无须审批，登记即可
+request-heads = 编号|事项|事由|申请人|提交时间|状态
 
 ## search
 
@@ -1605,7 +1594,7 @@ search-any = 不限
 search-lacks-labels = 缺标注
 search-in-quarantine = 隔离中
 search-also-pinyin-or-initials = 汉字、拼音或首字母
-search-recorded = 录制日期
+search-recorded-in = 录制日期
 search-to = 至
 search-mark = 标记
 search-search = 查找
@@ -1622,7 +1611,6 @@ search-date-items = { $date }：{ $items } 件
 search-ask-for-them = 申请调取使用
 search-place-hold = 设暂缓销毁
 search-hand-over-for-viewing = 交人查阅
-search-marks = 标记
 search-nothing-found = 没有符合条件的资料。可减少关键词，或放宽日期。
 search-chosen = 已选{ " " }
 search-count-suffix = { " " }件
@@ -1641,6 +1629,8 @@ search-calendar-heads = 月|日
 search-year-no-items = 这一年没有资料。
 search-items-of-year = { $year } 年的资料
 search-year = 年份
+search-sha256 = SHA-256
+search-heads = |录制时间|时长|名称|执法人员|设备|案件|保存至|标记
 
 ## sign
 
@@ -1666,16 +1656,13 @@ signed-signed-in-my-name = 我的签署
 signed-disputes = 有人声明“不是我签的”
 signed-none = 还没有以您的名义签署的决定。
 signed-compare-help = 其他控制台应显示同一份清单，请不时核对：
-signed-signer = 签署人
-signed-decision = 决定
-signed-about = 对象
-signed-through = 经由
 signed-certificate = 证书
 signed-disowned = 已声明非本人签署
 signed-dispute = 不是我签的
 signed-dispute-title = 声明：不是我签的
 signed-dispute-help = 签署所用的通行密钥立即撤销，您可能因此退出登录。该申请、销毁、涉密移交、更正、制度配置、单位变更、授权、密钥或者解除的第一步，能撤回的一并撤回。局主要负责人、安全管理员和审计员会看到此声明。
 signed-dispute-limits = 其他决定不会自动撤回，证书也不会自动更换：请立即电话告知安全管理员。
+signed-heads = 时间|签署人|决定|对象|经由|存证|
 
 ## streaming
 
@@ -1781,11 +1768,10 @@ upload-facts-incomplete = 文件信息不完整：请刷新页面，再拖一次
 view-list-item-number = 第 { $number } 件
 view-list-close = 关闭
 view-list-state-closed = 已关闭
-view-list-dossier = 案卷号
-view-list-given-by = 交付人
 view-list-viewer = 查阅人
 view-list-until = 有效期至
 view-list-none = 没有查阅清单。可以在资料页交付查阅。
 view-list-number-of-dossier = 案卷号
 view-list-what-came-of-it = 查阅结果
 view-list-close-viewing-list = 关闭查阅清单
+view-list-heads = 案卷号|交付人|查阅人|资料|有效期至|存证|结果

@@ -35,6 +35,12 @@ pub fn sentence(lang: Lang, message: &Message) -> String {
     of(&OWN, lang).render(message)
 }
 
+/// The head of a typed column or field: the entry `SCREEN-NAME`, or else `ui-NAME`.
+pub fn head(lang: Lang, screen: &str, name: &'static str) -> &'static str {
+    let entry = |group: &str| of(&OWN, lang).texts.get(&format!("{group}-{}", name.replace('_', "-")));
+    entry(screen).or_else(|| entry("ui")).map_or(name, String::as_str)
+}
+
 /// The step that an inbox entry of this kind asks for.
 pub fn inbox_step(lang: Lang, kind: &str) -> String {
     match lang {

@@ -58,7 +58,7 @@ fn uses() -> Vec<Use> {
     found
 }
 
-/// Finds `v.t("id")`, `table(v, "id")` and `t!(v, "id", …)`. Ids in tables of constants are only known by their form,
+/// Finds `v.t("id")`, `table(v, "id")`, `t!(v, "id", …)` and typed columns. Ids in tables of constants are only known by their form,
 /// so every other string goes to `strings`.
 fn scan_console(file: &Path, tokens: TokenStream, found: &mut Vec<Use>, strings: &mut Names) {
     let tokens: Vec<_> = tokens.into_iter().collect();
@@ -69,6 +69,15 @@ fn scan_console(file: &Path, tokens: TokenStream, found: &mut Vec<Use>, strings:
         let TokenTree::Group(group) = token else { continue };
         let inner: Vec<_> = group.stream().into_iter().collect();
         let mut parts = inner.split(|token| matches!(token, TokenTree::Punct(mark) if mark.as_char() == ','));
+        if let [.., TokenTree::Ident(name), TokenTree::Punct(mark)] = &tokens[..index]
+            && (name == "columns" || name == "fields")
+            && mark.as_char() == '!'
+        {
+            let is =
+                |wanted| move |token: &TokenTree| matches!(token, TokenTree::Punct(mark) if mark.as_char() == wanted);
+            let fields = inner.rsplit(is(';')).next().expect("fields").split(is(','));
+            found.extend(fields.filter_map(|field| Some(head(file, &field.first()?.to_string()))));
+        }
         let id = match &tokens[..index] {
             [.., TokenTree::Ident(name)] if name == "t" => parts.next(),
             [.., TokenTree::Ident(name)] if name == "table" => parts.nth(1),
@@ -83,6 +92,14 @@ fn scan_console(file: &Path, tokens: TokenStream, found: &mut Vec<Use>, strings:
         }
         scan_console(file, group.stream(), found, strings);
     }
+}
+
+/// The entry that heads a typed column of a screen, as `pages::head` finds it.
+fn head(file: &Path, name: &str) -> Use {
+    let screen = file.iter().skip_while(|part| *part != "screens").nth(1).expect("a screen").to_string_lossy();
+    let [own, shared] = [screen.trim_end_matches(".rs"), "ui"].map(|group| format!("{group}-{name}").replace('_', "-"));
+    let id = if catalogue("console/en").contains_key(&own) { own } else { shared };
+    Use { file: file.to_owned(), id, arguments: Names::new() }
 }
 
 fn variables(pattern: &Pattern<&str>) -> Names {

@@ -2,10 +2,13 @@
 
 use maud::{Markup, html};
 use rust_xlsxwriter::{Format, Workbook, XlsxError};
+use strongroom_i18n::cell::{Cell as Typed, Columns};
+use strongroom_i18n::pages;
 use strongroom_proto::rpc::Paged;
 
 use crate::parts::{self, Table};
 use crate::reply::{Answer, Reply, Stop};
+use crate::time;
 use crate::visit::Visit;
 use crate::words::t;
 
@@ -43,6 +46,16 @@ impl Cell {
         Self::Link(id.to_owned(), parts::matter::address_of(kind, id))
     }
 
+    fn of(v: &Visit, cell: &Typed) -> Self {
+        Self::Text(match cell {
+            Typed::Record(seq) => return Self::record(*seq),
+            Typed::Time(at) => time::full(at.0),
+            Typed::Code(set, code) => v.value(set, code),
+            Typed::List(cells) => v.join(cells.iter().map(|cell| Self::of(v, cell).text())),
+            other => other.render(v.lang),
+        })
+    }
+
     fn text(&self) -> String {
         match self {
             Self::Text(text) | Self::Link(text, _) => plain(text),
@@ -68,6 +81,25 @@ impl Sheet {
             rows: Vec::new(),
             has_bars: false,
         }
+    }
+
+    /// Typed columns, whose heads are entries of this screen.
+    pub(crate) fn of<Row>(v: &Visit, screen: &str, title: &str, columns: &Columns<'_, Row>, rows: &[Row]) -> Self {
+        let heads: Vec<_> = columns.heads.iter().map(|name| pages::head(v.lang, screen, name)).collect();
+        let cells = |row| columns.of(row).0.iter().map(|(_, cell)| Cell::of(v, cell)).collect();
+        Self { rows: rows.iter().map(cells).collect(), ..Self::new(title, &heads) }
+    }
+
+    /// Links the ids in each of these columns to their pages of that kind.
+    pub(crate) fn links(mut self, columns: &[(usize, &str)]) -> Self {
+        for row in &mut self.rows {
+            for (column, kind) in columns {
+                if let Cell::Text(id) = &row[*column] {
+                    row[*column] = Cell::named(kind, id);
+                }
+            }
+        }
+        self
     }
 
     /// A chart for each column of shares, with a bar for each row that has one.

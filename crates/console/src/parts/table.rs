@@ -1,8 +1,11 @@
 //! Rows under heads, and facts beside their names.
 
 use maud::{Markup, Render, html};
+use strongroom_i18n::cell::{Cell, Columns, Fields};
+use strongroom_i18n::pages;
 
 use crate::visit::Visit;
+use crate::{parts, time};
 
 /// The cells of a row, of anything that can be shown: `cells![name, 3, parts::record(v, seq)]`.
 macro_rules! cells {
@@ -25,6 +28,13 @@ impl Table {
     /// The head over a column of buttons may be empty.
     pub(crate) fn new(heads: &[&str]) -> Self {
         Self { heads: heads.iter().map(|head| (*head).to_owned()).collect(), ..Self::default() }
+    }
+
+    /// Typed columns, whose heads are entries of this screen.
+    pub(crate) fn of<Row>(v: &Visit, screen: &str, columns: &Columns<'_, Row>, rows: &[Row]) -> Self {
+        let heads: Vec<_> = columns.heads.iter().map(|name| pages::head(v.lang, screen, name)).collect();
+        Self::new(&heads)
+            .rows(rows.iter().map(|row| columns.of(row).0.iter().map(|(_, cell)| shown(v, cell)).collect()))
     }
 
     /// The columns with these indexes are set to the right.
@@ -86,11 +96,32 @@ impl Facts {
         self.0.push((name.to_owned(), value.render()));
         self
     }
+
+    /// Typed fields, whose names are entries of this screen.
+    pub(crate) fn of(v: &Visit, screen: &str, fields: &Fields) -> Self {
+        Self(
+            fields
+                .0
+                .iter()
+                .map(|(name, cell)| (pages::head(v.lang, screen, name).to_owned(), shown(v, cell)))
+                .collect(),
+        )
+    }
 }
 
 impl Render for Facts {
     fn render(&self) -> Markup {
         let told = self.0.iter().filter(|(_, value)| !["", "<bdi></bdi>"].contains(&value.0.as_str()));
         html! { dl.facts { @for (name, value) in told { dt { (name) } dd { (value) } } } }
+    }
+}
+
+fn shown(v: &Visit, cell: &Cell) -> Markup {
+    match cell {
+        Cell::Time(at) => time::at(v, at.0),
+        Cell::Record(seq) => parts::record(v, *seq),
+        Cell::Size(bytes) => parts::size(*bytes).render(),
+        Cell::Code(set, code) => v.value(set, code).render(),
+        other => Cell::render(other, v.lang).render(),
     }
 }

@@ -9,16 +9,17 @@ use std::collections::BTreeSet;
 use futures::future::try_join_all;
 use maud::{Markup, html};
 use strongroom_i18n::units::length_text;
+use strongroom_i18n::{cell, columns};
 use strongroom_proto::archive::{Archive, ListArchivesRequest};
 use strongroom_proto::cluster::{
-    ListSamplesRequest, NodeStatus, PlanStopRequest, Sample, ShowRepairRequest, ShowRepairResponse, ShowStatusRequest,
-    ShowStatusResponse,
+    ListSamplesRequest, MovingSlot, NodeStatus, PlanStopRequest, Sample, ShowRepairRequest, ShowRepairResponse,
+    ShowStatusRequest, ShowStatusResponse,
 };
 use strongroom_types::{ErasureScheme, NodeId};
 
 use crate::form::Field;
 use crate::handler::routes;
-use crate::parts::{self, Facts, Table, Tone, cells};
+use crate::parts::{self, Facts, Table, Tone, cells, matter};
 use crate::reply::{Answer, Page, Stop};
 use crate::time::{self, DAY_MS};
 use crate::visit::Visit;
@@ -131,26 +132,16 @@ fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) ->
         let unreached = if node.view_known { v.join(node.unreached_nodes.clone()) } else { unknown() };
         cells![node.district, node.name, v.value("raft role", &node.raft_role), full, good, offset, unreached, state]
     };
-    let heads = [
-        v.t("health-district"),
-        v.t("health-node"),
-        v.t("health-role"),
-        v.t("health-disk-use"),
-        v.t("health-good-disks"),
-        v.t("health-clock-offset"),
-        v.t("health-does-not-reach"),
-        v.t("ui-state"),
-    ];
-    Table::new(&heads).numbers(&[3, 4, 5]).rows(nodes.into_iter().map(row)).show("")
+    matter::table(v, "health-node-heads").numbers(&[3, 4, 5]).rows(nodes.into_iter().map(row)).show("")
 }
 
 fn moves(v: &Visit, repair: &ShowRepairResponse) -> Markup {
-    let rows = repair.moves.iter().map(|one| {
-        let done = format!("{} / {}", parts::size(one.done_bytes), parts::size(one.size_bytes));
-        cells![one.volume_id, format!("{} → {}", one.old_node, one.new_node), v.value("move.cause", &one.cause), done]
-    });
-    let table = Table::new(&[v.t("health-volume"), v.t("health-nodes"), v.t("ui-cause"), v.t("ui-progress")]);
-    html! { @if !repair.moves.is_empty() { (parts::section(v.t("health-on-their-way"), table.numbers(&[3]).rows(rows).show(""))) } }
+    let columns = columns![one: MovingSlot;
+        volume: one.volume_id, nodes: format!("{} → {}", one.old_node, one.new_node), cause: cell::code("move.cause", &one.cause),
+        progress: format!("{} / {}", parts::size(one.done_bytes), parts::size(one.size_bytes)),
+    ];
+    let table = Table::of(v, "health", &columns, &repair.moves);
+    html! { @if !repair.moves.is_empty() { (parts::section(v.t("health-on-their-way"), table.numbers(&[3]).show(""))) } }
 }
 
 fn off_site(v: &Visit, archives: Option<&[Archive]>) -> Markup {
@@ -177,16 +168,7 @@ fn off_site(v: &Visit, archives: Option<&[Archive]>) -> Markup {
             }
         ]
     });
-    let table = Table::new(&[
-        v.t("ui-name"),
-        v.t("health-archived"),
-        v.t("health-not-yet"),
-        v.t("health-lag"),
-        v.t("health-decisions-waiting"),
-        v.t("health-metadata-of"),
-        v.t("health-read-back"),
-        v.t("health-drill-passed"),
-    ]);
+    let table = matter::table(v, "health-archive-heads");
     let none = match archives {
         Some(_) => v.t("health-no-archive"),
         None => v.t("health-archives-unknown"),

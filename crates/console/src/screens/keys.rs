@@ -10,7 +10,7 @@ use strongroom_types::KeyHash;
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
-use crate::parts::{self, Facts, Table, Tone, cells};
+use crate::parts::{self, Facts, Table, Tone, cells, matter};
 use crate::reply::{Answer, Page, Reply, Stop};
 use crate::sign::Signing;
 use crate::url::address;
@@ -50,17 +50,8 @@ async fn list(v: &Visit) -> Answer {
 }
 
 fn table(v: &Visit, keys: &[&Passkey]) -> Markup {
-    let heads = [
-        v.t("ui-person"),
-        v.t("ui-name"),
-        v.t("ui-check-code"),
-        v.t("ui-state"),
-        v.t("keys-since"),
-        v.t("keys-last-used"),
-        "",
-    ];
     let empty = v.t("keys-none");
-    Table::new(&heads).rows(keys.iter().map(|key| row(v, key))).show(empty)
+    matter::table(v, "keys-heads").rows(keys.iter().map(|key| row(v, key))).show(empty)
 }
 
 fn row(v: &Visit, key: &Passkey) -> Vec<Markup> {

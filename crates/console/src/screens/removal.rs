@@ -2,6 +2,7 @@
 //! over, and signed for, with the command line at the machine that has the carrier.
 
 use maud::{Markup, html};
+use strongroom_i18n::fields;
 use strongroom_net::pki;
 use strongroom_profile::act::Act;
 use strongroom_proto::secret::{
@@ -247,22 +248,12 @@ fn facts(v: &Visit, shown: &ShowRemovalResponse) -> Facts {
     let form = one.form.unwrap_or_default();
     let is_erased = one.execution.is_some() && one.disks_pending + one.replicas_pending == 0;
     let lost = shown.parts.iter().filter(|part| part.state == "lost").count();
-    Facts::new()
-        .fact(v.t("removal-receiving-organ"), &form.organ)
-        .fact(v.t("removal-receiver"), &form.receiver)
-        .fact(v.t("removal-their-key"), hex::encode(&form.receiver_key))
-        .fact(v.t("removal-carrier"), &form.carrier)
-        .fact(v.t("ui-basis"), &form.basis)
-        .fact(v.t("removal-executor"), &one.executor)
-        .fact(v.t("ui-supervisors"), v.join(one.supervisors))
-        .fact(
-            v.t("ui-erased"),
-            if is_erased {
-                super::disposal::erased(v, lost)
-            } else {
-                html! {}
-            },
-        )
+    let fields = fields![form;
+        receiving_organ: form.organ, receiver, their_key: form.receiver_key, carrier, basis, executor: one.executor,
+        supervisors: v.join(one.supervisors),
+    ];
+    Facts::of(v, "removal", &fields)
+        .fact(v.t("ui-erased"), html! { @if is_erased { (super::disposal::erased(v, lost)) } })
 }
 
 /// Items by their ids alone: a name may be a secret too.

@@ -18,7 +18,7 @@ use strongroom_proto::typed;
 use strongroom_types::{Message, Role};
 
 use crate::handler::routes;
-use crate::parts::{self, Facts, Progress, Step, Table, Tone, cells};
+use crate::parts::{self, Facts, Progress, Step, Table, Tone, cells, matter};
 use crate::refused::{holders, roles_of};
 use crate::reply::{Answer, Page, Stop};
 use crate::time;
@@ -77,15 +77,7 @@ async fn list(v: &Visit) -> Answer {
             state(v, request),
         ]
     };
-    let heads = [
-        v.t("ui-number"),
-        v.t("ui-what"),
-        v.t("ui-reason"),
-        v.t("ui-requester"),
-        v.t("request-submitted-at"),
-        v.t("ui-state"),
-    ];
-    let table = Table::new(&heads).rows(requests.iter().map(row)).next(v, &next);
+    let table = matter::table(v, "request-heads").rows(requests.iter().map(row)).next(v, &next);
     Page::new(if v.has("item") { v.t("request-requests-for-this-item") } else { v.t("ui-requests") })
         .action(parts::button(v, "/lists", v.t("ui-viewing-lists")))
         .action(parts::main_button(

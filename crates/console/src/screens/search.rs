@@ -3,12 +3,14 @@
 mod calendar;
 
 use maud::{Markup, html};
+use strongroom_i18n::columns;
 use strongroom_profile::words::Of;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::search::{CountItemsRequest, DayCount, Hit, SearchItemsRequest, SearchItemsResponse};
+use strongroom_types::UnixMillis;
 
 use crate::handler::routes;
-use crate::parts::{self, Table, Tone, cells, filter, sheet::Sheet};
+use crate::parts::{self, Table, Tone, cells, filter, matter, sheet::Sheet};
 use crate::reply::{Answer, Page, Stop};
 use crate::time::{self, DAY_MS};
 use crate::url::{address, segment};
@@ -97,7 +99,7 @@ fn conditions(v: &Visit) -> Markup {
                     input type="search" name="q" value=(v.get("q")) placeholder=(v.t("search-also-pinyin-or-initials"));
                 }
                 (filter::unit(v))
-                (filter::input("date", "from", v.t("search-recorded"), v.get("from")))
+                (filter::input("date", "from", v.t("search-recorded-in"), v.get("from")))
                 (filter::input("date", "to", v.t("search-to"), v.get("to")))
                 (filter::choice(v, "mark", v.t("search-mark"), &marks))
                 button.btn.go { (v.t("search-search")) }
@@ -162,17 +164,6 @@ fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
         ("/inspections/target", v.t("ui-inspect")),
     ];
     let actions: Vec<_> = actions.into_iter().filter(|(address, _)| v.may_open(address)).collect();
-    let heads = [
-        "",
-        v.t("ui-recorded"),
-        v.t("ui-length"),
-        v.t("ui-name"),
-        v.t("ui-officers"),
-        v.t("ui-device"),
-        v.t("ui-case"),
-        v.t("ui-kept-until"),
-        v.t("search-marks"),
-    ];
     let row = |(hit, item): (&Hit, &Item)| {
         let name = parts::item_name(item);
         let choice = html! { @if !actions.is_empty() { input type="checkbox" name="item" value=(hex::encode(&item.item_id)) aria-label=(name) checked[v.has("all")]; } };
@@ -198,11 +189,13 @@ fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
             marks(v, item)
         ]
     };
-    let empty = v.t("search-nothing-found");
-    let table = Table::new(&heads).numbers(&[2]).rows(with_items(&found.hits).map(row)).next(v, &found.next_page_token);
+    let table = matter::table(v, "search-heads")
+        .numbers(&[2])
+        .rows(with_items(&found.hits).map(row))
+        .next(v, &found.next_page_token);
     html! {
         form.hits action=[actions.first().map(|(address, _)| address)] {
-            .box { (table.show(empty)) }
+            .box { (table.show(v.t("search-nothing-found"))) }
             @if !found.hits.is_empty() && !actions.is_empty() {
                 .actionbar {
                     b { (v.t("search-chosen")) span.tally {} (v.t("search-count-suffix")) }
@@ -259,38 +252,14 @@ fn marked(text: &str, matches: &[String]) -> Markup {
 
 async fn export(v: &Visit, request: SearchItemsRequest) -> Answer {
     let hits = Sheet::all(v, request).await?;
-    let heads = [
-        v.t("ui-item-id"),
-        v.t("ui-recorded"),
-        v.t("ui-length"),
-        v.t("ui-name"),
-        v.t("ui-unit"),
-        v.t("ui-officers"),
-        v.t("ui-party"),
-        v.t("ui-place"),
-        v.t("ui-device"),
-        v.t("ui-case"),
-        v.t("ui-kept-until"),
-        "SHA-256",
+    let columns = columns![row: (&Hit, &Item);
+        item_id: row.1.item_id, recorded: UnixMillis(row.0.started_unix_ms), length: length(row.1),
+        name: parts::item_name(row.1), unit: v.unit(&row.1.unit_id), officers: v.join(row.0.officers.clone()),
+        party: row.0.party, place: row.0.place, device: row.1.device_id, case: v.join(row.0.case_ids.clone()),
+        kept_until: time::until(v, row.1.kept_until_unix_ms), sha256: row.1.sha256,
     ];
-    let mut sheet = Sheet::new(v.t("search-list-of-items"), &heads);
-    for (hit, item) in with_items(&hits) {
-        sheet.texts([
-            hex::encode(&item.item_id),
-            time::full(hit.started_unix_ms),
-            length(item),
-            parts::item_name(item),
-            v.unit(&item.unit_id),
-            v.join(hit.officers.clone()),
-            hit.party.clone(),
-            hit.place.clone(),
-            item.device_id.clone(),
-            v.join(hit.case_ids.clone()),
-            time::until(v, item.kept_until_unix_ms),
-            hex::encode(&item.sha256),
-        ]);
-    }
-    sheet.download(v)
+    let rows: Vec<_> = with_items(&hits).collect();
+    Sheet::of(v, "search", v.t("search-list-of-items"), &columns, &rows).download(v)
 }
 
 fn with_items(hits: &[Hit]) -> impl Iterator<Item = (&Hit, &Item)> {

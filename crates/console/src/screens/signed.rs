@@ -9,7 +9,7 @@ use super::keys::check_code;
 use crate::form::{Field, Form};
 use crate::guard::Site;
 use crate::handler::routes;
-use crate::parts::{self, Table, Tone, cells};
+use crate::parts::{self, Table, Tone, cells, matter};
 use crate::reply::{Answer, Page};
 use crate::time;
 use crate::url::segment;
@@ -48,15 +48,6 @@ async fn list(v: &Visit) -> Answer {
 }
 
 fn table(v: &Visit, assents: &[SignedAssent]) -> Table {
-    let heads = [
-        v.t("ui-when"),
-        v.t("signed-signer"),
-        v.t("signed-decision"),
-        v.t("signed-about"),
-        v.t("signed-through"),
-        v.t("ui-record"),
-        "",
-    ];
     let row = |one: &SignedAssent| {
         let through = html! {
             @if one.console.is_empty() { (v.t("signed-certificate")) } @else { (parts::typed(&one.console)) }
@@ -71,7 +62,7 @@ fn table(v: &Visit, assents: &[SignedAssent]) -> Table {
         let (when, record) = (time::at(v, one.at_unix_ms), parts::record(v, one.record_seq));
         cells![when, parts::typed(&one.principal_id), v.value("act", &one.act), subject(v, one), through, record, last]
     };
-    Table::new(&heads).rows(assents.iter().map(row))
+    matter::table(v, "signed-heads").rows(assents.iter().map(row))
 }
 
 fn subject(v: &Visit, one: &SignedAssent) -> Markup {

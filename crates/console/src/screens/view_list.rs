@@ -6,7 +6,7 @@ use strongroom_types::Role;
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
-use crate::parts::{self, Table, Tone, cells};
+use crate::parts::{self, Table, Tone, cells, matter};
 use crate::reply::{Answer, Page};
 use crate::url::segment;
 use crate::visit::Visit;
@@ -33,16 +33,7 @@ async fn list(v: &Visit) -> Answer {
         let until = time::until(v, Some(list.until_unix_ms));
         cells![list.document, list.given_by, list.viewer, items, until, parts::record(v, list.record_seq), state]
     };
-    let heads = [
-        v.t("view-list-dossier"),
-        v.t("view-list-given-by"),
-        v.t("view-list-viewer"),
-        v.t("ui-items"),
-        v.t("view-list-until"),
-        v.t("ui-record"),
-        v.t("ui-result"),
-    ];
-    let table = Table::new(&heads).rows(lists.iter().map(row)).next(v, &next);
+    let table = matter::table(v, "view-list-heads").rows(lists.iter().map(row)).next(v, &next);
     let empty = v.t("view-list-none");
     Page::new(v.t("ui-viewing-lists"))
         .crumb("/requests", v.t("ui-requests"))

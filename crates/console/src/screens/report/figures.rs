@@ -3,15 +3,17 @@
 use std::collections::BTreeMap;
 
 use maud::html;
+use strongroom_i18n::columns;
 use strongroom_profile::figures::Figure;
 use strongroom_proto::activity::{Interruption, ListInterruptionsRequest};
 use strongroom_proto::report::{Counted, ListFiguresRequest};
+use strongroom_types::{RecordSeq, UnixMillis};
 
 use super::{Month, answer, units, walk};
 use crate::parts::filter;
 use crate::parts::sheet::{Cell, Sheet};
 use crate::reply::{Answer, Stop};
-use crate::time::{self, DAY_MS};
+use crate::time::DAY_MS;
 use crate::url::address;
 use crate::visit::Visit;
 
@@ -81,24 +83,12 @@ pub(super) async fn counted(v: &Visit) -> Answer {
         Sheet::all(v, ListFiguresRequest { figure: figure.to_owned(), person: v.text("person"), ..request(v, &month) })
             .await?;
     all.sort_by_key(|one| (one.at_unix_ms, one.record_seq));
-    let heads = [
-        v.t("report-time"),
-        v.t("ui-unit"),
-        v.t("ui-person"),
-        v.t("ui-activity"),
-        v.t("ui-device"),
-        v.t("ui-item-id"),
-        v.t("ui-record"),
+    let columns = columns![one: Counted;
+        time: UnixMillis(one.at_unix_ms), unit: v.unit(&one.unit_id), person, activity: one.activity_id,
+        device: one.device_id, item_id, record: RecordSeq(one.record_seq),
     ];
-    let mut sheet = Sheet::new(&month.title(v, words), &heads);
-    for one in all {
-        sheet.texts([time::full(one.at_unix_ms), v.unit(&one.unit_id), one.person]).extend([
-            Cell::named("activity", &one.activity_id),
-            Cell::named("device", &one.device_id),
-            Cell::named("items", &hex::encode(one.item_id)),
-            Cell::record(one.record_seq),
-        ]);
-    }
+    let sheet = Sheet::of(v, "report", &month.title(v, words), &columns, &all);
+    let sheet = sheet.links(&[(3, "activity"), (4, "device"), (5, "items")]);
     let conditions = html! {
         (month.field(v))
         (filter::choice(v, "figure", v.t("report-figure"), &figures))

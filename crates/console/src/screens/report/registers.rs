@@ -1,12 +1,15 @@
 //! The registers 登记簿 of a month, in the order in which their lines were entered.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::html;
-use strongroom_proto::activity::{ListExemptionsRequest, ListInterruptionsRequest};
+use strongroom_i18n::{cell, columns};
+use strongroom_proto::activity::{Exemption, Interruption, ListExemptionsRequest, ListInterruptionsRequest};
+use strongroom_proto::admin::{Device, ListDevicesRequest};
 use strongroom_proto::device::ListDeviceStatesRequest;
 use strongroom_proto::report::{Field, ListUsesRequest, Use};
 use strongroom_proto::rpc::Paged;
+use strongroom_types::{RecordSeq, UnixMillis};
 
 use super::{Month, answer, units, walk};
 use crate::parts::filter;
@@ -42,15 +45,8 @@ pub(super) async fn uses(v: &Visit) -> Answer {
 }
 
 fn of_all(v: &Visit, month: &Month, uses: &[&Use]) -> Sheet {
-    let heads = [
-        v.t("report-time"),
-        v.t("report-act"),
-        v.t("report-items-first-12-digits"),
-        v.t("ui-reason"),
-        v.t("ui-requester"),
-    ];
-    let mut sheet =
-        Sheet::new(&month.title(v, v.t("report-viewings-and-copies")), &[&heads[..], &last_heads(v)].concat());
+    let heads: Vec<_> = v.t("report-use-heads").split('|').chain(last_heads(v)).collect();
+    let mut sheet = Sheet::new(&month.title(v, v.t("report-viewings-and-copies")), &heads);
     for one in uses {
         let items = v.join(one.item_ids.iter().map(|id| hex::encode(&id[..id.len().min(6)])));
         let texts = [
@@ -97,95 +93,45 @@ fn last_cells(v: &Visit, one: &Use) -> [Cell; 4] {
 
 pub(super) async fn interruptions(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
-    let heads = [
-        v.t("ui-unit"),
-        v.t("ui-activity"),
-        v.t("report-from"),
-        v.t("report-to"),
-        v.t("ui-cause"),
-        v.t("report-explanation"),
-        v.t("report-reported-to"),
-        v.t("report-entered-by"),
-        v.t("ui-record"),
+    let of_unit = |unit_id| ListInterruptionsRequest { unit_id, ..Default::default() };
+    let rows = entered(v, &month, of_unit, |one| one.at_unix_ms).await?;
+    let columns = columns![one: Interruption;
+        unit: v.unit(&one.unit_id), activity: one.activity_id, from: UnixMillis(one.from_unix_ms),
+        to: UnixMillis(one.to_unix_ms), cause: cause(v, &one.cause, &one.cause_zh), explanation: one.text,
+        reported_to, entered_by: one.by, record: RecordSeq(one.record_seq),
     ];
-    let mut sheet = Sheet::new(&month.title(v, v.t("report-interruptions")), &heads);
-    for one in
-        entered(v, &month, |unit_id| ListInterruptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms)
-            .await?
-    {
-        let (from, to, cause) =
-            (time::full(one.from_unix_ms), time::full(one.to_unix_ms), cause(v, &one.cause, &one.cause_zh));
-        sheet
-            .texts([v.unit(&one.unit_id), one.activity_id, from, to, cause, one.text, one.reported_to, one.by])
-            .push(Cell::record(one.record_seq));
-    }
+    let sheet = Sheet::of(v, "report", &month.title(v, v.t("report-interruptions")), &columns, &rows);
     answer(v, &sheet, &month.field(v), "")
 }
 
 pub(super) async fn exemptions(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
-    let heads = [
-        v.t("ui-unit"),
-        v.t("ui-activity"),
-        v.t("ui-cause"),
-        v.t("report-explanation"),
-        v.t("ui-legal-basis"),
-        v.t("report-consented-by"),
-        v.t("report-consented-at"),
-        v.t("ui-findings"),
-        v.t("report-entered-by"),
-        v.t("ui-record"),
+    let of_unit = |unit_id| ListExemptionsRequest { unit_id, ..Default::default() };
+    let rows = entered(v, &month, of_unit, |one| one.at_unix_ms).await?;
+    let columns = columns![one: Exemption;
+        unit: v.unit(&one.unit_id), activity: one.activity_id, cause: cause(v, &one.cause, &one.cause_zh),
+        explanation: one.text, legal_basis, consented_by,
+        consented_at: (!one.consented_by.is_empty()).then_some(UnixMillis(one.consented_unix_ms)),
+        findings: cell::codes("finding", &one.findings), entered_by: one.by, record: RecordSeq(one.record_seq),
     ];
-    let mut sheet = Sheet::new(&month.title(v, v.t("report-exemptions")), &heads);
-    for one in
-        entered(v, &month, |unit_id| ListExemptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms)
-            .await?
-    {
-        let (unit, at, cause) =
-            (v.unit(&one.unit_id), time::full(one.consented_unix_ms), cause(v, &one.cause, &one.cause_zh));
-        let at = if one.consented_by.is_empty() { String::new() } else { at };
-        let findings = v.join(one.findings.iter().map(|finding| v.value("finding", finding)));
-        sheet
-            .texts([unit, one.activity_id, cause, one.text, one.legal_basis, one.consented_by, at, findings, one.by])
-            .push(Cell::record(one.record_seq));
-    }
+    let sheet = Sheet::of(v, "report", &month.title(v, v.t("report-exemptions")), &columns, &rows);
     answer(v, &sheet, &month.field(v), "")
 }
 
 pub(super) async fn devices(v: &Visit) -> Answer {
-    let heads = [
-        v.t("ui-device-id"),
-        v.t("ui-unit"),
-        v.t("ui-kind"),
-        v.t("ui-brand-and-model"),
-        v.t("ui-asset-number"),
-        v.t("ui-accessories"),
-        v.t("ui-custodian"),
-        v.t("report-user"),
-    ];
-    let mut sheet = Sheet::new(&format!("{} {}", v.t("report-devices"), time::date(v.now().0)), &heads);
-    let mut users = std::collections::BTreeMap::new();
+    let mut users = BTreeMap::new();
     if v.may(strongroom_profile::act::Act::DeviceLedger) {
         let states = Sheet::all(v, ListDeviceStatesRequest { unit_id: v.text("unit"), ..Default::default() }).await?;
         users.extend(states.into_iter().filter(|one| one.place == "person").map(|one| (one.device_id, one.holder)));
     }
-    for one in v.ask(strongroom_proto::admin::ListDevicesRequest {}).await?.devices {
-        if !v.has("unit") || one.unit_id == v.get("unit") {
-            let (unit, kind) = (v.unit(&one.unit_id), device::kind(v, &one.device_type));
-            let user = users.remove(&one.device_id).unwrap_or_default();
-            sheet.texts([
-                one.device_id,
-                unit,
-                kind,
-                one.brand_model,
-                one.asset_no,
-                one.accessories,
-                one.custodian,
-                user,
-            ]);
-        }
-    }
-    answer(v, &sheet, &html! {}, "")
+    let mut rows = v.ask(ListDevicesRequest {}).await?.devices;
+    rows.retain(|one| !v.has("unit") || one.unit_id == v.get("unit"));
+    let columns = columns![one: Device;
+        device_id, unit: v.unit(&one.unit_id), kind: device::kind(v, &one.device_type), brand_and_model: one.brand_model,
+        asset_number: one.asset_no, accessories, custodian, user: users.get(&one.device_id),
+    ];
+    let title = format!("{} {}", v.t("report-devices"), time::date(v.now().0));
+    answer(v, &Sheet::of(v, "report", &title, &columns, &rows), &html! {}, "")
 }
 
 /// What was entered in the month. The list of each unit has the newest first, but for clocks that were set back.
