@@ -4,6 +4,7 @@ use maud::{Markup, html};
 use strongroom_profile::parts::Code;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::identity::{ListPeopleRequest, Person};
+use strongroom_proto::request;
 use strongroom_proto::search::SearchItemsRequest;
 use strongroom_types::{DeviceId, Role};
 
@@ -69,8 +70,7 @@ pub(crate) fn of_items(items: &[Item]) -> Choices {
 
 /// The papers that a unit scanned last. An empty unit stands for any.
 pub(crate) async fn papers(v: &Visit, unit: &str) -> Result<Choices, Stop> {
-    let request =
-        SearchItemsRequest { unit_id: unit.to_owned(), device_id: DeviceId::DESK.to_owned(), ..Default::default() };
+    let request = request!(SearchItemsRequest { unit_id: unit.to_owned(), device_id: DeviceId::DESK.to_owned() });
     let papers: Vec<_> = v.ask(request).await?.hits.into_iter().filter_map(|hit| hit.item).collect();
     Ok(of_items(&papers))
 }

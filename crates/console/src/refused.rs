@@ -139,8 +139,7 @@ pub(crate) fn no_such_page(v: &Visit) -> Answer {
 
 /// What was sent is from another site, or from another login.
 pub(crate) fn foreign(v: &Visit) -> Answer {
-    let words = v.t("refused-foreign-form");
-    page(v, StatusCode::FORBIDDEN, v.t("refused-form-does-not-count"), html! { p { (words) } })
+    page(v, StatusCode::FORBIDDEN, v.t("refused-form-does-not-count"), html! { p { (v.t("refused-foreign-form")) } })
 }
 
 pub(crate) fn too_large(v: &Visit) -> Answer {

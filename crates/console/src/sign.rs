@@ -62,6 +62,13 @@ impl Signing {
         Ok(Box::pin(v.client.agree(&agreed.assent, request)).await?)
     }
 
+    /// Like [`Self::decide`], and then goes back to a page that says that it was done.
+    pub(crate) async fn submit(self, v: &Visit, request: impl Signable) -> Answer {
+        let back = self.back.clone();
+        self.decide(v, request).await?;
+        v.done(&back)
+    }
+
     async fn page(self, v: &Visit, Agreed { assent, witnesses }: &Agreed) -> Answer {
         if v.token().is_some() {
             let plan = v.client.plan_signing(assent).await?;

@@ -407,6 +407,12 @@ impl Visit {
         Ok(Reply::redirect(address))
     }
 
+    /// Makes a change, and goes on to a page that says so.
+    pub(crate) async fn submit(&self, request: impl Call, address: &str) -> Answer {
+        self.ask(request).await?;
+        self.done(address)
+    }
+
     /// A mistake in what was sent, said in the reader's language.
     pub(crate) fn mistake(&self, words: impl Into<String>) -> Stop {
         Refusal::invalid(Message::text(words.into())).into()

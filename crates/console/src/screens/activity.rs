@@ -12,6 +12,7 @@ use maud::{Markup, Render as _, html};
 use strongroom_profile::{act::Act, words::Of};
 use strongroom_proto::activity::{Activity, ActivityReport, Deadline, ListActivitiesRequest, ShowActivityRequest};
 use strongroom_proto::catalog::Item;
+use strongroom_proto::request;
 use strongroom_types::Role;
 
 use crate::form::{self, Field, Form};
@@ -55,13 +56,8 @@ const TABS: &[(&str, &str)] = &[
 
 async fn list(v: &Visit) -> Answer {
     let (with_gaps, overdue) = (v.get("only") == "gaps", v.get("only") == "overdue");
-    let request = ListActivitiesRequest {
-        unit_id: v.text("unit"),
-        person: v.text("person"),
-        with_gaps,
-        overdue,
-        ..Default::default()
-    };
+    let request =
+        request!(ListActivitiesRequest { unit_id: v.text("unit"), person: v.text("person"), with_gaps, overdue });
     let (reports, next) = v.page(request).await?;
     let people = pick::people(v, &[Role::Recorder], &v.me.unit, &[]).await?;
     let only = [("gaps", v.t("activity-open-gaps")), ("overdue", v.t("activity-overdue"))];

@@ -53,10 +53,7 @@ async fn list(v: &Visit) -> Answer {
     let table = table(v, "case-heads").numbers(&[3]).rows(rows).next(v, &next);
     let states = states.map(|state| (state.as_str_name().to_owned(), v.value("case.state", state.word()))).into();
     let filters = vec![Field::text("q", v.t("case-number-or-title")), Field::choice("state", v.t("ui-state"), states)];
-    let none = match v.has("q") {
-        true => v.t("case-none-found"),
-        false => v.t("case-none"),
-    };
+    let none = v.t(if v.has("q") { "case-none-found" } else { "case-none" });
     Page::new(v.t("ui-cases"))
         .action(parts::button(v, "/cases/import", v.t("ui-import-spreadsheet")))
         .action(parts::main_button(v, "/cases/new", v.t("case-open-case")))

@@ -10,6 +10,7 @@ use strongroom_profile::words::Of;
 use strongroom_proto::access::{BeginCopyOutRequest, EndSessionRequest, GrantedItem};
 use strongroom_proto::convert;
 use strongroom_proto::ingest::FetchReceiptRequest;
+use strongroom_proto::request;
 use strongroom_proto::request::{Request, ShowRequestRequest};
 use strongroom_types::{Refusal, msg};
 
@@ -51,8 +52,7 @@ async fn begin(v: &Visit) -> Answer {
         .button(v.t("copy-record-it-and-download"))
         .filled(v)?;
     streaming::check_room(v)?;
-    let asked =
-        BeginCopyOutRequest { request_id: id.clone(), registered: registered(v, &request), ..Default::default() };
+    let asked = request!(BeginCopyOutRequest { request_id: id.clone(), registered: registered(v, &request) });
     let begun = v.ask(asked).await?;
     let session = convert::fixed("session_id", &begun.session_id)?;
     let copy = Viewing {

@@ -8,6 +8,7 @@ use strongroom_proto::correction::{
     ApproveCorrectionRequest, Archive, Binding, Correction, CorrectionState, ListCorrectionsRequest, Mark, Mistake,
     ProposeCorrectionRequest, ShowCorrectionRequest, Step, WithdrawCorrectionRequest, mistake,
 };
+use strongroom_proto::request;
 use strongroom_types::Role;
 
 use crate::form::{Choices, Field, Form};
@@ -150,16 +151,14 @@ async fn approve(v: &Visit) -> Answer {
     let request = ApproveCorrectionRequest { correction_id: v.text("id"), ..Default::default() };
     Signing::new(t!(v, "correction-approve-correction-id", id = v.get("id")), back(v))
         .about(facts)
-        .decide(v, request)
-        .await?;
-    v.done(&back(v))
+        .submit(v, request)
+        .await
 }
 
 async fn withdraw(v: &Visit) -> Answer {
     Form::new(t!(v, "ui-withdraw-id", id = v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
-    v.ask(WithdrawCorrectionRequest { correction_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    let request = request!(WithdrawCorrectionRequest { correction_id: v.text("id"), reason: v.text("reason") });
+    v.submit(request, &back(v)).await
 }
 
 /// The correction of the address, and what is to be said of it.

@@ -10,6 +10,7 @@ use strongroom_proto::device::{
     DeviceEntry, DeviceState, ListDeviceStatesRequest, ListEntriesRequest, ListProvisionsRequest, ListTiesRequest,
     ShowDeviceRequest,
 };
+use strongroom_proto::request;
 use strongroom_types::{Role, UnixMillis};
 
 use crate::form::{self, Choices, Field};
@@ -245,8 +246,7 @@ fn asked(v: &Visit) -> ListDeviceStatesRequest {
 }
 
 async fn entries(v: &Visit, first_number: u64) -> Result<Vec<DeviceEntry>, Stop> {
-    let request =
-        ListEntriesRequest { device_id: v.text("id"), first_number, page_size: PAGE_ROWS, ..Default::default() };
+    let request = request!(ListEntriesRequest { device_id: v.text("id"), first_number, page_size: PAGE_ROWS });
     Ok(v.ask(request).await?.entries)
 }
 

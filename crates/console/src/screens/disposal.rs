@@ -9,6 +9,7 @@ use strongroom_proto::disposal::{
     ProposedItem, ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, WithdrawDisposalRequest,
     close_lost_request,
 };
+use strongroom_proto::request;
 use strongroom_proto::search::ListDueRequest;
 use strongroom_types::{DiskId, Reason, Role, UnixMillis};
 
@@ -322,8 +323,7 @@ fn with_basis(v: &Visit, form: Form) -> Result<(), Stop> {
 
 async fn approve(v: &Visit) -> Answer {
     let request = ApproveDisposalRequest { disposal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "disposal-approve-disposal-id", id = v.get("id")), back(v)).decide(v, request).await?;
-    v.done(&back(v))
+    Signing::new(t!(v, "disposal-approve-disposal-id", id = v.get("id")), back(v)).submit(v, request).await
 }
 
 async fn withdraw(v: &Visit) -> Answer {
@@ -331,9 +331,7 @@ async fn withdraw(v: &Visit) -> Answer {
         .about(v.t("disposal-withdraw-help"))
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(WithdrawDisposalRequest { disposal_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    v.submit(request!(WithdrawDisposalRequest { disposal_id: v.text("id"), reason: v.text("reason") }), &back(v)).await
 }
 
 async fn execute(v: &Visit) -> Answer {
@@ -344,8 +342,7 @@ async fn execute(v: &Visit) -> Answer {
     let form = Form::new(&title, back(v)).about(&items);
     let supervisors = supervisors(v, form, &batch.proposal.unwrap_or_default().principal, &batch.units).await?;
     let request = ExecuteDisposalRequest { disposal_id: v.text("id"), supervisors, ..Default::default() };
-    Signing::new(title, back(v)).about(items).decide(v, request).await?;
-    v.done(&back(v))
+    Signing::new(title, back(v)).about(items).submit(v, request).await
 }
 
 /// Asks for the two who supervise an execution.
@@ -362,8 +359,7 @@ pub(super) async fn supervisors(v: &Visit, form: Form, proposer: &str, units: &[
 
 async fn sign(v: &Visit) -> Answer {
     let request = SignDisposalRequest { disposal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "disposal-attest-disposal-id", id = v.get("id")), back(v)).decide(v, request).await?;
-    v.done(&back(v))
+    Signing::new(t!(v, "disposal-attest-disposal-id", id = v.get("id")), back(v)).submit(v, request).await
 }
 
 async fn close_lost(v: &Visit) -> Answer {
@@ -380,8 +376,7 @@ async fn close_lost(v: &Visit) -> Answer {
         Err(_) => close_lost_request::Lost::ReplicaNodeId(v.parse("part")?),
     };
     let request = CloseLostRequest { lost: Some(lost), reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, back(v)).decide(v, request).await?;
-    v.done(&back(v))
+    Signing::new(title, back(v)).submit(v, request).await
 }
 
 async fn certificate(v: &Visit) -> Answer {

@@ -46,8 +46,7 @@ async fn edit(v: &Visit) -> Answer {
     let (mut probed, title) = (probed(v, &copy).await?, v.t("ui-cut-and-mask"));
     let upload = parts::link(v, &super::copy::upload_address(&copy, &item.item_id), v.t("editor-upload-instead"));
     if probed.is_still {
-        let words = v.t("editor-film-and-sound-only");
-        return Page::new(title).show(html! { .box { p { (words) } (upload) } });
+        return Page::new(title).show(html! { .box { p { (v.t("editor-film-and-sound-only")) } (upload) } });
     }
     if probed.length_s.is_none() {
         let (_turn, folder) = bench(v)?;

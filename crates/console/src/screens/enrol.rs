@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use sha2::{Digest as _, Sha256};
 use strongroom_client::Decision as _;
 use strongroom_proto::identity::{OfferPasskeyRequest, ShowInvitationRequest, ShowInvitationResponse};
+use strongroom_proto::request;
 
 use super::keys::check_code;
 use crate::form::{Field, Form};
@@ -86,14 +87,7 @@ fn offer(v: &Visit, code: String, principal_id: String) -> Result<OfferPasskeyRe
     let (Some(public_key), Some(credential_id)) = (read("_public_key"), read("_new_credential")) else {
         return Err(v.mistake(v.t("enrol-key-missing")));
     };
-    Ok(OfferPasskeyRequest {
-        code,
-        principal_id,
-        public_key,
-        credential_id,
-        name: v.text("name"),
-        ..Default::default()
-    })
+    Ok(request!(OfferPasskeyRequest { code, principal_id, public_key, credential_id, name: v.text("name") }))
 }
 
 /// What goes from one step to the next. A link cannot give the key, because its fields begin with `_`.

@@ -48,6 +48,5 @@ async fn answer(v: &Visit) -> Answer {
         .button(v.t("help-close-note"))
         .filled(v)?;
     let (note_record_seq, answer) = (note.record_seq(), v.text("answer"));
-    v.ask(CloseHelpRequest { from: note.from, note_record_seq, answer, ..Default::default() }).await?;
-    v.done("/")
+    v.submit(CloseHelpRequest { from: note.from, note_record_seq, answer, ..Default::default() }, "/").await
 }

@@ -126,7 +126,6 @@ async fn place(v: &Visit) -> Answer {
             .fact(v.t("hold-matter"), v.get("hold"))
             .fact(v.t("hold-items-covered"), format!("{}{}", if counts.at_least { "≥ " } else { "" }, counts.matched))
             .fact(v.t("hold-held-already"), counts.already_held);
-        let follows = v.t("hold-place-help");
         return matter::preview(
             v,
             title,
@@ -135,14 +134,14 @@ async fn place(v: &Visit) -> Answer {
                 (facts)
                 @if counts.matched == 0 && !counts.at_least { (parts::note(Tone::Amber, v.render(&msg!("hold-matches-nothing")))) }
                 @for item in &counts.gone_item_ids { (parts::note(Tone::Amber, v.render(&msg!("item-left-out-as-gone", item = hex::encode(item))))) }
-                p { (follows) }
+                p { (v.t("hold-place-help")) }
             },
         );
     }
     let (hold_id, authority, document, reason) =
         (v.text("hold"), v.text("authority"), v.text("document"), v.text("reason"));
-    v.ask(PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() }).await?;
-    v.done(&address_of("hold", &v.text("hold")))
+    let request = PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() };
+    v.submit(request, &address_of("hold", &v.text("hold"))).await
 }
 
 /// The conditions of the form, if it has any. Somebody of one unit holds within that unit.
@@ -166,8 +165,7 @@ async fn release(v: &Visit) -> Answer {
         .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let request = ReleaseHoldRequest { hold_id: v.text("id"), reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, back(v)).about(facts(v, &hold)).decide(v, request).await?;
-    v.done(&back(v))
+    Signing::new(title, back(v)).about(facts(v, &hold)).submit(v, request).await
 }
 
 fn facts(v: &Visit, hold: &Hold) -> Facts {

@@ -92,18 +92,14 @@ async fn copies(v: &Visit) -> Answer {
 
 async fn release(v: &Visit) -> Answer {
     let title = v.t("holder-release-copy");
-    let about = v.t("holder-send-help");
-    let (holder_id, copies, reason) = ordered(v, title, about)?;
+    let (holder_id, copies, reason) = ordered(v, title, v.t("holder-send-help"))?;
     let request = ReleaseCopiesRequest { holder_id, copies, reason, ..Default::default() };
-    Signing::new(title.to_owned(), back(v)).decide(v, request).await?;
-    v.done(&back(v))
+    Signing::new(title, back(v)).submit(v, request).await
 }
 
 async fn resend(v: &Visit) -> Answer {
-    let about = v.t("holder-check-help");
-    let (holder_id, copies, reason) = ordered(v, v.t("holder-check-and-resend"), about)?;
-    v.ask(ResendCopiesRequest { holder_id, copies, reason, ..Default::default() }).await?;
-    v.done(&back(v))
+    let (holder_id, copies, reason) = ordered(v, v.t("holder-check-and-resend"), v.t("holder-check-help"))?;
+    v.submit(ResendCopiesRequest { holder_id, copies, reason, ..Default::default() }, &back(v)).await
 }
 
 async fn close(v: &Visit) -> Answer {
@@ -115,8 +111,7 @@ async fn close(v: &Visit) -> Answer {
         .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let request = CloseHolderRequest { holder_id: v.text("holder"), reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, "/holders".to_owned()).decide(v, request).await?;
-    v.done("/holders")
+    Signing::new(title, "/holders").submit(v, request).await
 }
 
 /// The holder, the copy and the reason, once the form is filled in.

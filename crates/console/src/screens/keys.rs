@@ -10,7 +10,7 @@ use strongroom_types::KeyHash;
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
-use crate::parts::{self, Facts, Table, Tone, cells, matter};
+use crate::parts::{self, Facts, Tone, cells, matter};
 use crate::reply::{Answer, Page, Reply, Stop};
 use crate::sign::Signing;
 use crate::url::address;
@@ -50,8 +50,7 @@ async fn list(v: &Visit) -> Answer {
 }
 
 fn table(v: &Visit, keys: &[&Passkey]) -> Markup {
-    let empty = v.t("keys-none");
-    matter::table(v, "keys-heads").rows(keys.iter().map(|key| row(v, key))).show(empty)
+    matter::table(v, "keys-heads").rows(keys.iter().map(|key| row(v, key))).show(v.t("keys-none"))
 }
 
 fn row(v: &Visit, key: &Passkey) -> Vec<Markup> {
@@ -161,8 +160,8 @@ async fn revoke(v: &Visit) -> Answer {
         .about(v.t("keys-revoke-help"))
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(RevokePasskeyRequest { key_hash: hash.into(), reason: v.text("reason"), ..Default::default() }).await?;
-    v.done("/keys")
+    let request = RevokePasskeyRequest { key_hash: hash.into(), reason: v.text("reason"), ..Default::default() };
+    v.submit(request, "/keys").await
 }
 
 fn facts(v: &Visit, key: &Passkey) -> Facts {

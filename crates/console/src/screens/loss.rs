@@ -84,8 +84,7 @@ async fn write_off(v: &Visit) -> Answer {
         return Err(v.mistake(v.t("loss-list-changed")));
     }
     let request = WriteOffLossesRequest { item_ids, reason: v.text("reason"), ..Default::default() };
-    Signing::new(title.to_owned(), "/losses".to_owned()).about(about(&losses)).decide(v, request).await?;
-    v.done("/losses")
+    Signing::new(title, "/losses").about(about(&losses)).submit(v, request).await
 }
 
 async fn resume(v: &Visit) -> Answer {
@@ -103,8 +102,7 @@ async fn resume(v: &Visit) -> Answer {
     Form::new(title, "/losses").about(about()).field(Field::reason(v)).button(v.t("ui-go-on-to-sign")).filled(v)?;
     let (restore_record_seq, reason) = (freeze.restore_record_seq, v.text("reason"));
     let request = ResumeDisposalRequest { restore_record_seq, reason, ..Default::default() };
-    Signing::new(title.to_owned(), "/losses".to_owned()).about(about()).decide(v, request).await?;
-    v.done("/losses")
+    Signing::new(title, "/losses").about(about()).submit(v, request).await
 }
 
 fn rows(v: &Visit, losses: &[Loss]) -> parts::Table {

@@ -6,6 +6,7 @@ use strongroom_proto::mandate::{
     AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest, Mandate,
     RevokeMandateRequest, Scope,
 };
+use strongroom_proto::request;
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
@@ -72,8 +73,7 @@ async fn delegate(v: &Visit) -> Answer {
         document,
         idempotency_key,
     };
-    Signing::new(title, BACK).decide(v, request).await?;
-    v.done(BACK)
+    Signing::new(title, BACK).submit(v, request).await
 }
 
 async fn appoint(v: &Visit) -> Answer {
@@ -83,8 +83,7 @@ async fn appoint(v: &Visit) -> Answer {
         .about(v.t("mandate-appointment-help"))
         .field(Field::text("document", v.t("mandate-appointment-number")))
         .filled(v)?;
-    Signing::new(title, BACK).decide(v, terms(v, Vec::new())?).await?;
-    v.done(BACK)
+    Signing::new(title, BACK).submit(v, terms(v, Vec::new())?).await
 }
 
 async fn confirm(v: &Visit) -> Answer {
@@ -94,21 +93,19 @@ async fn confirm(v: &Visit) -> Answer {
         mandate_record_seq: v.parse("number")?,
         ..Default::default()
     };
-    Signing::new(v.t("mandate-confirm-appointment"), BACK).about(about).decide(v, request).await?;
-    v.done(BACK)
+    Signing::new(v.t("mandate-confirm-appointment"), BACK).about(about).submit(v, request).await
 }
 
 async fn revoke(v: &Visit) -> Answer {
     let about = about(v).await?;
     Form::new(v.t("mandate-revoke-mandate"), BACK).about(about).field(Field::reason(v)).filled(v)?;
-    v.ask(RevokeMandateRequest {
+    let request = RevokeMandateRequest {
         holder: v.text("holder"),
         mandate_record_seq: v.parse("number")?,
         reason: v.text("reason"),
         ..Default::default()
-    })
-    .await?;
-    v.done(BACK)
+    };
+    v.submit(request, BACK).await
 }
 
 async fn form(v: &Visit, title: &str) -> Result<Form, Stop> {
@@ -123,14 +120,13 @@ async fn form(v: &Visit, title: &str) -> Result<Form, Stop> {
 
 /// What the form says. A delegation says the same as an appointment, and names an office too.
 fn terms(v: &Visit, acts: Vec<String>) -> Result<AppointDeputyRequest, Stop> {
-    Ok(AppointDeputyRequest {
+    Ok(request!(AppointDeputyRequest {
         holder: v.text("holder"),
         scope: Some(Scope { acts, unit_id: v.text("unit"), profile: String::new() }),
         from_unix_ms: pick::beginning(v)?,
         until_unix_ms: v.day_end("until")?,
-        document: v.text("document"),
-        ..Default::default()
-    })
+        document: v.text("document")
+    }))
 }
 
 /// The mandate that the address names.

@@ -237,8 +237,8 @@ async fn receipt(v: &Visit) -> Answer {
         .field(Field::choice("scan", v.t("package-scan"), pick::papers(v, "").await?))
         .filled(v)?;
     let (digest, scan_item_id) = (v.parse::<Sha256Digest>("digest")?.into(), v.item_id("scan")?);
-    v.ask(ReceivePackageRequest { digest, signer: v.text("signer"), scan_item_id, ..Default::default() }).await?;
-    v.done(&back(v))
+    let request = ReceivePackageRequest { digest, signer: v.text("signer"), scan_item_id, ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 /// The button on a request's page: to its files, where this person has some here.

@@ -8,6 +8,7 @@ use strongroom_proto::identity::{ListPeopleRequest, Person};
 use strongroom_proto::organisation::{
     LeavePrincipalRequest, ListTasksRequest, ListTasksResponse, StayPrincipalRequest, Task,
 };
+use strongroom_proto::request;
 use strongroom_types::{Reason, Refusal, Role, msg};
 
 use crate::form::{self, Choices, Field, Form};
@@ -170,22 +171,16 @@ async fn leave(v: &Visit) -> Answer {
         .field(Field::reason(v))
         .filled(v)?;
     let (on_unix_ms, to_principal_id, reason) = (pick::beginning(v)?, v.text("to"), v.text("reason"));
-    v.ask(LeavePrincipalRequest {
-        principal_id: v.text("id"),
-        on_unix_ms,
-        to_principal_id,
-        reason,
-        ..Default::default()
-    })
-    .await
-    .map_err(|stop| owing(v, stop))?;
+    v.ask(request!(LeavePrincipalRequest { principal_id: v.text("id"), on_unix_ms, to_principal_id, reason }))
+        .await
+        .map_err(|stop| owing(v, stop))?;
     v.done(&back(v))
 }
 
 async fn stay(v: &Visit) -> Answer {
     Form::new(t!(v, "people-id-stays", id = v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
-    v.ask(StayPrincipalRequest { principal_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
-    v.done(&back(v))
+    let request = StayPrincipalRequest { principal_id: v.text("id"), reason: v.text("reason"), ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 async fn revoke(v: &Visit) -> Answer {
@@ -193,14 +188,11 @@ async fn revoke(v: &Visit) -> Answer {
         .about(parts::note(Tone::Amber, v.t("people-revoke-help")))
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(RevokePrincipalRequest { principal_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    v.submit(request!(RevokePrincipalRequest { principal_id: v.text("id"), reason: v.text("reason") }), &back(v)).await
 }
 
 fn owing(v: &Visit, stop: Stop) -> Stop {
-    let remedy = v.t("people-return-help");
-    matter::advised(stop, Reason::DevicesOutstanding, remedy)
+    matter::advised(stop, Reason::DevicesOutstanding, v.t("people-return-help"))
 }
 
 /// People with access. Whoever keeps the register also sees machines, and those whose access has ended.

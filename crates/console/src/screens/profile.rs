@@ -124,8 +124,7 @@ async fn submit(v: &Visit, title: &str, toml: String) -> Answer {
         let effects = effects(v, &toml).await?;
         return matter::preview(v, title, "/profiles", effects);
     }
-    Signing::new(title, "/profiles").decide(v, ProposeProfileRequest { toml, ..Default::default() }).await?;
-    v.done("/profiles")
+    Signing::new(title, "/profiles").submit(v, ProposeProfileRequest { toml, ..Default::default() }).await
 }
 
 /// The address names the record of the version that was read, so that no later one is approved in its place.
@@ -145,8 +144,8 @@ async fn approve(v: &Visit) -> Answer {
 
 async fn withdraw(v: &Visit) -> Answer {
     Form::new(v.t("profile-withdraw-version"), "/profiles").about(v.get("id")).field(Field::reason(v)).filled(v)?;
-    v.ask(WithdrawProfileRequest { name: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
-    v.done("/profiles")
+    let request = WithdrawProfileRequest { name: v.text("id"), reason: v.text("reason"), ..Default::default() };
+    v.submit(request, "/profiles").await
 }
 
 /// How a version differs from the one in force, and what it does to stored items.

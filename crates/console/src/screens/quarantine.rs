@@ -54,8 +54,7 @@ async fn release(v: &Visit) -> Answer {
         .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let request = ReleaseQuarantineRequest { item_id, reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, "/quarantine").decide(v, request).await?;
-    v.done("/quarantine")
+    Signing::new(title, "/quarantine").submit(v, request).await
 }
 
 async fn first_step(v: &Visit, item: &Item) -> Result<Option<Record>, Stop> {

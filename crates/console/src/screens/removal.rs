@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use strongroom_i18n::fields;
 use strongroom_net::pki;
 use strongroom_profile::act::Act;
+use strongroom_proto::request;
 use strongroom_proto::secret::{
     ApproveRemovalRequest, CloseRemovalRequest, DestroyCopyRequest, ExecuteRemovalRequest,
     FetchRemovalCertificateRequest, ListRemovalsRequest, ProposeRemovalRequest, Removal, RemovalForm, RemovalStep,
@@ -168,13 +169,8 @@ async fn propose(v: &Visit) -> Answer {
         carrier: v.text("carrier"),
         basis: v.text("basis"),
     });
-    let request = ProposeRemovalRequest {
-        item_ids: v.item_ids()?,
-        form,
-        executor: v.text("executor"),
-        copies,
-        ..Default::default()
-    };
+    let request =
+        request!(ProposeRemovalRequest { item_ids: v.item_ids()?, form, executor: v.text("executor"), copies });
     let removal = v.ask(request).await?.removal.unwrap_or_default();
     v.done(&address_of("removals", &removal.removal_id))
 }
@@ -183,17 +179,13 @@ async fn approve(v: &Visit) -> Answer {
     let shown = read(v).await?;
     let about = html! { (facts(v, &shown)) (listed(v, &shown)) };
     let request = ApproveRemovalRequest { removal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "removal-approve-removal-id", id = v.get("id")), back(v))
-        .about(about)
-        .decide(v, request)
-        .await?;
-    v.done(&back(v))
+    Signing::new(t!(v, "removal-approve-removal-id", id = v.get("id")), back(v)).about(about).submit(v, request).await
 }
 
 async fn withdraw(v: &Visit) -> Answer {
     Form::new(t!(v, "ui-withdraw-id", id = v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
-    v.ask(WithdrawRemovalRequest { removal_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
-    v.done(&back(v))
+    let request = WithdrawRemovalRequest { removal_id: v.text("id"), reason: v.text("reason"), ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 async fn execute(v: &Visit) -> Answer {
@@ -204,8 +196,7 @@ async fn execute(v: &Visit) -> Answer {
     let supervisors =
         super::disposal::supervisors(v, form, &one.proposal.unwrap_or_default().principal, &one.units).await?;
     let request = ExecuteRemovalRequest { removal_id: v.text("id"), supervisors, ..Default::default() };
-    Signing::new(title, back(v)).about(about).decide(v, request).await?;
-    v.done(&back(v))
+    Signing::new(title, back(v)).about(about).submit(v, request).await
 }
 
 async fn destroy_copy(v: &Visit) -> Answer {
@@ -221,21 +212,19 @@ async fn destroy_copy(v: &Visit) -> Answer {
         .field(Field::area("note", v.t("removal-how")))
         .filled(v)?;
     let (copy, destroyed_unix_ms) = (v.parse("copy")?, v.instant("at")?);
-    v.ask(DestroyCopyRequest {
+    let request = DestroyCopyRequest {
         removal_id: v.text("id"),
         copy,
         destroyed_unix_ms,
         note: v.text("note"),
         ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+    };
+    v.submit(request, &back(v)).await
 }
 
 async fn sign(v: &Visit) -> Answer {
     let request = CloseRemovalRequest { removal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "removal-attest-removal-id", id = v.get("id")), back(v)).decide(v, request).await?;
-    v.done(&back(v))
+    Signing::new(t!(v, "removal-attest-removal-id", id = v.get("id")), back(v)).submit(v, request).await
 }
 
 async fn certificate(v: &Visit) -> Answer {

@@ -41,6 +41,5 @@ async fn replace(v: &Visit) -> Answer {
         .filled(v)?;
     let (successor, reason) = (v.text("successor"), v.text("reason"));
     let request = ReplacePersonRequest { matter_id, person, successor, reason, ..Default::default() };
-    Signing::new(title, back.clone()).decide(v, request).await?;
-    v.done(&back)
+    Signing::new(title, back).submit(v, request).await
 }

@@ -10,7 +10,7 @@ use strongroom_proto::search::{CountItemsRequest, DayCount, Hit, SearchItemsRequ
 use strongroom_types::UnixMillis;
 
 use crate::handler::routes;
-use crate::parts::{self, Table, Tone, cells, filter, matter, sheet::Sheet};
+use crate::parts::{self, Tone, cells, filter, matter, sheet::Sheet};
 use crate::reply::{Answer, Page, Stop};
 use crate::time::{self, DAY_MS};
 use crate::url::{address, segment};

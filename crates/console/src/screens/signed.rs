@@ -91,6 +91,5 @@ async fn disown(v: &Visit) -> Answer {
         .about(v.t("signed-dispute-limits"))
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(DisownAssentRequest { assent_record_seq, reason: v.text("reason"), ..Default::default() }).await?;
-    v.done("/signed")
+    v.submit(DisownAssentRequest { assent_record_seq, reason: v.text("reason"), ..Default::default() }, "/signed").await
 }

@@ -8,6 +8,7 @@ use strongroom_proto::organisation::{
     Abolish, ApproveUnitChangeRequest, ListUnitChangesRequest, Merge, PlanUnitChangeRequest, ProposeUnitChangeRequest,
     Rename, UnitChange, WaitingUnitChange, WithdrawUnitChangeRequest, moved::What, unit_change,
 };
+use strongroom_proto::request;
 use strongroom_types::Role;
 
 use crate::form::{Field, Form};
@@ -116,8 +117,7 @@ async fn add(v: &Visit) -> Answer {
         .filled(v)?;
     let unit =
         Unit { unit_id: v.text("unit"), full_name: v.text("name"), profile: v.text("profile"), ..Default::default() };
-    v.ask(AddUnitRequest { unit: Some(unit), ..Default::default() }).await?;
-    v.done("/units")
+    v.submit(AddUnitRequest { unit: Some(unit), ..Default::default() }, "/units").await
 }
 
 async fn name_keeper(v: &Visit) -> Answer {
@@ -128,15 +128,13 @@ async fn name_keeper(v: &Visit) -> Answer {
         .field(Field::date("until", v.t("unit-as-deputy-until")).optional().hint(v.t("unit-stand-in-help")))
         .filled(v)?;
     let (from_unix_ms, until_unix_ms) = (pick::beginning(v)?, pick::day_end(v, "until")?);
-    v.ask(NameKeeperRequest {
+    let request = request!(NameKeeperRequest {
         unit_id: v.text("id"),
         principal_id: v.text("person"),
         from_unix_ms,
-        until_unix_ms,
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+        until_unix_ms
+    });
+    v.submit(request, &back(v)).await
 }
 
 async fn rename(v: &Visit) -> Answer {
@@ -171,14 +169,12 @@ async fn end(v: &Visit) -> Answer {
 }
 
 async fn propose(v: &Visit, change: UnitChange) -> Answer {
-    v.ask(ProposeUnitChangeRequest {
+    let request = request!(ProposeUnitChangeRequest {
         change: Some(change),
         from_unix_ms: pick::beginning(v)?,
-        basis: v.text("basis"),
-        ..Default::default()
-    })
-    .await?;
-    v.done("/units")
+        basis: v.text("basis")
+    });
+    v.submit(request, "/units").await
 }
 
 async fn approve(v: &Visit) -> Answer {
@@ -189,8 +185,7 @@ async fn approve(v: &Visit) -> Answer {
         .fact(v.t("ui-basis"), &one.basis)
         .fact(v.t("unit-not-before"), time::date(one.from_unix_ms));
     let request = ApproveUnitChangeRequest { proposal_record_seq: one.record_seq, ..Default::default() };
-    Signing::new(v.t("unit-approve-change-of-units"), "/units").about(facts).decide(v, request).await?;
-    v.done("/units")
+    Signing::new(v.t("unit-approve-change-of-units"), "/units").about(facts).submit(v, request).await
 }
 
 async fn withdraw(v: &Visit) -> Answer {
@@ -199,13 +194,12 @@ async fn withdraw(v: &Visit) -> Answer {
         .about(told(v, one.change.as_ref()))
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(WithdrawUnitChangeRequest {
+    let request = WithdrawUnitChangeRequest {
         proposal_record_seq: v.parse("number")?,
         reason: v.text("reason"),
         ..Default::default()
-    })
-    .await?;
-    v.done("/units")
+    };
+    v.submit(request, "/units").await
 }
 
 async fn waiting(v: &Visit) -> Result<WaitingUnitChange, Stop> {

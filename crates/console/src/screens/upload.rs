@@ -48,8 +48,7 @@ const KNOWN_LABELS: [&str; 5] = ["department", "device_no", "inspect_date", "rec
 async fn page(v: &Visit) -> Answer {
     let fields = fields(v).await?;
     let unfinished = unfinished(v).await?;
-    let about = v.t("upload-help");
-    let page = Page::new(v.t("ui-upload")).beside(html! { span.dim { (about) } });
+    let page = Page::new(v.t("ui-upload")).beside(html! { span.dim { (v.t("upload-help")) } });
     page.asset("media.css").asset("upload.js").show(html! {
         noscript { (parts::note(Tone::Amber, v.t("upload-uploading-needs-javascript"))) }
         form.split #upload data-key=(v.form_key()) {

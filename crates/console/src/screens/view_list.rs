@@ -6,7 +6,7 @@ use strongroom_types::Role;
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
-use crate::parts::{self, Table, Tone, cells, matter};
+use crate::parts::{self, Tone, cells, matter};
 use crate::reply::{Answer, Page};
 use crate::url::segment;
 use crate::visit::Visit;
@@ -34,10 +34,9 @@ async fn list(v: &Visit) -> Answer {
         cells![list.document, list.given_by, list.viewer, items, until, parts::record(v, list.record_seq), state]
     };
     let table = matter::table(v, "view-list-heads").rows(lists.iter().map(row)).next(v, &next);
-    let empty = v.t("view-list-none");
     Page::new(v.t("ui-viewing-lists"))
         .crumb("/requests", v.t("ui-requests"))
-        .show(html! { .box { (table.show(empty)) } })
+        .show(html! { .box { (table.show(v.t("view-list-none"))) } })
 }
 
 async fn give(v: &Visit) -> Answer {
@@ -50,14 +49,12 @@ async fn give(v: &Visit) -> Answer {
         .field(Field::date("until", v.t("view-list-until")).preset(time::date(v.now().plus_ms(7 * time::DAY_MS).0)))
         .filled(v)?;
     let (viewer, document, until_unix_ms) = (v.text("viewer"), v.text("document"), v.day_end("until")?);
-    v.ask(GiveViewListRequest { viewer, item_ids, document, until_unix_ms, ..Default::default() }).await?;
-    v.done("/lists")
+    v.submit(GiveViewListRequest { viewer, item_ids, document, until_unix_ms, ..Default::default() }, "/lists").await
 }
 
 async fn close(v: &Visit) -> Answer {
     let result = Field::area("result", v.t("view-list-what-came-of-it"));
     Form::new(v.t("view-list-close-viewing-list"), "/lists").field(result).filled(v)?;
     let (viewer, list_record_seq, result) = (v.text("viewer"), v.parse("record")?, v.text("result"));
-    v.ask(CloseViewListRequest { viewer, list_record_seq, result, ..Default::default() }).await?;
-    v.done("/lists")
+    v.submit(CloseViewListRequest { viewer, list_record_seq, result, ..Default::default() }, "/lists").await
 }

@@ -5,6 +5,7 @@ use strongroom_proto::activity::{
     Activity, AddPhaseRequest, AttachItemRequest, CorrectActivityRequest, Document, ListActivitiesRequest, Officer,
     OpenActivityRequest, Phase, SetMomentRequest, TriggerActivityRequest,
 };
+use strongroom_proto::request;
 
 use super::{back, form_about, read};
 use crate::form::{Choices, Field, Form};
@@ -27,8 +28,8 @@ pub(super) async fn open(v: &Visit) -> Answer {
                 .hint(v.t("activity-number-help")),
         )
         .filled(v)?;
-    v.ask(OpenActivityRequest { activity: Some(given(v)?), ..Default::default() }).await?;
-    v.done(&address_of("activity", &v.text("activity")))
+    let request = OpenActivityRequest { activity: Some(given(v)?), ..Default::default() };
+    v.submit(request, &address_of("activity", &v.text("activity"))).await
 }
 
 /// The person's newest activity, so that they need not type the number of their certificate again.
@@ -71,8 +72,7 @@ pub(super) async fn document(v: &Visit) -> Answer {
     let (start_unix_ms, end_unix_ms) = (Some(v.instant("start")?), Some(v.instant("end")?));
     let document = Some(Document { name: v.text("name"), start_unix_ms, end_unix_ms });
     let (activity_id, field, reason) = (v.text("id"), "document".to_owned(), v.text("reason"));
-    v.ask(CorrectActivityRequest { activity_id, field, document, reason, ..Default::default() }).await?;
-    v.done(&back(v))
+    v.submit(CorrectActivityRequest { activity_id, field, document, reason, ..Default::default() }, &back(v)).await
 }
 
 /// Corrects what differs from the form as it was shown, so that a colleague's newer correction stays.
@@ -94,12 +94,11 @@ pub(super) async fn correct(v: &Visit) -> Answer {
         .filled(v)?;
     let mut changes = Vec::new();
     for (name, _) in shown {
-        let mut request = CorrectActivityRequest {
+        let mut request = request!(CorrectActivityRequest {
             activity_id: v.text("id"),
             field: name.to_owned(),
-            reason: v.text("reason"),
-            ..Default::default()
-        };
+            reason: v.text("reason")
+        });
         let given = match name {
             "started_at" => time::full(*request.started_unix_ms.insert(v.instant(name)?)),
             "officers" => {
@@ -170,9 +169,8 @@ pub(super) async fn moment(v: &Visit) -> Answer {
         .field(Field::reason(v).optional().hint(v.t("activity-moment-again-help")))
         .filled(v)?;
     let (moment, at_unix_ms, delay, reason) = (v.text("moment"), v.instant("at")?, v.text("delay"), v.text("reason"));
-    v.ask(SetMomentRequest { activity_id: v.text("id"), moment, at_unix_ms, delay, reason, ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    let request = request!(SetMomentRequest { activity_id: v.text("id"), moment, at_unix_ms, delay, reason });
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn phase(v: &Visit) -> Answer {
@@ -190,8 +188,7 @@ pub(super) async fn phase(v: &Visit) -> Answer {
         ended_unix_ms: pick::instant(v, "to")?,
         record_seq: 0,
     };
-    v.ask(AddPhaseRequest { activity_id: v.text("id"), phase: Some(phase), ..Default::default() }).await?;
-    v.done(&back(v))
+    v.submit(AddPhaseRequest { activity_id: v.text("id"), phase: Some(phase), ..Default::default() }, &back(v)).await
 }
 
 pub(super) async fn attach(v: &Visit) -> Answer {
@@ -209,12 +206,11 @@ pub(super) async fn attach(v: &Visit) -> Answer {
         .field(Field::text("angle", v.t("activity-angle")).optional())
         .filled(v)?;
     for item in items {
-        v.ask(AttachItemRequest {
+        v.ask(request!(AttachItemRequest {
             activity_id: v.text("activity"),
             item_id: item.item_id,
-            angle: v.text("angle"),
-            ..Default::default()
-        })
+            angle: v.text("angle")
+        }))
         .await?;
     }
     v.done(&address_of("activity", &v.text("activity")))
@@ -228,15 +224,13 @@ pub(super) async fn detach(v: &Visit) -> Answer {
         .field(Field::choice("item", v.t("ui-item"), pick::of_items(&items)))
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(AttachItemRequest {
+    let request = request!(AttachItemRequest {
         activity_id: v.text("id"),
         item_id: v.item_id("item")?,
         detach: true,
-        reason: v.text("reason"),
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+        reason: v.text("reason")
+    });
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn keep(v: &Visit) -> Answer {
@@ -254,12 +248,7 @@ pub(super) async fn keep(v: &Visit) -> Answer {
         .field(Field::choice("code", v.t("ui-circumstance"), triggers))
         .field(Field::area("basis", v.t("ui-basis")))
         .filled(v)?;
-    v.ask(TriggerActivityRequest {
-        activity_id: v.text("id"),
-        code: v.text("code"),
-        basis: v.text("basis"),
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+    let request =
+        request!(TriggerActivityRequest { activity_id: v.text("id"), code: v.text("code"), basis: v.text("basis") });
+    v.submit(request, &back(v)).await
 }

@@ -7,6 +7,7 @@ use strongroom_proto::activity::{
     Activity, ActivityReport, AnswerDelayRequest, Exemption, FileStatementRequest, Interruption,
     RecordExemptionRequest, RecordInterruptionRequest, Statement,
 };
+use strongroom_proto::request;
 use strongroom_types::{Reason, Role};
 
 use super::{back, form_about, read, to};
@@ -152,8 +153,7 @@ pub(super) async fn exemption(v: &Visit) -> Answer {
         reported_to: v.text("reported_to"),
         ..Default::default()
     };
-    v.ask(RecordExemptionRequest { exemption: Some(exemption), ..Default::default() }).await?;
-    v.done(&back(v))
+    v.submit(RecordExemptionRequest { exemption: Some(exemption), ..Default::default() }, &back(v)).await
 }
 
 pub(super) async fn statement(v: &Visit) -> Answer {
@@ -162,16 +162,8 @@ pub(super) async fn statement(v: &Visit) -> Answer {
     form_about(v, &one, v.t("activity-file-statement-title")).fields(papers).filled(v)?;
     let (number, item_id, reported_to) = (v.parse::<u64>("record")?, v.item_id("paper")?, v.text("reported_to"));
     let exemption = report.exemptions.iter().any(|one| one.record_seq == number);
-    v.ask(FileStatementRequest {
-        activity_id: v.text("id"),
-        exemption,
-        number,
-        item_id,
-        reported_to,
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+    let request = request!(FileStatementRequest { activity_id: v.text("id"), exemption, number, item_id, reported_to });
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn delay(v: &Visit) -> Answer {
@@ -193,8 +185,8 @@ pub(super) async fn delay(v: &Visit) -> Answer {
         .filled(v)?;
     let refuse = v.get("answer") != "confirmed";
     let reason = if refuse { v.text("reason") } else { String::new() };
-    v.ask(AnswerDelayRequest { activity_id: v.text("id"), number, refuse, reason, ..Default::default() }).await?;
-    v.done(&back(v))
+    let request = AnswerDelayRequest { activity_id: v.text("id"), number, refuse, reason, ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 /// The written statement, among the papers that the unit scanned last, and to whom it was reported.

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use strongroom_proto::activity::{AcknowledgeNoticeRequest, ListNoticesRequest, Notice};
+use strongroom_proto::request;
 
 use crate::form::{Field, Form};
 use crate::parts::matter::{self, address_of, named, table, taken, two_lines};
@@ -11,9 +12,8 @@ use crate::visit::Visit;
 use crate::{time, url};
 
 pub(super) async fn list(v: &Visit) -> Answer {
-    let (notices, next) = v
-        .page(ListNoticesRequest { unseen_only: !v.has("seen"), unit_id: v.text("unit"), ..Default::default() })
-        .await?;
+    let (notices, next) =
+        v.page(request!(ListNoticesRequest { unseen_only: !v.has("seen"), unit_id: v.text("unit") })).await?;
     let rows = notices.iter().map(|one| {
         let about = html! {
             (named(v, "activity", &one.activity_id)) " " (named(v, "device", &one.device_id)) " " (named(v, "requests", &one.request_id))
@@ -75,6 +75,6 @@ pub(super) async fn acknowledge(v: &Visit) -> Answer {
             false => Field::area("opinion", v.t("activity-dismissal-reason")),
         })
         .filled(v)?;
-    v.ask(AcknowledgeNoticeRequest { unit_id, number, opinion: v.text("opinion"), ..Default::default() }).await?;
-    v.done("/notices")
+    let request = AcknowledgeNoticeRequest { unit_id, number, opinion: v.text("opinion"), ..Default::default() };
+    v.submit(request, "/notices").await
 }

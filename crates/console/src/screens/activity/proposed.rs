@@ -9,6 +9,7 @@ use strongroom_proto::activity::{
     ShowActivityRequest,
 };
 use strongroom_proto::catalog::{Item, LabelItemRequest};
+use strongroom_proto::request;
 use strongroom_types::Reason;
 
 use super::change;
@@ -145,26 +146,14 @@ pub(super) async fn confirm(v: &Visit) -> Answer {
     };
     if let Some(at_unix_ms) = ended_ms {
         let (idempotency_key, moment) = (key("end"), "activity_ended".to_owned());
-        v.ask(SetMomentRequest {
-            idempotency_key,
-            activity_id: activity_id.clone(),
-            moment,
-            at_unix_ms,
-            ..Default::default()
-        })
-        .await?;
+        v.ask(request!(SetMomentRequest { idempotency_key, activity_id: activity_id.clone(), moment, at_unix_ms }))
+            .await?;
     }
     for (index, item) in items.iter().enumerate() {
         label(v, item, &activity, &key(&index.to_string())).await?;
         if !item.activity_ids.contains(&activity_id) {
             let (idempotency_key, item_id) = (key(&index.to_string()), item.item_id.clone());
-            v.ask(AttachItemRequest {
-                idempotency_key,
-                activity_id: activity_id.clone(),
-                item_id,
-                ..Default::default()
-            })
-            .await?;
+            v.ask(request!(AttachItemRequest { idempotency_key, activity_id: activity_id.clone(), item_id })).await?;
         }
     }
     v.done(LIST)

@@ -5,6 +5,7 @@ use strongroom_proto::case::{
     AnswerCaseRequest, ArchiveCaseRequest, BindCaseRequest, CloseCaseRequest, OfferCaseRequest, OpenCaseRequest,
     Outcome, RenumberCaseRequest, ReopenCaseRequest,
 };
+use strongroom_proto::request;
 
 use super::back;
 use crate::form::{Field, Form};
@@ -22,13 +23,8 @@ pub(super) async fn open(v: &Visit) -> Answer {
         .field(pick::unit(v))
         .filled(v)?;
     let (case_id, item_ids) = (v.text("case"), v.item_ids()?);
-    v.ask(OpenCaseRequest {
-        case_id: case_id.clone(),
-        unit_id: v.text("unit"),
-        title: v.text("title"),
-        ..Default::default()
-    })
-    .await?;
+    v.ask(request!(OpenCaseRequest { case_id: case_id.clone(), unit_id: v.text("unit"), title: v.text("title") }))
+        .await?;
     if item_ids.is_empty() {
         v.done(&address_of("case", &case_id))
     } else {
@@ -76,14 +72,13 @@ pub(super) async fn close(v: &Visit) -> Answer {
         .field(Field::choice("outcome", v.t("case-outcome"), outcomes))
         .field(Field::area("reason", v.t("case-decision-or-reason")))
         .filled(v)?;
-    v.ask(CloseCaseRequest {
+    let request = CloseCaseRequest {
         case_id: v.text("id"),
         outcome: v.parse("outcome")?,
         reason: v.text("reason"),
         ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+    };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn archive(v: &Visit) -> Answer {
@@ -94,16 +89,14 @@ pub(super) async fn archive(v: &Visit) -> Answer {
         .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let (date_unix_ms, term_months, permanent) = (v.instant("date")?, super::term_months(v)?, v.has("permanent"));
-    let request =
-        ArchiveCaseRequest { case_id: v.text("id"), date_unix_ms, term_months, permanent, ..Default::default() };
-    Signing::new(title, back(v)).decide(v, request).await?;
-    v.done(&back(v))
+    let request = request!(ArchiveCaseRequest { case_id: v.text("id"), date_unix_ms, term_months, permanent });
+    Signing::new(title, back(v)).submit(v, request).await
 }
 
 pub(super) async fn reopen(v: &Visit) -> Answer {
     form(v, v.t("case-reopen-case")).field(Field::reason(v)).filled(v)?;
-    v.ask(ReopenCaseRequest { case_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
-    v.done(&back(v))
+    let request = ReopenCaseRequest { case_id: v.text("id"), reason: v.text("reason"), ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn renumber(v: &Visit) -> Answer {
@@ -111,14 +104,9 @@ pub(super) async fn renumber(v: &Visit) -> Answer {
         .field(Field::text("number", v.t("case-right-number")).preset(v.get("id")))
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(RenumberCaseRequest {
-        case_id: v.text("id"),
-        number: v.text("number"),
-        reason: v.text("reason"),
-        ..Default::default()
-    })
-    .await?;
-    v.done(&address_of("case", &v.text("number")))
+    let request =
+        request!(RenumberCaseRequest { case_id: v.text("id"), number: v.text("number"), reason: v.text("reason") });
+    v.submit(request, &address_of("case", &v.text("number"))).await
 }
 
 pub(super) async fn offer(v: &Visit) -> Answer {
@@ -129,14 +117,14 @@ pub(super) async fn offer(v: &Visit) -> Answer {
         .field(Field::reason(v))
         .filled(v)?;
     let (to_unit_id, reason, document) = (v.text("unit"), v.text("reason"), v.text("document"));
-    v.ask(OfferCaseRequest { case_id: v.text("id"), to_unit_id, reason, document, ..Default::default() }).await?;
-    v.done(&back(v))
+    let request = OfferCaseRequest { case_id: v.text("id"), to_unit_id, reason, document, ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn take(v: &Visit) -> Answer {
-    v.ask(AnswerCaseRequest { case_id: v.text("id"), offer_record_seq: v.parse("offer")?, ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    let request =
+        AnswerCaseRequest { case_id: v.text("id"), offer_record_seq: v.parse("offer")?, ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn decline(v: &Visit) -> Answer {
@@ -145,8 +133,8 @@ pub(super) async fn decline(v: &Visit) -> Answer {
         .field(Field::reason(v))
         .filled(v)?;
     let (case_id, offer_record_seq, reason) = (v.text("id"), v.parse("offer")?, v.text("reason"));
-    v.ask(AnswerCaseRequest { case_id, offer_record_seq, declined: true, reason, ..Default::default() }).await?;
-    v.done("/cases")
+    let request = AnswerCaseRequest { case_id, offer_record_seq, declined: true, reason, ..Default::default() };
+    v.submit(request, "/cases").await
 }
 
 fn form(v: &Visit, title: &str) -> Form {

@@ -8,6 +8,7 @@ use strongroom_proto::device::{
     IssueDeviceRequest, NumberDeviceRequest, ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest,
     ReturnDeviceRequest, SendToRepairRequest,
 };
+use strongroom_proto::request;
 use strongroom_proto::secret::SealDeviceRequest;
 use strongroom_types::Role;
 
@@ -39,36 +40,24 @@ pub(super) async fn add(v: &Visit) -> Answer {
         accessories: v.text("accessories"),
         custodian: String::new(),
     };
-    v.ask(AddDeviceRequest { device: Some(device), ..Default::default() }).await?;
-    v.done(&address_of("device", &v.text("device")))
+    let request = AddDeviceRequest { device: Some(device), ..Default::default() };
+    v.submit(request, &address_of("device", &v.text("device"))).await
 }
 
 pub(super) async fn issue(v: &Visit) -> Answer {
     giving(v, v.t("device-issue-device")).await?.filled(v)?;
-    v.ask(IssueDeviceRequest {
-        device_id: v.text("id"),
-        to: v.text("to"),
-        accessories: v.text("accessories"),
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+    let request =
+        request!(IssueDeviceRequest { device_id: v.text("id"), to: v.text("to"), accessories: v.text("accessories") });
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn hand_over(v: &Visit) -> Answer {
     giving(v, v.t("device-hand-device-over")).await?.fields([left_on_it(v), content(v)]).filled(v)?;
     let (to, accessories, content, un_ingested) =
         (v.text("to"), v.text("accessories"), v.text("content"), v.optional("left")?);
-    v.ask(HandOverDeviceRequest {
-        device_id: v.text("id"),
-        to,
-        accessories,
-        content,
-        un_ingested,
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+    let request =
+        HandOverDeviceRequest { device_id: v.text("id"), to, accessories, content, un_ingested, ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn give_back(v: &Visit) -> Answer {
@@ -78,26 +67,19 @@ pub(super) async fn give_back(v: &Visit) -> Answer {
         .fields([accessories(v, &one.accessories), left_on_it(v), content(v)])
         .filled(v)?;
     let (accessories, content, un_ingested) = (v.text("accessories"), v.text("content"), v.optional("left")?);
-    v.ask(ReturnDeviceRequest { device_id: v.text("id"), accessories, content, un_ingested, ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    let request =
+        ReturnDeviceRequest { device_id: v.text("id"), accessories, content, un_ingested, ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn accept(v: &Visit) -> Answer {
-    v.ask(AnswerOfferRequest { device_id: v.text("id"), ..Default::default() }).await?;
-    v.done(&back(v))
+    v.submit(AnswerOfferRequest { device_id: v.text("id"), ..Default::default() }, &back(v)).await
 }
 
 pub(super) async fn decline(v: &Visit) -> Answer {
     form(v, v.t("device-end-hand-over")).field(Field::reason(v)).filled(v)?;
-    v.ask(AnswerOfferRequest {
-        device_id: v.text("id"),
-        declined: true,
-        reason: v.text("reason"),
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+    let request = request!(AnswerOfferRequest { device_id: v.text("id"), declined: true, reason: v.text("reason") });
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn fault(v: &Visit) -> Answer {
@@ -110,14 +92,12 @@ pub(super) async fn fault(v: &Visit) -> Answer {
         .field(Field::suggest("reported_to", v.t("ui-reported-to"), people))
         .filled(v)?;
     let (found_unix_ms, fault, reported_to) = (v.instant("at")?, v.text("fault"), v.text("reported_to"));
-    v.ask(ReportFaultRequest { device_id: v.text("id"), found_unix_ms, fault, reported_to, ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    let request = request!(ReportFaultRequest { device_id: v.text("id"), found_unix_ms, fault, reported_to });
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn confirm(v: &Visit) -> Answer {
-    v.ask(ConfirmFaultRequest { device_id: v.text("id"), ..Default::default() }).await?;
-    v.done(&back(v))
+    v.submit(ConfirmFaultRequest { device_id: v.text("id"), ..Default::default() }, &back(v)).await
 }
 
 pub(super) async fn repair(v: &Visit) -> Answer {
@@ -127,9 +107,9 @@ pub(super) async fn repair(v: &Visit) -> Answer {
         .field(Field::area("explanation", v.t("device-not-ingested-reason")).optional())
         .filled(v)?;
     let (repairer, un_ingested, explanation) = (v.text("repairer"), v.optional("left")?, v.text("explanation"));
-    v.ask(SendToRepairRequest { device_id: v.text("id"), repairer, un_ingested, explanation, ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    let request =
+        SendToRepairRequest { device_id: v.text("id"), repairer, un_ingested, explanation, ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn loss(v: &Visit) -> Answer {
@@ -138,14 +118,12 @@ pub(super) async fn loss(v: &Visit) -> Answer {
         .field(pick::now(v, "at", v.t("device-noticed-at")))
         .field(Field::area("text", v.t("device-how-it-happened")))
         .filled(v)?;
-    v.ask(ReportLossRequest {
+    let request = request!(ReportLossRequest {
         device_id: v.text("id"),
         noticed_unix_ms: v.instant("at")?,
-        circumstances: v.text("text"),
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+        circumstances: v.text("text")
+    });
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn seal(v: &Visit) -> Answer {
@@ -160,15 +138,14 @@ pub(super) async fn seal(v: &Visit) -> Answer {
         .filled(v)?;
     let (envelope, found_by, reason, activity_id) =
         (v.text("envelope"), v.text("found_by"), v.text("reason"), v.text("activity"));
-    v.ask(SealDeviceRequest { device_id: v.text("id"), envelope, found_by, reason, activity_id, ..Default::default() })
-        .await?;
-    v.done(&back(v))
+    let request = request!(SealDeviceRequest { device_id: v.text("id"), envelope, found_by, reason, activity_id });
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn restore(v: &Visit) -> Answer {
     form(v, v.t("device-take-back-into-store")).field(Field::area("note", v.t("device-restore-reason"))).filled(v)?;
-    v.ask(RestoreDeviceRequest { device_id: v.text("id"), note: v.text("note"), ..Default::default() }).await?;
-    v.done(&back(v))
+    let request = RestoreDeviceRequest { device_id: v.text("id"), note: v.text("note"), ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn check(v: &Visit) -> Answer {
@@ -184,7 +161,7 @@ pub(super) async fn check(v: &Visit) -> Answer {
         .field(Field::choice("shows_time", v.t("device-its-picture-shows-time"), answers).optional())
         .filled(v)?;
     let offset = v.optional::<i32>("offset")?;
-    v.ask(DockDeviceRequest {
+    let request = DockDeviceRequest {
         device_id: v.text("id"),
         offset_ms: i64::from(offset.unwrap_or(0)) * 1000,
         clock_unmeasured: offset.is_none(),
@@ -193,17 +170,15 @@ pub(super) async fn check(v: &Visit) -> Answer {
         un_ingested: v.parse("left")?,
         shows_time: v.optional("shows_time")?,
         ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+    };
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn numbers(v: &Visit) -> Answer {
     let field = Field::area("numbers", v.t("device-its-numbers")).optional().preset(read(v).await?.numbers.join("\n"));
     form(v, v.t("device-enter-its-numbers")).field(field.hint(v.t("device-numbers-help"))).filled(v)?;
     let numbers = v.get("numbers").lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect();
-    v.ask(NumberDeviceRequest { device_id: v.text("id"), numbers, ..Default::default() }).await?;
-    v.done(&back(v))
+    v.submit(NumberDeviceRequest { device_id: v.text("id"), numbers, ..Default::default() }, &back(v)).await
 }
 
 pub(super) async fn correct(v: &Visit) -> Answer {
@@ -221,8 +196,8 @@ pub(super) async fn correct(v: &Visit) -> Answer {
         .field(Field::reason(v))
         .filled(v)?;
     let (field, value, reason) = (v.text("field"), v.text("value"), v.text("reason"));
-    v.ask(CorrectEntryRequest { device_id: v.text("id"), entry, field, value, reason, ..Default::default() }).await?;
-    v.done(&back(v))
+    let request = CorrectEntryRequest { device_id: v.text("id"), entry, field, value, reason, ..Default::default() };
+    v.submit(request, &back(v)).await
 }
 
 /// The form of the giver's step to a person.

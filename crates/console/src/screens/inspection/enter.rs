@@ -10,6 +10,7 @@ use strongroom_proto::inspection::{
     AnswerRectificationRequest, DrawQuery, EnterConsequenceRequest, HeadResult, PreviewDrawRequest, RecordDrawRequest,
     RecordResultRequest, Rectification, ResultEntry, TargetItemsRequest, enter_consequence_request,
 };
+use strongroom_proto::request;
 use strongroom_types::Role;
 
 use super::{back, inspection, sheet};
@@ -52,8 +53,7 @@ pub(super) async fn draw(v: &Visit) -> Answer {
             .fact(v.t("inspection-items-in-all"), counts.item_count)
             .fact(v.t("inspection-to-be-drawn"), counts.sample_count)
             .fact(v.t("inspection-repeats"), named(v, "inspections", &counts.repeats_draw_id));
-        let follows = v.t("inspection-draw-help");
-        return matter::preview(v, title, "/inspections", html! { (facts) p { (follows) } });
+        return matter::preview(v, title, "/inspections", html! { (facts) p { (v.t("inspection-draw-help")) } });
     }
     let draw =
         v.ask(RecordDrawRequest { query, ratio_percent, reason: v.text("reason"), ..Default::default() }).await?.draw;
@@ -68,12 +68,11 @@ pub(super) async fn target(v: &Visit) -> Answer {
         .field(Field::text("complaint", v.t("inspection-number-of-complaint")))
         .field(Field::reason(v))
         .filled(v)?;
-    let request = TargetItemsRequest {
+    let request = request!(TargetItemsRequest {
         item_ids: v.item_ids()?,
         complaint: v.text("complaint"),
-        reason: v.text("reason"),
-        ..Default::default()
-    };
+        reason: v.text("reason")
+    });
     let seq = v.ask(request).await?.record_seq;
     v.done(&format!("/inspections/{seq}"))
 }
@@ -124,7 +123,7 @@ pub(super) async fn result(v: &Visit) -> Answer {
                 .map(|code| (code.to_owned(), HeadResult { met: value == "met", note: String::new() })),
         );
     }
-    v.ask(RecordResultRequest {
+    let request = request!(RecordResultRequest {
         inspection: Some(inspection(v)),
         item_id,
         heads,
@@ -132,11 +131,9 @@ pub(super) async fn result(v: &Visit) -> Answer {
         rectification,
         report_period: v.text("period"),
         corrects_record_seq,
-        reason: v.text("reason"),
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back(v))
+        reason: v.text("reason")
+    });
+    v.submit(request, &back(v)).await
 }
 
 /// Whoever answers may have no right to read the sheet, so what is asked of them comes from their inbox.
@@ -153,15 +150,13 @@ pub(super) async fn rectify(v: &Visit) -> Answer {
         .about(facts)
         .field(Field::area("done", v.t("inspection-what-was-done")))
         .filled(v)?;
-    v.ask(AnswerRectificationRequest {
+    let request = request!(AnswerRectificationRequest {
         inspection: Some(inspection(v)),
         item_id,
         entry_record_seq,
-        done: v.text("done"),
-        ..Default::default()
-    })
-    .await?;
-    v.done("/")
+        done: v.text("done")
+    });
+    v.submit(request, "/").await
 }
 
 pub(super) async fn consequence(v: &Visit) -> Answer {
@@ -183,17 +178,15 @@ pub(super) async fn consequence(v: &Visit) -> Answer {
         .field(Field::text("document", v.t("inspection-number-of-decision")).optional())
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(EnterConsequenceRequest {
+    let request = request!(EnterConsequenceRequest {
         about: Some(about),
         person: v.text("person"),
         sanction: v.text("sanction"),
         decided_by: v.text("decided_by"),
         document: v.text("document"),
-        reason: v.text("reason"),
-        ..Default::default()
-    })
-    .await?;
-    v.done(&back)
+        reason: v.text("reason")
+    });
+    v.submit(request, &back).await
 }
 
 /// The entry of this record; an empty one where there is none.

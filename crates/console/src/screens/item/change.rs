@@ -6,6 +6,7 @@ use strongroom_proto::catalog::{
     ClassifyItemRequest, CorrectItemRequest, ExtendItemRequest, Item, LabelItemRequest, RestrictItemRequest,
     TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
 };
+use strongroom_proto::request;
 
 use super::entry;
 use crate::form::{Field, Form};
@@ -24,8 +25,8 @@ pub(super) async fn extend(v: &Visit) -> Answer {
         .field(Field::reason(v))
         .filled(v)?;
     let (item_id, until_unix_ms) = (item.item_id.clone(), v.day_end("until")?);
-    v.ask(ExtendItemRequest { item_id, until_unix_ms, reason: v.text("reason"), ..Default::default() }).await?;
-    v.done(&item_address(&item.item_id))
+    let request = ExtendItemRequest { item_id, until_unix_ms, reason: v.text("reason"), ..Default::default() };
+    v.submit(request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn label(v: &Visit) -> Answer {
@@ -73,8 +74,8 @@ pub(super) async fn disc(v: &Visit) -> Answer {
         .field(Field::text("disc", v.t("item-number-and-place-disc")))
         .filled(v)?;
     let (item_id, name) = (item.item_id.clone(), DISC.to_owned());
-    v.ask(LabelItemRequest { item_id, name, value: v.text("disc"), ..Default::default() }).await?;
-    v.done(&item_address(&item.item_id))
+    let request = LabelItemRequest { item_id, name, value: v.text("disc"), ..Default::default() };
+    v.submit(request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn keep(v: &Visit) -> Answer {
@@ -93,8 +94,8 @@ pub(super) async fn keep(v: &Visit) -> Answer {
         .field(Field::check("only_this", v.t("item-keep-only-this-item")))
         .filled(v)?;
     let (code, basis, only_this) = (v.text("code"), v.text("basis"), v.has("only_this"));
-    v.ask(TriggerItemRequest { item_id: item.item_id.clone(), code, basis, only_this, ..Default::default() }).await?;
-    v.done(&item_address(&item.item_id))
+    let request = TriggerItemRequest { item_id: item.item_id.clone(), code, basis, only_this, ..Default::default() };
+    v.submit(request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn restrict(v: &Visit) -> Answer {
@@ -106,16 +107,15 @@ pub(super) async fn restrict(v: &Visit) -> Answer {
         .field(Field::reason(v))
         .filled(v)?;
     let (kind, reason) = (v.text("kind"), v.text("reason"));
-    v.ask(RestrictItemRequest { item_id: item.item_id.clone(), kind, reason, ..Default::default() }).await?;
-    v.done(&item_address(&item.item_id))
+    let request = RestrictItemRequest { item_id: item.item_id.clone(), kind, reason, ..Default::default() };
+    v.submit(request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn unrestrict(v: &Visit) -> Answer {
     let item = entry(v).await?;
     form(v, &item, v.t("item-end-restriction")).field(Field::reason(v)).filled(v)?;
-    v.ask(UnrestrictItemRequest { item_id: item.item_id.clone(), reason: v.text("reason"), ..Default::default() })
-        .await?;
-    v.done(&item_address(&item.item_id))
+    let request = request!(UnrestrictItemRequest { item_id: item.item_id.clone(), reason: v.text("reason") });
+    v.submit(request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn withdraw(v: &Visit) -> Answer {
@@ -129,9 +129,8 @@ pub(super) async fn withdraw(v: &Visit) -> Answer {
         })
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(WithdrawItemRequest { item_id: item.item_id.clone(), reason: v.text("reason"), ..Default::default() })
-        .await?;
-    v.done(&item_address(&item.item_id))
+    let request = request!(WithdrawItemRequest { item_id: item.item_id.clone(), reason: v.text("reason") });
+    v.submit(request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn classify(v: &Visit) -> Answer {
@@ -142,8 +141,8 @@ pub(super) async fn classify(v: &Visit) -> Answer {
         .field(Field::area("basis", v.t("ui-basis")))
         .filled(v)?;
     let (class, basis) = (v.text("class"), v.text("basis"));
-    v.ask(ClassifyItemRequest { item_id: item.item_id.clone(), class, basis, ..Default::default() }).await?;
-    v.done(&item_address(&item.item_id))
+    let request = ClassifyItemRequest { item_id: item.item_id.clone(), class, basis, ..Default::default() };
+    v.submit(request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn correct(v: &Visit) -> Answer {
@@ -160,16 +159,15 @@ pub(super) async fn correct(v: &Visit) -> Answer {
         .filled(v)?;
     let start = v.optional::<strongroom_types::UnixMillis>("start")?.map(|at| at.0);
     let end = |seconds: u32| start.unwrap_or(item.recorded_start_unix_ms).saturating_add(i64::from(seconds) * 1000);
-    v.ask(CorrectItemRequest {
+    let request = CorrectItemRequest {
         item_id: item.item_id.clone(),
         recorded_start_unix_ms: start,
         recorded_end_unix_ms: v.optional("seconds")?.map(end),
         media_type: v.text("type"),
         reason: v.text("reason"),
         ..Default::default()
-    })
-    .await?;
-    v.done(&item_address(&item.item_id))
+    };
+    v.submit(request, &item_address(&item.item_id)).await
 }
 
 fn form(v: &Visit, item: &Item, title: &str) -> Form {

@@ -7,6 +7,7 @@ use strongroom_profile::derived::Method;
 use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert;
+use strongroom_proto::request;
 use strongroom_types::text::folded;
 
 use crate::form::{Field, Form};
@@ -90,11 +91,7 @@ pub(crate) async fn read(v: &Visit, item: &Item, reason: String) -> Result<Optio
     let begun = Box::pin(v.client.ask(asked)).await?;
     let (session, granted) = (convert::fixed("session_id", &begun.session_id)?, convert::required("item", begun.item)?);
     let read = Box::pin(Source { client: &v.client, session, granted: &granted }.transcript()).await;
-    Box::pin(v.client.ask(EndSessionRequest {
-        session_id: begun.session_id,
-        complete: read.is_ok(),
-        ..Default::default()
-    }))
-    .await?;
+    Box::pin(v.client.ask(request!(EndSessionRequest { session_id: begun.session_id, complete: read.is_ok() })))
+        .await?;
     read.map_err(|failure| v.failed(&failure))
 }

@@ -7,6 +7,7 @@ use strongroom_i18n::columns;
 use strongroom_profile::figures::Figure;
 use strongroom_proto::activity::{Interruption, ListInterruptionsRequest};
 use strongroom_proto::report::{Counted, ListFiguresRequest};
+use strongroom_proto::request;
 use strongroom_types::{RecordSeq, UnixMillis};
 
 use super::{Month, answer, units, walk};
@@ -98,13 +99,12 @@ pub(super) async fn counted(v: &Visit) -> Answer {
 }
 
 fn request(v: &Visit, month: &Month) -> ListFiguresRequest {
-    ListFiguresRequest {
+    request!(ListFiguresRequest {
         unit_id: v.text("unit"),
         from_unix_ms: month.from,
         to_unix_ms: month.to,
-        field_only: ![Figure::Met, Figure::NotMet].map(Figure::name).contains(&v.get("figure")),
-        ..Default::default()
-    }
+        field_only: ![Figure::Met, Figure::NotMet].map(Figure::name).contains(&v.get("figure"))
+    })
 }
 
 pub(super) async fn sums(v: &Visit, month: &Month) -> Result<BTreeMap<Whose, Sums>, Stop> {

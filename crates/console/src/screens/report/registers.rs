@@ -8,6 +8,7 @@ use strongroom_proto::activity::{Exemption, Interruption, ListExemptionsRequest,
 use strongroom_proto::admin::{Device, ListDevicesRequest};
 use strongroom_proto::device::ListDeviceStatesRequest;
 use strongroom_proto::report::{Field, ListUsesRequest, Use};
+use strongroom_proto::request;
 use strongroom_proto::rpc::Paged;
 use strongroom_types::{RecordSeq, UnixMillis};
 
@@ -23,8 +24,7 @@ use crate::visit::Visit;
 pub(super) async fn uses(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
     let (from_unix_ms, to_unix_ms) = (Some(month.from), Some(month.to));
-    let request =
-        ListUsesRequest { unit_id: v.text("unit"), act: v.text("act"), from_unix_ms, to_unix_ms, ..Default::default() };
+    let request = request!(ListUsesRequest { unit_id: v.text("unit"), act: v.text("act"), from_unix_ms, to_unix_ms });
     let all = Sheet::all(v, request).await?;
     let register = v.get("register");
     let uses: Vec<_> = all.iter().rev().filter(|one| register.is_empty() || one.title == register).collect();

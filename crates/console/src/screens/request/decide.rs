@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use strongroom_profile::act::Act;
+use strongroom_proto::request;
 use strongroom_proto::request::{
     ApproveRequestRequest, AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest,
     RejectRequestRequest, Request, RequestState, RevokeRequestRequest, WithdrawRequestRequest,
@@ -37,25 +38,21 @@ pub(super) async fn approve(v: &Visit) -> Answer {
         .about(about)
         .about(html! { @if request.item_ids.len() <= 8 { (super::view_buttons(v, &request, &v.items(&request.item_ids).await)) } })
         .otherwise(parts::button(v, &format!("{back}/reject"), v.t("request-reject")))
-        .decide(v, ApproveRequestRequest { request_id: v.text("request"), ..Default::default() })
-        .await?;
-    v.done(&back)
+        .submit(v, request!(ApproveRequestRequest { request_id: v.text("request") })).await
 }
 
 pub(super) async fn reject(v: &Visit) -> Answer {
     let request = entry(v).await?;
     form(v, &request, v.t("request-reject-request")).field(Field::reason(v)).filled(v)?;
-    v.ask(RejectRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
-        .await?;
-    v.done(&address_of(&request))
+    let change = request!(RejectRequestRequest { request_id: v.text("request"), reason: v.text("reason") });
+    v.submit(change, &address_of(&request)).await
 }
 
 pub(super) async fn withdraw(v: &Visit) -> Answer {
     let request = entry(v).await?;
     form(v, &request, v.t("request-withdraw-request")).field(Field::reason(v)).filled(v)?;
-    v.ask(WithdrawRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
-        .await?;
-    v.done(&address_of(&request))
+    let change = request!(WithdrawRequestRequest { request_id: v.text("request"), reason: v.text("reason") });
+    v.submit(change, &address_of(&request)).await
 }
 
 pub(super) async fn revoke(v: &Visit) -> Answer {
@@ -64,9 +61,8 @@ pub(super) async fn revoke(v: &Visit) -> Answer {
         .about(v.t("request-revoke-help"))
         .field(Field::reason(v))
         .filled(v)?;
-    v.ask(RevokeRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
-        .await?;
-    v.done(&address_of(&request))
+    let change = request!(RevokeRequestRequest { request_id: v.text("request"), reason: v.text("reason") });
+    v.submit(change, &address_of(&request)).await
 }
 
 pub(super) async fn file_paper(v: &Visit) -> Answer {
@@ -79,8 +75,7 @@ pub(super) async fn file_paper(v: &Visit) -> Answer {
         .field(Field::choice("approver", v.t("request-signed-by"), approvers))
         .filled(v)?;
     let (request_id, form_item_id, approver) = (v.text("request"), v.item_id("scan")?, v.text("approver"));
-    v.ask(FilePaperRequest { request_id, form_item_id, approver, ..Default::default() }).await?;
-    v.done(&address_of(&request))
+    v.submit(FilePaperRequest { request_id, form_item_id, approver, ..Default::default() }, &address_of(&request)).await
 }
 
 pub(super) async fn attest(v: &Visit) -> Answer {
@@ -92,14 +87,12 @@ pub(super) async fn attest(v: &Visit) -> Answer {
     let scan = parts::link(v, &view, v.t("request-open-scan"));
     let facts =
         super::form(v, &request).fact(v.t("request-signed-by"), &paper.approver).fact(v.t("request-paper"), scan);
-    let attest =
-        AttestPaperRequest { request_id: v.text("request"), paper_record_seq: paper.record_seq, ..Default::default() };
+    let attest = request!(AttestPaperRequest { request_id: v.text("request"), paper_record_seq: paper.record_seq });
     Signing::new(v.t("request-attest-signed-paper"), &back)
         .about(named(v, &request))
         .about(facts)
-        .decide(v, attest)
-        .await?;
-    v.done(&back)
+        .submit(v, attest)
+        .await
 }
 
 pub(super) async fn enter_oral(v: &Visit) -> Answer {
@@ -112,16 +105,14 @@ pub(super) async fn enter_oral(v: &Visit) -> Answer {
         .field(Field::time("said_at", v.t("request-said-at")).preset(time::full(v.now().0)))
         .field(Field::area("reason", v.t("request-why-could-not-wait")))
         .filled(v)?;
-    let enter = EnterOralApprovalRequest {
+    let enter = request!(EnterOralApprovalRequest {
         request_id: v.text("request"),
         approver: v.text("approver"),
         witness: v.text("witness"),
         said_at_unix_ms: v.instant("said_at")?,
-        reason: v.text("reason"),
-        ..Default::default()
-    };
-    Signing::new(title, address_of(&request)).about(named(v, &request)).decide(v, enter).await?;
-    v.done(&address_of(&request))
+        reason: v.text("reason")
+    });
+    Signing::new(title, address_of(&request)).about(named(v, &request)).submit(v, enter).await
 }
 
 pub(super) async fn confirm(v: &Visit) -> Answer {
@@ -129,9 +120,8 @@ pub(super) async fn confirm(v: &Visit) -> Answer {
     Signing::new(v.t("request-confirm-oral-approval"), address_of(&request))
         .about(named(v, &request))
         .about(super::form(v, &request))
-        .decide(v, ConfirmOralApprovalRequest { request_id: v.text("request"), ..Default::default() })
-        .await?;
-    v.done(&address_of(&request))
+        .submit(v, request!(ConfirmOralApprovalRequest { request_id: v.text("request") }))
+        .await
 }
 
 fn form(v: &Visit, request: &Request, title: &str) -> Form {
