@@ -1,4 +1,4 @@
-//! What all visits share.
+//! The state that all visits share.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -194,7 +194,7 @@ impl Field {
         Self { hint: hint.into(), ..self }
     }
 
-    /// What it holds at first. Call it again for each further box of [`several`](Self::several).
+    /// Its initial value. Call it again for each further box of [`several`](Self::several).
     pub(crate) fn preset(mut self, value: impl Into<String>) -> Self {
         self.preset.push(value.into());
         self

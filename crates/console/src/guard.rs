@@ -1,4 +1,4 @@
-//! What keeps other sites from acting in a person's name: the one origin, cookies, form keys and security headers.
+//! Guards against other sites that act in a person's name: the one origin, cookies, form keys and security headers.
 
 use std::net::Ipv4Addr;
 

@@ -117,10 +117,7 @@ pub enum ConsoleError {
     Tls(#[from] rustls::Error),
 }
 
-/// Serves browsers until `stop` is ready.
-///
-/// # Errors
-/// [`ConsoleError`], before anything is served. A cluster that does not answer is no error: the pages say so.
+/// Serves browsers until `stop` is ready. It fails only before it serves: if the cluster does not answer, the pages say so.
 pub fn run<'a>(
     settings: Settings,
     context: Context,

@@ -55,7 +55,7 @@ pub(crate) fn note(tone: Tone, words: impl Render) -> Markup {
     html! { .note.(tone.class()) { (words) } }
 }
 
-/// What somebody typed, inside a sentence of ours: its direction of writing does not reach the words around it.
+/// Typed text, inside a sentence of ours: its direction of writing does not reach the words around it.
 pub(crate) fn typed(text: &str) -> Markup {
     html! { bdi { (text) } }
 }
@@ -112,7 +112,7 @@ pub(crate) fn item_address(id: &[u8]) -> String {
     format!("/items/{}", hex::encode(id))
 }
 
-/// What people call an item.
+/// The name by which people know an item.
 pub(crate) fn item_name(item: &Item) -> String {
     let name = [&item.display_name, &item.file_name].into_iter().find(|name| !name.is_empty());
     name.cloned().unwrap_or_else(|| hex::encode(&item.item_id))

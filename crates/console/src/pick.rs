@@ -128,7 +128,7 @@ pub(crate) fn first_day(v: &Visit) -> Field {
     Field::date("from", v.t("pick-from")).optional().hint(v.t("pick-leave-empty-begin-now"))
 }
 
-/// What [`first_day`] holds. Today means at once, because the rules let nothing begin in the past.
+/// The value of [`first_day`]. Today means at once, because the rules let nothing begin in the past.
 pub(crate) fn beginning(v: &Visit) -> Result<Option<i64>, Stop> {
     Ok(instant(v, "from")?.filter(|from| time::date(*from) != time::date(v.now().0)))
 }

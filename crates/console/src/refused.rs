@@ -45,7 +45,7 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
         (notes.form.take(), std::mem::take(&mut notes.offers), notes.change_count)
     };
     let mut roles = roles_of(&refusal.remedy);
-    // Whoever cannot take the way that is offered is told who can.
+    // A person who cannot take the offered way is told who can.
     if let Some((address, _)) =
         offers.iter().find(|(address, _)| is_by_rule && roles.is_empty() && !v.may_open(address))
     {
@@ -137,7 +137,7 @@ pub(crate) fn no_such_page(v: &Visit) -> Answer {
     page(v, StatusCode::NOT_FOUND, v.t("refused-no-such-page"), body)
 }
 
-/// What was sent is from another site, or from another login.
+/// The form is from another site, or from another login.
 pub(crate) fn foreign(v: &Visit) -> Answer {
     page(v, StatusCode::FORBIDDEN, v.t("refused-form-does-not-count"), html! { p { (v.t("refused-foreign-form")) } })
 }

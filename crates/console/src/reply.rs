@@ -1,4 +1,4 @@
-//! What a screen answers: a page, another address, a file; or why it stops early.
+//! A screen's answer: a page, another address, a file; or why it stops early.
 
 use axum::body::Body;
 use axum::response::Response;
@@ -9,7 +9,6 @@ use strongroom_types::Refusal;
 
 use crate::url;
 
-/// What every screen returns.
 pub(crate) type Answer = Result<Reply, Stop>;
 
 pub(crate) enum Reply {

@@ -63,7 +63,7 @@ impl Route {
         self.path.split('/').zip(path.split('/')).all(fits) && self.path.split('/').count() == path.split('/').count()
     }
 
-    /// What `path` has in the places of the names.
+    /// The values of `path` in the places of the names.
     pub(crate) fn named(&self, path: &str) -> Vec<(String, String)> {
         let named = |(ours, given): (&str, &str)| {
             let name = ours.strip_prefix('{')?.strip_suffix('}')?;

@@ -1,4 +1,4 @@
-//! What the console remembers of logins: only when it last heard of each, and for a short while what every page needs.
+//! The console's memory of logins: only when it last heard of each, and for a short while what every page needs.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -34,7 +34,7 @@ pub(crate) struct Me {
 
 /// Names that every person may read and most pages need.
 #[derive(Default)]
-pub(crate) struct Known {
+pub(crate) struct Directory {
     pub(crate) units: Vec<Unit>,
     pub(crate) agencies: Vec<AgencyWords>,
 }
@@ -46,7 +46,7 @@ pub(crate) struct Sessions(Mutex<Remembered>);
 struct Remembered {
     /// Logins that the cluster has confirmed, each with the instant at which it ends if nothing more is heard.
     logins: HashMap<LoginToken, Instant>,
-    known: Option<(Instant, Arc<Known>)>,
+    known: Option<(Instant, Arc<Directory>)>,
     inbox_counts: HashMap<String, (Instant, usize)>,
 }
 
@@ -85,13 +85,13 @@ impl Sessions {
         remembered.inbox_counts.remove(by);
     }
 
-    pub(crate) async fn known(&self, client: &Client) -> Result<Arc<Known>, ClientError> {
+    pub(crate) async fn known(&self, client: &Client) -> Result<Arc<Directory>, ClientError> {
         let kept = self.lock().known.clone().filter(|(at, _)| at.elapsed() < KEPT_FOR);
         if let Some((_, known)) = kept {
             return Ok(known);
         }
         let units = client.ask(ListUnitsRequest {}).await?.units;
-        let known = Arc::new(Known { units, agencies: client.ask(ListWordsRequest {}).await?.agencies });
+        let known = Arc::new(Directory { units, agencies: client.ask(ListWordsRequest {}).await?.agencies });
         let first = Arc::clone(&known);
         strongroom_i18n::agency::learn_by(move || first.agencies.clone());
         self.lock().known = Some((Instant::now(), Arc::clone(&known)));

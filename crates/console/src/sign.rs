@@ -90,7 +90,7 @@ impl Signing {
             .stack {
                 section.box {
                     h2 { (v.t("sign-what-you-sign")) }
-                    // What people wrote is in these sentences: only our own advice loses its command.
+                    // These sentences hold typed text: only our own advice loses its command.
                     ul.told { @for line in &told {
                         li { (words::capital(&if line.id() == Some("sign-approval-revocable") { v.render(line) } else { v.lang.render(line) })) }
                     } }

@@ -1,4 +1,4 @@
-//! What the player and the downloads share: the session that a request names, and ranges of an original's bytes.
+//! Shared by the player and the downloads: the session that a request names, and ranges of an original's bytes.
 
 use std::ops::Range;
 use std::sync::Arc;

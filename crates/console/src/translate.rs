@@ -1,4 +1,4 @@
-//! What the cluster says, in the reader's language: its sentences and codes by the tables that the command line uses, and the
+//! The cluster's answers in the reader's language: its sentences and codes by the tables that the command line uses, and the
 //! agency's own words, units and people.
 
 use std::collections::BTreeMap;
@@ -71,7 +71,7 @@ impl Visit {
         codes.iter().map(|code| ((*code).to_owned(), self.value(set, code))).collect()
     }
 
-    /// What the agency calls the holders of a role.
+    /// The agency's word for a role.
     pub(crate) fn role(&self, name: &str) -> String {
         self.value("role", name)
     }

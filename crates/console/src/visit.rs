@@ -24,7 +24,7 @@ use strongroom_types::{ToMessage as _, TypedTime, time::TimeError};
 use crate::console::Console;
 use crate::reply::{Answer, Page, Reply, Stop};
 use crate::routing::Route;
-use crate::session::{Known, Me};
+use crate::session::{Directory, Me};
 use crate::words::t;
 use crate::{guard, url};
 
@@ -46,7 +46,7 @@ pub(crate) struct Visit {
     /// Before login it has no name and no roles.
     pub(crate) me: Me,
     pub(crate) lang: Lang,
-    pub(crate) known: Arc<Known>,
+    pub(crate) known: Arc<Directory>,
     /// Method, address and headers.
     pub(crate) request: Parts,
     /// Names with their values. A name counts from the first of these that has it: the path, the form, the query.
@@ -54,7 +54,7 @@ pub(crate) struct Visit {
     pub(crate) notes: Mutex<Notes>,
 }
 
-/// What changes while a screen runs.
+/// The state that changes while a screen runs.
 #[derive(Default)]
 pub(crate) struct Notes {
     /// The body of a PUT, until it is taken.
@@ -88,7 +88,7 @@ impl SentForm {
     }
 }
 
-/// What was sent.
+/// The input.
 impl Visit {
     /// The value of a name in the path, the form or the query, without outer spaces; empty where there is none.
     pub(crate) fn get(&self, name: &str) -> &str {
@@ -423,7 +423,7 @@ impl Visit {
         self.notes().offers.push((address.to_owned(), words.to_owned()));
     }
 
-    /// What every form that is sent by POST must hold.
+    /// The field that every form sent by POST must hold.
     pub(crate) fn key_field(&self) -> Markup {
         html! { input type="hidden" name=(guard::KEY_FIELD) value=(self.form_key()); }
     }

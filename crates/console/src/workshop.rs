@@ -52,7 +52,7 @@ pub(crate) struct Scratch {
     _lock: fs::File,
 }
 
-/// What one run has told.
+/// The progress that one run has reported.
 #[derive(Clone, Default)]
 pub(crate) struct Told {
     pub(crate) step: String,

@@ -153,7 +153,7 @@ pub fn value(head: &str, text: &str) -> String {
         return text.replacen(": ", "：", 1);
     }
     let plain = if ENDS.contains(&name) { end(text) } else { cell(text) };
-    // What stands under a head of its own table comes before what stands under every head of that name.
+    // The set of a table's own head comes before the set of every head of that name.
     let set = if CodeSet::named(head).is_empty() { name } else { head };
     if plain == text || text == YES { code_of(set, text).unwrap_or(plain) } else { plain }
 }

@@ -1,4 +1,4 @@
-//! What the pages of batches, cases, devices and other matters have in common.
+//! Parts shared by the pages of batches, cases, devices and other matters.
 
 use maud::{Markup, Render, html};
 use strongroom_client::ClientError;

@@ -14,7 +14,7 @@ use crate::words::t;
 
 /// A longer sheet is refused. One that was cut would be taken for the whole.
 const ROWS_MAX: usize = 10_000;
-/// What a cell of a spreadsheet holds, also where each character counts as two.
+/// The capacity of a spreadsheet's cell, also where each character counts as two.
 const CELL_CHARS_MAX: usize = 16_000;
 const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 

@@ -20,7 +20,7 @@ pub(crate) struct Table {
     numbers: Vec<usize>,
     rows: Vec<Vec<Markup>>,
     pages: Markup,
-    /// What an empty page says while the list goes on.
+    /// The sentence of an empty page while the list goes on.
     unfinished: Option<&'static str>,
 }
 

@@ -126,7 +126,7 @@ async fn show(v: &Visit) -> Answer {
         })
 }
 
-/// What somebody still has to do, each with its button.
+/// The open tasks, each with its button.
 fn open_points(v: &Visit, one: &Activity, report: &ActivityReport, items: &[Item]) -> Markup {
     let mut rows = Vec::new();
     let mut add = |what: String, verb: &str, query: &[(&str, &str)], words: &str| {

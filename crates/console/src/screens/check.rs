@@ -1,4 +1,4 @@
-//! What concerns this computer and needs no cluster: whether its browser will do, its language and letters, and leaving it.
+//! Pages about this computer, which need no cluster: whether its browser will do, its language and letters, and leaving it.
 
 use maud::html;
 

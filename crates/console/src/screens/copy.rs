@@ -40,7 +40,7 @@ const BYTES: &str = "application/octet-stream";
 async fn begin(v: &Visit) -> Answer {
     let request = request(v).await?;
     let id = &request.request_id;
-    // What was begun goes on, and spends no second use.
+    // A session that was begun goes on, and spends no second use.
     let open = v.console.viewings.of(&v.me.name);
     if let Some(copy) = open.iter().find(|one| one.purpose == Purpose::Copy && one.request == *id) {
         return Ok(Reply::redirect(&format!("/copying/{}", copy.session)));
@@ -171,7 +171,7 @@ pub(super) async fn request(v: &Visit) -> Result<Request, Stop> {
     Ok(v.ask(ShowRequestRequest { request_id: v.text("request") }).await?.request.unwrap_or_default())
 }
 
-/// What the agency's register asks of whoever shows or hands out.
+/// The fields that the agency's register asks of the executor.
 pub(super) fn register(v: &Visit, request: &Request) -> Vec<Field> {
     let approved = ["receiving_org", "recipient"].iter().find_map(|name| request.fields.get(*name));
     let field = |name: &String| {
@@ -188,7 +188,7 @@ pub(super) fn register(v: &Visit, request: &Request) -> Vec<Field> {
     request.to_register.iter().map(field).collect()
 }
 
-/// What was filled in there.
+/// The values of those fields.
 pub(super) fn registered(v: &Visit, request: &Request) -> BTreeMap<String, String> {
     request.to_register.iter().map(|name| (name.clone(), v.text(&format!("field.{name}")))).collect()
 }

@@ -183,7 +183,7 @@ fn detail(v: &Visit, name: &str, value: &str) -> String {
     v.lang.pair(v.lang.name("details", name), value)
 }
 
-/// What this person can do with it next.
+/// The next steps that this person can take.
 fn next_step(v: &Visit, one: &DeviceState) -> Markup {
     let to = |verb: &str| format!("{}/{verb}", address_of("device", &one.device_id));
     let button = |verb: &str, id| parts::button(v, &to(verb), v.t(id));

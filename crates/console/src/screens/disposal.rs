@@ -426,7 +426,7 @@ async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
     table(v, "disposal-item-heads").rows(rows).show("")
 }
 
-/// What was closed as lost was never erased, and the supervisors have to know it.
+/// A part that was closed as lost was never erased, and the supervisors have to know it.
 pub(super) fn erased(v: &Visit, lost_count: usize) -> Markup {
     match lost_count {
         0 => html! { (v.t("disposal-every-disk-and-key")) },

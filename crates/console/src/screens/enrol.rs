@@ -90,7 +90,7 @@ fn offer(v: &Visit, code: String, principal_id: String) -> Result<OfferPasskeyRe
     Ok(request!(OfferPasskeyRequest { code, principal_id, public_key, credential_id, name: v.text("name") }))
 }
 
-/// What goes from one step to the next. A link cannot give the key, because its fields begin with `_`.
+/// The fields that go from step to step. A link cannot give the key, because its fields begin with `_`.
 fn carried(v: &Visit) -> Markup {
     html! { @for name in ["code", "name", "_public_key", "_new_credential"] { input type="hidden" name=(name) value=(v.get(name)); } }
 }

@@ -161,7 +161,7 @@ fn text(v: &Visit, InboxEntry { kind, text, text_typed, .. }: &InboxEntry) -> St
     }
 }
 
-/// What happens if nobody signs.
+/// The outcome if nobody signs.
 fn if_left(v: &Visit, kind: Kind) -> Option<&'static str> {
     let said = [
         (Kind::ApproveRequest, "inbox-lapses-if-nobody-decides"),

@@ -126,7 +126,7 @@ fn row(v: &Visit, sheet: &ShowSheetResponse, line: &SheetLine, item: &Item) -> V
         (found(v, sheet, last))
         @if !earlier.is_empty() { details { summary { (v.t("inspection-before-it-was-corrected")) } @for entry in earlier { (found(v, sheet, entry)) } } }
     };
-    // What an earlier entry asked for stays due when the entry is corrected.
+    // An earlier entry's rectification stays due when the entry is corrected.
     let rectifications = html! { @for entry in &line.entries { @if let Some(asked) = &entry.rectification {
         div {
             @if entry.state == "open" { (parts::tag(Tone::Amber, v.t("inspection-open"))) } @else { (matter::state(v, "state", &entry.state)) }

@@ -93,7 +93,7 @@ async fn entry(v: &Visit) -> Result<Item, Stop> {
     Ok(required("item", v.ask(ShowItemRequest { item_id: v.item_id("item")? }).await?.item)?)
 }
 
-/// What was recorded, by whom, and the other recordings of it. Nothing where the item's words may be hidden from the reader.
+/// The activity, its officers and its other recordings. Nothing where the item's words may be hidden from the reader.
 async fn activity(v: &Visit, item: &Item) -> Markup {
     let is_open = item.restriction.is_empty() && item.class != "state-secret";
     let is_reached = parts::filter::units(v).iter().any(|unit| unit.unit_id == item.unit_id);
@@ -136,7 +136,7 @@ fn tags(v: &Visit, item: &Item) -> Markup {
     }
 }
 
-/// What somebody has to see to.
+/// Warnings that need somebody's attention.
 fn notes(v: &Visit, item: &Item) -> Markup {
     let id = hex::encode(&item.item_id);
     let note = |words: &str, address: String, verb| {

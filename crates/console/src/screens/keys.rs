@@ -34,7 +34,7 @@ pub(super) fn check_code(key_hash: &[u8]) -> String {
 async fn list(v: &Visit) -> Answer {
     let person = v.get("person");
     let mut keys = v.ask(ListPasskeysRequest { principal_id: person.to_owned() }).await?.passkeys;
-    // What needs somebody comes first.
+    // Keys that wait for somebody come first.
     keys.sort_by_key(|key| (key.state == "revoked", key.state == "registered", key.finding.is_empty()));
     let whose = if person.is_empty() { v.me.name.as_str() } else { person };
     let (own, others): (Vec<_>, Vec<_>) = keys.iter().partition(|key| key.principal_id == whose);
@@ -67,7 +67,7 @@ fn row(v: &Visit, key: &Passkey) -> Vec<Markup> {
         (parts::tag(tone, v.value("passkey.state", &key.state)))
         @if !key.finding.is_empty() { (parts::tag(Tone::Amber, v.t("keys-may-have-been-copied"))) }
     };
-    // Whoever registers or confirms gets the code from the person, and not from this list.
+    // The officer who registers or confirms gets the code from the person, and not from this list.
     let check = html! { @if !is_offered && !is_unconfirmed { span.mono.nowrap { (check_code(&key.key_hash)) } } };
     let since = html! { (time::at(v, key.at_unix_ms)) " " (parts::record(v, key.record_seq)) };
     let buttons = html! { .buttons {

@@ -118,7 +118,7 @@ async fn form(v: &Visit, title: &str) -> Result<Form, Stop> {
         .button(v.t("ui-go-on-to-sign")))
 }
 
-/// What the form says. A delegation says the same as an appointment, and names an office too.
+/// The terms in the form. A delegation says the same as an appointment, and names an office too.
 fn terms(v: &Visit, acts: Vec<String>) -> Result<AppointDeputyRequest, Stop> {
     Ok(request!(AppointDeputyRequest {
         holder: v.text("holder"),

@@ -69,7 +69,7 @@ async fn begin(v: &Visit) -> Answer {
     } else {
         granted(v, &item_id).await?
     };
-    // Whoever must decide on a request fills in no register: nothing is handed out yet.
+    // An approver of a request fills in no register: nothing is handed out yet.
     let fields = match (v.has("request"), request.state()) {
         (false, _) => vec![Field::reason(v)],
         (true, RequestState::Pending) => Vec::new(),
@@ -116,7 +116,7 @@ async fn begin(v: &Visit) -> Answer {
     }))
 }
 
-/// Whoever has asked to view this item already is led to that request, and not told to ask again.
+/// A person who asked to view this item already is led to that request, and not told to ask again.
 async fn granted(v: &Visit, item_id: &[u8]) -> Result<Markup, Stop> {
     let asked = ListRequestsRequest { mine: true, item_id: item_id.to_vec().into(), ..Default::default() };
     let is_open = |one: &Request| {

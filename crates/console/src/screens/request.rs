@@ -249,7 +249,7 @@ fn view_buttons(v: &Visit, request: &Request, items: &[Item]) -> Markup {
     } } }
 }
 
-/// What the requester filled in.
+/// The requester's fields.
 fn form(v: &Visit, request: &Request) -> Facts {
     request.fields.iter().fold(Facts::new().fact(v.t("ui-requester"), &request.requester), |facts, (name, value)| {
         let value = match name.as_str() {

@@ -208,7 +208,7 @@ async fn waiting(v: &Visit) -> Result<WaitingUnitChange, Stop> {
     found.ok_or_else(|| v.mistake(v.t("unit-change-gone")))
 }
 
-/// What a change would move. The cluster counts this only before the change is proposed.
+/// The things that a change would move. The cluster counts this only before the change is proposed.
 async fn effects(v: &Visit, change: Option<UnitChange>) -> Result<Markup, Stop> {
     let what = told(v, change.as_ref());
     let shares = v.ask(PlanUnitChangeRequest { change }).await?.shares;
@@ -237,7 +237,7 @@ fn told(v: &Visit, change: Option<&UnitChange>) -> String {
     }
 }
 
-/// What a split gives to another than the main successor.
+/// The shares of a split that do not go to the main successor.
 fn moved(v: &Visit, change: Option<&UnitChange>) -> String {
     let Some(UnitChange { change: Some(unit_change::Change::Split(split)) }) = change else { return String::new() };
     v.join(split.moved.iter().filter_map(|one| {

@@ -99,7 +99,7 @@ async fn unfinished(v: &Visit) -> Result<Markup, Stop> {
     )
 }
 
-/// What is asked once for all files.
+/// The fields that are asked once for all files.
 async fn fields(v: &Visit) -> Result<Vec<Field>, Stop> {
     if v.has("from") {
         let methods = v.values("method", &Method::ALL.map(Method::name));

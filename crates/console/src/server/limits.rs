@@ -1,4 +1,4 @@
-//! What keeps one PC from using up the console: a share of the connections, and an end for those that take nothing.
+//! Limits that keep one PC from using up the console: a share of the connections, and an end for those that take nothing.
 
 use std::collections::HashMap;
 use std::io;

@@ -30,7 +30,7 @@ pub(super) fn read(head: &str, text: &str) -> Option<String> {
 /// Where the cluster knows a copy to be. People name other places in their own words.
 const COPIES: [&str; 4] = ["the-copy-at-station", "the-copy-handed-out", "the-copy-on-carrier", "the-copy-on-disc"];
 
-/// What records of rules version 1 say of nodes and disks.
+/// States of nodes and disks in records of rules version 1.
 const STATES: [&str; 6] = [
     "state-class-defined",
     "state-disk-count",
@@ -40,7 +40,7 @@ const STATES: [&str; 6] = [
     "state-voters-changed",
 ];
 
-/// What keeps an item.
+/// The things that can keep an item.
 const KEEPERS: [&str; 5] = ["the-case", "the-hold", "the-profile", "the-retention-extension-by-person", "the-trigger"];
 
 /// `li (legal)`.

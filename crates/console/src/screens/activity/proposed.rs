@@ -60,7 +60,7 @@ fn recordings(v: &Visit, visits: &[ProposedVisit], items: &[Item]) -> Markup {
         let start = index_of(item).and_then(|index| visit?.item_starts_unix_ms.get(index).copied());
         let view = url::address(&format!("/view/{id}"), &[("reason", v.t("activity-confirming-visit"))]);
         let before: Vec<_> = items[..at].iter().filter_map(index_of).collect();
-        // What is left after a split is so close to the first part that it is proposed for the same activity.
+        // The rest of a split is so close to the first part that it is proposed for the same activity.
         let apart = visit.and_then(|visit| match at {
             0 => (visit.activity_id == v.get("activity")).then(|| {
                 let all: Vec<_> = items.iter().filter_map(index_of).collect();

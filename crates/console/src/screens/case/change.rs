@@ -1,4 +1,4 @@
-//! What people do with a case.
+//! Forms that change a case.
 
 use maud::html;
 use strongroom_proto::case::{

@@ -99,7 +99,7 @@ async fn in_order(v: &Visit) -> Result<Vec<Bytes>, Stop> {
     Ok(ids)
 }
 
-/// What stands above the first recording of a visit: whether it is complete, and each gap.
+/// The heading of a visit's first recording: whether it is complete, and each gap.
 fn visit(v: &Visit, report: &ActivityReport) -> Markup {
     let one = report.activity.clone().unwrap_or_default();
     let clock = |unix_ms| time::written(unix_ms, "%H:%M:%S");

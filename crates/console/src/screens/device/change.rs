@@ -1,4 +1,4 @@
-//! What people enter into the register of a device.
+//! Forms for the register of a device.
 
 use maud::html;
 use strongroom_profile::{act::Act, equipment::DeviceType};

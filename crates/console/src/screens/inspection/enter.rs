@@ -1,4 +1,4 @@
-//! What inspectors enter, and what those who were inspected answer.
+//! Forms for the results of inspections, and for the answers to them.
 
 use std::collections::BTreeMap;
 
@@ -136,7 +136,7 @@ pub(super) async fn result(v: &Visit) -> Answer {
     v.submit(request, &back(v)).await
 }
 
-/// Whoever answers may have no right to read the sheet, so what is asked of them comes from their inbox.
+/// The person who answers may not be able to read the sheet, so their task comes from their inbox.
 pub(super) async fn rectify(v: &Visit) -> Answer {
     let (item_id, entry_record_seq) = (v.item_id("item")?, v.parse("entry")?);
     let items = v.items(std::slice::from_ref(&item_id)).await;

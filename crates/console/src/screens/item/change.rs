@@ -1,4 +1,4 @@
-//! What people add to an item's entry: labels, a longer term, a restriction, a class, a correction.
+//! Additions to an item's entry: labels, a longer term, a restriction, a class, a correction.
 
 use maud::html;
 use strongroom_profile::words::{DISC, Of};

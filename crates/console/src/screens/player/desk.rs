@@ -1,4 +1,4 @@
-//! What stands around the player: thumbnails, the visit's recordings on one timeline, a second camera, and the labels to fill in.
+//! The parts around the player: thumbnails, the visit's recordings on one timeline, a second camera, and the labels to fill in.
 
 use maud::{Markup, html};
 use strongroom_film::ffmpeg::viewing::Probed;

@@ -28,7 +28,7 @@ pub(crate) static PICTURES: Semaphore = Semaphore::const_new(2);
 const PICTURE_WIDTH: u32 = 2560;
 const THUMBNAIL_WIDTH: u32 = 192;
 
-/// What the item is. Without ffprobe, or where that does not know it, its name says what a browser may try.
+/// The item's format. Without ffprobe, or where that does not know it, its name says what a browser may try.
 pub(super) async fn shown<'a>(v: &Visit, viewing: &'a Viewing) -> Result<&'a Shown, Failure> {
     let granted = &viewing.items[0];
     let find_out = async || {

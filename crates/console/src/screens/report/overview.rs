@@ -19,7 +19,7 @@ use crate::words::t;
 struct Bar {
     unit: String,
     value: u64,
-    /// What fills the bar; none for the largest value of its chart.
+    /// The value that fills the bar; none for the largest value of its chart.
     whole: Option<u64>,
     words: String,
     list: String,

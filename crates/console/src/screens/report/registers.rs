@@ -134,7 +134,7 @@ pub(super) async fn devices(v: &Visit) -> Answer {
     answer(v, &Sheet::of(v, "report", &title, &columns, &rows), &html! {}, "")
 }
 
-/// What was entered in the month. The list of each unit has the newest first, but for clocks that were set back.
+/// The month's entries. The list of each unit has the newest first, but for clocks that were set back.
 async fn entered<Q: Paged<Row: Send>>(
     v: &Visit,
     month: &Month,

@@ -18,7 +18,7 @@ use crate::visit::Visit;
 
 /// The script has the same number.
 const BLOCK_BYTES: u64 = 256 << 10;
-/// What takes more stays unknown, such as the length of an MP3 above 32 MiB.
+/// Facts that need more stay unknown, such as the length of an MP3 above 32 MiB.
 const BLOCKS_MAX: usize = 128;
 
 pub(super) async fn read(v: &Visit) -> Answer {
