@@ -23,7 +23,7 @@ use strongroom_types::{
 use crate::{
     base::{
         check::check_given,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         rules::Rules,
         step::Stop,
     },
@@ -337,7 +337,7 @@ impl ArchiveRow {
 }
 
 /// What each archive did about the keys of an execution, for the record that closes it.
-pub(crate) fn told(rows: &dyn Rows, order: RecordSeq) -> Result<BTreeMap<Fact, Value>, RowError> {
+pub(crate) fn told(rows: &dyn Rows, order: RecordSeq) -> Result<Facts, RowError> {
     let mut told = BTreeMap::<Fact, Vec<String>>::new();
     let register = Register::read(rows)?;
     register.abandoned.into_keys().for_each(|name| told.entry(Fact::ArchivesHolding).or_default().push(name));
@@ -440,8 +440,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
     }
     register.write(decision.rows);
     copies::catch_up(decision)?;
-    let mut facts = facts(&said);
-    facts.insert(Fact::Proposal, seq.0.into());
+    let facts = facts!(..facts(&said), Proposal = seq.0);
     Ok(decision.record(Act::ArchiveApprove, "C3", Vec::new(), facts))
 }
 
@@ -471,13 +470,7 @@ fn refuse_needed(decision: &Decision<'_>, register: &Register, said: &ProposeArc
     let Some(removed) = removed.filter(|_| decision.rules.knows_histories()) else { return Ok(()) };
     let rows = &*decision.rows;
     if !removed.forks.values().all(forks::Fork::is_discarded) {
-        return Err(Refusal::new(
-            Reason::WrongState,
-            "G1",
-            msg!("archive-has-other-history"),
-            msg!("hint-archive-discard-first"),
-        )
-        .into());
+        refuse!(WrongState, "G1", msg!("archive-has-other-history"), msg!("hint-archive-discard-first"));
     }
     let lost = loss::open(rows, LOSSES_MAX)?;
     for item in &lost {
@@ -485,7 +478,7 @@ fn refuse_needed(decision: &Decision<'_>, register: &Register, said: &ProposeArc
         let copy = copies::COPIES.read(rows, &(removed.id, *item))?;
         if lost.len() == LOSSES_MAX || copy.is_some_and(|copy| copy.places(0).next().is_some()) {
             let (message, archive) = (msg!("archive-needed-by-losses", archive = removed.name), &removed.name);
-            return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-archive-moved", archive)).into());
+            refuse!(WrongState, "G1", message, msg!("hint-archive-moved", archive));
         }
     }
     // After a restore the losses may not be marked yet.
@@ -499,7 +492,7 @@ fn check_count(others: usize) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::WrongState, "", msg!("archive-too-many", max = ARCHIVES_MAX), msg!("hint-see-archives")))
 }
 
-fn facts(said: &ProposeArchive) -> BTreeMap<Fact, Value> {
+fn facts(said: &ProposeArchive) -> Facts {
     let place = match &said.settings {
         Some(settings) => (Fact::Address, settings.place.as_str().into()),
         None => (Fact::State, "removed".into()),

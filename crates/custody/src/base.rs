@@ -1,5 +1,8 @@
 //! The base of all other modules: records, the compliance clock, and checks of what people give.
 
+#[macro_use]
+mod macros;
+
 pub mod check;
 pub mod clock;
 pub mod cluster;

@@ -16,7 +16,7 @@ pub mod removal;
 pub mod replacement;
 pub mod series;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
@@ -31,31 +31,28 @@ use crate::{
         check::{self, check_reason, names},
         clock,
         cluster::{COUNTERS, newest_first},
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::{DisposalStepRow, Stop},
     },
-    field::naming::NAME_NUMBERS,
-    field::{mark, strays},
+    field::{mark, naming::NAME_NUMBERS, report, strays},
     holders,
-    item::loss,
     item::{
-        ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow,
-        derived::DERIVED_ITEMS,
-        index, quota,
+        ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, bytes,
+        derived::{self, DERIVED_ITEMS},
+        index, loss, quota,
         recording::{self, RECORDINGS, recording},
         refuse_quarantined, sealed, sm3,
         tombstone::{self, Tombstone},
+        trace,
     },
-    item::{bytes, derived},
     keeping::{asked, retention},
-    registers::freeze,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         backups,
         decision::Decision,
+        freeze,
     },
 };
-use crate::{field::report, item::trace};
 
 /// Batches of disposal by number, newest first.
 pub const DISPOSALS: Table<u64, BatchRow> = Table::new(60, "disposals");
@@ -329,13 +326,12 @@ pub(crate) fn refuse_in_batch(rows: &(impl Rows + ?Sized), id: ItemId) -> Result
         }
         None => (msg!("the-batch", batch), msg!("to-withdraw-batch-command", batch)),
     };
-    Err(Refusal::new(
-        Reason::InDisposal,
+    refuse!(
+        InDisposal,
         "C4",
         msg!("item-already-in-disposal", item = id, disposal = what),
-        msg!("hint-withdraw-disposal-first", command = verb),
+        msg!("hint-withdraw-disposal-first", command = verb)
     )
-    .into())
 }
 
 /// Proposes a batch, where every item in it may go.
@@ -421,21 +417,19 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
     freeze::refuse_frozen(&*decision.rows)?;
     let now = now(&*decision.rows)?;
     if now < row.not_before {
-        return Err(Refusal::new(
-            Reason::CoolingOff,
+        refuse!(
+            CoolingOff,
             "C4",
             msg!("batch-objection-period-open", batch = row.id, deadline = row.not_before, now),
-            msg!("hint-objection-period-fixed"),
-        )
-        .into());
+            msg!("hint-objection-period-fixed")
+        );
     }
     let members = series::members_in(&*decision.rows, &row, &row.state)?;
     let mut approve = |row: &mut BatchRow, items| {
         row.approvals.push(DisposalStepRow { by: approver.id.clone(), at: decision.wall, seq: decision.next_seq() });
         row.state = next.clone();
         write(decision.rows, row);
-        let mut facts = facts(row);
-        facts.insert(Fact::Role, role.name().into());
+        let facts = facts!(..facts(row), Role = role.name());
         decision.record(Act::DisposalApprove, "C4", items, facts);
     };
     approve(&mut row, items);
@@ -465,8 +459,7 @@ fn withdraw_now(decision: &mut Decision<'_>, row: &mut BatchRow, by: PrincipalId
     }
     items.iter().for_each(|item| DISPOSAL_BY_ITEM.remove(decision.rows, item));
     write(decision.rows, row);
-    let mut facts = facts(row);
-    facts.insert(Fact::ReasonGiven, reason.into());
+    let facts = facts!(..facts(row), ReasonGiven = reason);
     decision.record(Act::DisposalWithdraw, "C4", items, facts);
     Ok(())
 }
@@ -543,7 +536,7 @@ fn execute_now(
     let items = judged.going.into_iter().map(|(id, ..)| id).collect();
     decision.record(Act::DisposalExecute, "C4", items, facts);
     for (id, _, refusal) in judged.dropped {
-        let facts = BTreeMap::from([(Fact::Batch, row.id.into())]);
+        let facts = facts!(Batch = row.id);
         decision.record_left_out(Act::DisposalExecute, &refusal, id, facts);
     }
     Ok(())
@@ -573,7 +566,7 @@ fn sign_now(decision: &mut Decision<'_>, row: &mut BatchRow, supervisor: &Princi
     };
     if let Some(message) = incomplete {
         let remedy = msg!("hint-show-pending-erasures", batch = row.id);
-        return Err(Refusal::new(Reason::DisposalIncomplete, "C4", message, remedy).into());
+        refuse!(DisposalIncomplete, "C4", message, remedy);
     }
     let seq = decision.next_seq();
     execution.signatures.push(DisposalStepRow { by: supervisor.id.clone(), at: decision.wall, seq });
@@ -662,7 +655,7 @@ pub(crate) fn write(rows: &mut dyn Rows, row: &BatchRow) {
     DISPOSALS.write(rows, &newest_first(row.id.0), row);
 }
 
-fn facts(row: &BatchRow) -> BTreeMap<Fact, Value> {
+fn facts(row: &BatchRow) -> Facts {
     let own = [(Fact::Batch, row.id.into()), (Fact::State, row.state.name().into())];
     own.into_iter().chain(row.series.map(|series| (Fact::Series, series.into()))).collect()
 }
@@ -712,13 +705,12 @@ pub(crate) fn check_supervisors(
     supervisors: &[PrincipalId],
 ) -> Result<(), Stop> {
     let [first, second] = supervisors else {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
+        refuse!(
+            FieldMissing,
             "C4",
             msg!("disposal-supervisor-count", expected = SUPERVISORS_COUNT, count = supervisors.len()),
-            msg!("hint-name-two-supervisors"),
-        )
-        .into());
+            msg!("hint-name-two-supervisors")
+        );
     };
     different_person(first, second, msg!("disposal-supervisors-same-person"))?;
     supervisors.iter().try_for_each(|name| check_supervisor(decision, (units, proposer), &executor.id, name))

@@ -22,7 +22,7 @@ use crate::{
     base::{
         check::{check_given, check_text, form},
         cluster::newest_first,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     field::notice,
@@ -261,7 +261,7 @@ pub fn subject(rows: &(impl Rows + ?Sized), of: InspectionOf) -> Result<Subject,
             let row = draw::read(rows, id)?;
             let DrawState::Completed(..) = row.state else {
                 let message = msg!("inspection-sample-not-drawn", draw = id, state = Message::term(row.state.name()));
-                return Err(Refusal::new(Reason::WrongState, "C7", message, msg!("hint-wait-for-sample")).into());
+                refuse!(WrongState, "C7", message, msg!("hint-wait-for-sample"));
             };
             Ok(Subject { items: draw::drawn(rows, &row)?, inspector: row.inspector, unit: row.query.unit })
         }
@@ -295,13 +295,12 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordResult) -> Res
     let subject = subject(&*decision.rows, command.of)?;
     draw::reaches(&who, subject.unit.as_ref())?;
     if !subject.items.contains(&command.item) {
-        return Err(Refusal::new(
-            Reason::NotFound,
+        refuse!(
+            NotFound,
             "C7",
             msg!("inspection-item-not-included", item = command.item, inspection = command.of),
-            msg!("hint-see-inspection-sheet", inspection = command.of),
-        )
-        .into());
+            msg!("hint-see-inspection-sheet", inspection = command.of)
+        );
     }
     let inspection = inspection(&*decision.rows, command.item)?;
     let (role, rule) = draw::role_in(&who, &inspection, msg!("to-enter-inspection-results"))?;
@@ -364,18 +363,18 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerRectification)
     check_given(msg!("the-rectification-action"), &command.done, rule)?;
     let Some(asked) = &row.rectification else {
         let message = msg!("rectification-not-requested", entry = command.entry);
-        return Err(Refusal::new(Reason::WrongState, rule, message, msg!("hint-no-action-needed")).into());
+        refuse!(WrongState, rule, message, msg!("hint-no-action-needed"));
     };
     if let Some(answered) = &row.answered {
         let message =
             msg!("rectification-already-answered", person = answered.by, time = answered.at, record = answered.seq);
-        return Err(Refusal::new(Reason::WrongState, rule, message, msg!("hint-inspector-enters-new-finding")).into());
+        refuse!(WrongState, rule, message, msg!("hint-inspector-enters-new-finding"));
     }
     if asked.responsible != who.id {
         if !who.roles.contains(&Role::UnitHead) {
             let message = msg!("rectification-wrong-person", person = who.id, responsible = asked.responsible);
             let remedy = msg!("hint-ask-responsible-to-rectify", responsible = asked.responsible);
-            return Err(Refusal::new(Reason::NotYourStep, rule, message, remedy).into());
+            refuse!(NotYourStep, rule, message, remedy);
         }
         if let Some(unit) = item::unit_of(&*decision.rows, command.item)? {
             reaches_item(&*decision.rows, &who, command.item, &unit)?;
@@ -498,20 +497,19 @@ fn check_correction(decision: &Decision<'_>, command: &RecordResult) -> Result<O
             check_given(msg!("the-reason"), &command.reason, "C7")?;
             Ok(Some((corrects, command.reason.clone())))
         }
-        (Some(newest), _) => Err(Refusal::new(
-            Reason::AlreadyExists,
+        (Some(newest), _) => refuse!(
+            AlreadyExists,
             "C7",
             msg!("inspection-result-already-entered", item = command.item, record = newest.seq),
-            msg!("hint-correct-inspection-result", record = newest.seq),
-        )
-        .into()),
+            msg!("hint-correct-inspection-result", record = newest.seq)
+        ),
         (None, Some(_)) => {
             Err(Refusal::not_found(msg!("the-inspection-result-to-correct", item = command.item)).into())
         }
     }
 }
 
-pub(crate) fn facts(of: InspectionOf) -> BTreeMap<Fact, Value> {
+pub(crate) fn facts(of: InspectionOf) -> Facts {
     BTreeMap::from([match of {
         InspectionOf::Draw(draw) => (Fact::Draw, draw.into()),
         InspectionOf::Target(seq) => (Fact::Entry, seq.0.into()),

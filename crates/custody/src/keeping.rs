@@ -19,19 +19,19 @@ pub mod transfer;
 pub(crate) mod twins;
 pub mod withdrawal;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strongroom_profile::{Profile, Source, act::Act, words::check_label_name};
-use strongroom_types::named;
 use strongroom_types::{
     Cite, CorrectionId, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    named,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{
         check::check_given,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     item::{ITEMS, ItemRow, derived, sealed},
@@ -240,8 +240,8 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
     check_given(msg!("the-reason"), &command.reason, "C1")?;
     let dated = retention::kept(decision.rows, command.item, &item)?.into_iter().filter_map(|kept| kept.until).max();
     if let Some(latest) = dated.filter(|latest| command.until <= *latest) {
-        return Err(Refusal::new(
-            Reason::RetentionShortenRefused,
+        refuse!(
+            RetentionShortenRefused,
             "G3",
             msg!(
                 "retention-extension-not-later",
@@ -249,9 +249,8 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
                 current_end = latest,
                 requested_end = command.until
             ),
-            msg!("hint-give-later-retention-date"),
-        )
-        .into());
+            msg!("hint-give-later-retention-date")
+        );
     }
     room(row.extensions.len(), "extensions")?;
     let seq = decision.next_seq();
@@ -263,8 +262,7 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
         corrected: None,
     });
     KEEPING.write(decision.rows, &command.item, &row);
-    let facts =
-        BTreeMap::from([(Fact::Until, command.until.into()), (Fact::ReasonGiven, command.reason.as_str().into())]);
+    let facts = facts!(Until = command.until, ReasonGiven = command.reason.as_str());
     Ok(decision.record(Act::ItemExtend, "C1", vec![command.item], facts))
 }
 
@@ -291,8 +289,8 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
 }
 
 /// What a trigger's record says of it.
-pub(crate) fn trigger_facts(trigger: &TriggerRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::Trigger, trigger.code.as_str().into()), (Fact::Basis, trigger.basis.as_str().into())])
+pub(crate) fn trigger_facts(trigger: &TriggerRow) -> Facts {
+    facts!(Trigger = trigger.code.as_str(), Basis = trigger.basis.as_str())
 }
 
 /// The rule that a trigger rests on. Where a text names its circumstances, one of them is given; where it is known to name
@@ -327,21 +325,11 @@ pub(crate) fn restrict(decision: &mut Decision<'_>, command: &RestrictItem) -> R
     let (by, _, mut row) = subject(decision, act, command.item)?;
     check_given(msg!("the-reason"), &command.reason, "C1")?;
     if row.restriction.is_none() && command.kind.is_none() {
-        return Err(Refusal::new(
-            Reason::WrongState,
-            "C1",
-            msg!("item-not-restricted", item = command.item),
-            msg!("hint-no-action-needed"),
-        )
-        .into());
+        refuse!(WrongState, "C1", msg!("item-not-restricted", item = command.item), msg!("hint-no-action-needed"));
     }
     let before = row.restriction.as_ref().map_or("none", |restriction| restriction.kind.name());
     let after = command.kind.map_or("none", RestrictionKind::name);
-    let facts = BTreeMap::from([
-        (Fact::Before, Value::from(before)),
-        (Fact::After, after.into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let facts = facts!(Before = before, After = after, ReasonGiven = command.reason.as_str());
     let seq = decision.record(act, "C1", vec![command.item], facts);
     row.restriction =
         command.kind.map(|kind| RestrictionRow { kind, reason: command.reason.clone(), by: by.id.clone(), seq });
@@ -366,11 +354,7 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
         let what = msg!("to-lower-item-class", item = command.item, class = Message::term(before.name()));
         return Err(access::role_refused(&by, what.clone(), &[strongroom_types::Role::Legal], "G11").into());
     }
-    let facts = BTreeMap::from([
-        (Fact::Before, Value::from(before.name())),
-        (Fact::After, command.class.name().into()),
-        (Fact::Basis, command.basis.as_str().into()),
-    ]);
+    let facts = facts!(Before = before.name(), After = command.class.name(), Basis = command.basis.as_str());
     let seq = decision.record(Act::ItemClassify, "G11", vec![command.item], facts);
     row.class = Some(ClassRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     KEEPING.write(decision.rows, &command.item, &row);
@@ -386,13 +370,12 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
 /// [`Stop`] with `RESTRICTED`.
 pub fn refuse_restricted(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
     let Some(restriction) = in_effect(rows, item)?.restriction else { return Ok(()) };
-    Err(Refusal::new(
-        Reason::Restricted,
+    refuse!(
+        Restricted,
         "C1",
         msg!("item-restricted", item, kind = Message::term(restriction.kind.name()), record = restriction.seq),
-        msg!("hint-request-restricted-item"),
+        msg!("hint-request-restricted-item")
     )
-    .into())
 }
 
 /// Whether somebody sees the words of a restricted item: only those who take part in the lawful chains.

@@ -6,6 +6,7 @@
 //!
 //! The rooms below stand on one another: each uses only those before it (`cargo run -p xtask -- tidy` looks).
 
+#[macro_use]
 pub mod base;
 
 pub mod registers;

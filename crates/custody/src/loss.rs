@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
-use strongroom_types::{ChunkIndex, ItemId, Reason, RecordSeq, Refusal, limits, msg};
+use strongroom_types::{ChunkIndex, ItemId, RecordSeq, Refusal, limits, msg};
 
 use crate::{
     archive::{Register, copies},
@@ -169,20 +169,20 @@ pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Resu
         within_item(&*decision.rows, &by, *id, &item)?;
         let Some(mut row) = LOSSES.read(&*decision.rows, id)?.filter(|row| !row.is_written_off()) else {
             let message = msg!("item-has-no-open-loss", item = id);
-            return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-list-losses")).into());
+            refuse!(WrongState, "G1", message, msg!("hint-list-losses"));
         };
         if decision.rules.knows_histories()
             && !command.archived_too
             && let Some(archive) = copies::complete_in(&*decision.rows, *id)?.first()
         {
             let message = msg!("write-off-of-archived", item = id, archive);
-            return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-write-off-archived")).into());
+            refuse!(WrongState, "G1", message, msg!("hint-write-off-archived"));
         }
         if !command.archived_too
             && let Some(archive) = crate::archive::forks::standing(&*decision.rows)?
         {
             let message = msg!("write-off-beside-other-history", item = id, archive);
-            return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-write-off-other-history")).into());
+            refuse!(WrongState, "G1", message, msg!("hint-write-off-other-history"));
         }
         let step = freeze::office_step(decision, &by, row.signatures.first())?;
         if row.signatures.is_empty() {
@@ -199,13 +199,13 @@ pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Resu
     // One record says one thing of all its items.
     if ![0, command.items.len() as u64].contains(&completed) {
         let message = msg!("write-off-mixes-steps");
-        return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-list-losses")).into());
+        refuse!(WrongState, "G1", message, msg!("hint-list-losses"));
     }
-    let mut facts = BTreeMap::from([
-        (Fact::ReasonGiven, Value::from(command.reason.as_str())),
-        (Fact::SizeBytes, bytes.into()),
-        (Fact::State, if completed == 0 { "proposed" } else { "written-off" }.into()),
-    ]);
+    let mut facts = facts!(
+        ReasonGiven = command.reason.as_str(),
+        SizeBytes = bytes,
+        State = if completed == 0 { "proposed" } else { "written-off" }
+    );
     if completed > 0 {
         facts.insert(Fact::DecidedBy, names(&Vec::from_iter(deciders)).into());
     }

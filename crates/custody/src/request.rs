@@ -25,18 +25,17 @@ pub mod viewlist;
 
 use std::collections::BTreeMap;
 
-use strongroom_profile::fields::{PURPOSE, RECIPIENT_KIND, asked_handed_on};
 use strongroom_profile::{
     Profile, Source,
     act::Act,
     acts::{ActRule, NoRule, RecipientKind, RequestAct},
     derived::Method,
+    fields::{PURPOSE, RECIPIENT_KIND, asked_handed_on},
     words::{self, check_label_name},
 };
-use strongroom_types::named;
 use strongroom_types::{
     Cite, ItemId, Joint, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, RequestId, Role, UnitId,
-    UnixMillis, limits, msg,
+    UnixMillis, limits, msg, named,
     rows::{RowError, Rows, Table},
     time::DAY_MS,
 };
@@ -46,7 +45,7 @@ use crate::{
         check::{check_given, check_text, fields_missing, form},
         clock,
         cluster::{COUNTERS, newest_first},
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     item::{refuse_quarantined, sealed, unit_of},
@@ -263,7 +262,7 @@ fn refuse_unmasked(rows: &dyn Rows, items: &[ItemId]) -> Result<(), Stop> {
         if sealed(rows, *item)?.description.derived.is_none_or(|derived| derived.method != Method::Masked) {
             let message = msg!("publication-needs-masked-copy", item);
             let remedy = msg!("hint-make-masked-copy");
-            return Err(Refusal::new(Reason::OutsideGrant, "G8", message, remedy).into());
+            refuse!(OutsideGrant, "G8", message, remedy);
         }
     }
     Ok(())
@@ -307,12 +306,7 @@ pub(crate) fn grant(
     decision.record(act, &rule.source.rule, items, facts)
 }
 
-fn grant_if_complete(
-    decision: &mut Decision<'_>,
-    row: &mut RequestRow,
-    rule: &ActRule,
-    facts: &mut BTreeMap<Fact, Value>,
-) {
+fn grant_if_complete(decision: &mut Decision<'_>, row: &mut RequestRow, rule: &ActRule, facts: &mut Facts) {
     if still_missing(row, rule).is_empty() {
         let valid_until = decision.wall.plus_ms(i64::from(rule.valid_days) * DAY_MS);
         row.state = RequestState::Approved(valid_until);
@@ -328,8 +322,7 @@ pub(crate) fn reject(decision: &mut Decision<'_>, command: &RejectRequest) -> Re
     let (mut row, rule) = pending(decision, command.request)?;
     check_deciding(decision, &approver, &row)?;
     let office = office(decision, &approver, &row, &rule)?;
-    let mut facts = facts(&row);
-    facts.insert(Fact::Role, office.role.name().into());
+    let mut facts = facts!(..facts(&row), Role = office.role.name());
     if let Some(under) = &office.mandate {
         facts.insert(Fact::Mandate, under.mandate.0.into());
     }
@@ -401,7 +394,7 @@ fn end(
     rule: &ActRule,
     act: Act,
     reason: &str,
-    mut facts: BTreeMap<Fact, Value>,
+    mut facts: Facts,
 ) -> Result<RequestRow, Stop> {
     row.paper = None;
     facts.insert(Fact::ReasonGiven, reason.into());
@@ -437,8 +430,7 @@ pub(crate) fn come_due(decision: &mut Decision<'_>) -> Result<(), Stop> {
             _ => continue,
         }
         row.paper = None;
-        let mut facts = facts(&row);
-        facts.insert(Fact::State, standing(&row, &rule, decision.wall).name().into());
+        let facts = facts!(..facts(&row), State = standing(&row, &rule, decision.wall).name());
         step(decision, &mut row, Act::RequestLapse);
         write(decision.rows, &row);
         decision.record(Act::RequestLapse, &rule.source.rule, row.items.clone(), facts);
@@ -492,13 +484,12 @@ pub fn rule_of(
     match profile_at(rows, profile, version)?.rule(act, fields.get(PURPOSE).map(String::as_str)) {
         Ok(rule) => Ok(rule.clone()),
         Err(NoRule::Open(source)) => Err(unspecified(profile, act, &source).into()),
-        Err(NoRule::Purpose(purposes)) => Err(Refusal::new(
-            Reason::FieldMissing,
+        Err(NoRule::Purpose(purposes)) => refuse!(
+            FieldMissing,
             "C5",
             msg!("request-purpose-missing", profile, act = Message::term(act.name()), field = Message::quoted(PURPOSE)),
-            msg!("hint-pass-purpose-field", field = Message::term(PURPOSE), purposes = Joint::Comma.terms(purposes)),
-        )
-        .into()),
+            msg!("hint-pass-purpose-field", field = Message::term(PURPOSE), purposes = Joint::Comma.terms(purposes))
+        ),
     }
 }
 
@@ -656,8 +647,8 @@ fn not_yours(who: &PrincipalRow, what: &str, row: &RequestRow, rule: &ActRule, n
 }
 
 /// Facts that every record of a request holds.
-pub(crate) fn facts(row: &RequestRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::Request, row.id.into())])
+pub(crate) fn facts(row: &RequestRow) -> Facts {
+    facts!(Request = row.id)
 }
 
 fn check_items(items: &[ItemId]) -> Result<(), Refusal> {

@@ -1,10 +1,10 @@
 //! A tick of the compliance clock, and everything that comes due with it.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
-use strongroom_types::rows::{RowError, Rows};
-use strongroom_types::{Reason, RecordSeq, Refusal, UnixMillis, limits, msg};
+use strongroom_types::{
+    RecordSeq, Refusal, UnixMillis, limits, msg,
+    rows::{RowError, Rows},
+};
 
 use crate::{
     audit::digest,
@@ -12,7 +12,6 @@ use crate::{
         check::check_given,
         clock::{self, Reading},
         names::{self, Register},
-        record::{Fact, Value},
         rules::Rules,
         step::Stop,
     },
@@ -101,23 +100,13 @@ fn file_names(rows: &mut dyn Rows) -> Result<(), RowError> {
 pub(crate) fn advance_clock(decision: &mut Decision<'_>, command: &AdvanceClock) -> Result<RecordSeq, Stop> {
     decision.authorize(Act::ClockAdvance)?;
     if !decision.cluster()?.trial {
-        return Err(Refusal::new(
-            Reason::NotATrial,
-            "C2",
-            msg!("clock-setting-forbidden"),
-            msg!("hint-clock-needs-trial-cluster"),
-        )
-        .into());
+        refuse!(NotATrial, "C2", msg!("clock-setting-forbidden"), msg!("hint-clock-needs-trial-cluster"));
     }
     check_given(msg!("the-reason"), &command.reason, "C2")?;
     if !(1..=limits::CLOCK_ADVANCE_MS_MAX).contains(&command.by_ms) {
         return Err(Refusal::invalid(msg!("trial-clock-advance-invalid")).into());
     }
-    let facts = BTreeMap::from([
-        (Fact::AdvancedMs, Value::from(command.by_ms.unsigned_abs())),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-        (Fact::Trial, true.into()),
-    ]);
+    let facts = facts!(AdvancedMs = command.by_ms.unsigned_abs(), ReasonGiven = command.reason.as_str(), Trial = true);
     let seq = decision.record(Act::ClockAdvance, "C2", Vec::new(), facts);
     clock::advance(decision.rows, command.by_ms)?;
     Ok(seq)

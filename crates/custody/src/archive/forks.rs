@@ -16,7 +16,7 @@ use super::{ArchiveRow, Register};
 use crate::{
     base::{
         check::{check_reason, names},
-        record::{Fact, Value},
+        record::Fact,
         step::{RoleStepRow, Stop},
     },
     registers::{access, decision::Decision, freeze},
@@ -128,12 +128,12 @@ pub(crate) fn discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> 
         .into());
     };
     fork.signatures.push(freeze::office_step(decision, &by, fork.signatures.first())?);
-    let mut facts = BTreeMap::from([
-        (Fact::Archive, Value::from(command.archive.as_str())),
-        (Fact::History, command.history.as_str().into()),
-        (Fact::Count, command.records.into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let mut facts = facts!(
+        Archive = command.archive.as_str(),
+        History = command.history.as_str(),
+        Count = command.records,
+        ReasonGiven = command.reason.as_str()
+    );
     if let [first, second] = &fork.signatures[..] {
         facts.insert(Fact::DecidedBy, names(&[first.by.clone(), second.by.clone()]).into());
     }

@@ -16,11 +16,7 @@ use strongroom_types::{
 
 use crate::{
     audit::retained,
-    base::{
-        clock,
-        record::{Fact, Value},
-        step::Stop,
-    },
+    base::{clock, record::Fact, step::Stop},
     registers::decision::Decision,
 };
 
@@ -170,8 +166,7 @@ pub(crate) fn record_hourly(decision: &mut Decision<'_>) -> Result<(), Stop> {
         Some(row) => of(row)?,
         None => recompute(&*decision.rows)?,
     };
-    let mut facts =
-        BTreeMap::from([(Fact::Digest, Value::from(sum.hash.digest().as_slice())), (Fact::Count, sum.rows.into())]);
+    let mut facts = facts!(Digest = sum.hash.digest().as_slice(), Count = sum.rows);
     if let Some(newest) = newest {
         facts.insert(Fact::EarlierDigest, newest.seq.0.into());
     }

@@ -4,8 +4,6 @@
 //! The first records do not say which version wrote them. So from the first row of these indexes on, a second sum goes without
 //! them, until a digest shows which of the two was meant.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{NodeId, RecordSeq, UnixMillis, rows::TableId};
 
@@ -66,7 +64,7 @@ impl Version {
 #[must_use]
 pub fn record(leader: NodeId, wall: UnixMillis, log_index: u64) -> Record {
     let stamp = Stamp { principal: None, key: None, node: Some(leader) };
-    let facts = BTreeMap::from([(Fact::State, MIGRATED.into()), (Fact::LogIndex, log_index.into())]);
+    let facts = facts!(State = MIGRATED, LogIndex = log_index);
     Record { wall, stamp, act: Act::NodeChange, refused: None, rule: String::new(), items: Vec::new(), facts }
 }
 

@@ -95,14 +95,12 @@ pub(crate) fn claim<N: Name>(rows: &mut dyn Rows, rules: Rules, name: &N) -> Res
     let name = name.to_string();
     if let Some(other) = spellings(rows, N::REGISTER, &name)?.into_iter().find(|other| *other != name) {
         let message = msg!("name-looks-like-another", given = Message::quoted(&name), name = Message::quoted(&other));
-        return Err(
-            Refusal::new(Reason::AlreadyExists, "", message, msg!("hint-use-registered-name", name = other)).into()
-        );
+        refuse!(AlreadyExists, "", message, msg!("hint-use-registered-name", name = other));
     }
     if let Some(hidden) = text::hidden_in(&name) {
         let (code, name) = (format!("U+{:04X}", u32::from(hidden)), name.replace(text::is_invisible, ""));
         let message = msg!("name-has-invisible-character", name = Message::quoted(name), code);
-        return Err(Refusal::new(Reason::InvalidArgument, "", message, msg!("hint-type-name-by-hand")).into());
+        refuse!(InvalidArgument, "", message, msg!("hint-type-name-by-hand"));
     }
     Ok(change(rows, N::REGISTER, &name, true)?)
 }

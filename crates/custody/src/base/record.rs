@@ -380,6 +380,9 @@ named! {
     }
 }
 
+/// The facts of one record.
+pub type Facts = BTreeMap<Fact, Value>;
+
 /// Value of a fact.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Value {
@@ -501,7 +504,7 @@ pub struct Record {
     pub items: Vec<ItemId>,
     /// With what.
     #[n(6)]
-    pub facts: BTreeMap<Fact, Value>,
+    pub facts: Facts,
 }
 
 impl Record {

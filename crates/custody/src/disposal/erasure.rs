@@ -25,7 +25,7 @@ use strongroom_types::{
 use crate::{
     base::{
         check::check_reason,
-        record::{Fact, Record, RecordError, Value},
+        record::{Fact, Facts, Record, RecordError, Value},
         step::{DisposalStepRow, Stop},
     },
     disposal::{
@@ -418,11 +418,7 @@ pub fn pending(
 }
 
 /// The facts by which a record commits to a list.
-pub(crate) fn permit_facts(
-    decision: &Decision<'_>,
-    root: Fact,
-    list: &EraseList,
-) -> Result<BTreeMap<Fact, Value>, Stop> {
+pub(crate) fn permit_facts(decision: &Decision<'_>, root: Fact, list: &EraseList) -> Result<Facts, Stop> {
     let cluster = decision.cluster()?.cluster;
     Ok(BTreeMap::from([
         (Fact::Cluster, cluster.as_bytes().as_slice().into()),
@@ -488,13 +484,12 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result
     let keeper = Keeper::Disk(command.disk);
     let first = pending(&*decision.rows, keeper, 1)?.first().map(|(order, _)| *order);
     if let Some(skipped) = first.filter(|first| *first < command.order) {
-        return Err(Refusal::new(
-            Reason::OutOfOrder,
+        refuse!(
+            OutOfOrder,
             "C4",
             msg!("erase-order-skipped", disk = command.disk, order = skipped),
-            msg!("hint-follow-erase-order-sequence"),
-        )
-        .into());
+            msg!("hint-follow-erase-order-sequence")
+        );
     }
     DISK_PROGRESS.write(decision.rows, &command.disk, &command.order);
     // A disk that erases is not lost.
@@ -510,12 +505,12 @@ pub(crate) fn note_again(decision: &mut Decision<'_>, command: &NoteErasedAgain)
     let node = decision.node()?;
     let order = ERASE_ORDERS.read(&*decision.rows, &command.order)?;
     let order = order.ok_or_else(|| Refusal::not_found(msg!("the-erase-order", order = command.order)))?;
-    let mut facts = BTreeMap::from([
-        (Fact::Order, Value::from(command.order.0)),
-        (Fact::Node, node.to_string().into()),
-        (Fact::Disk, command.disk.as_bytes().as_slice().into()),
-        (Fact::Shards, command.shards.into()),
-    ]);
+    let mut facts = facts!(
+        Order = command.order.0,
+        Node = node.to_string(),
+        Disk = command.disk.as_bytes().as_slice(),
+        Shards = command.shards
+    );
     facts.extend(order.batch.map(|batch| named(&*decision.rows, batch)).transpose()?);
     Ok(decision.record(Act::DisposalEraseAgain, "C4", Vec::new(), facts))
 }
@@ -591,13 +586,7 @@ pub(crate) fn close_lost(decision: &mut Decision<'_>, command: &CloseLost) -> Re
     let step = DisposalStepRow { by: by.id, at: decision.wall, seq };
     let keeper = command.keeper;
     if pending(&*decision.rows, keeper, 1)?.is_empty() {
-        return Err(Refusal::new(
-            Reason::WrongState,
-            "C4",
-            msg!("lost-target-not-awaited", target = keeper),
-            msg!("hint-close-only-awaited"),
-        )
-        .into());
+        refuse!(WrongState, "C4", msg!("lost-target-not-awaited", target = keeper), msg!("hint-close-only-awaited"));
     }
     let row = match LOST.read(&*decision.rows, &keeper)? {
         None => LostRow { reason: command.reason.clone(), first: step, second: None },
@@ -609,11 +598,11 @@ pub(crate) fn close_lost(decision: &mut Decision<'_>, command: &CloseLost) -> Re
     };
     LOST.write(decision.rows, &keeper, &row);
     let closed = if row.second.is_some() { close_pending(decision.rows, keeper, seq)? } else { 0 };
-    let mut facts = BTreeMap::from([
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-        (Fact::State, if row.second.is_some() { "closed" } else { "called lost" }.into()),
-        (Fact::Count, closed.into()),
-    ]);
+    let mut facts = facts!(
+        ReasonGiven = command.reason.as_str(),
+        State = if row.second.is_some() { "closed" } else { "called lost" },
+        Count = closed
+    );
     match keeper {
         Keeper::Disk(disk) => facts.insert(Fact::Disk, disk.as_bytes().as_slice().into()),
         Keeper::Replica(node) => facts.insert(Fact::Node, node.to_string().into()),

@@ -18,7 +18,7 @@
 
 pub mod statement;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
@@ -32,7 +32,7 @@ use crate::{
     base::{
         check::{self, check_reason, names, refuse_future},
         cluster::newest_first,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::{DisposalStepRow, Stop},
     },
     disposal::{
@@ -40,16 +40,19 @@ use crate::{
         removal::statement::{StatedItem, Statement, is_signed},
     },
     holders,
-    item::{ItemRow, UploadEnd, bytes, derived, sealed, tombstone::RemovedItem, tombstone::Tombstone},
+    item::{
+        ItemRow, UploadEnd, bytes, derived, sealed,
+        tombstone::{RemovedItem, Tombstone},
+    },
     keeping::{
         self, Class, RestrictionKind,
         retention::{self, KeepReason, Keeper},
         twins,
     },
-    registers::freeze,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         decision::Decision,
+        freeze,
     },
 };
 
@@ -359,13 +362,13 @@ fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Resu
         if REMOVAL_ITEMS.read(rows, &(id, made))?.is_none() {
             let message = msg!("removal-derived-item-omitted", derived_item = made, original_item = original);
             let remedy = msg!("hint-include-derived-item");
-            return Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
+            refuse!(WrongState, "B10", message, remedy);
         }
     }
     for (twin, _) in twins::with(rows, original)? {
         if REMOVAL_ITEMS.read(rows, &(id, twin))?.is_none() {
             let (message, remedy) = (msg!("removal-twin-omitted", twin, item = original), msg!("hint-include-twin"));
-            return Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
+            refuse!(WrongState, "B10", message, remedy);
         }
     }
     Ok(())
@@ -474,8 +477,7 @@ fn approve(
     row.approvals.push(DisposalStepRow { by: by.id.clone(), at: decision.wall, seq: decision.next_seq() });
     row.state = next;
     write(decision.rows, row);
-    let mut facts = facts(row);
-    facts.insert(Fact::Role, role.name().into());
+    let facts = facts!(..facts(row), Role = role.name());
     decision.record(Act::SecretApprove, "B10", items, facts);
     Ok(())
 }
@@ -494,8 +496,7 @@ fn withdraw(
     row.state = RemovalState::Withdrawn(by.id.clone(), reason.to_owned());
     items.iter().for_each(|item| DISPOSAL_BY_ITEM.remove(decision.rows, item));
     write(decision.rows, row);
-    let mut facts = facts(row);
-    facts.insert(Fact::ReasonGiven, reason.into());
+    let facts = facts!(..facts(row), ReasonGiven = reason);
     decision.record(Act::SecretWithdraw, "B10", items, facts);
     Ok(())
 }
@@ -513,23 +514,21 @@ fn file_signature(
         return Err(too_early(row, msg!("hint-receiver-signs-after-handover")).into());
     }
     if row.handed.is_none() {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "B10",
             msg!("removal-not-handed-over", removal = row.id),
-            msg!("hint-hand-over-originals-first", executor = row.executor, removal = row.id),
-        )
-        .into());
+            msg!("hint-hand-over-originals-first", executor = row.executor, removal = row.id)
+        );
     }
     let statement = statement(decision, row)?.to_bytes();
     if !is_signed(&row.form.receiver_key, &statement, signature) {
-        return Err(Refusal::new(
-            Reason::SignatureInvalid,
+        refuse!(
+            SignatureInvalid,
             "B10",
             msg!("removal-signature-invalid", receiver = row.form.receiver, removal = row.id),
-            msg!("hint-receiver-signs-statement", removal = row.id),
-        )
-        .into());
+            msg!("hint-receiver-signs-statement", removal = row.id)
+        );
     }
     let step = DisposalStepRow { by: by.id.clone(), at: decision.wall, seq: decision.next_seq() };
     row.signed = Some(SignedRow { signature: signature.clone(), step });
@@ -633,24 +632,19 @@ fn destroy_copy(
     let listed = SECRET_COPIES.read(&*decision.rows, &key)?;
     let mut listed = listed.ok_or_else(|| Refusal::not_found(msg!("the-removal-copy", copy, removal = row.id)))?;
     if let Some(destroyed) = &listed.destroyed {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "B10",
             msg!("removal-copy-already-confirmed", person = destroyed.step.by, copy, removal = row.id),
-            msg!("hint-no-action-needed"),
-        )
-        .into());
+            msg!("hint-no-action-needed")
+        );
     }
     let step = DisposalStepRow { by: by.id.clone(), at: decision.wall, seq: decision.next_seq() };
     listed.destroyed = Some(DestroyedRow { on, note: note.to_owned(), step });
     SECRET_COPIES.write(decision.rows, &key, &listed);
     row.copies_open -= 1;
     write(decision.rows, row);
-    let mut facts = facts(row);
-    facts.insert(Fact::Entry, copy.into());
-    facts.insert(Fact::At, on.into());
-    facts.insert(Fact::Holder, listed.at.keeper.as_str().into());
-    facts.insert(Fact::ReasonGiven, note.into());
+    let facts = facts!(..facts(row), Entry = copy, At = on, Holder = listed.at.keeper.as_str(), ReasonGiven = note);
     decision.record(Act::SecretCopy, "B10", Vec::new(), facts);
     Ok(())
 }
@@ -662,8 +656,8 @@ fn close(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &PrincipalRow) -
     };
     disposal::check_signing(Message::text(row.id), &execution, by)?;
     if execution.disks_pending > 0 || execution.replicas_pending > 0 || row.copies_open > 0 {
-        return Err(Refusal::new(
-            Reason::DisposalIncomplete,
+        refuse!(
+            DisposalIncomplete,
             "B10",
             msg!(
                 "removal-incomplete",
@@ -672,9 +666,8 @@ fn close(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &PrincipalRow) -
                 replicas = execution.replicas_pending,
                 copies = row.copies_open
             ),
-            msg!("hint-show-removal-outstanding", removal = row.id),
-        )
-        .into());
+            msg!("hint-show-removal-outstanding", removal = row.id)
+        );
     }
     holders::parts::refuse_pending(&*decision.rows, execution.step.seq)?;
     let seq = decision.next_seq();
@@ -727,13 +720,13 @@ pub(crate) fn refuse_ended(rows: &(impl Rows + ?Sized), id: RemovalId, reader: &
     let row = read(rows, id)?;
     if row.executor != *reader {
         let message = msg!("removal-executor-replaced", removal = id, executor = row.executor);
-        return Err(Refusal::new(Reason::GrantEnded, "B10", message, Message::none()).into());
+        refuse!(GrantEnded, "B10", message, Message::none());
     }
     if matches!(row.state, RemovalState::Approved | RemovalState::Signed) {
         return Ok(());
     }
     let message = msg!("removal-handover-not-allowed", removal = id, state = Message::term(row.state.name()));
-    Err(Refusal::new(Reason::GrantEnded, "B10", message, msg!("hint-propose-another-removal")).into())
+    refuse!(GrantEnded, "B10", message, msg!("hint-propose-another-removal"))
 }
 
 /// The removal of this number.
@@ -929,8 +922,8 @@ pub(crate) fn statement(decision: &Decision<'_>, row: &RemovalRow) -> Result<Sta
     Ok(statement_of(&*decision.rows, cluster, row)?)
 }
 
-fn facts(row: &RemovalRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::Removal, row.id.into()), (Fact::State, row.state.name().into())])
+fn facts(row: &RemovalRow) -> Facts {
+    facts!(Removal = row.id, State = row.state.name())
 }
 
 /// The items of a removal; a refusal and the record name them.

@@ -1,10 +1,8 @@
 //! Legal and the head put another person in the place of one whom a disposal or a removal waits for: a supervisor who has not
 //! signed, or the executor of a removal. The certificate shows a supervisor's replacement.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
-use strongroom_types::{BatchId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, limits, msg, rows::Table};
+use strongroom_types::{BatchId, Message, PrincipalId, RecordSeq, UnitId, limits, msg, rows::Table};
 
 use crate::{
     base::{
@@ -52,11 +50,7 @@ pub(crate) fn replace(decision: &mut Decision<'_>, command: &ReplacePerson) -> R
     });
     let step = freeze::office_step(decision, &by, first.as_ref())?;
     let seq = step.seq;
-    let mut facts = BTreeMap::from([
-        (Fact::Before, Value::from(&command.person)),
-        (Fact::After, (&command.successor).into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let mut facts = facts!(Before = &command.person, After = &command.successor, ReasonGiven = command.reason.as_str());
     match &first {
         Some(first) => {
             facts.insert(Fact::DecidedBy, names(&[first.by.clone(), by.id.clone()]).into());
@@ -108,11 +102,11 @@ fn in_execution(
     };
     let Some(execution) = execution.filter(awaits) else {
         let (message, remedy) = (msg!("replacement-person-not-awaited", person), msg!("hint-replace-awaited-person"));
-        return Err(Refusal::new(Reason::WrongState, "C4", message, remedy).into());
+        refuse!(WrongState, "C4", message, remedy);
     };
     if execution.replaced.len() >= REPLACED_MAX {
         let message = msg!("replacements-too-many", max = REPLACED_MAX);
-        return Err(Refusal::new(Reason::WrongState, "C4", message, Message::none()).into());
+        refuse!(WrongState, "C4", message, Message::none());
     }
     for supervisor in &execution.supervisors {
         different_person(successor, supervisor, msg!("disposal-supervisors-same-person"))?;

@@ -99,9 +99,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeSeries) -> R
     };
     let Some(mut list) = row.list.clone().filter(|list| takes_more(list)) else {
         let remedy = msg!("hint-series-takes-batches", max = limits::SERIES_BATCHES_MAX);
-        return Err(
-            Refusal::new(Reason::WrongState, "C4", msg!("series-takes-no-batch", series = row.id), remedy).into()
-        );
+        refuse!(WrongState, "C4", msg!("series-takes-no-batch", series = row.id), remedy);
     };
     let batch = ProposeDisposal { items: command.batch.items.clone(), basis: row.basis.clone() };
     let batch = disposal::propose_in(decision, &proposer, &batch, Some(row.id))?;

@@ -20,13 +20,13 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::names;
 use crate::{
-    base::rules::Rules,
     base::{
         check::{self, check_text, refuse_future, required},
         cluster::newest_first,
-        record::{Fact, Value},
+        names,
+        record::{Fact, Facts},
+        rules::Rules,
         step::Stop,
     },
     field::{
@@ -84,13 +84,12 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenActivity) -> Resul
     check_content(&profile, command)?;
     refuse_future(command.started_at, decision.wall)?;
     if ACTIVITIES.read(decision.rows, &command.activity)?.is_some() {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
+        refuse!(
+            AlreadyExists,
             "",
             msg!("activity-already-exists", activity = command.activity),
-            msg!("hint-correct-existing-activity"),
-        )
-        .into());
+            msg!("hint-correct-existing-activity")
+        );
     }
     names::claim(decision.rows, decision.rules, &command.activity)?;
     let seq = decision.next_seq();
@@ -137,9 +136,7 @@ pub(crate) fn add_phase(decision: &mut Decision<'_>, command: &AddPhase) -> Resu
         return Err(Refusal::invalid(msg!("activity-phase-times-reversed")).into());
     }
     room(row.phases.len(), limits::ACTIVITY_PHASES_MAX, Message::term("phases"))?;
-    let mut facts = facts(&row.id, &row.unit);
-    facts.insert(Fact::Phase, command.name.as_str().into());
-    facts.insert(Fact::From, command.started_at.into());
+    let mut facts = facts!(..facts(&row.id, &row.unit), Phase = command.name.as_str(), From = command.started_at);
     if let Some(ended) = command.ended_at {
         facts.insert(Fact::To, ended.into());
     }
@@ -183,9 +180,7 @@ pub(crate) fn set_moment(decision: &mut Decision<'_>, command: &SetMoment) -> Re
         seq: decision.next_seq(),
         delay: delay.clone(),
     });
-    let mut facts = facts(&row.id, &row.unit);
-    facts.insert(Fact::Field, command.moment.name().into());
-    facts.insert(Fact::At, command.at.into());
+    let mut facts = facts!(..facts(&row.id, &row.unit), Field = command.moment.name(), At = command.at);
     if let Some(before) = before {
         facts.insert(Fact::Before, before.to_string().into());
         facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
@@ -528,8 +523,8 @@ pub fn backfill(activity: &ActivityRow, started: UnixMillis) -> Vec<String> {
     if ended.is_some_and(|ended| started > ended) { vec!["SUSPECTED_BACKFILL".to_owned()] } else { Vec::new() }
 }
 
-pub(crate) fn facts(id: &ActivityId, unit: &UnitId) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::Activity, id.as_str().into()), (Fact::Unit, unit.as_str().into())])
+pub(crate) fn facts(id: &ActivityId, unit: &UnitId) -> Facts {
+    facts!(Activity = id.as_str(), Unit = unit.as_str())
 }
 
 /// The clock offset and the officer of a recording.
@@ -604,8 +599,8 @@ fn check_place(
     command: &AttachItem,
 ) -> Result<(), Stop> {
     if !unit::same(rows, &item.description.unit, &row.unit)? {
-        return Err(Refusal::new(
-            Reason::OutsideUnit,
+        refuse!(
+            OutsideUnit,
             "C5",
             msg!(
                 "activity-item-unit-mismatch",
@@ -614,9 +609,8 @@ fn check_place(
                 activity = row.id,
                 activity_unit = row.unit
             ),
-            msg!("hint-open-activity-in-unit"),
-        )
-        .into());
+            msg!("hint-open-activity-in-unit")
+        );
     }
     let phases = u32::try_from(row.phases.len()).unwrap_or(u32::MAX);
     if command.phase.is_some_and(|phase| phase == 0 || phase > phases) {

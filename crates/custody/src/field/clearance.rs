@@ -1,7 +1,5 @@
 //! Clearance 离岗清退证明: that somebody who leaves or changes posts owes neither a device nor recordings (R-000-3).
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{Source, act::Act, topic::Topic};
 use strongroom_types::{
     Cite, DeviceId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
@@ -61,7 +59,7 @@ pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearPerson) -> Resul
     }
     let rule = custody_rule(decision.rows, row.unit.as_ref())?;
     let found = refuse_owing(decision.rows, person, msg!("to-be-cleared"))?;
-    let mut facts = BTreeMap::from([(Fact::Principal, person.as_str().into())]);
+    let mut facts = facts!(Principal = person.as_str());
     if !found.is_empty() {
         let names: Vec<_> = found.iter().map(|(device, _)| device.as_str()).collect();
         facts.insert(Fact::Device, names.join(" ").into());

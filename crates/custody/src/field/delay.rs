@@ -93,7 +93,7 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDelay) -> Resu
     different_person(&head.id, late, msg!("delay-confirm-same-person"))?;
     if let Some(answer) = &delay.answer {
         let message = msg!("delay-already-answered", person = answer.by, time = answer.at);
-        return Err(Refusal::new(Reason::WrongState, rule, message, msg!("hint-record-another-return")).into());
+        refuse!(WrongState, rule, message, msg!("hint-record-another-return"));
     }
     let mut facts = activity::facts(&row.id, &row.unit);
     facts.insert(Fact::Entry, command.delay.0.into());

@@ -22,8 +22,6 @@ pub mod history;
 pub mod numbers;
 pub mod row;
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{Source, act::Act, topic::Topic, words::check_label_name};
 use strongroom_types::{
     Cite, DeviceId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, argument, limits, msg,
@@ -34,7 +32,7 @@ use crate::{
     base::{
         check::{self, check_text, field_missing, refuse_future, required},
         cluster::newest_first,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     field::{
@@ -90,8 +88,7 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferDevice) -> Resul
         un_ingested: command.un_ingested,
         accessories: command.accessories.clone(),
     };
-    let mut facts = facts(&command.device, &device);
-    facts.insert(Fact::Holder, row.place.holder().into());
+    let mut facts = facts!(..facts(&command.device, &device), Holder = row.place.holder());
     if let Some(to) = &command.to {
         facts.insert(Fact::Receiver, to.as_str().into());
     }
@@ -111,17 +108,14 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerOffer) -> Resu
     let (device, mut row) = own(decision, &who, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCustody)?;
     let Some(offer) = row.offer.take() else {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             &rule,
             msg!("device-handover-not-offered", device = command.device),
-            msg!("hint-offer-device-first"),
-        )
-        .into());
+            msg!("hint-offer-device-first")
+        );
     };
-    let mut facts = facts(&command.device, &device);
-    facts.insert(Fact::Way, offer.way.name().into());
-    facts.insert(Fact::Receiver, who.id.as_str().into());
+    let mut facts = facts!(..facts(&command.device, &device), Way = offer.way.name(), Receiver = who.id.as_str());
     match &command.declined {
         Some(why) => {
             required(msg!("the-device-decline-reason"), why, &rule)?;
@@ -255,8 +249,7 @@ pub(crate) fn confirm_fault(decision: &mut Decision<'_>, command: &ConfirmFault)
             fault.entry
         }
     };
-    let mut facts = facts(&command.device, &device);
-    facts.insert(Fact::Entry, entry.into());
+    let facts = facts!(..facts(&command.device, &device), Entry = entry);
     enter(decision, &command.device, &mut row, Some(head.id), What::FaultConfirmed(entry));
     write(decision.rows, &command.device, &row);
     Ok(decision.record(Act::DeviceConfirmFault, &rule, Vec::new(), facts))
@@ -322,9 +315,8 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
             return Err(wrong_place(&command.device, &row, msg!("device-nothing-to-restore"), &rule).into());
         }
     }
-    let mut facts = facts(&command.device, &device);
-    facts.insert(Fact::Holder, row.place.holder().into());
-    facts.insert(Fact::ReasonGiven, command.note.as_str().into());
+    let facts =
+        facts!(..facts(&command.device, &device), Holder = row.place.holder(), ReasonGiven = command.note.as_str());
     if let Place::Lost(Some(person)) | Place::Sealed(Some(person), _) = &row.place {
         // What went with it was lost or sealed with it, and comes back with it.
         row.accessories.retain(|one| one.with != *person);
@@ -538,13 +530,12 @@ fn looked(
     let Some(person) = giver.or(holder).cloned() else { return Ok(()) };
     if !row.owing.contains(&person) {
         if row.owing.len() >= limits::DEVICE_OWING_MAX {
-            return Err(Refusal::new(
-                Reason::WrongState,
+            refuse!(
+                WrongState,
                 rule,
                 msg!("device-too-many-pending-holders", count = row.owing.len(), device = id),
-                msg!("hint-ingest-before-device-handover"),
-            )
-            .into());
+                msg!("hint-ingest-before-device-handover")
+            );
         }
         row.owing.push(person.clone());
         tie(decision.rows, &person, id, row);
@@ -763,11 +754,11 @@ fn wrong_place<'a>(id: &DeviceId, row: &DeviceCustodyRow, what: Message, rule: i
     )
 }
 
-fn facts(id: &DeviceId, device: &DeviceRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::Device, id.as_str().into()), (Fact::Unit, device.unit.as_str().into())])
+fn facts(id: &DeviceId, device: &DeviceRow) -> Facts {
+    facts!(Device = id.as_str(), Unit = device.unit.as_str())
 }
 
-pub(crate) fn finding_fact(facts: &mut BTreeMap<Fact, Value>, findings: &[String]) {
+pub(crate) fn finding_fact(facts: &mut Facts, findings: &[String]) {
     if !findings.is_empty() {
         facts.insert(Fact::Finding, findings.join(" ").into());
     }

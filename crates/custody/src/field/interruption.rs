@@ -1,7 +1,5 @@
 //! Interruptions 中断记录: why recording stopped, and what explains it. The gap itself is open until a record covers it.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{
     Profile,
     act::Act,
@@ -17,7 +15,7 @@ use crate::{
     base::{
         check::{check_text, refuse_future, required},
         cluster::newest_first,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     field::{
@@ -266,13 +264,12 @@ fn check_keeper(decision: &Decision<'_>, asked: &Asked, id: &PrincipalId) -> Res
     if row.is_some_and(|row| row.roles.contains(&Role::Custodian) && row.revoked_at.is_none()) {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::InvalidArgument,
+    refuse!(
+        InvalidArgument,
         asked.rule(),
         msg!("interruption-keeper-not-custodian", person = id),
-        msg!("hint-name-report-custodian"),
+        msg!("hint-name-report-custodian")
     )
-    .into())
 }
 
 /// An interruption is explained by a voice note on the recording that resumed, if the regulation accepts one. Else it
@@ -326,13 +323,7 @@ fn check_voice_note(
     })?;
     let length_ms = u64::try_from(recording.end.since_ms(recording.start)).unwrap_or(0);
     if recording.end <= command.to || note.offset_ms > length_ms {
-        return Err(Refusal::new(
-            Reason::InvalidArgument,
-            asked.rule(),
-            msg!("voice-note-outside-recording"),
-            msg!("hint-locate-voice-note"),
-        )
-        .into());
+        refuse!(InvalidArgument, asked.rule(), msg!("voice-note-outside-recording"), msg!("hint-locate-voice-note"));
     }
     Ok(())
 }
@@ -344,7 +335,7 @@ fn resumed(decision: &Decision<'_>, activity: &ActivityRow, at: UnixMillis) -> R
     Ok(if decision.rules.knows_media() { recordings.timed } else { recordings.recordings }.iter().any(begins_after))
 }
 
-fn interruption_facts(command: &RecordInterruption, activity: &ActivityRow) -> BTreeMap<Fact, Value> {
+fn interruption_facts(command: &RecordInterruption, activity: &ActivityRow) -> Facts {
     let mut facts = activity::facts(&activity.id, &activity.unit);
     facts.insert(Fact::From, command.from.into());
     facts.insert(Fact::To, command.to.into());

@@ -2,8 +2,6 @@
 //! person for each device. Once somebody is named, others with the role of custodian can no longer do the custodian's
 //! steps.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{Source, act::Act, topic::Topic};
 use strongroom_types::{
     DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg,
@@ -12,7 +10,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     field::device::{
@@ -169,13 +167,12 @@ pub(crate) fn require(
     if *custodian == who.id || keepers.deputies(now).any(|term| term.principal == who.id) {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::NotYourStep,
+    refuse!(
+        NotYourStep,
         &in_force::rule_of(rows, unit, Topic::Custodian)?,
         msg!("device-wrong-custodian", person = who.id, custodian),
-        msg!("hint-ask-custodian-or-deputy", custodian),
+        msg!("hint-ask-custodian-or-deputy", custodian)
     )
-    .into())
 }
 
 pub(crate) fn check_keeper(rows: &(impl Rows + ?Sized), id: &PrincipalId, unit: &UnitId) -> Result<(), Stop> {
@@ -183,13 +180,12 @@ pub(crate) fn check_keeper(rows: &(impl Rows + ?Sized), id: &PrincipalId, unit: 
     within_unit(&row, unit)?;
     access::refuse_leaving(rows, id)?;
     if row.revoked_at.is_some() || !row.roles.contains(&Role::Custodian) {
-        return Err(Refusal::new(
-            Reason::InvalidArgument,
+        refuse!(
+            InvalidArgument,
             &in_force::rule_of(rows, unit, Topic::Custodian)?,
             msg!("custodian-role-missing", person = id),
-            msg!("hint-register-custodian"),
-        )
-        .into());
+            msg!("hint-register-custodian")
+        );
     }
     Ok(())
 }
@@ -211,12 +207,8 @@ fn check_dates(command: &NameKeeper, now: UnixMillis, rule: &Source) -> Result<U
     }
 }
 
-fn facts(command: &NameKeeper, from: UnixMillis) -> BTreeMap<Fact, Value> {
-    let mut facts = BTreeMap::from([
-        (Fact::Unit, command.unit.as_str().into()),
-        (Fact::Principal, command.principal.as_str().into()),
-        (Fact::From, from.into()),
-    ]);
+fn facts(command: &NameKeeper, from: UnixMillis) -> Facts {
+    let mut facts = facts!(Unit = command.unit.as_str(), Principal = command.principal.as_str(), From = from);
     if let Some(until) = command.until {
         facts.insert(Fact::ValidUntil, until.into());
     }

@@ -3,7 +3,7 @@
 //! is not disposed of until the head has answered.
 
 use strongroom_types::{
-    ItemId, Reason, RecordSeq, Refusal,
+    ItemId, RecordSeq,
     media_facts::Finding,
     msg,
     rows::{RowError, Rows, Table},
@@ -52,5 +52,5 @@ pub(crate) fn open(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<R
 pub(crate) fn refuse_open(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
     let Some(notice) = open(rows, item)? else { return Ok(()) };
     let (message, remedy) = (msg!("mark-not-answered", item, notice), msg!("hint-answer-mark"));
-    Err(Refusal::new(Reason::RetentionActive, "G7", message, remedy).into())
+    refuse!(RetentionActive, "G7", message, remedy)
 }

@@ -1,15 +1,12 @@
 //! Notices 待办提示: findings that a regulation wants the head of a unit to be told of. A notice stays on the list until the
 //! head confirms that they have seen it. Only that of an important mark blocks anything.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{
     act::Act,
     topic::{Topic, cited},
 };
 use strongroom_types::{
-    ActivityId, DeviceId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, limits,
-    msg,
+    ActivityId, DeviceId, ItemId, PrincipalId, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -17,7 +14,6 @@ use crate::{
     base::{
         check::{check_text, required},
         cluster::newest_first,
-        record::Fact,
         step::Stop,
     },
     field::{delay, long_term, mark},
@@ -241,30 +237,28 @@ pub(crate) fn acknowledge(decision: &mut Decision<'_>, command: &AcknowledgeNoti
         return Err(role_refused(&head, msg!("to-answer-notice"), &[Role::Head], rule).into());
     }
     if let Some(seen) = &row.seen {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             rule,
             msg!("notice-already-seen", notice = command.notice, person = seen.by, time = seen.at),
-            msg!("hint-notice-needs-no-action"),
-        )
-        .into());
+            msg!("hint-notice-needs-no-action")
+        );
     }
     if row.finding == delay::TO_CONFIRM {
         let command = row.activity.as_ref().map(|activity| delay::confirmation(activity, row.seq));
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             profile.ingest_rule(),
             msg!("notice-delay-needs-decision"),
-            msg!("hint-bare-command", command = command.unwrap_or_default()),
-        )
-        .into());
+            msg!("hint-bare-command", command = command.unwrap_or_default())
+        );
     }
-    let facts = BTreeMap::from([
-        (Fact::Unit, command.unit.as_str().into()),
-        (Fact::Entry, command.notice.0.into()),
-        (Fact::Finding, row.finding.as_str().into()),
-        (Fact::ReasonGiven, command.opinion.as_str().into()),
-    ]);
+    let facts = facts!(
+        Unit = command.unit.as_str(),
+        Entry = command.notice.0,
+        Finding = row.finding.as_str(),
+        ReasonGiven = command.opinion.as_str()
+    );
     let seq = decision.record(Act::NoticeAcknowledge, rule, Vec::new(), facts);
     if let Some(item) = row.item.filter(|_| row.finding == mark::FINDING) {
         mark::OPEN_MARKS.remove(decision.rows, &item);

@@ -1,7 +1,7 @@
 //! Statements 书面说明: ingested like any original, and filed with the interruption or exemption that they explain.
 
 use strongroom_profile::act::Act;
-use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg};
+use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg};
 
 use crate::{
     base::{check::required, cluster::newest_first, record::Fact, step::Stop},
@@ -101,13 +101,12 @@ pub(crate) fn check(decision: &Decision<'_>, activity: &ActivityRow, id: ItemId)
     if unit::same(&*decision.rows, &item.description.unit, &activity.unit)? {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::OutsideUnit,
+    refuse!(
+        OutsideUnit,
         "C5",
         msg!("statement-unit-mismatch", item = id, item_unit = item.description.unit, activity_unit = activity.unit),
-        msg!("hint-ingest-statement-for-unit"),
+        msg!("hint-ingest-statement-for-unit")
     )
-    .into())
 }
 
 fn push_filed(filed: &mut Vec<Filed>, new: Filed) -> Result<(), Refusal> {

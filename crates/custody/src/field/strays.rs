@@ -2,8 +2,6 @@
 //! soon as the custodian registers that number. Its receipt keeps the number, and a hold on either name covers it. It follows
 //! the number to another camera too, because the first may have been a slip; holds on the first still cover it.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     DeviceId, ItemId, limits,
@@ -11,11 +9,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{
-        record::{Fact, Value},
-        rules::Rules,
-        step::Stop,
-    },
+    base::{rules::Rules, step::Stop},
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
         device::{history, numbers},
@@ -123,7 +117,7 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
         refiled.push(*id);
     }
     if !refiled.is_empty() {
-        let facts = BTreeMap::from([(Fact::Before, Value::from(number)), (Fact::Device, device.into())]);
+        let facts = facts!(Before = number, Device = device);
         decision.record(Act::ItemRefile, "C1", refiled, facts);
     }
     Ok(())

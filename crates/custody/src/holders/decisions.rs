@@ -1,7 +1,5 @@
 //! What people decide about holders and their copies.
 
-use std::collections::BTreeMap;
-
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -11,7 +9,6 @@ use strongroom_types::{
 use crate::{
     base::{
         check::{check_reason, names},
-        record::{Fact, Value},
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
     field::strays,
@@ -97,7 +94,7 @@ pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Resul
             (Verb::Release, Some(Order::Withhold)) => {
                 if let Some((Standing::Stored(Limit::Secret(record)), item)) = standing {
                     let (message, remedy) = (msg!("item-is-secret", item, record), msg!("hint-end-secrecy-of-item"));
-                    return Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
+                    refuse!(WrongState, "B10", message, remedy);
                 }
                 bytes::SUSPECT.write(decision.rows, blake3, &false);
                 copy.is_released = true;
@@ -121,11 +118,8 @@ pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Resul
         holders::put(decision.rows, &mut holder, *blake3, Some(copy))?;
     }
     let digests: Vec<_> = command.copies.iter().map(ItemDigest::to_string).collect();
-    let facts = BTreeMap::from([
-        (Fact::Holder, Value::from(holder.id.to_string())),
-        (Fact::FieldValue, digests.join(" ").into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let facts =
+        facts!(Holder = holder.id.to_string(), FieldValue = digests.join(" "), ReasonGiven = command.reason.as_str());
     Ok(decision.record(command.verb.act(), "C4", items, facts))
 }
 
@@ -136,7 +130,7 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
     row.check_reach(&by)?;
     if row.is_closed() {
         let message = msg!("holder-closed-already", holder = row.id.to_string());
-        return Err(Refusal::new(Reason::WrongState, "C4", message, msg!("hint-no-action-needed")).into());
+        refuse!(WrongState, "C4", message, msg!("hint-no-action-needed"));
     }
     match row.closed_by.first() {
         Some(first) => access::different_person(&by.id, &first.by, msg!("lost-closure-same-person"))?,
@@ -145,12 +139,12 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
     row.closed_by.push(DisposalStepRow { by: by.id, at: decision.wall, seq: decision.next_seq() });
     HOLDERS.write(decision.rows, &row.id, &row);
     let people: Vec<_> = row.closed_by.iter().map(|step| step.by.clone()).collect();
-    let facts = BTreeMap::from([
-        (Fact::Holder, Value::from(row.id.to_string())),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-        (Fact::DecidedBy, names(&people).into()),
-        (Fact::State, if row.is_closed() { "closed" } else { "called lost" }.into()),
-    ]);
+    let facts = facts!(
+        Holder = row.id.to_string(),
+        ReasonGiven = command.reason.as_str(),
+        DecidedBy = names(&people),
+        State = if row.is_closed() { "closed" } else { "called lost" }
+    );
     Ok(decision.record(Act::HolderClose, "C4", Vec::new(), facts))
 }
 
@@ -171,7 +165,7 @@ fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Me
         return Ok(());
     };
     let message = msg!("held-copy-under-hold", copy = named.clone(), hold = hold.id);
-    Err(Refusal::new(Reason::HoldActive, "G3", message, msg!("hint-release-copy-and-remove")).into())
+    refuse!(HoldActive, "G3", message, msg!("hint-release-copy-and-remove"))
 }
 
 /// Takes back a person's step that they have not signed.

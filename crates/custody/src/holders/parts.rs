@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use strongroom_types::{
-    Joint, Reason, RecordSeq, Refusal, UnitId, limits, msg, named,
+    Joint, RecordSeq, UnitId, limits, msg, named,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     holders::{self, HolderId, HolderRow},
@@ -45,7 +45,7 @@ pub fn of(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<(HolderRow, PartState
 }
 
 /// What the record that closes an execution says of holders. A station of these units that registers no copies may have any.
-pub(crate) fn told(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) -> Result<BTreeMap<Fact, Value>, Stop> {
+pub(crate) fn told(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) -> Result<Facts, Stop> {
     let (rows, mut told) = (&*decision.rows, BTreeMap::<Fact, Vec<String>>::new());
     if !decision.rules.knows_standings() {
         return Ok(BTreeMap::new());
@@ -82,7 +82,7 @@ pub(crate) fn refuse_pending(rows: &dyn Rows, order: RecordSeq) -> Result<(), St
         return Ok(());
     }
     let message = msg!("holders-have-not-erased", holders = Joint::Comma.of(names.iter().take(20).map(String::as_str)));
-    Err(Refusal::new(Reason::DisposalIncomplete, "B10", message, msg!("hint-wait-or-close-holder")).into())
+    refuse!(DisposalIncomplete, "B10", message, msg!("hint-wait-or-close-holder"))
 }
 
 pub(super) fn count(rows: &mut dyn Rows, order: RecordSeq, holder: &HolderId, more: i64) -> Result<(), RowError> {

@@ -1,19 +1,13 @@
 //! What a holder says of its copies. Only an ordered erasure and the return of a removed secret leave a record.
 
-use std::collections::BTreeMap;
-
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    DeviceId, ItemDigest, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg,
-    rows::Table,
+    DeviceId, ItemDigest, ItemId, PrincipalId, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg, rows::Table,
 };
 
 use crate::{
-    base::{
-        record::{Fact, Value},
-        step::Stop,
-    },
+    base::{record::Fact, step::Stop},
     holders::{self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, Order},
     item::{self, bytes},
     keeping::standing::{self, Standing},
@@ -97,7 +91,7 @@ pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportCopies) -> Res
         holders::put(decision.rows, &mut holder, *blake3, None)?;
     }
     if erased_count > 0 {
-        let facts = BTreeMap::from([(Fact::Holder, holder.id.to_string().into()), (Fact::Count, erased_count.into())]);
+        let facts = facts!(Holder = holder.id.to_string(), Count = erased_count);
         decision.record(Act::HolderErased, "C4", items, facts);
     }
     for said in &command.held {
@@ -123,7 +117,7 @@ pub(crate) fn sight(
     by: &PrincipalId,
     device: Option<&DeviceId>,
 ) -> Result<(), Stop> {
-    let mut facts = BTreeMap::from([(Fact::Principal, Value::from(by))]);
+    let mut facts = facts!(Principal = by);
     facts.extend(device.map(|device| (Fact::Device, device.into())));
     let seq = decision.record(Act::SecretSighted, "B10", vec![item], facts);
     let unit = item::unit_of(&*decision.rows, item)?;
@@ -160,9 +154,7 @@ fn reporting(decision: &mut Decision<'_>, by: &PrincipalRow, store: [u8; 16]) ->
     let known = folders.iter().find(|row| row.store == store);
     if known.is_none() && folders.len() >= FOLDERS_MAX {
         let message = msg!("holder-too-many-folders", principal = by.id, max = FOLDERS_MAX);
-        return Err(
-            Refusal::new(Reason::WrongState, "C4", message, msg!("hint-register-machine-under-new-name")).into()
-        );
+        refuse!(WrongState, "C4", message, msg!("hint-register-machine-under-new-name"));
     }
     let row = HolderRow {
         id: known.map_or_else(

@@ -30,12 +30,12 @@ pub(super) fn check(rows: &dyn Rows, maker: &PrincipalRow, description: &Descrip
     if !had_it || !request.items.contains(&from) {
         let message = msg!("derivation-source-not-received", person = maker.id, item = from, request = request.id);
         let remedy = msg!("hint-derive-after-copy-out");
-        return Err(Refusal::new(Reason::OutsideGrant, "G8", message, remedy).into());
+        refuse!(OutsideGrant, "G8", message, remedy);
     }
     let original = sealed(rows, from)?.description;
     if let Some(earlier) = original.derived {
         let message = msg!("derivation-source-not-original", item = from, original = earlier.from);
-        return Err(Refusal::new(Reason::InvalidArgument, "G1", message, msg!("hint-derive-from-original")).into());
+        refuse!(InvalidArgument, "G1", message, msg!("hint-derive-from-original"));
     }
     let is_as_recorded =
         !description.device.is_desk() || description.activity.is_some() || description.device_proof.is_some();
@@ -67,11 +67,11 @@ pub(super) fn note_seal(rows: &mut dyn Rows, maker: &PrincipalRow, id: ItemId, i
     check(&*rows, maker, &item.description)?;
     if sealed(&*rows, from)?.original == item.original {
         let message = msg!("derivation-same-as-original", original = from);
-        return Err(Refusal::new(Reason::InvalidArgument, "G1", message, msg!("hint-name-derived-file")).into());
+        refuse!(InvalidArgument, "G1", message, msg!("hint-name-derived-file"));
     }
     if let Some(record) = withdrawal::of_bytes(&*rows, item.original.blake3)? {
         let (message, remedy) = (msg!("derivation-was-withdrawn", record), msg!("hint-change-derived-item"));
-        return Err(Refusal::new(Reason::Restricted, "G8", message, remedy).into());
+        refuse!(Restricted, "G8", message, remedy);
     }
     DERIVED_ITEMS.write(rows, &(from, id), &id);
     paper::about_items(rows, id, &[from]);

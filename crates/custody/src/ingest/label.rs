@@ -1,26 +1,21 @@
 //! Labels of items.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{
     Profile,
     act::Act,
     words::{DISOWNED, VERDICT, check_label_name},
 };
-use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, limits, msg};
+use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, RecordSeq, Refusal, Role, limits, msg};
 
-use crate::field::notice;
-use crate::registers::access::{PrincipalRow, role_refused};
 use crate::{
-    base::{
-        check::check_text,
-        record::{Fact, Value},
-        step::Stop,
-    },
-    field::{activity, long_term, naming},
+    base::{check::check_text, record::Facts, step::Stop},
+    field::{activity, long_term, naming, notice},
     item::{ITEMS, ItemRow, LabelValue, refuse_quarantined, sealed},
     keeping::transfer::within_item,
-    registers::decision::Decision,
+    registers::{
+        access::{PrincipalRow, role_refused},
+        decision::Decision,
+    },
     rulebook::in_force::{self, newest_profile},
 };
 
@@ -99,15 +94,14 @@ pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivit
         } else {
             (msg!("label-activity-too-many-items", activity = activity.id), msg!("hint-label-items-individually"))
         };
-        return Err(Refusal::new(Reason::WrongState, profile.labels_rule(), message, remedy).into());
+        refuse!(WrongState, profile.labels_rule(), message, remedy);
     }
     let said = Said { by: principal.id, name: &command.name, value: &command.value };
     for id in &items {
         let item = sealed(decision.rows, *id)?;
         append(decision, *id, item, &said, &profile)?;
     }
-    let mut facts = facts(&said);
-    facts.insert(Fact::Activity, activity.id.as_str().into());
+    let facts = facts!(..facts(&said), Activity = activity.id.as_str());
     Ok(decision.record(Act::ItemLabel, profile.labels_rule(), items, facts))
 }
 
@@ -153,6 +147,6 @@ fn append(
     long_term::look_at_item(decision, (id, &item), &[said.value], profile)
 }
 
-fn facts(said: &Said<'_>) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::LabelName, said.name.into()), (Fact::LabelValue, said.value.into())])
+fn facts(said: &Said<'_>) -> Facts {
+    facts!(LabelName = said.name, LabelValue = said.value)
 }

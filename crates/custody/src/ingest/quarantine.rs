@@ -1,7 +1,5 @@
 //! The release of items from quarantine.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, Message, Reason, RecordSeq, Refusal, Role, msg,
@@ -11,7 +9,6 @@ use strongroom_types::{
 use crate::{
     base::{
         check::check_given,
-        record::{Fact, Value},
         step::{RoleStepRow, Stop},
     },
     item::{ITEMS, sealed},
@@ -43,15 +40,11 @@ pub(crate) fn release_quarantine(decision: &mut Decision<'_>, command: &ReleaseQ
     within_unit(&by, &item.description.unit)?;
     if !item.quarantined {
         let message = msg!("item-not-quarantined", item = command.item);
-        return Err(Refusal::new(Reason::WrongState, "C1", message, msg!("hint-no-action-needed")).into());
+        refuse!(WrongState, "C1", message, msg!("hint-no-action-needed"));
     }
     let first = QUARANTINE_RELEASES.read(decision.rows, &command.item)?;
     let role = releasing_role(&by, first.as_ref())?;
-    let facts = BTreeMap::from([
-        (Fact::ReasonGiven, Value::from(command.reason.as_str())),
-        (Fact::Role, role.name().into()),
-        (Fact::Quarantined, first.is_none().into()),
-    ]);
+    let facts = facts!(ReasonGiven = command.reason.as_str(), Role = role.name(), Quarantined = first.is_none());
     let seq = decision.record(Act::QuarantineRelease, "C1", vec![command.item], facts);
     if first.is_some() {
         item.quarantined = false;

@@ -14,7 +14,7 @@ use crate::{
         check,
         clock::{self, ClockRow},
         cluster::newest_first,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     field::{
@@ -159,23 +159,23 @@ fn findings(
     findings
 }
 
-fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<BTreeMap<Fact, Value>, Stop> {
+fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<Facts, Stop> {
     let cluster = decision.cluster()?;
-    let mut facts = BTreeMap::from([
-        (Fact::Cluster, Value::from(cluster.cluster.as_bytes().as_slice())),
-        (Fact::SizeBytes, row.original.size_bytes.into()),
-        (Fact::Blake3, row.original.blake3.as_bytes().as_slice().into()),
-        (Fact::Sha256, row.original.sha256.as_bytes().as_slice().into()),
-        (Fact::Device, row.description.device.as_str().into()),
-        (Fact::Unit, row.description.unit.as_str().into()),
-        (Fact::FileName, row.description.file_name.as_str().into()),
-        (Fact::RecordedStart, row.description.recorded_start.into()),
-        (Fact::RecordedEnd, row.description.recorded_end.into()),
-        (Fact::RetentionStart, row.retention.start.into()),
-        (Fact::Profile, format!("{}@{}", row.retention.profile, row.retention.version).into()),
-        (Fact::SealedAt, row.sealed_at.into()),
-        (Fact::Policy, cluster.policy_digest.as_slice().into()),
-    ]);
+    let mut facts = facts!(
+        Cluster = cluster.cluster.as_bytes().as_slice(),
+        SizeBytes = row.original.size_bytes,
+        Blake3 = row.original.blake3.as_bytes().as_slice(),
+        Sha256 = row.original.sha256.as_bytes().as_slice(),
+        Device = row.description.device.as_str(),
+        Unit = row.description.unit.as_str(),
+        FileName = row.description.file_name.as_str(),
+        RecordedStart = row.description.recorded_start,
+        RecordedEnd = row.description.recorded_end,
+        RetentionStart = row.retention.start,
+        Profile = format!("{}@{}", row.retention.profile, row.retention.version),
+        SealedAt = row.sealed_at,
+        Policy = cluster.policy_digest.as_slice()
+    );
     if let Some(until) = row.retention.floor_until {
         facts.insert(Fact::FloorUntil, until.into());
     }

@@ -1,8 +1,6 @@
 //! What is said of an item after its seal: a correction of its times or type, and another name or time under which the
 //! same recording comes. Both are appended. The receipt keeps the sealed values, and holds cover every time that was given.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, MediaType, PrincipalId, RecordSeq, Refusal, UnixMillis,
@@ -14,7 +12,7 @@ use strongroom_types::{
 use crate::{
     base::{
         check::{check_given, refuse_future},
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     field::{
@@ -26,8 +24,7 @@ use crate::{
         recording::{self, RECORDINGS},
         sealed,
     },
-    keeping::shared,
-    keeping::transfer::within_item,
+    keeping::{shared, transfer::within_item},
     registers::decision::Decision,
     rulebook::in_force::newest_profile,
 };
@@ -161,8 +158,7 @@ pub(super) fn note_repeat(
     if is_known && !brings_mark {
         return Ok(());
     }
-    let mut facts = facts(said);
-    facts.insert(Fact::FileName, said.file_name.as_str().into());
+    let mut facts = facts!(..facts(said), FileName = said.file_name.as_str());
     if brings_mark {
         mark::set(decision, (id, &mut item))?;
         facts.insert(Fact::Finding, mark::FINDING.into());
@@ -185,7 +181,7 @@ fn statement(about: &Description, by: &PrincipalId, seq: RecordSeq) -> Statement
     Statement { is_replaced: false, file_name: about.file_name.clone(), start, end, media_type, by: by.clone(), seq }
 }
 
-fn facts(about: &Description) -> BTreeMap<Fact, Value> {
+fn facts(about: &Description) -> Facts {
     let times = [(Fact::RecordedStart, about.recorded_start.into()), (Fact::RecordedEnd, about.recorded_end.into())];
     times.into_iter().chain(about.media_type.map(|known| (Fact::MediaType, known.name().into()))).collect()
 }

@@ -3,7 +3,7 @@
 //! Only the newest stream of an upload (its epoch) can commit; the seal puts the item, its retention and its record
 //! into one entry, and from there on the original is immutable.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::{act::Act, words::check_label_name};
@@ -15,21 +15,21 @@ use strongroom_types::{
     rows::{Key, RowError, Rows, Table},
 };
 
-use crate::{base::names, field::activity::ACTIVITIES, registers::equipment::DEVICES};
 use crate::{
     base::{
         check::check_text,
         clock,
         cluster::{COUNTERS, CountersRow},
-        record::{Fact, Value},
+        names,
+        record::{Fact, Facts},
         step::Stop,
     },
     disposal::erasure,
-    field::strays,
+    field::{activity::ACTIVITIES, strays},
     ingest::{derivation, returned, seal::seal_item, statement},
-    item::loss::{COPIES, LOSSES},
     item::{
         Description, ITEM_KEYS, ITEMS, ItemRow, UploadEnd,
+        loss::{COPIES, LOSSES},
         manifest::{self, MANIFEST, ManifestRun, ManifestStep},
         quota,
         recording::{RECORDINGS, recording},
@@ -39,6 +39,7 @@ use crate::{
     registers::{
         access::{PrincipalRow, role_refused, within_unit},
         decision::Decision,
+        equipment::DEVICES,
         unit::UNITS,
     },
 };
@@ -210,8 +211,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenUpload) -> Result<
     ITEM_KEYS.write(decision.rows, &command.item, &command.wrapped_key);
     write_upload(decision.rows, command.item, &row);
     count(decision.rows, |counters| counters.uploads += 1)?;
-    let mut facts = stream_facts(&row);
-    facts.insert(Fact::Device, row.description.device.as_str().into());
+    let facts = facts!(..stream_facts(&row), Device = row.description.device.as_str());
     decision.record(Act::UploadOpen, "C1", vec![command.item], facts);
     Ok(command.item)
 }
@@ -226,8 +226,7 @@ pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeUpload) -> Res
     row.epoch = UploadEpoch(row.epoch.0.checked_add(1).ok_or_else(|| Refusal::invalid(msg!("upload-resume-limit")))?);
     row.gateway = command.gateway;
     UPLOADS.write(decision.rows, &command.item, &row);
-    let mut facts = stream_facts(&row);
-    facts.insert(Fact::SizeBytes, row.committed_bytes.into());
+    let mut facts = facts!(..stream_facts(&row), SizeBytes = row.committed_bytes);
     facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &debris)?);
     let seq = decision.next_seq();
     erasure::order(decision.rows, seq, None, debris);
@@ -484,10 +483,7 @@ fn expire_upload(decision: &mut Decision<'_>, item: ItemId, row: &UploadRow) -> 
     count(decision.rows, |counters| counters.uploads -= 1)?;
     let seq = decision.next_seq();
     let debris = EraseList::new([EraseTarget::Item(item)]).expect("one target is a list");
-    let mut facts = BTreeMap::from([
-        (Fact::Unit, row.description.unit.as_str().into()),
-        (Fact::SizeBytes, row.committed_bytes.into()),
-    ]);
+    let mut facts = facts!(Unit = row.description.unit.as_str(), SizeBytes = row.committed_bytes);
     facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &debris)?);
     if let Some(repeated) = row.repeats
         && COPIES.read(&*decision.rows, &repeated)? == Some((repeated, item))
@@ -545,33 +541,31 @@ fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpl
     check_sender(station, description)?;
     description.labels.keys().try_for_each(|name| super::label::refuse_verdict(decision, station, name))?;
     if UNITS.read(decision.rows, &description.unit)?.is_none() {
-        return Err(Refusal::new(
-            Reason::NotFound,
+        refuse!(
+            NotFound,
             "C1",
             msg!("upload-unit-unknown", unit = description.unit),
-            msg!("hint-register-upload-unit"),
-        )
-        .into());
+            msg!("hint-register-upload-unit")
+        );
     }
     // A key's row says whether an id is in use, a tombstone whether it was.
     if ITEM_KEYS.read(decision.rows, &command.item)?.is_some()
         || ITEMS.read(decision.rows, &command.item)?.is_some()
         || tombstone::tombstone(&*decision.rows, command.item)?.is_some()
     {
-        return Err(Refusal::new(
-            Reason::OriginalImmutable,
+        refuse!(
+            OriginalImmutable,
             "G1",
             msg!("upload-item-already-exists", item = command.item),
-            msg!("hint-upload-under-new-id"),
-        )
-        .into());
+            msg!("hint-upload-under-new-id")
+        );
     }
     match command.recovers {
         // Nothing is derived by it.
         Some(item) if LOSSES.read(&*decision.rows, &item)?.is_some() => {}
         Some(item) => {
             let (message, remedy) = (msg!("item-not-lost", item), msg!("hint-list-losses"));
-            return Err(Refusal::new(Reason::WrongState, "G1", message, remedy).into());
+            refuse!(WrongState, "G1", message, remedy);
         }
         None => derivation::check(&*decision.rows, station, description)?,
     }
@@ -759,7 +753,7 @@ fn sealed_before(
             return Ok(Some(item));
         }
         let (message, remedy) = (msg!("copy-differs-from-item", item), msg!("hint-copy-must-be-original"));
-        return Err(Refusal::new(Reason::DigestMismatch, "G1", message, remedy).into());
+        refuse!(DigestMismatch, "G1", message, remedy);
     }
     if let Some(id) = RECORDINGS.read(rows, &recording(description, original))?
         && ITEMS.read(rows, &id)?.is_some()
@@ -769,12 +763,8 @@ fn sealed_before(
     Ok(statement::same_recording(rows, description, original)?)
 }
 
-fn stream_facts(row: &UploadRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([
-        (Fact::Unit, row.description.unit.as_str().into()),
-        (Fact::Node, row.gateway.to_string().into()),
-        (Fact::Count, u64::from(row.epoch.0).into()),
-    ])
+fn stream_facts(row: &UploadRow) -> Facts {
+    facts!(Unit = row.description.unit.as_str(), Node = row.gateway.to_string(), Count = u64::from(row.epoch.0))
 }
 
 fn write_upload(rows: &mut dyn Rows, item: ItemId, row: &UploadRow) {

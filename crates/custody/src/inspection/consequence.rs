@@ -2,8 +2,6 @@
 //! nothing. It records which of the text's sanctions was imposed, on whom, by whom and why, and shows that in the trail of
 //! responsibility. An entry is never changed: a further one corrects it or takes it back.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{
     Profile,
     act::Act,
@@ -17,7 +15,7 @@ use strongroom_types::{
 use crate::{
     base::{
         check::{check_given, check_text},
-        record::{Fact, Value},
+        record::Fact,
         step::Stop,
     },
     field::activity,
@@ -117,11 +115,11 @@ pub(crate) fn enter(decision: &mut Decision<'_>, command: &EnterConsequence) -> 
     {
         return Err(Refusal::not_found(msg!("the-consequence-to-correct", record = seq)).into());
     }
-    let mut facts = BTreeMap::from([
-        (Fact::Principal, Value::from(command.person.as_str())),
-        (Fact::DecidedBy, command.decided_by.as_str().into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let mut facts = facts!(
+        Principal = command.person.as_str(),
+        DecidedBy = command.decided_by.as_str(),
+        ReasonGiven = command.reason.as_str()
+    );
     if !command.sanction.trim().is_empty() || command.corrects.is_none() {
         facts.insert(Fact::Sanction, sanction(&profile, &command.sanction)?.into());
     }

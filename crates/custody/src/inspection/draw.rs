@@ -29,7 +29,7 @@ use crate::{
         check::{check_given, check_text},
         clock,
         cluster::newest_first,
-        record::{Fact, Value},
+        record::Fact,
         step::Stop,
     },
     inspection::draw::{
@@ -240,13 +240,7 @@ pub fn plan(
 fn check_asked(who: &PrincipalRow, query: &HoldQuery) -> Result<(), Stop> {
     query::check_query(who, query)?;
     if query.from.is_none() || query.to.is_none() {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
-            "C7",
-            msg!("draw-period-missing"),
-            msg!("hint-give-draw-period"),
-        )
-        .into());
+        refuse!(FieldMissing, "C7", msg!("draw-period-missing"), msg!("hint-give-draw-period"));
     }
     Ok(())
 }
@@ -267,13 +261,12 @@ fn planned(
     let sample = sample::size(items.len(), ratio_percent);
     if sample > limits::DRAW_SAMPLE_MAX {
         let max = limits::DRAW_SAMPLE_MAX;
-        return Err(Refusal::new(
-            Reason::InvalidArgument,
+        refuse!(
+            InvalidArgument,
             "C7",
             msg!("draw-sample-too-large", percent = ratio_percent, count = items.len(), sample_size = sample, max),
-            msg!("hint-split-draw"),
-        )
-        .into());
+            msg!("hint-split-draw")
+        );
     }
     let repeats = earlier(rows, query, &items)?;
     Ok(Plan { profile, inspection, role, ratio_percent, items, sample, repeats })
@@ -302,7 +295,7 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordDraw) -> Resul
     let open = DRAWS_OPEN.scan(decision.rows, &(), None, limits::DRAWS_OPEN_MAX)?.len();
     if open >= limits::DRAWS_OPEN_MAX {
         let message = msg!("draw-too-many-open", count = open);
-        return Err(Refusal::new(Reason::Overloaded, "C7", message, msg!("hint-retry-after-open-draw")).into());
+        refuse!(Overloaded, "C7", message, msg!("hint-retry-after-open-draw"));
     }
     let voters: BTreeSet<NodeId> = command.voters.iter().copied().collect();
     if voters.is_empty() {
@@ -313,19 +306,19 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordDraw) -> Resul
         DrawId(crate::base::cluster::number_after(&*decision.rows, newest.first().map_or(0, |(_, row)| row.id.0))?);
     let until = clock::read(decision.rows)?.t.plus_ms(limits::DRAW_COMMIT_MS);
     let population = sample::population(&plan.items);
-    let mut facts = BTreeMap::from([
-        (Fact::Draw, id.into()),
-        (Fact::Query, query::told(&command.query).into()),
-        (Fact::Profile, plan.profile.as_str().into()),
-        (Fact::Role, plan.role.name().into()),
-        (Fact::RatioPercent, u64::from(plan.ratio_percent).into()),
-        (Fact::Count, (plan.items.len() as u64).into()),
-        (Fact::Population, population.as_bytes().as_slice().into()),
-        (Fact::SampleCount, (plan.sample as u64).into()),
-        (Fact::Voters, named(voters.iter().copied()).into()),
-        (Fact::Until, until.into()),
-        (Fact::Cluster, decision.cluster()?.cluster.as_bytes().as_slice().into()),
-    ]);
+    let mut facts = facts!(
+        Draw = id,
+        Query = query::told(&command.query),
+        Profile = plan.profile.as_str(),
+        Role = plan.role.name(),
+        RatioPercent = u64::from(plan.ratio_percent),
+        Count = plan.items.len() as u64,
+        Population = population.as_bytes().as_slice(),
+        SampleCount = plan.sample as u64,
+        Voters = named(voters.iter().copied()),
+        Until = until,
+        Cluster = decision.cluster()?.cluster.as_bytes().as_slice()
+    );
     if let Some(repeats) = &plan.repeats {
         facts.insert(Fact::Repeats, repeats.id.into());
         facts.insert(Fact::Before, repeats.state.name().into());
@@ -370,27 +363,26 @@ pub(crate) fn commit(decision: &mut Decision<'_>, command: &CommitDraw) -> Resul
     match voter_of(&row, node)?.committed {
         Some((given, _)) if given == command.commitment => return Ok(row),
         Some(_) => {
-            return Err(Refusal::new(
-                Reason::AlreadyExists,
+            refuse!(
+                AlreadyExists,
                 "C7",
                 msg!("draw-commitment-conflict", node, draw = row.id),
-                msg!("hint-reveal-committed-share"),
-            )
-            .into());
+                msg!("hint-reveal-committed-share")
+            );
         }
         None => {}
     }
     if !matches!(row.state, DrawState::Committing(_)) {
         return Err(wrong_state(&row, msg!("draw-commitments-closed"), msg!("hint-join-next-draw")).into());
     }
-    let facts = BTreeMap::from([
-        (Fact::Draw, Value::from(row.id)),
-        (Fact::Node, node.to_string().into()),
-        (Fact::Commitment, command.commitment.as_bytes().as_slice().into()),
-        (Fact::Cluster, decision.cluster()?.cluster.as_bytes().as_slice().into()),
-        (Fact::Signature, command.signature.as_slice().into()),
-        (Fact::SignerKey, command.vkey.as_str().into()),
-    ]);
+    let facts = facts!(
+        Draw = row.id,
+        Node = node.to_string(),
+        Commitment = command.commitment.as_bytes().as_slice(),
+        Cluster = decision.cluster()?.cluster.as_bytes().as_slice(),
+        Signature = command.signature.as_slice(),
+        SignerKey = command.vkey.as_str()
+    );
     let seq = decision.record(Act::DrawCommit, "C7", Vec::new(), facts);
     row.voter_mut(node).expect("it is a voter of this draw").committed = Some((command.commitment, seq));
     advance(decision, &mut row)?;
@@ -414,22 +406,17 @@ pub(crate) fn reveal(decision: &mut Decision<'_>, command: &RevealDraw) -> Resul
         return Err(wrong_state(&row, msg!("draw-commitment-missing", node), msg!("hint-join-next-draw")).into());
     };
     if sample::commitment(row.digest, node, command.share) != committed {
-        return Err(Refusal::new(
-            Reason::DigestMismatch,
+        refuse!(
+            DigestMismatch,
             "C7",
             msg!("draw-share-mismatch", node, draw = row.id),
-            msg!("hint-reveal-or-draw-void"),
-        )
-        .into());
+            msg!("hint-reveal-or-draw-void")
+        );
     }
     if row.state.reveals_after().is_none() {
         return Err(wrong_state(&row, msg!("draw-reveal-deadline-passed"), msg!("hint-join-next-draw")).into());
     }
-    let facts = BTreeMap::from([
-        (Fact::Draw, Value::from(row.id)),
-        (Fact::Node, node.to_string().into()),
-        (Fact::Share, command.share.as_bytes().as_slice().into()),
-    ]);
+    let facts = facts!(Draw = row.id, Node = node.to_string(), Share = command.share.as_bytes().as_slice());
     let seq = decision.record(Act::DrawReveal, "C7", Vec::new(), facts);
     row.voter_mut(node).expect("it is a voter of this draw").revealed = Some((command.share, seq));
     advance(decision, &mut row)?;
@@ -469,11 +456,7 @@ pub(crate) fn target(decision: &mut Decision<'_>, command: &TargetInspection) ->
         }
         rules.insert(rule.rule.clone());
     }
-    let facts = BTreeMap::from([
-        (Fact::Complaint, Value::from(command.complaint.as_str())),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-        (Fact::Way, "targeted".into()),
-    ]);
+    let facts = facts!(Complaint = command.complaint.as_str(), ReasonGiven = command.reason.as_str(), Way = "targeted");
     let rule = rules.into_iter().collect::<Vec<_>>().join(" ");
     let seq = decision.record(Act::InspectionTarget, &rule, command.items.clone(), facts);
     for item in &command.items {
@@ -532,13 +515,13 @@ fn complete(decision: &mut Decision<'_>, row: &mut DrawRow) -> Result<(), Stop> 
     }
     DRAWS_OPEN.remove(decision.rows, &row.id);
     row.steps.push(seq);
-    let facts = BTreeMap::from([
-        (Fact::Draw, Value::from(row.id)),
-        (Fact::State, row.state.name().into()),
-        (Fact::Seed, seed.as_bytes().as_slice().into()),
-        (Fact::SampleCount, row.sample.into()),
-        (Fact::Principal, row.inspector.as_str().into()),
-    ]);
+    let facts = facts!(
+        Draw = row.id,
+        State = row.state.name(),
+        Seed = seed.as_bytes().as_slice(),
+        SampleCount = row.sample,
+        Principal = row.inspector.as_str()
+    );
     decision.record(Act::DrawAdvance, &row.rule, drawn, facts);
     Ok(())
 }
@@ -551,7 +534,7 @@ fn end_void(decision: &mut Decision<'_>, row: &mut DrawRow, missing: Vec<NodeId>
 
 /// The record of what a draw came to, in the name of the voters that are missing.
 fn step(decision: &mut Decision<'_>, row: &mut DrawRow, missing: &[NodeId], until: Option<UnixMillis>) {
-    let mut facts = BTreeMap::from([(Fact::Draw, Value::from(row.id)), (Fact::State, row.state.name().into())]);
+    let mut facts = facts!(Draw = row.id, State = row.state.name());
     if !missing.is_empty() {
         facts.insert(Fact::Missing, named(missing.iter().copied()).into());
     }
@@ -584,13 +567,12 @@ pub(crate) fn inspection_of(rows: &(impl Rows + ?Sized), profile: &ProfileName) 
         return Ok(inspection.clone());
     }
     let open = row.profile.open.get("inspection");
-    Err(Refusal::new(
-        Reason::ActUnspecified,
+    refuse!(
+        ActUnspecified,
         cited(open, "C7"),
         msg!("profile-inspectors-unspecified", profile),
-        msg!("hint-name-inspectors-in-profile"),
+        msg!("hint-name-inspectors-in-profile")
     )
-    .into())
 }
 
 fn role_of(who: &PrincipalRow, inspection: &Inspection, what: Message) -> Result<Role, Refusal> {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, ToMessage, UnitId, UnixMillis, msg,
+    ItemId, Message, PrincipalId, RecordSeq, Refusal, ToMessage, UnitId, UnixMillis, msg,
     rows::{Key, RowError, Rows, Table},
     time::{CHINA_MS, DAY_MS},
 };
@@ -240,7 +240,7 @@ pub fn check(
             Coming::After(unsealed_bytes) => standing.beyond(100, unsealed_bytes),
         };
         if let Some(message) = refused {
-            return Err(Refusal::new(Reason::QuotaExceeded, "", message, msg!("hint-quota-raise")).into());
+            refuse!(QuotaExceeded, "", message, msg!("hint-quota-raise"));
         }
     }
     Ok(())

@@ -1,19 +1,13 @@
 //! SM3 digests (GB/T 32905) of originals, where the profile asks for them. SM3 is too slow for the path of ingest. So a seal only
 //! queues the item; a voter reads it again later, and its digest is recorded once.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Message, Reason, RecordSeq, Refusal, msg,
+    ItemId, Message, RecordSeq, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
-use crate::{
-    base::{record::Fact, step::Stop},
-    item,
-    registers::decision::Decision,
-};
+use crate::{base::step::Stop, item, registers::decision::Decision};
 
 const DIGESTS: Table<ItemId, Sm3Row> = Table::new(143, "sm3_digests");
 /// Each item with the rule that asks.
@@ -67,14 +61,11 @@ pub(crate) fn note(decision: &mut Decision<'_>, &NoteSm3 { item, digest }: &Note
     decision.node()?;
     let original = item::sealed(&*decision.rows, item)?.original;
     let Some((_, rule)) = QUEUE.read(&*decision.rows, &item)? else {
-        return Err(Refusal::new(Reason::WrongState, "C6", msg!("item-sm3-not-pending", item), Message::none()).into());
+        refuse!(WrongState, "C6", msg!("item-sm3-not-pending", item), Message::none());
     };
     let row = Sm3Row { digest, seq: decision.next_seq() };
     QUEUE.remove(decision.rows, &item);
     DIGESTS.write(decision.rows, &item, &row);
-    let facts = BTreeMap::from([
-        (Fact::Sm3, digest.as_slice().into()),
-        (Fact::Sha256, original.sha256.as_bytes().as_slice().into()),
-    ]);
+    let facts = facts!(Sm3 = digest.as_slice(), Sha256 = original.sha256.as_bytes().as_slice());
     Ok(decision.record(Act::ItemSm3, rule.as_str(), vec![item], facts))
 }

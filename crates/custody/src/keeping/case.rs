@@ -10,8 +10,6 @@
 
 pub mod number;
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     CaseId, CorrectionId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, ToMessage, UnitId, UnixMillis,
@@ -19,12 +17,11 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::names;
 use crate::{
     base::{
         check::check_given,
-        clock,
-        record::{Fact, Value},
+        clock, names,
+        record::{Fact, Facts, Value},
         step::Stop,
     },
     item::{refuse_quarantined, sealed},
@@ -324,8 +321,7 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseRow, Stop> {
         return Err(Refusal::not_found(msg!("the-case", case = id)).into());
     }
     let message = msg!("case-renumbered", case = id, current_number = current);
-    Err(Refusal::new(Reason::NotFound, "G6", message, msg!("hint-see-renumbered-case", current_number = current))
-        .into())
+    refuse!(NotFound, "G6", message, msg!("hint-see-renumbered-case", current_number = current))
 }
 
 /// Until when a case keeps its items at time `t`; none where it has no end.
@@ -390,13 +386,12 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenCase) -> Result<Re
     check_given(msg!("the-case-title"), &command.title, "G6")?;
     unit::live(decision.rows, &command.unit)?;
     if CASES.read(decision.rows, &command.case)?.is_some() {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
+        refuse!(
+            AlreadyExists,
             "G6",
             msg!("case-already-exists", case = command.case),
-            msg!("hint-bind-to-existing-case"),
-        )
-        .into());
+            msg!("hint-bind-to-existing-case")
+        );
     }
     names::claim(decision.rows, decision.rules, &command.case)?;
     let seq = decision.next_seq();
@@ -454,13 +449,12 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseCase) -> Result<
         return Err(wrong_state(&row, msg!("hint-close-only-open-case")).into());
     }
     if command.outcome == Outcome::Mistaken && holds_items(decision.rows, &row.id)? {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "G6",
             msg!("mistaken-case-has-items", case = row.id),
-            msg!("hint-correct-binding-or-renumber"),
-        )
-        .into());
+            msg!("hint-correct-binding-or-renumber")
+        );
     }
     let more =
         [(Fact::Outcome, Value::from(command.outcome.name())), (Fact::ReasonGiven, command.reason.as_str().into())];
@@ -563,7 +557,7 @@ fn subject(decision: &mut Decision<'_>, act: Act, id: &CaseId) -> Result<(Princi
     Ok((by, row))
 }
 
-fn facts(row: &CaseRow, more: &[(Fact, Value)]) -> BTreeMap<Fact, Value> {
+fn facts(row: &CaseRow, more: &[(Fact, Value)]) -> Facts {
     [(Fact::Case, row.id.as_str().into())].into_iter().chain(more.iter().cloned()).collect()
 }
 

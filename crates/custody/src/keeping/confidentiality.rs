@@ -7,7 +7,7 @@ use strongroom_profile::{
     parts::Confidentiality,
 };
 use strongroom_types::{
-    Cite, ItemId, Message, Reason, Refusal, msg,
+    Cite, ItemId, Message, msg,
     rows::{RowError, Rows},
 };
 
@@ -51,8 +51,8 @@ pub(crate) fn refuse_forbidden(
             None if class != Class::Open && act == RequestAct::Publish => "G11".into(),
             Some(_) | None => continue,
         };
-        return Err(Refusal::new(
-            Reason::Restricted,
+        refuse!(
+            Restricted,
             cite,
             msg!(
                 "item-class-forbids-action",
@@ -61,9 +61,8 @@ pub(crate) fn refuse_forbidden(
                 profile = profile.name,
                 action = Message::term(act.name())
             ),
-            msg!("hint-correct-item-class"),
-        )
-        .into());
+            msg!("hint-correct-item-class")
+        );
     }
     Ok(())
 }

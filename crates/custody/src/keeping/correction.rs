@@ -6,12 +6,9 @@
 //! that keeps an item goes on keeping it. A correction of outages changes only the value that the clock is compared
 //! with (`crate::keeping::outage`).
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
-use strongroom_types::named;
 use strongroom_types::{
-    CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg,
+    CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg, named,
     rows::{RowError, Rows, Table},
 };
 
@@ -20,7 +17,7 @@ use crate::{
         check::check_given,
         clock,
         cluster::newest_first,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::{RoleStepRow, Stop},
     },
     item::sealed,
@@ -263,9 +260,7 @@ pub(crate) fn propose(
         effected: None,
     };
     write(decision.rows, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::Before, decision.rules.fact(&before));
-    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
+    let mut facts = facts!(..facts(&row), Before = decision.rules.fact(&before), ReasonGiven = command.reason.as_str());
     match &row.mistake {
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) => {}
         Mistake::Archive(_, _, right) => facts.extend(case::archive_facts(right)),
@@ -297,8 +292,7 @@ pub(crate) fn approve(
     let seq = step.seq;
     row.approved = Some(ApprovedRow { step, in_force });
     write(decision.rows, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::InForce, in_force.into());
+    let facts = facts!(..facts(&row), InForce = in_force);
     record(decision, Act::CorrectionApprove, &row, facts);
     Ok((row.id, seq))
 }
@@ -319,8 +313,7 @@ pub(crate) fn withdraw(
     row.withdrawn = Some(step);
     write(decision.rows, &row);
     unmark(decision, &row)?;
-    let mut facts = facts(&row);
-    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
+    let facts = facts!(..facts(&row), ReasonGiven = command.reason.as_str());
     record(decision, Act::CorrectionWithdraw, &row, facts);
     Ok((row.id, seq))
 }
@@ -330,13 +323,12 @@ fn mark(decision: &mut Decision<'_>, mistake: &Mistake, id: CorrectionId) -> Res
     let (before, standing) = edit(decision, mistake, Renamed { from: None, to: Some(id) })?;
     match standing {
         None => Ok(before),
-        Some(earlier) => Err(Refusal::new(
-            Reason::AlreadyExists,
+        Some(earlier) => refuse!(
+            AlreadyExists,
             mistake.rule(),
             msg!("correction-already-exists", correction = earlier),
-            msg!("hint-see-earlier-correction", correction = earlier),
-        )
-        .into()),
+            msg!("hint-see-earlier-correction", correction = earlier)
+        ),
     }
 }
 
@@ -532,13 +524,12 @@ fn step(decision: &Decision<'_>, by: &PrincipalRow, role: Role) -> RoleStepRow {
     RoleStepRow { by: by.id.clone(), role, at: decision.wall, seq: decision.next_seq() }
 }
 
-fn record(decision: &mut Decision<'_>, act: Act, row: &CorrectionRow, facts: BTreeMap<Fact, Value>) {
+fn record(decision: &mut Decision<'_>, act: Act, row: &CorrectionRow, facts: Facts) {
     decision.record(act, row.mistake.rule(), row.mistake.item().into_iter().collect(), facts);
 }
 
-fn facts(row: &CorrectionRow) -> BTreeMap<Fact, Value> {
-    let mut facts =
-        BTreeMap::from([(Fact::Correction, Value::from(row.id.0)), (Fact::Mistake, row.mistake.name().into())]);
+fn facts(row: &CorrectionRow) -> Facts {
+    let mut facts = facts!(Correction = row.id.0, Mistake = row.mistake.name());
     if let Some(case) = row.mistake.case() {
         facts.insert(Fact::Case, case.as_str().into());
     }

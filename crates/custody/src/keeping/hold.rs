@@ -15,11 +15,11 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::names;
 use crate::{
     base::{
         check::{check_given, check_text},
-        record::{Fact, Value},
+        names,
+        record::{Fact, Facts},
         step::{RoleStepRow, Stop},
     },
     item::{
@@ -326,13 +326,7 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Res
     let step = |role| RoleStepRow { by: by.id.clone(), role, at: now, seq };
     row.state = match row.state {
         HoldState::Released(..) => {
-            return Err(Refusal::new(
-                Reason::WrongState,
-                "C1",
-                msg!("hold-already-released", hold = row.id),
-                msg!("hint-other-holds-remain"),
-            )
-            .into());
+            refuse!(WrongState, "C1", msg!("hold-already-released", hold = row.id), msg!("hint-other-holds-remain"));
         }
         HoldState::Releasing(first, why) if now.since_ms(first.at) < limits::SECOND_STEP_MS => {
             different_person(&by.id, &first.by, msg!("hold-release-same-person"))?;
@@ -350,11 +344,7 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Res
         QUERY_HOLDS.remove(decision.rows, &row.id);
     }
     HOLDS.write(decision.rows, &row.id, &row);
-    let facts = BTreeMap::from([
-        (Fact::Hold, Value::from(row.id.as_str())),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-        (Fact::State, state_name(&row).into()),
-    ]);
+    let facts = facts!(Hold = row.id.as_str(), ReasonGiven = command.reason.as_str(), State = state_name(&row));
     decision.record(Act::HoldRelease, "C1", Vec::new(), facts);
     Ok((row, seq))
 }
@@ -365,7 +355,7 @@ pub(crate) fn keep(decision: &mut Decision<'_>, hold: &HoldId, step: RecordSeq) 
     if matches!(&row.state, HoldState::Releasing(first, _) if first.seq == step) {
         row.state = HoldState::Standing;
         HOLDS.write(decision.rows, hold, &row);
-        let facts = BTreeMap::from([(Fact::Hold, Value::from(hold.as_str())), (Fact::State, state_name(&row).into())]);
+        let facts = facts!(Hold = hold.as_str(), State = state_name(&row));
         decision.record(Act::HoldKeep, "C1", Vec::new(), facts);
     }
     Ok(())
@@ -490,7 +480,7 @@ fn cover(
         if standing >= limits::QUERY_HOLDS_MAX {
             let message = msg!("hold-by-query-limit", count = standing);
             let remedy = msg!("hint-avoid-hold-by-query");
-            return Err(Refusal::new(Reason::Overloaded, "G3", message, remedy).into());
+            refuse!(Overloaded, "G3", message, remedy);
         }
         QUERY_HOLDS.write(decision.rows, &row.id, &row.id);
     }
@@ -534,12 +524,12 @@ fn reaches(by: &PrincipalRow, row: &HoldRow) -> Result<(), Refusal> {
     }
 }
 
-fn placed_facts(command: &PlaceHold) -> BTreeMap<Fact, Value> {
-    let mut facts = BTreeMap::from([
-        (Fact::Hold, Value::from(command.hold.as_str())),
-        (Fact::Authority, command.authority.as_str().into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+fn placed_facts(command: &PlaceHold) -> Facts {
+    let mut facts = facts!(
+        Hold = command.hold.as_str(),
+        Authority = command.authority.as_str(),
+        ReasonGiven = command.reason.as_str()
+    );
     if !command.document.is_empty() {
         facts.insert(Fact::Document, command.document.as_str().into());
     }

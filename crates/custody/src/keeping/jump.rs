@@ -2,8 +2,6 @@
 //!
 //! Nothing here can tell whether the time before a jump was right, or the time after it.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     RecordSeq, UnixMillis,
@@ -11,10 +9,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{
-        clock::{self, ClockRow},
-        record::Fact,
-    },
+    base::clock::{self, ClockRow},
     keeping::outage::OUTAGES,
     registers::decision::Decision,
 };
@@ -54,7 +49,7 @@ pub(crate) fn follow(decision: &mut Decision<'_>, before: &ClockRow) -> Result<(
     if !decision.rules.records_jumps() || before.ticks == 0 || by_ms.unsigned_abs() < JUMP_MS_MIN {
         return Ok(());
     }
-    let facts = BTreeMap::from([(Fact::From, before.wall.into()), (Fact::To, after.wall.into())]);
+    let facts = facts!(From = before.wall, To = after.wall);
     let seq = decision.record(Act::ClockJump, "C2", Vec::new(), facts);
     let is_undone = |row: &JumpRow| {
         row.back.is_none() && row.by_ms.saturating_add(by_ms).unsigned_abs() < row.by_ms.unsigned_abs() / 2

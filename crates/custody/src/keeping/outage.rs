@@ -6,7 +6,7 @@
 //! only if the sum then fits what a majority of wall clocks says now. It changes what T is compared with, never T
 //! itself: no retention ends by it, but T can decide again.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -18,7 +18,6 @@ use crate::{
     base::{
         clock::{self, CLOCK, ClockRow},
         cluster::newest_first,
-        record::{Fact, Value},
         step::Stop,
     },
     keeping::correction::{self, Mistake},
@@ -152,7 +151,7 @@ pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<OutageRow, St
 /// Records an outage that a tick found.
 pub(crate) fn found(decision: &mut Decision<'_>, length_ms: i64) -> Result<(), RowError> {
     let clock = clock::read(decision.rows)?;
-    let facts = BTreeMap::from([(Fact::OutageMs, Value::from(length_ms.unsigned_abs()))]);
+    let facts = facts!(OutageMs = length_ms.unsigned_abs());
     let seq = decision.record(Act::ClockOutage, "C2", Vec::new(), facts);
     let row = OutageRow { seq, length_ms, t: clock.t, wall: clock.wall, right_ms: length_ms, corrected: None };
     OUTAGES.write(decision.rows, &newest_first(seq.0), &row);
@@ -179,11 +178,11 @@ pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let corrected_ms = planned.after_ms - clock.outages_ms;
     CLOCK.write(decision.rows, &(), &ClockRow { corrected_ms, ..clock });
     OUTAGE_CORRECTION.remove(decision.rows, &());
-    let facts = BTreeMap::from([
-        (Fact::Correction, Value::from(id.0)),
-        (Fact::Before, format!("{} ms", planned.before_ms).into()),
-        (Fact::After, format!("{} ms", planned.after_ms).into()),
-    ]);
+    let facts = facts!(
+        Correction = id.0,
+        Before = format!("{} ms", planned.before_ms),
+        After = format!("{} ms", planned.after_ms)
+    );
     row.effected = Some(decision.record(Act::ClockCorrect, "C2", Vec::new(), facts));
     correction::write(decision.rows, &row);
     Ok(())

@@ -8,11 +8,9 @@
 //! it. The units that made these items reach them as before. Items stay under the profile that sealed them and come
 //! under the receiver's besides: the longer of both keeps them (G3), also when the case moves on or back.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, ItemId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, limits, msg,
+    CaseId, ItemId, ProfileName, RecordSeq, Refusal, Role, UnitId, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -20,7 +18,7 @@ use crate::{
     base::{
         check::{check_given, check_text},
         clock,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::{RoleStepRow, Stop},
     },
     item::ItemRow,
@@ -168,8 +166,8 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferCase) -> Result<
         return Err(Refusal::invalid(msg!("case-already-in-unit", case = case.id, unit = command.to)).into());
     }
     if let Some(open) = CASE_OFFERS.read(decision.rows, &case.id)? {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "B10",
             msg!(
                 "case-transfer-pending",
@@ -179,9 +177,8 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferCase) -> Result<
                 time = open.offered.at,
                 record = open.offered.seq
             ),
-            msg!("hint-accept-or-decline-case"),
-        )
-        .into());
+            msg!("hint-accept-or-decline-case")
+        );
     }
     check_room(decision.rows, &case.id)?;
     let row = TransferRow {
@@ -195,10 +192,8 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferCase) -> Result<
         state: TransferState::Offered,
     };
     CASE_OFFERS.write(decision.rows, &case.id, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::Role, row.offered.role.name().into());
-    facts.insert(Fact::ReasonGiven, row.reason.as_str().into());
-    facts.insert(Fact::Count, row.items.into());
+    let mut facts =
+        facts!(..facts(&row), Role = row.offered.role.name(), ReasonGiven = row.reason.as_str(), Count = row.items);
     if !row.document.is_empty() {
         facts.insert(Fact::Document, row.document.as_str().into());
     }
@@ -210,17 +205,11 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
     let who = decision.authorize(Act::CaseAccept)?;
     let mut case = case::read(decision.rows, &command.case)?;
     let Some(mut row) = CASE_OFFERS.read(decision.rows, &case.id)? else {
-        return Err(Refusal::new(
-            Reason::WrongState,
-            "B10",
-            msg!("case-transfer-not-offered", case = case.id),
-            msg!("hint-offer-case-first"),
-        )
-        .into());
+        refuse!(WrongState, "B10", msg!("case-transfer-not-offered", case = case.id), msg!("hint-offer-case-first"));
     };
     if row.offered.seq != command.offer {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "B10",
             msg!(
                 "case-transfer-offer-mismatch",
@@ -228,9 +217,8 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
                 current_record = row.offered.seq,
                 given_record = command.offer
             ),
-            msg!("hint-reread-case-transfer"),
-        )
-        .into());
+            msg!("hint-reread-case-transfer")
+        );
     }
     let mut facts = facts(&row);
     let taken = step(decision, &who);
@@ -366,11 +354,6 @@ fn step(decision: &Decision<'_>, who: &PrincipalRow) -> RoleStepRow {
     RoleStepRow { by: who.id.clone(), role, at: decision.wall, seq: decision.next_seq() }
 }
 
-fn facts(row: &TransferRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([
-        (Fact::Case, row.case.as_str().into()),
-        (Fact::Unit, row.from.as_str().into()),
-        (Fact::ToUnit, row.to.as_str().into()),
-        (Fact::Proposal, row.offered.seq.0.into()),
-    ])
+fn facts(row: &TransferRow) -> Facts {
+    facts!(Case = row.case.as_str(), Unit = row.from.as_str(), ToUnit = row.to.as_str(), Proposal = row.offered.seq.0)
 }

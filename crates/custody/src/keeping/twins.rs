@@ -1,7 +1,5 @@
 //! Items with the same bytes, sealed under other names or labels. If one is a state secret, all are.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, PrincipalId,
@@ -10,7 +8,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        record::{Fact, Value},
+        record::{Fact, Facts},
         rules::Rules,
         step::Stop,
     },
@@ -90,6 +88,6 @@ fn classify(decision: &mut Decision<'_>, id: ItemId, basis: &str, by: &Principal
 }
 
 /// The record of a tick has no person of its own.
-fn facts(said: [(Fact, &str); 3], by: &PrincipalId) -> BTreeMap<Fact, Value> {
+fn facts(said: [(Fact, &str); 3], by: &PrincipalId) -> Facts {
     said.into_iter().chain([(Fact::Principal, by.as_str())]).map(|(fact, text)| (fact, text.into())).collect()
 }

@@ -2,16 +2,14 @@
 //!
 //! It is for good. The item stays, as proof of what was made and perhaps handed out, and no request gives it to anybody again.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemDigest, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, msg,
+    ItemDigest, ItemId, PrincipalId, RecordSeq, Role, msg,
     rows::{RowError, Rows},
 };
 
 use crate::{
-    base::{check::check_given, record::Fact, step::Stop},
+    base::{check::check_given, step::Stop},
     item::{ITEMS, bytes},
     keeping::{self, KEEPING},
     registers::{access, decision::Decision},
@@ -42,14 +40,14 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawItem) -> R
     check_given(msg!("the-reason"), &command.reason, "G1")?;
     if item.description.derived.is_none() {
         let (message, remedy) = (msg!("withdrawal-of-original", item = id), msg!("hint-restrict-original"));
-        return Err(Refusal::new(Reason::InvalidArgument, "G1", message, remedy).into());
+        refuse!(InvalidArgument, "G1", message, remedy);
     }
     if item.sent_by != by.id && !by.roles.contains(&Role::Legal) {
         let what = msg!("to-withdraw-item-of-another", item = id, maker = item.sent_by);
         return Err(access::role_refused(&by, what, &[Role::Legal], "G1").into());
     }
     refuse(&*decision.rows, id)?;
-    let facts = BTreeMap::from([(Fact::ReasonGiven, command.reason.as_str().into())]);
+    let facts = facts!(ReasonGiven = command.reason.as_str());
     let seq = decision.record(Act::ItemWithdraw, "G1", vec![id], facts);
     row.withdrawal = Some(WithdrawalRow { reason: command.reason.clone(), by: by.id, seq });
     KEEPING.write(decision.rows, &id, &row);
@@ -70,7 +68,7 @@ pub(crate) fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Resul
 pub(crate) fn refuse(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
     let Some(record) = record_of(rows, item)? else { return Ok(()) };
     let (message, remedy) = (msg!("item-withdrawn", item, record), msg!("hint-request-without-withdrawn"));
-    Err(Refusal::new(Reason::Restricted, "G8", message, remedy).into())
+    refuse!(Restricted, "G8", message, remedy)
 }
 
 fn own(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {

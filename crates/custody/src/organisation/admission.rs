@@ -9,12 +9,10 @@
 //!
 //! A node that drew new keys takes the same way once more, under the number that it has.
 
-use std::collections::BTreeMap;
-
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    KeyHash, NodeId, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -22,7 +20,7 @@ use crate::{
     base::{
         check::check_given,
         cluster::newest_first,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     registers::{
@@ -152,7 +150,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeNode) -> Res
     if let Some((_, row)) = newest.iter().find(|(_, row)| row.end.is_none() && row.request == command.request) {
         let message = msg!("admission-already-proposed", node = row.node, record = row.seq);
         let remedy = msg!("hint-approve-admission", record = row.seq.0);
-        return Err(Refusal::new(Reason::AlreadyExists, "C3", message, remedy).into());
+        refuse!(AlreadyExists, "C3", message, remedy);
     }
     let row = AdmissionRow {
         seq: decision.next_seq(),
@@ -171,19 +169,14 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveNode) -> Res
     let (by, row) = deciding(decision, Act::NodeApprove, command.admission)?;
     different_person(&by.id, &row.proposed_by, msg!("admission-approve-same-person"))?;
     refuse_impossible(&command.candidate)?;
-    let mut facts = facts(&command.candidate, row.renews);
-    facts.insert(Fact::Proposal, row.seq.0.into());
+    let facts = facts!(..facts(&command.candidate, row.renews), Proposal = row.seq.0);
     Ok(end(decision, by, row, Act::NodeApprove, None, facts))
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawNode) -> Result<RecordSeq, Stop> {
     let (by, row) = deciding(decision, Act::NodeWithdraw, command.admission)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
-    let facts = BTreeMap::from([
-        (Fact::Node, row.node.to_string().into()),
-        (Fact::Proposal, row.seq.0.into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let facts = facts!(Node = row.node.to_string(), Proposal = row.seq.0, ReasonGiven = command.reason.as_str());
     Ok(end(decision, by, row, Act::NodeWithdraw, Some(command.reason.clone()), facts))
 }
 
@@ -197,7 +190,7 @@ fn deciding(decision: &Decision<'_>, act: Act, seq: RecordSeq) -> Result<(Princi
     let row = read(&*decision.rows, seq)?;
     if row.end.is_some() {
         let message = msg!("admission-already-decided", node = row.node);
-        return Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-propose-again-if-needed")).into());
+        refuse!(WrongState, "C3", message, msg!("hint-propose-again-if-needed"));
     }
     Ok((by, row))
 }
@@ -208,7 +201,7 @@ fn end(
     row: AdmissionRow,
     act: Act,
     withdrawn: Option<String>,
-    facts: BTreeMap<Fact, Value>,
+    facts: Facts,
 ) -> RecordSeq {
     let seq = decision.record(act, "C3", Vec::new(), facts);
     let end = Some(AdmissionEnd { by: by.id, at: decision.wall, seq, withdrawn });
@@ -216,12 +209,12 @@ fn end(
     seq
 }
 
-fn facts(candidate: &Candidate, renews: bool) -> BTreeMap<Fact, Value> {
-    let mut facts = BTreeMap::from([
-        (Fact::Node, Value::from(NodeId(candidate.node).to_string())),
-        (Fact::District, candidate.district.as_str().into()),
-        (Fact::SignerKey, candidate.keys.as_str().into()),
-    ]);
+fn facts(candidate: &Candidate, renews: bool) -> Facts {
+    let mut facts = facts!(
+        Node = NodeId(candidate.node).to_string(),
+        District = candidate.district.as_str(),
+        SignerKey = candidate.keys.as_str()
+    );
     if let Some(key) = &candidate.peer_key {
         facts.insert(Fact::Key, key.as_bytes().as_slice().into());
     }

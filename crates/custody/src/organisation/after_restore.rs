@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    PrincipalId, RecordSeq, UnixMillis, limits, msg,
     rows::{Rows, Table},
 };
 
@@ -112,14 +112,11 @@ pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeDisposal) -> R
     check_reason(&command.reason)?;
     let Some(mut row) = freeze::in_force(&*decision.rows)?.filter(|row| row.restore == command.restore) else {
         let message = msg!("disposal-not-frozen", record = command.restore);
-        return Err(Refusal::new(Reason::WrongState, "C4", message, msg!("hint-see-cluster-status")).into());
+        refuse!(WrongState, "C4", message, msg!("hint-see-cluster-status"));
     };
     row.signatures.push(freeze::office_step(decision, &by, row.signatures.first())?);
     FREEZE.write(decision.rows, &(), &row);
-    let mut facts = BTreeMap::from([
-        (Fact::Entry, Value::from(row.restore.0)),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let mut facts = facts!(Entry = row.restore.0, ReasonGiven = command.reason.as_str());
     if let [first, second] = &row.signatures[..] {
         facts.insert(Fact::DecidedBy, names(&[first.by.clone(), second.by.clone()]).into());
     }

@@ -1,8 +1,6 @@
 //! What nodes show clients is renewed by voters, each time with a record (rule C3). `engine::machine` refuses it for a node that
 //! is not registered, or was removed.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{KeyHash, NodeId, RecordSeq, Refusal, UnixMillis, msg, rows::Table};
 
@@ -42,11 +40,7 @@ pub struct NoteCertificate {
 
 pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteCertificate) -> Result<RecordSeq, Stop> {
     decision.node()?;
-    let facts = BTreeMap::from([
-        (Fact::Node, command.node.to_string().into()),
-        (Fact::Key, command.key.as_bytes().as_slice().into()),
-        (Fact::To, command.until.into()),
-    ]);
+    let facts = facts!(Node = command.node.to_string(), Key = command.key.as_bytes().as_slice(), To = command.until);
     Ok(decision.record(Act::CertificateRenew, "C3", Vec::new(), facts))
 }
 
@@ -57,7 +51,7 @@ pub(crate) fn note_authorities(decision: &mut Decision<'_>, command: &NoteAuthor
     }
     PEER_AUTHORITIES.write(decision.rows, &node, command);
     let trusted = command.trusted.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
-    let mut facts = BTreeMap::from([(Fact::Node, node.to_string().into()), (Fact::After, trusted.into())]);
+    let mut facts = facts!(Node = node.to_string(), After = trusted);
     facts.extend(command.issuer.map(|issuer| (Fact::Key, issuer.as_bytes().as_slice().into())));
     Ok(decision.record(Act::AuthorityChange, "C3", Vec::new(), facts))
 }

@@ -3,16 +3,13 @@
 //! It does at once what the person could do step by step: it withdraws the matter where that is still possible, and revokes
 //! the passkey. The head, security officers and auditors see it in a list. What has taken effect stays.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
-use strongroom_types::{Message, Reason, RecordSeq, Refusal, msg};
+use strongroom_types::{Message, RecordSeq, Refusal, msg};
 
 use crate::{
     base::{
         check::{check_reason, every},
         cluster::newest_first,
-        record::Fact,
         step::Stop,
     },
     disposal::{
@@ -58,13 +55,10 @@ pub(crate) fn disown(decision: &mut Decision<'_>, command: &DisownDecision) -> R
     let key = (by.id, newest_first(command.assent.0));
     let Some(mut row) = SIGNED.read(decision.rows, &key)?.filter(|row| row.disowned.is_none()) else {
         let message = msg!("signed-decision-not-disownable", record = command.assent);
-        return Err(Refusal::new(Reason::NotFound, "C5", message, Message::none()).into());
+        refuse!(NotFound, "C5", message, Message::none());
     };
-    let facts = BTreeMap::from([
-        (Fact::Corrects, row.seq.0.into()),
-        (Fact::Key, row.key.as_bytes().as_slice().into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let facts =
+        facts!(Corrects = row.seq.0, Key = row.key.as_bytes().as_slice(), ReasonGiven = command.reason.as_str());
     let seq = decision.record(Act::AssentDisown, "C5", Vec::new(), facts);
     (row.disowned, row.disowned_at) = (Some(seq), Some(decision.wall));
     SIGNED.write(decision.rows, &key, &row);

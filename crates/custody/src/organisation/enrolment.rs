@@ -1,8 +1,6 @@
 //! How a person gets a passkey and loses it: the security officer invites, the new key signs its own offer, the officer
 //! registers it, and a second person confirms it. Revoking needs no signature, because taking power away has to be easy.
 
-use std::collections::BTreeMap;
-
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -13,7 +11,7 @@ use strongroom_types::{
 use crate::{
     base::{
         check::{check_given, required, sha256},
-        record::{Fact, Value},
+        record::Facts,
         step::Stop,
     },
     field::notice,
@@ -127,12 +125,12 @@ pub(crate) fn invite(decision: &mut Decision<'_>, command: &InvitePasskey) -> Re
     }
     if PASSKEYS_BY_PERSON.read(decision.rows, &person.id)?.unwrap_or_default().len() >= PASSKEYS_PER_PERSON_MAX {
         let message = msg!("passkey-limit-reached", person = person.id);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-revoke-unused-passkey")).into());
+        refuse!(WrongState, "C5", message, msg!("hint-revoke-unused-passkey"));
     }
     let row =
         InvitationRow { person: person.id, until: decision.wall.plus_ms(INVITATION_MS), seq: decision.next_seq() };
     INVITATIONS.write(decision.rows, &command.code, &row);
-    let facts = BTreeMap::from([(Fact::Principal, row.person.into()), (Fact::ValidUntil, row.until.into())]);
+    let facts = facts!(Principal = row.person, ValidUntil = row.until);
     Ok(decision.record(Act::PasskeyInvite, "C5", Vec::new(), facts))
 }
 
@@ -151,13 +149,7 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferPasskey) -> Resu
     if PASSKEYS.read(decision.rows, &touch.key)?.is_some()
         || PASSKEYS_BY_CREDENTIAL.read(decision.rows, &credential)?.is_some()
     {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
-            "C5",
-            msg!("passkey-already-offered"),
-            msg!("hint-create-new-passkey"),
-        )
-        .into());
+        refuse!(AlreadyExists, "C5", msg!("passkey-already-offered"), msg!("hint-create-new-passkey"));
     }
     let mut own = PASSKEYS_BY_PERSON.read(decision.rows, &command.person)?.unwrap_or_default();
     own.push(touch.key);
@@ -190,7 +182,7 @@ pub(crate) fn register(decision: &mut Decision<'_>, command: &RegisterPasskey) -
     let row = read(decision.rows, &command.key)?;
     if row.person != person.id || row.state != PasskeyState::Offered {
         let message = msg!("passkey-not-awaiting-registration", passkey = row.key.short(), person = person.id);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-invite-person-again")).into());
+        refuse!(WrongState, "C5", message, msg!("hint-invite-person-again"));
     }
     if let Some(unit) = &person.unit {
         notice::give(decision, unit, "PASSKEY_REGISTERED", None, None)?;
@@ -252,7 +244,7 @@ pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokePasskey) -> Re
     }
     if row.state == PasskeyState::Revoked {
         let message = msg!("passkey-already-revoked", passkey = row.key.short());
-        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-ask-for-passkey-invitation")).into());
+        refuse!(WrongState, "C5", message, msg!("hint-ask-for-passkey-invitation"));
     }
     end(decision, row, &command.reason)
 }
@@ -275,8 +267,7 @@ fn end(decision: &mut Decision<'_>, row: PasskeyRow, reason: &str) -> Result<Rec
     let mut own = PASSKEYS_BY_PERSON.read(decision.rows, &row.person)?.unwrap_or_default();
     own.retain(|key| *key != row.key);
     PASSKEYS_BY_PERSON.write(decision.rows, &row.person, &own);
-    let mut facts = write(decision, row, PasskeyState::Revoked);
-    facts.insert(Fact::ReasonGiven, reason.into());
+    let facts = facts!(..write(decision, row, PasskeyState::Revoked), ReasonGiven = reason);
     Ok(decision.record(Act::PasskeyRevoke, "C5", Vec::new(), facts))
 }
 
@@ -285,14 +276,10 @@ fn read(rows: &dyn Rows, key: &KeyHash) -> Result<PasskeyRow, Stop> {
 }
 
 /// Writes a passkey in its new state, and gives the facts for the record that follows.
-fn write(decision: &mut Decision<'_>, row: PasskeyRow, state: PasskeyState) -> BTreeMap<Fact, Value> {
+fn write(decision: &mut Decision<'_>, row: PasskeyRow, state: PasskeyState) -> Facts {
     let row = PasskeyRow { state, at: decision.wall, seq: decision.next_seq(), ..row };
     PASSKEYS.write(decision.rows, &row.key, &row);
-    BTreeMap::from([
-        (Fact::Principal, row.person.into()),
-        (Fact::Key, row.key.as_bytes().as_slice().into()),
-        (Fact::State, state.name().into()),
-    ])
+    facts!(Principal = row.person, Key = row.key.as_bytes().as_slice(), State = state.name())
 }
 
 fn not_invited() -> Stop {

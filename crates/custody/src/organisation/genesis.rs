@@ -1,19 +1,18 @@
 //! The first command of a cluster: its own row, the first profiles, units, devices and people.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{Profile, act::Act};
-use strongroom_types::{Message, Reason, RecordSeq, Refusal, Role, argument, msg};
+use strongroom_types::{Message, RecordSeq, Refusal, Role, argument, msg};
 
 use crate::{
     base::{
         clock::{CLOCK, ClockRow},
         cluster::{CLUSTER, ClusterRow, RECORDS_INDEXED},
-        record::Fact,
         step::Stop,
     },
-    item::bytes::{CAUGHT_UP, CaughtUp},
-    item::index::{INDEXED, Indexed},
+    item::{
+        bytes::{CAUGHT_UP, CaughtUp},
+        index::{INDEXED, Indexed},
+    },
     organisation::{
         proposal,
         register::{self, AddDevice, AddUnit, RegisterPrincipal},
@@ -46,7 +45,7 @@ pub struct CreateCluster {
 pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Result<RecordSeq, Stop> {
     decision.node()?;
     if CLUSTER.read(decision.rows, &())?.is_some() {
-        return Err(Refusal::new(Reason::AlreadyExists, "C3", msg!("cluster-already-created"), Message::none()).into());
+        refuse!(AlreadyExists, "C3", msg!("cluster-already-created"), Message::none());
     }
     if !command.principals.iter().any(|principal| principal.roles.contains(&Role::Security)) {
         return Err(Refusal::invalid(msg!("bootstrap-security-officer-missing")).into());
@@ -60,12 +59,12 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
     }
     let start = ClockRow { t: command.cluster.created_at, wall: command.cluster.created_at, ..ClockRow::default() };
     CLOCK.write(decision.rows, &(), &start);
-    let facts = BTreeMap::from([
-        (Fact::Cluster, command.cluster.cluster.as_bytes().as_slice().into()),
-        (Fact::Trial, command.cluster.trial.into()),
-        (Fact::Digest, command.genesis.as_slice().into()),
-        (Fact::Policy, command.cluster.policy_digest.as_slice().into()),
-    ]);
+    let facts = facts!(
+        Cluster = command.cluster.cluster.as_bytes().as_slice(),
+        Trial = command.cluster.trial,
+        Digest = command.genesis.as_slice(),
+        Policy = command.cluster.policy_digest.as_slice()
+    );
     let seq = decision.record(Act::ClusterCreate, "C3", Vec::new(), facts);
     for toml in &command.profiles {
         write_profile(decision, toml)?;

@@ -2,15 +2,12 @@
 //!
 //! A note gives no right and takes no step. Whoever helps does so by the usual acts.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
-use strongroom_types::{Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg, rows::Table};
+use strongroom_types::{Message, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg, rows::Table};
 
 use crate::{
     base::{
         check::{check_given, check_text},
-        record::Fact,
         step::Stop,
     },
     registers::{access, decision::Decision},
@@ -71,9 +68,9 @@ pub(crate) fn ask(decision: &mut Decision<'_>, command: &AskHelp) -> Result<Reco
     let waiting = HELP_NOTES.scan(&*decision.rows, &(to.clone(), by.clone()), None, limits::HELP_NOTES_MAX)?;
     if waiting.len() >= limits::HELP_NOTES_MAX {
         let message = msg!("help-too-many-open-notes", recipient = to, count = waiting.len());
-        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-contact-note-recipient")).into());
+        refuse!(WrongState, "C5", message, msg!("hint-contact-note-recipient"));
     }
-    let facts = BTreeMap::from([(Fact::Principal, to.as_str().into()), (Fact::ReasonGiven, text.as_str().into())]);
+    let facts = facts!(Principal = to.as_str(), ReasonGiven = text.as_str());
     let seq = decision.record(Act::HelpAsk, "C5", Vec::new(), facts);
     let note = NoteRow { by: by.clone(), at: decision.wall, seq, text, page, is_answer: false };
     HELP_NOTES.write(decision.rows, &(to, by, seq), &note);
@@ -85,14 +82,10 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHelp) -> Result<
     check_text(msg!("the-reason"), &answer)?;
     let key = (by.clone(), from.clone(), note);
     let Some(row) = HELP_NOTES.read(&*decision.rows, &key)? else {
-        return Err(Refusal::new(Reason::NotFound, "", msg!("help-note-not-in-inbox"), Message::none()).into());
+        refuse!(NotFound, "", msg!("help-note-not-in-inbox"), Message::none());
     };
     HELP_NOTES.remove(decision.rows, &key);
-    let facts = BTreeMap::from([
-        (Fact::Principal, from.as_str().into()),
-        (Fact::Entry, note.0.into()),
-        (Fact::ReasonGiven, answer.as_str().into()),
-    ]);
+    let facts = facts!(Principal = from.as_str(), Entry = note.0, ReasonGiven = answer.as_str());
     let seq = decision.record(Act::HelpClose, "C5", Vec::new(), facts);
     if !answer.trim().is_empty() {
         let note = NoteRow { by: by.clone(), at: decision.wall, seq, text: answer, page: row.page, is_answer: true };

@@ -10,12 +10,9 @@
 //! successor: they name a role, and anybody else with that role can decide them. Mandates that the person holds or lent
 //! end with their access, and the record lists them.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, DeviceId, Message, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, UnitId,
-    UnixMillis, msg,
+    BatchId, DeviceId, Message, PrincipalId, RecordSeq, Refusal, RemovalId, RequestId, Role, UnitId, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -118,12 +115,12 @@ pub(crate) fn leave(decision: &mut Decision<'_>, command: &LeavePrincipal) -> Re
     };
     LEAVES.write(decision.rows, &row.person, &row);
     LEAVES_DUE.write(decision.rows, &(on, row.person.clone()), &row.person);
-    let facts = BTreeMap::from([
-        (Fact::Principal, row.person.as_str().into()),
-        (Fact::Receiver, row.to.as_str().into()),
-        (Fact::EffectiveAt, on.into()),
-        (Fact::ReasonGiven, row.reason.as_str().into()),
-    ]);
+    let facts = facts!(
+        Principal = row.person.as_str(),
+        Receiver = row.to.as_str(),
+        EffectiveAt = on,
+        ReasonGiven = row.reason.as_str()
+    );
     decision.record(Act::PrincipalLeave, "B10", Vec::new(), facts);
     Ok(seq)
 }
@@ -137,11 +134,7 @@ pub(crate) fn stay(decision: &mut Decision<'_>, command: &StayPrincipal) -> Resu
         .ok_or_else(|| Refusal::not_found(msg!("the-leave-date", person = command.person)))?;
     LEAVES.remove(decision.rows, &row.person);
     LEAVES_DUE.remove(decision.rows, &(row.on, row.person.clone()));
-    let facts = BTreeMap::from([
-        (Fact::Principal, row.person.as_str().into()),
-        (Fact::State, "stays".into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let facts = facts!(Principal = row.person.as_str(), State = "stays", ReasonGiven = command.reason.as_str());
     Ok(decision.record(Act::PrincipalLeave, "B10", Vec::new(), facts))
 }
 
@@ -157,42 +150,38 @@ fn check(
     different_person(&person.id, &command.to, msg!("leave-successor-same-person"))?;
     let on = not_past(command.on, now, msg!("leave-date-in-past"))?;
     if let Some(row) = waiting(rows, &person.id)? {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "B10",
             msg!("leave-already-recorded", person = person.id, date = row.on, record = row.noted.seq),
-            msg!("hint-cancel-leave-first", person = person.id),
-        )
-        .into());
+            msg!("hint-cancel-leave-first", person = person.id)
+        );
     }
     clearance::refuse_owing(rows, &person.id, Message::term("leave"))?;
     let tasks = tasks(rows, person)?;
     if let Some(batch) = tasks.batches.first() {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "C4",
             msg!("leave-blocked-by-disposal", person = person.id, batch),
-            msg!("hint-sign-disposal-before-leaving"),
-        )
-        .into());
+            msg!("hint-sign-disposal-before-leaving")
+        );
     }
     if let Some(removal) = tasks.removals.first() {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "B10",
             msg!("leave-blocked-by-removal", person = person.id, removal),
-            msg!("hint-close-removal-before-leaving"),
-        )
-        .into());
+            msg!("hint-close-removal-before-leaving")
+        );
     }
     if let Some(other) = tasks.successor_of.first() {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "B10",
             msg!("leave-person-is-successor", predecessor = other, person = person.id),
-            msg!("hint-name-another-successor", predecessor = other),
-        )
-        .into());
+            msg!("hint-name-another-successor", predecessor = other)
+        );
     }
     check_successor(rows, person, &command.to, &tasks)?;
     refuse_empty_office(rows, person)?;
@@ -237,13 +226,12 @@ fn refuse_empty_office(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Re
     }
     let Some(role) = empty.first() else { return Ok(()) };
     let place = person.unit.as_ref().map_or_else(|| msg!("the-whole-agency"), |unit| msg!("the-unit", unit));
-    Err(Refusal::new(
-        Reason::WrongState,
+    refuse!(
+        WrongState,
         "B10",
         msg!("leave-last-role-holder", person = person.id, role = Message::term(role), scope = place),
-        msg!("hint-register-role-replacement", role),
+        msg!("hint-register-role-replacement", role)
     )
-    .into())
 }
 
 /// Ends the access of people whose date has come. Runs at every tick of the clock.
@@ -286,13 +274,13 @@ fn end(decision: &mut Decision<'_>, mut row: LeaveRow) -> Result<(), Stop> {
         person.revoked_at = Some(decision.wall);
         PRINCIPALS.write(decision.rows, &row.person, &person);
     }
-    let mut facts = BTreeMap::from([
-        (Fact::Principal, row.person.as_str().into()),
-        (Fact::Key, person.key.as_bytes().as_slice().into()),
-        (Fact::Receiver, row.to.as_str().into()),
-        (Fact::Count, (posts + devices).into()),
-        (Fact::Proposal, row.noted.seq.0.into()),
-    ]);
+    let mut facts = facts!(
+        Principal = row.person.as_str(),
+        Key = person.key.as_bytes().as_slice(),
+        Receiver = row.to.as_str(),
+        Count = posts + devices,
+        Proposal = row.noted.seq.0
+    );
     finding_fact(&mut facts, &findings);
     let ended = mandate::of_leaver(decision.rows, &row.person, decision.wall)?;
     if !ended.is_empty() {

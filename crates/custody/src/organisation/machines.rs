@@ -3,17 +3,11 @@
 //! Nobody loses footage by any of it: a slot goes elsewhere first, and a place that it left is released by a record of its own.
 //! What the topology refuses is refused here, with a record; `engine::machine` asks it and applies what is granted.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};
 
 use crate::{
-    base::{
-        check::check_given,
-        record::{Fact, Value},
-        step::Stop,
-    },
+    base::{check::check_given, record::Fact, step::Stop},
     registers::{access::whole_agency, decision::Decision},
 };
 
@@ -102,10 +96,7 @@ pub(crate) fn change(decision: &mut Decision<'_>, command: &ChangeMachine) -> Re
     if matches!(command.change, MachineChange::PauseRebalance(ms) if ms > REBALANCE_BACKOFF_MS_MAX) {
         return Err(Refusal::invalid(msg!("rebalance-pause-too-long")).into());
     }
-    let mut facts: BTreeMap<Fact, Value> = BTreeMap::from([
-        (Fact::State, command.change.state().into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let mut facts = facts!(State = command.change.state(), ReasonGiven = command.reason.as_str());
     if command.node != NodeId(0) {
         facts.insert(Fact::Node, command.node.to_string().into());
     }

@@ -2,21 +2,15 @@
 //!
 //! It always has an end, because a forgotten one would leave footage without its redundancy.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    NodeId, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
     time::DAY_MS,
 };
 
 use crate::{
-    base::{
-        check::check_reason,
-        record::{Fact, Value},
-        step::Stop,
-    },
+    base::{check::check_reason, record::Fact, step::Stop},
     registers::{access::whole_agency, decision::Decision},
 };
 
@@ -72,10 +66,7 @@ pub(crate) fn announce(decision: &mut Decision<'_>, command: &AnnounceMaintenanc
         return Err(Refusal::not_found(msg!("the-node", node)).into());
     }
     let names: Vec<_> = command.nodes.iter().map(NodeId::to_string).collect();
-    let mut facts = BTreeMap::from([
-        (Fact::Node, Value::from(names.join(" "))),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let mut facts = facts!(Node = names.join(" "), ReasonGiven = command.reason.as_str());
     if let Some(length_ms) = command.length_ms {
         let from = command.from.unwrap_or(decision.wall);
         let until = from.plus_ms(length_ms);
@@ -95,7 +86,7 @@ pub(crate) fn announce(decision: &mut Decision<'_>, command: &AnnounceMaintenanc
         }
         if ends.iter().all(|until| *until <= decision.wall) {
             let message = msg!("maintenance-not-announced", nodes = names.join(" "));
-            return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-see-maintenance")).into());
+            refuse!(WrongState, "", message, msg!("hint-see-maintenance"));
         }
         command.nodes.iter().for_each(|node| MAINTENANCES.remove(decision.rows, node));
         facts.insert(Fact::To, decision.wall.into());

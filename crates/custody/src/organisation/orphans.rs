@@ -6,8 +6,6 @@
 //! ```
 //! Nothing happens to them otherwise. An unknown item cannot be adopted: its key was in the metadata that is lost.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     DiskId, EraseList, EraseTarget, ItemId, NodeId, OrphanSlot, PrincipalId, Reason, RecordSeq, Refusal, VolumeId,
@@ -18,15 +16,14 @@ use strongroom_types::{
 use crate::{
     base::{
         check::{check_given, names, sha256},
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     disposal::erasure,
     ingest::upload::UPLOADS,
     item::{ITEMS, tombstone::TOMBSTONES},
     organisation::restore,
-    registers::freeze,
-    registers::{access, decision::Decision},
+    registers::{access, decision::Decision, freeze},
 };
 
 /// A node has one slot of a volume at most.
@@ -133,7 +130,7 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteOrphans) -> Result
         SEARCHED.write(decision.rows, &(node, *disk), &restored.seq);
     }
     let count = (slots.len() + items.len()) as u64;
-    let facts = BTreeMap::from([(Fact::Disk, disk.as_bytes().as_slice().into()), (Fact::Count, count.into())]);
+    let facts = facts!(Disk = disk.as_bytes().as_slice(), Count = count);
     Ok(decision.record(Act::OrphanNote, "C3", Vec::new(), facts))
 }
 
@@ -179,7 +176,7 @@ pub(super) fn sign<T: minicbor::Encode<()>>(
     act: Act,
     list: &[T],
     reason: &str,
-) -> Result<(bool, BTreeMap<Fact, Value>), Stop> {
+) -> Result<(bool, Facts), Stop> {
     let by = decision.authorize(act)?;
     if !(1..=ORPHANS_MAX).contains(&list.len()) {
         return Err(Refusal::invalid(msg!("orphan-decision-count", max = ORPHANS_MAX)).into());
@@ -187,7 +184,7 @@ pub(super) fn sign<T: minicbor::Encode<()>>(
     access::whole_agency(&by)?;
     check_given(msg!("the-reason"), reason, "C3")?;
     let (key, digest) = (signed_key(act), sha256(&encode(&list)));
-    let mut facts = BTreeMap::from([(Fact::ReasonGiven, reason.into())]);
+    let mut facts = facts!(ReasonGiven = reason);
     let Some((first, _)) = FIRST_SIGNED.read(&*decision.rows, &key)?.filter(|(_, signed)| *signed == digest) else {
         FIRST_SIGNED.write(decision.rows, &key, &(by.id, digest));
         return Ok((false, facts));

@@ -7,17 +7,11 @@
 //! ```
 //! `engine::machine` compares and tries the changes; custody says who may, and records them.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};
 
 use crate::{
-    base::{
-        check::check_given,
-        record::{Fact, Value},
-        step::Stop,
-    },
+    base::{check::check_given, record::Facts, step::Stop},
     organisation::machines::MachineChange,
     registers::{access::whole_agency, decision::Decision},
 };
@@ -95,7 +89,6 @@ pub(crate) fn apply(decision: &mut Decision<'_>, command: &ApplyPlan) -> Result<
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
-    let facts: BTreeMap<Fact, Value> =
-        BTreeMap::from([(Fact::State, command.told().into()), (Fact::ReasonGiven, command.reason.as_str().into())]);
+    let facts: Facts = facts!(State = command.told(), ReasonGiven = command.reason.as_str());
     Ok(decision.record(Act::ClusterApply, "C3", Vec::new(), facts))
 }

@@ -20,7 +20,7 @@ use crate::{
     base::{
         check::{check_text, field_missing, sha256},
         clock,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::Stop,
     },
     item::ItemRow,
@@ -117,8 +117,8 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> 
     let read = if decision.rules.knows_duty_views() { Profile::from_toml } else { Profile::from_toml_of_rules_3 };
     let profile = read(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()))?;
     if let Some(waiting) = PROPOSALS.read(decision.rows, &profile.name)? {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "C1",
             msg!(
                 "profile-proposal-pending",
@@ -126,9 +126,8 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> 
                 version = waiting.version,
                 proposer = waiting.proposed_by
             ),
-            msg!("hint-withdraw-profile-proposal"),
-        )
-        .into());
+            msg!("hint-withdraw-profile-proposal")
+        );
     }
     let version = check_next(decision.rows, &profile)?;
     let seq = decision.next_seq();
@@ -142,8 +141,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> 
         approval: None,
     };
     PROPOSALS.write(decision.rows, &row.profile.name, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::ProfileText, row.toml.as_str().into());
+    let facts = facts!(..facts(&row), ProfileText = row.toml.as_str());
     decision.record(Act::ProfilePropose, "C1", Vec::new(), facts);
     Ok(seq)
 }
@@ -153,8 +151,8 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
     whole_agency(&approver)?;
     let mut row = waiting(decision.rows, &command.profile)?;
     if row.seq != command.proposal {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "C1",
             msg!(
                 "profile-proposal-mismatch",
@@ -162,18 +160,16 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
                 current_record = row.seq,
                 given_record = command.proposal
             ),
-            msg!("hint-reread-profile-proposal"),
-        )
-        .into());
+            msg!("hint-reread-profile-proposal")
+        );
     }
     if let Some(approval) = &row.approval {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "C1",
             msg!("proposal-already-approved", approver = approval.approver, time = approval.effective_at),
-            Message::none(),
-        )
-        .into());
+            Message::none()
+        );
     }
     different_person(&approver.id, &row.proposed_by, msg!("profile-approve-same-person"))?;
     let role = approver.role_for(Act::ProfileApprove);
@@ -182,9 +178,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
     row.approval = Some(ProposalApproval { approver: approver.id, role, at: decision.wall, seq, effective_at });
     PROPOSALS.write(decision.rows, &row.profile.name, &row);
     PROPOSALS_DUE.write(decision.rows, &(effective_at, row.profile.name.clone()), &());
-    let mut facts = facts(&row);
-    facts.insert(Fact::Role, role.name().into());
-    facts.insert(Fact::EffectiveAt, effective_at.into());
+    let facts = facts!(..facts(&row), Role = role.name(), EffectiveAt = effective_at);
     decision.record(Act::ProfileApprove, "C1", Vec::new(), facts);
     Ok(seq)
 }
@@ -198,8 +192,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawProfile) -
     }
     let row = waiting(decision.rows, &command.profile)?;
     remove(decision.rows, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
+    let facts = facts!(..facts(&row), ReasonGiven = command.reason.as_str());
     Ok(decision.record(Act::ProfileWithdraw, "C1", Vec::new(), facts))
 }
 
@@ -228,10 +221,7 @@ pub(crate) fn activate(
 ) -> Result<RecordSeq, Stop> {
     let name = profile.name.clone();
     let floor_months = profile.floor.as_ref().map(|floor| floor.months);
-    let mut facts = BTreeMap::from([
-        (Fact::Profile, Value::from(format!("{name}@{version}"))),
-        (Fact::Digest, sha256(toml.as_bytes()).as_slice().into()),
-    ]);
+    let mut facts = facts!(Profile = format!("{name}@{version}"), Digest = sha256(toml.as_bytes()).as_slice());
     if let Some(months) = floor_months {
         facts.insert(Fact::FloorMonths, u64::from(months).into());
     }
@@ -330,11 +320,8 @@ fn corrupt(detail: String) -> RowError {
     RowError::Corrupt { table: PROPOSALS.name, detail }
 }
 
-fn facts(row: &ProposalRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([
-        (Fact::Profile, format!("{}@{}", row.profile.name, row.version).into()),
-        (Fact::Proposal, row.seq.0.into()),
-    ])
+fn facts(row: &ProposalRow) -> Facts {
+    facts!(Profile = format!("{}@{}", row.profile.name, row.version), Proposal = row.seq.0)
 }
 
 /// Counts what a version would do to stored items. Nothing is written.

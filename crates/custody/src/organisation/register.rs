@@ -1,6 +1,6 @@
 //! The registers of people, units and devices, and what the cluster itself notes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strongroom_profile::{act::Act, equipment::DeviceType, topic::Topic};
 use strongroom_types::{
@@ -8,11 +8,11 @@ use strongroom_types::{
     msg, rows::Table,
 };
 
-use crate::base::names;
 use crate::{
     base::{
         check::{check_text, field_missing},
-        record::{Fact, Stamp, Value},
+        names,
+        record::{Fact, Facts, Stamp},
         step::Stop,
     },
     field::{device, keeper},
@@ -158,13 +158,12 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
     }
     refuse_together(&command.principal, &command.roles)?;
     if PRINCIPALS.read(decision.rows, &command.principal)?.is_some() {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
+        refuse!(
+            AlreadyExists,
             "",
             msg!("principal-already-exists", principal = command.principal),
-            msg!("hint-rotate-or-rename-principal"),
-        )
-        .into());
+            msg!("hint-rotate-or-rename-principal")
+        );
     }
     if let Some(unit) = &command.unit {
         unit::live(decision.rows, unit)?;
@@ -182,8 +181,7 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
     PRINCIPALS.write(decision.rows, &command.principal, &row);
     PRINCIPALS_BY_KEY.write(decision.rows, &command.key, &command.principal);
     let roles = command.roles.iter().map(|role| role.name()).collect::<Vec<_>>().join(" ");
-    let mut facts = principal_facts(&command.principal, &command.key);
-    facts.insert(Fact::Role, roles.into());
+    let mut facts = facts!(..principal_facts(&command.principal, &command.key), Role = roles);
     if let Some(unit) = &command.unit {
         facts.insert(Fact::Unit, unit.as_str().into());
     }
@@ -250,19 +248,17 @@ pub(crate) fn revoke_principal(decision: &mut Decision<'_>, command: &RevokePrin
     let mut row = active(decision, &command.principal)?;
     reaches(&security, row.unit.as_ref())?;
     if security.id == row.id {
-        return Err(Refusal::new(
-            Reason::SamePerson,
+        refuse!(
+            SamePerson,
             "C5",
             msg!("principal-self-revocation", person = row.id),
-            msg!("hint-ask-another-security-officer"),
-        )
-        .into());
+            msg!("hint-ask-another-security-officer")
+        );
     }
     place::refuse_ending_by_console(decision, &row)?;
     row.revoked_at = Some(decision.wall);
     PRINCIPALS.write(decision.rows, &command.principal, &row);
-    let mut facts = principal_facts(&command.principal, &row.key);
-    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
+    let facts = facts!(..principal_facts(&command.principal, &row.key), ReasonGiven = command.reason.as_str());
     Ok(decision.record(Act::PrincipalRevoke, "C5", Vec::new(), facts))
 }
 
@@ -288,8 +284,7 @@ pub(crate) fn write_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Resu
         ended: None,
     };
     UNITS.write(decision.rows, &command.unit, &row);
-    let facts =
-        BTreeMap::from([(Fact::Unit, command.unit.as_str().into()), (Fact::Profile, command.profile.as_str().into())]);
+    let facts = facts!(Unit = command.unit.as_str(), Profile = command.profile.as_str());
     Ok(decision.record(Act::UnitAdd, "", Vec::new(), facts))
 }
 
@@ -331,8 +326,7 @@ pub(crate) fn write_device(
     };
     DEVICES.write(decision.rows, &command.device, &row);
     device::begin(decision, &command.device, by, keeper);
-    let facts =
-        BTreeMap::from([(Fact::Device, command.device.as_str().into()), (Fact::Unit, command.unit.as_str().into())]);
+    let facts = facts!(Device = command.device.as_str(), Unit = command.unit.as_str());
     let rule = in_force::rule_of(decision.rows, &command.unit, Topic::DeviceCustody)?;
     Ok(decision.record(Act::DeviceAdd, &rule, Vec::new(), facts))
 }
@@ -341,11 +335,7 @@ pub(crate) fn note_refusal(decision: &mut Decision<'_>, command: &NoteRefusal) -
     let by = decision.node()?;
     let principal = command.key.as_ref().map(|key| principal_of(decision.rows, key)).transpose()?.flatten();
     let stamp = Stamp { principal, key: command.key, node: Some(by) };
-    let facts = BTreeMap::from([
-        (Fact::Call, command.call.as_str().into()),
-        (Fact::Source, command.source.as_str().into()),
-        (Fact::Count, command.count.into()),
-    ]);
+    let facts = facts!(Call = command.call.as_str(), Source = command.source.as_str(), Count = command.count);
     let items = command.item.into_iter().collect();
     // Any wording in it came with the command, so every replica has the same.
     let as_text = |part| if let Message::Prose(text) = part { Message::Text(text) } else { part };
@@ -354,8 +344,8 @@ pub(crate) fn note_refusal(decision: &mut Decision<'_>, command: &NoteRefusal) -
     Ok(decision.record_refused(stamp, command.act, &refusal, items, facts))
 }
 
-fn principal_facts(principal: &PrincipalId, key: &KeyHash) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::Principal, principal.as_str().into()), (Fact::Key, key.as_bytes().as_slice().into())])
+fn principal_facts(principal: &PrincipalId, key: &KeyHash) -> Facts {
+    facts!(Principal = principal.as_str(), Key = key.as_bytes().as_slice())
 }
 
 fn exists(what: Message) -> Refusal {

@@ -26,12 +26,11 @@ use crate::{
         clock::{self, CLOCK},
         cluster::newest_first,
         context::Signature,
-        record::{Fact, Record, Value},
+        record::{Fact, Record},
         step::Stop,
     },
     ingest::upload,
-    organisation::after_restore,
-    organisation::{lapsed, rotation},
+    organisation::{after_restore, lapsed, rotation},
     registers::{access, decision::Decision, signature},
 };
 
@@ -355,17 +354,17 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
     RESTORES.write(decision.rows, &newest_first(seq.0), &row);
     let names = |nodes: &[NodeId]| nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
     let people = row.decided_by.iter().map(PrincipalId::as_str).collect::<Vec<_>>().join(" ");
-    let facts: BTreeMap<Fact, Value> = BTreeMap::from([
-        (Fact::Node, plan.node.to_string().into()),
-        (Fact::Before, names(&now.voters).into()),
-        (Fact::After, names(&plan.voters).into()),
-        (Fact::ReasonGiven, plan.reason.as_str().into()),
-        (Fact::DecidedBy, people.into()),
-        (Fact::RecordsMissing, plan.missing().into()),
-        (Fact::Policy, sha256(plan.policy.as_bytes()).as_slice().into()),
-        (Fact::PolicyText, plan.policy.as_str().into()),
-        (Fact::RestoreOrder, encode(order).as_slice().into()),
-    ]);
+    let facts = facts!(
+        Node = plan.node.to_string(),
+        Before = names(&now.voters),
+        After = names(&plan.voters),
+        ReasonGiven = plan.reason.as_str(),
+        DecidedBy = people,
+        RecordsMissing = plan.missing(),
+        Policy = sha256(plan.policy.as_bytes()).as_slice(),
+        PolicyText = plan.policy.as_str(),
+        RestoreOrder = encode(order).as_slice()
+    );
     decision.record(Act::ClusterRestore, "C3", Vec::new(), facts);
     if decision.rules.knows_histories() {
         after_restore::leave_numbers_out(decision.rows, plan.lost_histories())?;
@@ -402,7 +401,7 @@ pub(crate) fn return_node(decision: &mut Decision<'_>, command: &ReturnNode) -> 
         return Err(Refusal::not_found(msg!("the-set-aside-node", node = command.node)).into());
     }
     SET_ASIDE.remove(decision.rows, &command.node);
-    let facts = BTreeMap::from([(Fact::Node, command.node.to_string().into())]);
+    let facts = facts!(Node = command.node.to_string());
     Ok(decision.record(Act::NodeReturn, "C3", Vec::new(), facts))
 }
 

@@ -8,8 +8,6 @@
 //! No rule can look into a wrapped key. So each step after the approval is signed by a majority of the voters, who can;
 //! `engine::rotation` verifies that. No secret is in these rows in the open.
 
-use std::collections::BTreeMap;
-
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -230,16 +228,10 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeKeys) -> Res
     let is_open = |row: &RotationRow| !matches!(row.state, RotationState::Finished | RotationState::Withdrawn);
     if let Some(row) = newest(decision.rows)?.filter(is_open) {
         let message = msg!("key-rotation-unfinished", record = row.seq);
-        return Err(Refusal::new(Reason::AlreadyExists, "C3", message, msg!("hint-see-keys-list")).into());
+        refuse!(AlreadyExists, "C3", message, msg!("hint-see-keys-list"));
     }
     if in_force(decision.rows)? == Some(command.keys) {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
-            "C3",
-            msg!("rotation-keys-already-current"),
-            msg!("hint-see-keys-list"),
-        )
-        .into());
+        refuse!(AlreadyExists, "C3", msg!("rotation-keys-already-current"), msg!("hint-see-keys-list"));
     }
     let row = RotationRow {
         seq: decision.next_seq(),
@@ -341,11 +333,7 @@ fn keep(
     more: impl IntoIterator<Item = (Fact, Value)>,
 ) -> RecordSeq {
     ROTATIONS.write(decision.rows, &newest_first(row.seq.0), row);
-    let mut facts = BTreeMap::from([
-        (Fact::Proposal, row.seq.0.into()),
-        (Fact::Key, row.keys.kek.as_slice().into()),
-        (Fact::State, row.state.name().into()),
-    ]);
+    let mut facts = facts!(Proposal = row.seq.0, Key = row.keys.kek.as_slice(), State = row.state.name());
     facts.extend(more);
     decision.record(act, "C3", Vec::new(), facts)
 }

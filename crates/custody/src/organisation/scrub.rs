@@ -4,8 +4,6 @@
 //! A rest ends by itself, since one that nobody ends would leave evidence unlooked at. How far each disk is stands in the
 //! topology.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     RecordSeq, Refusal, UnixMillis, limits, msg,
@@ -13,11 +11,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{
-        check::check_given,
-        record::{Fact, Value},
-        step::Stop,
-    },
+    base::{check::check_given, record::Fact, step::Stop},
     registers::decision::Decision,
 };
 
@@ -53,7 +47,7 @@ pub(crate) fn steer(decision: &mut Decision<'_>, command: &SteerScrub) -> Result
         return Err(Refusal::invalid(msg!("scrub-pause-too-long")).into());
     }
     let mut orders = read(&*decision.rows)?;
-    let mut facts = BTreeMap::from([(Fact::ReasonGiven, Value::from(command.reason.as_str()))]);
+    let mut facts = facts!(ReasonGiven = command.reason.as_str());
     if command.rest_ms == 0 {
         orders = ScrubOrders { asked: Some(decision.next_seq()), rests_until: None };
         facts.insert(Fact::State, "asked for".into());

@@ -26,7 +26,7 @@ use crate::{
     base::{
         check::{check_given, each, every},
         clock,
-        record::{Fact, Value},
+        record::{Fact, Facts, Value},
         step::{RoleStepRow, Stop},
     },
     field::{
@@ -242,9 +242,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeUnitChange) 
         approval: None,
     };
     UNIT_CHANGES.write(decision.rows, &row.seq, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::From, from.into());
-    facts.insert(Fact::Basis, row.basis.as_str().into());
+    let mut facts = facts!(..facts(&row), From = from, Basis = row.basis.as_str());
     if let UnitChange::Rename(_, name) = &row.change {
         facts.insert(Fact::After, name.as_str().into());
     }
@@ -260,7 +258,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) 
             Some(approval) => msg!("proposal-already-approved", approver = approval.approver, time = due),
             None => msg!("unit-rename-needs-no-approval", time = due),
         };
-        return Err(Refusal::new(Reason::WrongState, "B10", why, msg!("hint-withdraw-wrong-rename")).into());
+        refuse!(WrongState, "B10", why, msg!("hint-withdraw-wrong-rename"));
     }
     different_person(&approver.id, &row.proposed_by, msg!("unit-change-same-person"))?;
     let role = approver.role_for(Act::UnitApprove);
@@ -268,9 +266,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) 
     let seq = decision.next_seq();
     row.approval = Some(ProposalApproval { approver: approver.id, role, at: decision.wall, seq, effective_at });
     UNIT_CHANGES.write(decision.rows, &row.seq, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::Role, role.name().into());
-    facts.insert(Fact::EffectiveAt, effective_at.max(row.from).into());
+    let facts = facts!(..facts(&row), Role = role.name(), EffectiveAt = effective_at.max(row.from));
     Ok(decision.record(Act::UnitApprove, "B10", Vec::new(), facts))
 }
 
@@ -280,8 +276,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawUnitChange
     check_given(msg!("the-reason"), &command.reason, "G9")?;
     let row = waiting(decision.rows, command.proposal)?;
     UNIT_CHANGES.remove(decision.rows, &row.seq);
-    let mut facts = facts(&row);
-    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
+    let facts = facts!(..facts(&row), ReasonGiven = command.reason.as_str());
     Ok(decision.record(Act::UnitWithdraw, "B10", Vec::new(), facts))
 }
 
@@ -314,9 +309,7 @@ pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
 
 fn give_name(decision: &mut Decision<'_>, row: &UnitChangeRow, id: &UnitId, name: &str) -> Result<(), Stop> {
     let mut unit = unit::known(decision.rows, id)?;
-    let mut facts = facts(row);
-    facts.insert(Fact::Before, unit.full_name.as_str().into());
-    facts.insert(Fact::After, name.into());
+    let facts = facts!(..facts(row), Before = unit.full_name.as_str(), After = name);
     let seq = decision.record(Act::UnitChange, "B10", Vec::new(), facts);
     let before = std::mem::replace(&mut unit.full_name, name.to_owned());
     let former = FormerName { name: before, until: decision.wall, seq };
@@ -350,10 +343,7 @@ fn end(decision: &mut Decision<'_>, row: &UnitChangeRow, ending: Ending<'_>) -> 
         unit.ended = Some(UnitEnd { at, successors, seq, profile: profile.clone(), version });
         UNITS.write(decision.rows, id, &unit);
     }
-    let mut facts = facts(row);
-    facts.insert(Fact::Count, people.into());
-    facts.insert(Fact::At, at.into());
-    facts.insert(Fact::Profile, format!("{profile}@{version}").into());
+    let mut facts = facts!(..facts(row), Count = people, At = at, Profile = format!("{profile}@{version}"));
     if !divided.is_empty() {
         facts.insert(Fact::Divided, divided.join("\n").into());
     }
@@ -484,13 +474,12 @@ fn check_moved(rows: &(impl Rows + ?Sized), Ending { units, successors, moved }:
         let current = unit.as_ref().map(|unit| unit::current(rows, unit)).transpose()?;
         if !current.as_ref().is_some_and(|current| units.contains(&current.id)) {
             let whose = current.map_or_else(|| msg!("the-whole-agency"), |unit| msg!("the-unit", unit = unit.id));
-            return Err(Refusal::new(
-                Reason::OutsideUnit,
+            refuse!(
+                OutsideUnit,
                 "B10",
                 msg!("unit-split-entry-outside", entry = what, owner = whose),
-                msg!("hint-name-units-own-entries"),
-            )
-            .into());
+                msg!("hint-name-units-own-entries")
+            );
         }
     }
     Ok(())
@@ -507,8 +496,8 @@ fn refuse_crossing(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(
         change.units().iter().any(is_in) || change.successors().iter().any(ends)
     };
     if let Some(row) = waiting.iter().find(crosses) {
-        return Err(Refusal::new(
-            Reason::WrongState,
+        refuse!(
+            WrongState,
             "B10",
             msg!(
                 "unit-change-already-pending",
@@ -516,9 +505,8 @@ fn refuse_crossing(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(
                 record = row.seq,
                 proposer = row.proposed_by
             ),
-            msg!("hint-await-or-withdraw-change", record = row.seq.0),
-        )
-        .into());
+            msg!("hint-await-or-withdraw-change", record = row.seq.0)
+        );
     }
     if waiting.len() >= limits::UNIT_CHANGES_MAX {
         let max = limits::UNIT_CHANGES_MAX;
@@ -604,19 +592,17 @@ pub fn plan(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<Vec<Shar
     Ok(shares.into_iter().map(|((from, to), counts)| Share { from, to, counts }).collect())
 }
 
-fn facts(row: &UnitChangeRow) -> BTreeMap<Fact, Value> {
-    let mut facts = attempted(&row.change);
-    facts.insert(Fact::Proposal, row.seq.0.into());
-    facts
+fn facts(row: &UnitChangeRow) -> Facts {
+    facts!(..attempted(&row.change), Proposal = row.seq.0)
 }
 
 /// What a change says, also if it is refused. A list that is too long, which is one reason to refuse, is cut.
-pub(crate) fn attempted(change: &UnitChange) -> BTreeMap<Fact, Value> {
+pub(crate) fn attempted(change: &UnitChange) -> Facts {
     let lines = |units: &[UnitId]| {
         let names = units.iter().take(limits::UNITS_OF_CHANGE_MAX).map(UnitId::as_str);
         Value::from(names.collect::<Vec<_>>().join("\n"))
     };
-    let mut facts = BTreeMap::from([(Fact::Way, Value::from(change.name())), (Fact::Unit, lines(change.units()))]);
+    let mut facts = facts!(Way = change.name(), Unit = lines(change.units()));
     let Some(Ending { successors, moved, .. }) = change.ending() else { return facts };
     if !successors.is_empty() {
         facts.insert(Fact::Successor, lines(successors));

@@ -10,8 +10,6 @@
 //! cosigned that record; `engine::machine` sees to this, because it can read the rows of nodes. Neither of the two
 //! people sees footage or decides about it: ops run the machines, and security says whom the cluster trusts.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
     Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
@@ -22,7 +20,7 @@ use crate::{
     base::{
         check::check_given,
         cluster::newest_first,
-        record::{Fact, Record, Value},
+        record::{Fact, Facts, Record},
         step::Stop,
     },
     registers::{
@@ -236,13 +234,12 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Re
     whole_agency(&by)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(row) = waiting(decision.rows)? {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
+        refuse!(
+            AlreadyExists,
             "C3",
             msg!("voter-change-pending", record = row.seq),
-            msg!("hint-settle-pending-voter-change", record = row.seq.0),
-        )
-        .into());
+            msg!("hint-settle-pending-voter-change", record = row.seq.0)
+        );
     }
     refuse_impossible((command.old, command.new), &command.wanted, &command.now)?;
     let row = VoterChangeRow {
@@ -256,8 +253,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Re
         wanted: command.wanted.clone(),
     };
     VOTER_CHANGES.write(decision.rows, &newest_first(row.seq.0), &row);
-    let mut facts = facts(&row, &command.now);
-    facts.insert(Fact::ReasonGiven, row.reason.as_str().into());
+    let facts = facts!(..facts(&row, &command.now), ReasonGiven = row.reason.as_str());
     Ok(decision.record(Act::VoterPropose, "C3", Vec::new(), facts))
 }
 
@@ -275,11 +271,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveVoter) -> Re
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawVoter) -> Result<RecordSeq, Stop> {
     let (by, row) = deciding(decision, Act::VoterWithdraw, command.change)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
-    let facts = BTreeMap::from([
-        (Fact::Node, Value::from(named(&row))),
-        (Fact::Proposal, row.seq.0.into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let facts = facts!(Node = named(&row), Proposal = row.seq.0, ReasonGiven = command.reason.as_str());
     Ok(end(decision, by, row, Act::VoterWithdraw, Some(command.reason.clone()), facts))
 }
 
@@ -289,7 +281,7 @@ fn deciding(decision: &Decision<'_>, act: Act, seq: RecordSeq) -> Result<(Princi
     let row = read(&*decision.rows, seq)?;
     if row.end.is_some() {
         let message = msg!("voter-change-already-settled", record = row.seq);
-        return Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-propose-again-if-needed")).into());
+        refuse!(WrongState, "C3", message, msg!("hint-propose-again-if-needed"));
     }
     Ok((by, row))
 }
@@ -300,7 +292,7 @@ fn end(
     row: VoterChangeRow,
     act: Act,
     withdrawn: Option<String>,
-    facts: BTreeMap<Fact, Value>,
+    facts: Facts,
 ) -> RecordSeq {
     let seq = decision.record(act, "C3", Vec::new(), facts);
     let end = Some(VoterChangeEnd { by: by.id, at: decision.wall, seq, withdrawn });
@@ -309,12 +301,8 @@ fn end(
 }
 
 /// Names the voters before and after, so that the record can be read without others.
-fn facts(row: &VoterChangeRow, now: &VotersNow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([
-        (Fact::Node, named(row).into()),
-        (Fact::Before, names(&now.voters).into()),
-        (Fact::After, names(&row.after(&now.voters)).into()),
-    ])
+fn facts(row: &VoterChangeRow, now: &VotersNow) -> Facts {
+    facts!(Node = named(row), Before = names(&now.voters), After = names(&row.after(&now.voters)))
 }
 
 /// Whom a change is about.

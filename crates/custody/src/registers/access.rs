@@ -139,13 +139,12 @@ pub fn identify(rows: &(impl Rows + ?Sized), key: &KeyHash) -> Result<PrincipalR
     }
     match principal.revoked_at {
         None => Ok(principal),
-        Some(at) => Err(Refusal::new(
-            Reason::PrincipalRevoked,
+        Some(at) => refuse!(
+            PrincipalRevoked,
             "C5",
             msg!("principal-access-ended", principal = id, time = at),
-            msg!("hint-register-new-principal"),
-        )
-        .into()),
+            msg!("hint-register-new-principal")
+        ),
     }
 }
 
@@ -248,13 +247,12 @@ pub fn role_refused<'a>(principal: &PrincipalRow, what: Message, roles: &[Role],
 /// [`Stop`] with `WRONG_STATE`.
 pub(crate) fn refuse_leaving(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<(), Stop> {
     let Some(row) = waiting(rows, id)? else { return Ok(()) };
-    Err(Refusal::new(
-        Reason::WrongState,
+    refuse!(
+        WrongState,
         "B10",
         msg!("person-leaving", person = id, date = row.on, record = row.noted.seq),
-        msg!("hint-name-leavers-successor", successor = row.to),
+        msg!("hint-name-leavers-successor", successor = row.to)
     )
-    .into())
 }
 
 /// That somebody leaves, where it is noted and the date has not come.
@@ -285,13 +283,12 @@ pub(crate) fn active(decision: &Decision<'_>, principal: &PrincipalId) -> Result
         .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal)))?;
     match row.revoked_at {
         None => Ok(row),
-        Some(at) => Err(Refusal::new(
-            Reason::WrongState,
+        Some(at) => refuse!(
+            WrongState,
             "C5",
             msg!("principal-access-ended", principal, time = at),
-            msg!("hint-register-under-new-name"),
-        )
-        .into()),
+            msg!("hint-register-under-new-name")
+        ),
     }
 }
 
@@ -299,12 +296,11 @@ pub(crate) fn active(decision: &Decision<'_>, principal: &PrincipalId) -> Result
 pub(crate) fn refuse_known_key(decision: &Decision<'_>, key: &KeyHash) -> Result<(), Stop> {
     match principal_of(&*decision.rows, key)? {
         None => Ok(()),
-        Some(owner) => Err(Refusal::new(
-            Reason::AlreadyExists,
+        Some(owner) => refuse!(
+            AlreadyExists,
             "C5",
             msg!("principal-key-already-used", key = key.short(), owner),
-            msg!("hint-certificate-with-new-key"),
-        )
-        .into()),
+            msg!("hint-certificate-with-new-key")
+        ),
     }
 }

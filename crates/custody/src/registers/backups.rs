@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    IdempotencyKey, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
+    IdempotencyKey, PrincipalId, RecordSeq, Refusal, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -122,7 +122,7 @@ pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginBackup) -> Resul
     if known.is_none() && folders(&*decision.rows)?.len() == FOLDERS_MAX {
         let message = msg!("backup-too-many-folders", max = FOLDERS_MAX);
         let remedy = msg!("hint-reuse-or-forget-backup");
-        return Err(Refusal::new(Reason::WrongState, "C3", message, remedy).into());
+        refuse!(WrongState, "C3", message, remedy);
     }
     let begun = Taken { seq: decision.next_seq(), at: decision.wall };
     let holds_older = known.as_ref().is_some_and(|row| row.holds_older || command.keep_ms < row.said.keep_ms);
@@ -141,7 +141,7 @@ pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishBackup) -> Res
     let mut row = folder(decision, Act::BackupFinish, &command.folder)?;
     if row.begun.seq != command.begun {
         let message = msg!("backup-superseded-in-folder");
-        return Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-write-backup-again")).into());
+        refuse!(WrongState, "C3", message, msg!("hint-write-backup-again"));
     }
     row.complete = Some(row.begun);
     row.holds_older = command.holds_older;

@@ -1,7 +1,7 @@
 //! Where the web consoles are: the host name that passkeys are made for, and the console behind each origin
 //! (`docs/dev/design/identity.md`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -12,7 +12,6 @@ use strongroom_types::{
 use crate::{
     base::{
         cluster::CLUSTER,
-        record::Fact,
         step::{RoleStepRow, Stop},
     },
     registers::{access, decision::Decision, sponsor},
@@ -108,11 +107,11 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<
         PROPOSED_CONSOLES.write(decision.rows, &(), &(step, command.clone()));
     }
     let lines: Vec<_> = command.consoles.iter().map(|one| format!("{} {}", one.origin, one.principal)).collect();
-    let facts = BTreeMap::from([
-        (Fact::RpId, command.rp_id.as_str().into()),
-        (Fact::Console, lines.join("\n").into()),
-        (Fact::State, if is_second { "approved" } else { "proposed" }.into()),
-    ]);
+    let facts = facts!(
+        RpId = command.rp_id.as_str(),
+        Console = lines.join("\n"),
+        State = if is_second { "approved" } else { "proposed" }
+    );
     Ok(decision.record(Act::ConsoleSet, "C5", Vec::new(), facts))
 }
 

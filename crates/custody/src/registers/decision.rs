@@ -14,7 +14,7 @@ use crate::{
         clock,
         cluster::{CLUSTER, ClusterRow, newest_first},
         context::{Context, Signed},
-        record::{Actor, Fact, Record, Stamp, Value},
+        record::{Actor, Fact, Facts, Record, Stamp, Value},
         rules::Rules,
         step::Stop,
     },
@@ -31,7 +31,7 @@ use crate::{
 const DECISION_TEXT_BYTES_MAX: usize = 16 << 10;
 
 /// Items and facts that a command names.
-pub(crate) type About = (Vec<ItemId>, BTreeMap<Fact, Value>);
+pub(crate) type About = (Vec<ItemId>, Facts);
 
 /// A decision in the making: the rows as this command would leave them, and the records it would append.
 pub(crate) struct Decision<'a> {
@@ -44,10 +44,10 @@ pub(crate) struct Decision<'a> {
     stamp: Stamp,
     asked: Act,
     items: Vec<ItemId>,
-    subject: BTreeMap<Fact, Value>,
+    subject: Facts,
     pub(crate) records: Vec<Record>,
     /// The facts of the decider's signature, until they are in a record.
-    assent: BTreeMap<Fact, Value>,
+    assent: Facts,
     /// The caller's login with its key, where a console calls for them.
     pub(crate) login: Option<(KeyHash, LoginRow)>,
     /// The signature, where a passkey made it.
@@ -114,17 +114,16 @@ impl Decision<'_> {
                 now = self.wall
             );
             let remedy = msg!("hint-decide-again-check-clocks");
-            return Err(Refusal::new(Reason::AssentMissing, "C5", message, remedy).into());
+            refuse!(AssentMissing, "C5", message, remedy);
         }
         let used = (principal.id.clone(), signed.key.clone());
         if SIGNED_DECISIONS.read(&*self.rows, &used)?.is_some() {
-            return Err(Refusal::new(
-                Reason::IdempotencyKeyReused,
+            refuse!(
+                IdempotencyKeyReused,
                 "C5",
                 msg!("signed-decision-replayed", key = signed.key),
-                msg!("hint-decide-with-new-key"),
-            )
-            .into());
+                msg!("hint-decide-with-new-key")
+            );
         }
         SIGNED_DECISIONS.write(self.rows, &used, &self.next_seq());
         NEWEST_ASSENT.write(self.rows, &(), &newest.max(at));
@@ -149,12 +148,12 @@ impl Decision<'_> {
     /// Keeps a signature for the record. That of a passkey is checked here.
     fn keep_signature(&mut self, assent: &DecisionText, signed: &Signed) -> Result<(), Stop> {
         let Signed { key, signature } = signed;
-        self.assent = BTreeMap::from([
-            (Fact::AssentKey, key.as_str().into()),
-            (Fact::AssentTime, signature.at.into()),
-            (Fact::AssentBy, signature.public_key.as_slice().into()),
-            (Fact::AssentSignature, signature.value.as_slice().into()),
-        ]);
+        self.assent = facts!(
+            AssentKey = key.as_str(),
+            AssentTime = signature.at,
+            AssentBy = signature.public_key.as_slice(),
+            AssentSignature = signature.value.as_slice()
+        );
         let Some(asserted) = &signature.passkey else { return Ok(()) };
         let caller = self.stamp.key.ok_or_else(passkey::unknown)?;
         let (touch, seq) = (passkey::check(&*self.rows, &caller, assent, signed)?, self.next_seq());
@@ -233,7 +232,7 @@ impl Decision<'_> {
     }
 
     /// Appends a record of why one item was left out of what is done.
-    pub(crate) fn record_left_out(&mut self, act: Act, refusal: &Refusal, item: ItemId, facts: BTreeMap<Fact, Value>) {
+    pub(crate) fn record_left_out(&mut self, act: Act, refusal: &Refusal, item: ItemId, facts: Facts) {
         self.record_refused(self.stamp.clone(), act, refusal, vec![item], facts);
     }
 
@@ -254,7 +253,7 @@ impl Decision<'_> {
         act: Act,
         rule: impl Into<Cite<'c>>,
         items: Vec<ItemId>,
-        mut facts: BTreeMap<Fact, Value>,
+        mut facts: Facts,
     ) -> RecordSeq {
         // The first record of a decision is the decision's own.
         facts.append(&mut self.assent);
@@ -284,7 +283,7 @@ impl Decision<'_> {
         act: Act,
         refusal: &Refusal,
         items: Vec<ItemId>,
-        mut facts: BTreeMap<Fact, Value>,
+        mut facts: Facts,
     ) -> RecordSeq {
         let seq = self.next_seq();
         facts.insert(Fact::Message, self.rules.fact(&refusal.message));

@@ -124,13 +124,12 @@ pub fn check(rows: &dyn Rows, caller: &KeyHash, assent: &DecisionText, signed: &
     };
     let console = Console { principal, origin: verified.origin.to_owned() };
     if !console::is_listed(rows, &console)? {
-        return Err(Refusal::new(
-            Reason::PasskeyRefused,
+        refuse!(
+            PasskeyRefused,
             "C5",
             msg!("passkey-origin-not-listed", origin = Message::quoted(&console.origin), console = console.principal),
-            msg!("hint-list-console-addresses"),
-        )
-        .into());
+            msg!("hint-list-console-addresses")
+        );
     }
     let text = CLUSTER.read(rows, &())?.map(|row| assent.text(row.cluster, &signed.key, signed.signature.at));
     let text = text.filter(|text| verified.is_over(text.as_bytes())).ok_or_else(|| signature::missing(assent))?;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use strongroom_types::{PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg, rows::Table};
+use strongroom_types::{PrincipalId, RecordSeq, UnixMillis, msg, rows::Table};
 
 use crate::{base::step::Stop, registers::decision::Decision};
 
@@ -44,13 +44,12 @@ pub(crate) fn note(decision: &mut Decision<'_>, by: PrincipalId, to: &PrincipalI
 /// Refuses two principals that one security officer may be behind.
 pub(crate) fn independent(decision: &Decision<'_>, one: &PrincipalId, other: &PrincipalId) -> Result<(), Stop> {
     let Some(officer) = (&behind(decision, one)? & &behind(decision, other)?).pop_first() else { return Ok(()) };
-    Err(Refusal::new(
-        Reason::SamePerson,
+    refuse!(
+        SamePerson,
         "C5",
         msg!("people-not-yet-independent", person = one, other_person = other, officer),
-        msg!("hint-other-officer-or-wait"),
+        msg!("hint-other-officer-or-wait")
     )
-    .into())
 }
 
 fn behind(decision: &Decision<'_>, person: &PrincipalId) -> Result<BTreeSet<PrincipalId>, Stop> {

@@ -1,11 +1,9 @@
 //! Time-stamps 可信时间戳 (RFC 3161) on one checkpoint a day, and the authority that gives them.
 
-use std::collections::BTreeMap;
-
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Message, Reason, RecordSeq, Refusal, UnixMillis, msg,
+    Message, RecordSeq, Refusal, UnixMillis, msg,
     rows::{Key, RowError, Rows, Table},
     time::HOUR_MS,
 };
@@ -103,7 +101,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Re
     access::whole_agency(&decision.authorize(Act::StampAuthority)?)?;
     let SetTimeAuthority { url, certificate, reason, impossible } = command.clone();
     check_given(msg!("the-reason"), &reason, "C3")?;
-    let mut facts = BTreeMap::from([(Fact::ReasonGiven, reason.into())]);
+    let mut facts = facts!(ReasonGiven = reason);
     if url.is_empty() {
         AUTHORITY.remove(decision.rows, &());
     } else {
@@ -124,15 +122,11 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Re
 pub(crate) fn stamp(decision: &mut Decision<'_>, command: &StampCheckpoint) -> Result<RecordSeq, Stop> {
     decision.node()?;
     let Some(due) = authority(&*decision.rows)?.filter(|authority| authority.is_due(decision.wall)) else {
-        return Err(Refusal::new(Reason::WrongState, "C3", msg!("time-stamp-not-due"), Message::none()).into());
+        refuse!(WrongState, "C3", msg!("time-stamp-not-due"), Message::none());
     };
     let seq = decision.next_seq();
     AUTHORITY.write(decision.rows, &(), &TimeAuthority { stamped_at: Some(decision.wall), ..due });
     STAMPS.write(decision.rows, &newest_first(seq.0), &(seq, command.clone()));
-    let facts = BTreeMap::from([
-        (Fact::Count, command.size.into()),
-        (Fact::At, command.time.into()),
-        (Fact::Sha256, sha256(&command.reply).as_slice().into()),
-    ]);
+    let facts = facts!(Count = command.size, At = command.time, Sha256 = sha256(&command.reply).as_slice());
     Ok(decision.record(Act::StampCheckpoint, "C3", Vec::new(), facts))
 }

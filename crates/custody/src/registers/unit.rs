@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    ProfileName, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
+    ProfileName, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -86,13 +86,12 @@ pub fn live(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
     let row = known(rows, id)?;
     let Some(end) = &row.ended else { return Ok(row) };
     let names: Vec<_> = end.successors.iter().map(UnitId::as_str).collect();
-    Err(Refusal::new(
-        Reason::WrongState,
+    refuse!(
+        WrongState,
         "B10",
         msg!("unit-ended", unit = id, time = end.at, record = end.seq),
-        msg!("hint-name-successor-unit", successors = names.join(", ")),
+        msg!("hint-name-successor-unit", successors = names.join(", "))
     )
-    .into())
 }
 
 /// The unit that has the powers of this one now: itself, or the last of its main successors.

@@ -7,8 +7,6 @@
 //! each time. An oral approval must be confirmed within a day. After that, nothing more is handed out under it until it
 //! is confirmed, and the delay stays a finding.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{act::Act, acts::ActRule};
 use strongroom_types::{
     ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, UnixMillis, limits, msg,
@@ -18,7 +16,7 @@ use strongroom_types::{
 use crate::{
     base::{
         check::check_given,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::{RoleStepRow, Stop},
     },
     field::notice,
@@ -192,7 +190,7 @@ impl ApprovalRow {
         Some(msg!("the-oral-approval-confirmation", approver = self.approver, deadline = oral.confirm_by))
     }
 
-    pub(crate) fn tell(&self, act: Act, facts: &mut BTreeMap<Fact, Value>) {
+    pub(crate) fn tell(&self, act: Act, facts: &mut Facts) {
         facts.insert(Fact::Role, self.role.name().into());
         if act != Act::RequestApprove {
             facts.insert(Fact::Principal, self.approver.as_str().into());
@@ -230,9 +228,7 @@ pub(crate) fn file(decision: &mut Decision<'_>, command: &FilePaper) -> Result<R
     request::step(decision, &mut row, Act::PaperFile);
     request::write(decision.rows, &row);
     paper::about_items(decision.rows, command.form, &row.items);
-    let mut facts = request::facts(&row);
-    facts.insert(Fact::Principal, command.approver.as_str().into());
-    facts.insert(Fact::Role, office.role.name().into());
+    let facts = facts!(..request::facts(&row), Principal = command.approver.as_str(), Role = office.role.name());
     let items = row.items.iter().copied().chain([command.form]).collect();
     decision.record(Act::PaperFile, &rule.source.rule, items, facts);
     Ok(row)
@@ -320,7 +316,7 @@ pub(crate) fn confirm_oral(decision: &mut Decision<'_>, command: &ConfirmOral) -
     let own = row.approvals.iter().position(|approval| waits(approval) && approval.approver == who.id);
     let Some(at) = own.or_else(|| row.approvals.iter().position(waits)) else {
         let message = msg!("oral-approval-not-pending", request = row.id);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-no-action-needed")).into());
+        refuse!(WrongState, "C5", message, msg!("hint-no-action-needed"));
     };
     if own.is_none() {
         confirms_as_head(&who, &row, &row.approvals[at], &rule)?;
@@ -333,8 +329,7 @@ pub(crate) fn confirm_oral(decision: &mut Decision<'_>, command: &ConfirmOral) -
         late = decision.wall >= oral.confirm_by;
         oral.confirmed = Some(confirmed);
     }
-    let mut facts = request::facts(&row);
-    facts.insert(Fact::Principal, row.approvals[at].approver.as_str().into());
+    let mut facts = facts!(..request::facts(&row), Principal = row.approvals[at].approver.as_str());
     if late {
         facts.insert(Fact::Finding, "ORAL_CONFIRMED_LATE".into());
     }
@@ -373,9 +368,7 @@ pub(crate) fn overdue(
     let Some(approval) = row.approvals.iter().find(|approval| approval.oral.as_ref().is_some_and(late)) else {
         return Ok(());
     };
-    let mut facts = request::facts(row);
-    facts.insert(Fact::Principal, approval.approver.as_str().into());
-    facts.insert(Fact::Finding, "ORAL_UNCONFIRMED".into());
+    let facts = facts!(..request::facts(row), Principal = approval.approver.as_str(), Finding = "ORAL_UNCONFIRMED");
     tell_head(decision, row, "ORAL_UNCONFIRMED")?;
     request::step(decision, row, Act::OralOverdue);
     request::write(decision.rows, row);
@@ -428,13 +421,12 @@ fn named(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<PrincipalRow, 
     let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
     match row.revoked_at {
         None => Ok(row),
-        Some(at) => Err(Refusal::new(
-            Reason::PrincipalRevoked,
+        Some(at) => refuse!(
+            PrincipalRevoked,
             "C5",
             msg!("principal-access-ended", principal = id, time = at),
-            msg!("hint-name-active-person"),
-        )
-        .into()),
+            msg!("hint-name-active-person")
+        ),
     }
 }
 
@@ -450,13 +442,12 @@ fn check_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestRow, for
         return Err(Refusal::invalid(msg!("paper-is-derived-item", item = form)).into());
     }
     match PAPER_FORMS.read(&*decision.rows, &form)? {
-        Some(other) if other != row.id => Err(Refusal::new(
-            Reason::AlreadyExists,
+        Some(other) if other != row.id => refuse!(
+            AlreadyExists,
             "C5",
             msg!("paper-filed-for-other-request", form, request = other),
-            msg!("hint-one-form-per-request"),
-        )
-        .into()),
+            msg!("hint-one-form-per-request")
+        ),
         Some(_) | None => Ok(()),
     }
 }

@@ -14,22 +14,19 @@
 //! When people leave, the mandates that they hold end, and so do the delegations of their own rights. An appointment
 //! that they only entered stands, because its right comes from the document.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{
     act::Act,
     acts::{ActRule, RequestAct},
 };
-use strongroom_types::named;
 use strongroom_types::{
-    Joint, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg,
+    Joint, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg, named,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{
         check::{check_given, check_text, every},
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::{RoleStepRow, Stop},
     },
     registers::{
@@ -270,16 +267,13 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmMandate) -> 
             holder = command.holder,
             state = Message::term(state)
         );
-        return Err(
-            Refusal::new(Reason::WrongState, "C5", message, msg!("hint-confirm-only-pending-appointment")).into()
-        );
+        refuse!(WrongState, "C5", message, msg!("hint-confirm-only-pending-appointment"));
     }
     within_scope(&who, &mandate.scope)?;
     different_person(&who.id, &mandate.given_by, msg!("appointment-confirmation-same-person"))?;
     different_person(&who.id, &command.holder, msg!("appointment-self-confirmation"))?;
     let role = who.role_for(Act::MandateConfirm);
-    let mut facts = facts(&command.holder, mandate);
-    facts.insert(Fact::Entry, mandate.seq.0.into());
+    let facts = facts!(..facts(&command.holder, mandate), Entry = mandate.seq.0);
     let seq = decision.record(Act::MandateConfirm, RULE, Vec::new(), facts);
     mandate.confirmed = Some(RoleStepRow { by: who.id, role, at: decision.wall, seq });
     MANDATES.write(decision.rows, &command.holder, &row);
@@ -300,12 +294,10 @@ pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeMandate) -> Re
             holder = command.holder,
             state = Message::term(state)
         );
-        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-no-action-needed")).into());
+        refuse!(WrongState, "C5", message, msg!("hint-no-action-needed"));
     }
     may_revoke(&who, mandate)?;
-    let mut facts = facts(&command.holder, mandate);
-    facts.insert(Fact::Entry, mandate.seq.0.into());
-    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
+    let facts = facts!(..facts(&command.holder, mandate), Entry = mandate.seq.0, ReasonGiven = command.reason.as_str());
     let seq = decision.record(Act::MandateRevoke, RULE, Vec::new(), facts);
     mandate.revoked = Some(MandateEnd { by: who.id, at: decision.wall, reason: command.reason.clone(), seq });
     MANDATES.write(decision.rows, &command.holder, &row);
@@ -438,13 +430,12 @@ fn check_holder(
     different_person(&giver.id, id, msg!("mandate-to-self"))?;
     let deciding = Act::RequestApprove.roles();
     if holder.revoked_at.is_some() || !holder.roles.iter().any(|role| deciding.contains(role)) {
-        return Err(Refusal::new(
-            Reason::InvalidArgument,
+        refuse!(
+            InvalidArgument,
             RULE,
             msg!("mandate-holder-not-in-charge", person = id),
-            msg!("hint-name-person-in-charge"),
-        )
-        .into());
+            msg!("hint-name-person-in-charge")
+        );
     }
     if holder.roles.contains(&command.role) {
         return Err(
@@ -517,13 +508,12 @@ fn refuse_unlendable(rows: &(impl Rows + ?Sized), holder: &PrincipalRow, command
         let alone = rule.approvers.roles().into_iter().filter(|other| rule.approvers.satisfied_by(&[*other]));
         let who: Vec<_> = if rule.approvers.satisfied_by(&[role]) { alone.collect() } else { rule.approvers.roles() };
         let who: Vec<_> = who.into_iter().map(Role::name).collect();
-        return Err(Refusal::new(
-            Reason::RoleNotAllowed,
+        refuse!(
+            RoleNotAllowed,
             &rule.source,
             msg!("delegation-not-allowed", role = Message::term(role), act = Message::term(act.name())),
-            msg!("hint-approvers-decide-in-person", approvers = Joint::Or.terms(who)),
-        )
-        .into());
+            msg!("hint-approvers-decide-in-person", approvers = Joint::Or.terms(who))
+        );
     }
     Ok(())
 }
@@ -581,13 +571,13 @@ fn find(rows: &(impl Rows + ?Sized), holder: &PrincipalId, mandate: RecordSeq) -
 /// A mandate is a dated row with a scope, whatever the text that it is used under: that one says whether it counts.
 const RULE: &str = "C5";
 
-fn facts(holder: &PrincipalId, mandate: &Mandate) -> BTreeMap<Fact, Value> {
-    let mut facts = BTreeMap::from([
-        (Fact::Principal, holder.as_str().into()),
-        (Fact::Role, mandate.role.name().into()),
-        (Fact::From, mandate.from.into()),
-        (Fact::ValidUntil, mandate.until.into()),
-    ]);
+fn facts(holder: &PrincipalId, mandate: &Mandate) -> Facts {
+    let mut facts = facts!(
+        Principal = holder.as_str(),
+        Role = mandate.role.name(),
+        From = mandate.from,
+        ValidUntil = mandate.until
+    );
     let MandateScope { acts, unit, profile } = &mandate.scope;
     if !acts.is_empty() {
         facts.insert(Fact::RequestAct, acts.iter().map(|act| act.name()).collect::<Vec<_>>().join(" ").into());

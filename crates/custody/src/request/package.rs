@@ -9,10 +9,13 @@
 use std::collections::BTreeSet;
 
 use minicbor::bytes::ByteVec;
-use strongroom_profile::words::{DISOWNED, VERDICT};
-use strongroom_profile::{act::Act, acts::RequestAct};
+use strongroom_profile::{
+    act::Act,
+    acts::RequestAct,
+    words::{DISOWNED, VERDICT},
+};
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, UnixMillis, limits, msg,
+    ItemId, PrincipalId, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -201,7 +204,7 @@ fn handing_out(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<(Ses
     let request = session.request.map(|request| request::read(rows, request)).transpose()?;
     let Some(request) = request.filter(|request| request.act != RequestAct::View) else {
         let message = msg!("session-not-for-package", session = id);
-        return Err(Refusal::new(Reason::OutsideGrant, "G8", message, msg!("hint-request-needed-act")).into());
+        refuse!(OutsideGrant, "G8", message, msg!("hint-request-needed-act"));
     };
     Ok((session, request))
 }
@@ -231,9 +234,8 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenPackage) -> Result
         [&request.fields, &session.registered].into_iter().flat_map(|form| RECEIVERS.map(|name| form.get(name)));
     let named = said.find_map(|text| text.filter(|text| !text.trim().is_empty()));
     let receiver = named.cloned().unwrap_or_else(|| request.requester.to_string());
-    let mut facts = request::facts(&request);
-    facts.insert(Fact::Receiver, receiver.as_str().into());
-    facts.insert(Fact::Sha256, sha256(&command.plan).as_slice().into());
+    let facts =
+        facts!(..request::facts(&request), Receiver = receiver.as_str(), Sha256 = sha256(&command.plan).as_slice());
     let seq = decision.record(Act::PackageOpen, "C6", session.items.clone(), facts);
     let row = PlanRow { plan: command.plan.clone(), receiver, at: decision.wall, seq };
     PACKAGE_PLANS.write(decision.rows, &request.id, &row);
@@ -291,15 +293,14 @@ pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> 
         return Err(Refusal::invalid(msg!("package-too-many-receipts", max = limits::PACKAGE_RECEIPTS_MAX)).into());
     }
     let mut items = row.bag.items.clone();
-    let mut facts = request::facts(&request);
-    facts.insert(Fact::Digest, digest.as_bytes().as_slice().into());
-    facts.insert(Fact::Receiver, signer.as_str().into());
+    let mut facts =
+        facts!(..request::facts(&request), Digest = digest.as_bytes().as_slice(), Receiver = signer.as_str());
     match signed {
         Signed::ByKey(key, signature) => {
             if !is_signed(key, statement(digest, signer).as_bytes(), signature) {
                 let message = msg!("package-receipt-signature-invalid", package = digest);
                 let remedy = msg!("hint-get-receiver-key");
-                return Err(Refusal::new(Reason::InvalidArgument, "C6", message, remedy).into());
+                refuse!(InvalidArgument, "C6", message, remedy);
             }
             facts.insert(Fact::ReceiverKey, key.as_slice().into());
             facts.insert(Fact::Signature, signature.clone().into());

@@ -44,7 +44,7 @@ pub fn check(rows: &(impl Rows + ?Sized), way: Way<'_>, id: ItemId) -> Result<()
     let has_class = keeping::in_effect(rows, id)?.class.is_some_and(|set| set.class != Class::Open);
     if has_class && matches!(way, Way::Duty) {
         let (message, remedy) = (msg!("duty-view-classified"), msg!("hint-submit-view-request"));
-        return Err(Refusal::new(Reason::ApprovalMissing, "C5", message, remedy).into());
+        refuse!(ApprovalMissing, "C5", message, remedy);
     }
     if !Rules::read(rows)?.knows_standings() {
         return Ok(());
@@ -81,5 +81,5 @@ fn check_class(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId) -> Res
         return Ok(());
     }
     let message = msg!("request-approved-before-classification", request = row.id);
-    Err(Refusal::new(Reason::GrantEnded, "G11", message, msg!("hint-resubmit-if-still-needed")).into())
+    refuse!(GrantEnded, "G11", message, msg!("hint-resubmit-if-still-needed"))
 }

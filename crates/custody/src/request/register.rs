@@ -10,20 +10,22 @@ use strongroom_profile::{
     words::check_label_name,
 };
 use strongroom_types::{
-    ItemId, Joint, Message, Reason, Refusal, limits, msg,
+    ItemId, Joint, Message, Refusal, limits, msg,
     rows::{RowError, Rows},
 };
 
 use crate::{
-    base::rules::Rules,
     base::{
         check::{check_text, every},
+        rules::Rules,
         step::Stop,
     },
     field::{activity::ACTIVITIES, known as labels},
     item::{ITEMS, ItemRow},
-    keeping::hold::{self, HOLDS, HoldScope, HoldState, PlaceHold},
-    keeping::shared,
+    keeping::{
+        hold::{self, HOLDS, HoldScope, HoldState, PlaceHold},
+        shared,
+    },
     registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
     request::{self, RequestRow, session::SessionRow},
 };
@@ -214,13 +216,11 @@ pub(crate) fn complete(
         if !rule.registered.contains(name) {
             let message = msg!("use-register-field-unknown", request = row.id, field = Message::quoted(name));
             let remedy = msg!("hint-use-register-fields", fields = Joint::Comma.terms(&rule.registered));
-            return Err(Refusal::new(Reason::InvalidArgument, &rule.source, message, remedy).into());
+            refuse!(InvalidArgument, &rule.source, message, remedy);
         }
         if row.fields.get(name).is_some_and(|asked| !asked.trim().is_empty()) {
             let message = msg!("request-field-already-approved", request = row.id, field = Message::quoted(name));
-            return Err(
-                Refusal::new(Reason::InvalidArgument, &rule.source, message, msg!("hint-omit-approved-field")).into()
-            );
+            refuse!(InvalidArgument, &rule.source, message, msg!("hint-omit-approved-field"));
         }
     }
     refuse_outsider(rows, row, rule, given)?;
@@ -235,7 +235,7 @@ pub(crate) fn complete(
         fields = Joint::Comma.terms(&missing)
     );
     let remedy = msg!("hint-fill-field-at-handout", field = Message::term(first));
-    Err(Refusal::new(Reason::FieldMissing, &rule.source, message, remedy).into())
+    refuse!(FieldMissing, &rule.source, message, remedy)
 }
 
 /// Refuses fields that the cluster fills in itself, so that nobody enters another time or device.
@@ -248,7 +248,7 @@ pub(crate) fn refuse_known(
     let is_fixed = |name: &&String| known.contains(*name) && !UNLESS_SAID.contains(&name.as_str());
     let Some(name) = given.keys().find(is_fixed) else { return Ok(()) };
     let message = msg!("use-register-field-automatic", field = Message::quoted(name));
-    Err(Refusal::new(Reason::InvalidArgument, "C5", message, msg!("hint-omit-approved-field")).into())
+    refuse!(InvalidArgument, "C5", message, msg!("hint-omit-approved-field"))
 }
 
 /// Refuses somebody outside as the applicant of an act that serves the agency's own people: what leaves it takes another act, with
@@ -275,7 +275,7 @@ pub(crate) fn refuse_outsider(
             true => msg!("hint-name-agency-recipient"),
             false => msg!("hint-agency-recipient-or-acts", acts = acts.join(", ")),
         };
-        return Err(Refusal::new(Reason::InvalidArgument, &rule.source, message, remedy).into());
+        refuse!(InvalidArgument, &rule.source, message, remedy);
     }
     Ok(())
 }

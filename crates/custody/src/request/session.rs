@@ -17,7 +17,7 @@ use crate::{
     base::{
         check::form,
         clock,
-        record::{Fact, Value},
+        record::{Fact, Facts},
         step::{DisposalStepRow, Stop},
     },
     disposal::removal,
@@ -25,10 +25,10 @@ use crate::{
     inspection::draw,
     item::{ItemRow, sealed, tombstone},
     keeping::{case, transfer::within_item},
-    registers::freeze,
     registers::{
         access::{self, PRINCIPALS, PrincipalRow, role_refused},
         decision::{About, Decision},
+        freeze,
     },
     request::{
         self, RequestRow, RequestState,
@@ -165,10 +165,7 @@ pub(crate) fn end(decision: &mut Decision<'_>, command: &EndSession) -> Result<R
     if let Some(seq) = session.ended {
         return Ok(seq);
     }
-    let mut facts = BTreeMap::from([
-        (Fact::Session, command.session.as_bytes().as_slice().into()),
-        (Fact::Complete, command.complete.into()),
-    ]);
+    let mut facts = facts!(Session = command.session.as_bytes().as_slice(), Complete = command.complete);
     if let Some(request) = session.request {
         facts.insert(Fact::Request, request.into());
     }
@@ -282,9 +279,7 @@ fn begin_granted(
     request::step(decision, &mut row, act);
     row.steps.iter_mut().next_back().expect("a step was noted just now").item = only;
     request::write(decision.rows, &row);
-    let mut facts = request::facts(&row);
-    facts.insert(Fact::RequestAct, row.act.name().into());
-    facts.insert(Fact::Count, u64::from(row.uses).into());
+    let mut facts = facts!(..request::facts(&row), RequestAct = row.act.name(), Count = u64::from(row.uses));
     if let Some(form) = form(&command.registered) {
         facts.insert(Fact::Form, form.into());
     }
@@ -328,15 +323,9 @@ fn begin_standing(
         found => found?,
     };
     if reason.trim().is_empty() || reason.len() > limits::TEXT_BYTES_MAX {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
-            "C5",
-            msg!("standing-view-reason-missing"),
-            msg!("hint-pass-view-reason"),
-        )
-        .into());
+        refuse!(FieldMissing, "C5", msg!("standing-view-reason-missing"), msg!("hint-pass-view-reason"));
     }
-    let facts = BTreeMap::from([(Fact::ReasonGiven, reason.into()), (Fact::Basis, tie.into())]);
+    let facts = facts!(ReasonGiven = reason, Basis = tie);
     let session = without_request(decision, reader, vec![item], None);
     Ok((id, write(decision, id, &session, Act::ViewBegin, &standing.source.rule, facts)))
 }
@@ -353,7 +342,7 @@ fn begin_for_duty(
     within_item(decision.rows, reader, item, &sealed)?;
     reading::check(&*decision.rows, Way::Duty, item)?;
     duty::refuse_forbidden(decision, &sealed, duty)?;
-    let facts = BTreeMap::from([(Fact::ReasonGiven, reason.into()), (Fact::Basis, duty.name().into())]);
+    let facts = facts!(ReasonGiven = reason, Basis = duty.name());
     let session = SessionRow {
         ends_at: decision.wall.plus_ms(duty::VIEW_MS),
         deciding,
@@ -373,11 +362,7 @@ fn begin_removal(
     decision
         .about_all(&removal::items(&*decision.rows, removal)?.into_iter().map(|(item, _)| item).collect::<Vec<_>>());
     let (row, items) = removal::handing_over(&*decision.rows, removal, reader)?;
-    let facts = BTreeMap::from([
-        (Fact::Removal, removal.into()),
-        (Fact::Carrier, row.form.carrier.as_str().into()),
-        (Fact::Authority, row.form.organ.as_str().into()),
-    ]);
+    let facts = facts!(Removal = removal, Carrier = row.form.carrier.as_str(), Authority = row.form.organ.as_str());
     let session = without_request(decision, reader, items, Some(removal));
     Ok((id, write(decision, id, &session, Act::CopyOutBegin, "B10", facts)))
 }
@@ -408,7 +393,7 @@ fn standing_view(
         None => msg!("standing-view-not-granted", profile = profile.name, person = reader.id),
     };
     let remedy = msg!("hint-submit-view-request");
-    Err(Refusal::new(Reason::ApprovalMissing, cite, message, remedy).into())
+    refuse!(ApprovalMissing, cite, message, remedy)
 }
 
 /// What ties an item to a person, where a standing view over such items reaches it.
@@ -475,7 +460,7 @@ fn write(
     session: &SessionRow,
     act: Act,
     rule: &str,
-    mut facts: BTreeMap<Fact, Value>,
+    mut facts: Facts,
 ) -> RecordSeq {
     facts.insert(Fact::Session, id.as_bytes().as_slice().into());
     if session.removal.is_none() {
@@ -578,7 +563,7 @@ pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &Se
         || freeze::is_before_restore(rows, row.seq)?
     {
         let message = msg!("session-ended", session = id);
-        return Err(Refusal::new(Reason::GrantEnded, "C5", message, msg!("hint-begin-another-session")).into());
+        refuse!(GrantEnded, "C5", message, msg!("hint-begin-another-session"));
     }
     if let Some(removal) = row.removal {
         return removal::refuse_ended(rows, removal, &row.principal);
@@ -609,13 +594,12 @@ fn revoked(request: &RequestRow, by: &PrincipalId, why: &str) -> Refusal {
 fn check_requester(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
     let ended = PRINCIPALS.read(rows, &request.requester)?.and_then(|requester| requester.revoked_at);
     let Some(at) = ended else { return Ok(()) };
-    Err(Refusal::new(
-        Reason::GrantEnded,
+    refuse!(
+        GrantEnded,
         "C5",
         msg!("requester-access-ended", request = request.id, requester = request.requester, time = at),
-        msg!("hint-resubmit-if-still-needed"),
+        msg!("hint-resubmit-if-still-needed")
     )
-    .into())
 }
 
 /// The refusal of an item that a grant or a session does not name.

@@ -3,21 +3,14 @@
 //! makes the list, and a list gives no file. Items that a complaint names belong to a targeted inspection
 //! (`crate::inspection::draw`), not to a list.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::{act::Act, acts::Over};
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg,
+    ItemId, PrincipalId, RecordSeq, Refusal, Role, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::{
-        check::check_given,
-        cluster::newest_first,
-        record::{Fact, Value},
-        step::Stop,
-    },
+    base::{check::check_given, cluster::newest_first, record::Facts, step::Stop},
     item::{refuse_quarantined, sealed},
     keeping::asked,
     registers::{
@@ -150,8 +143,7 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveList) -> Result<Re
     if decision.rules.knows_standings() {
         asked::list(decision.rows, &row.items, seq, Some(row.until));
     }
-    let mut facts = facts(&row);
-    facts.insert(Fact::ValidUntil, row.until.into());
+    let facts = facts!(..facts(&row), ValidUntil = row.until);
     decision.record(Act::ListGive, &rule, row.items.clone(), facts);
     Ok(seq)
 }
@@ -166,15 +158,13 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<
     decision.about_all(&row.items);
     if ![&row.viewer, &row.given_by].contains(&&who.id) && !who.roles.contains(&Role::Legal) {
         let message = msg!("view-list-of-other-people", list = row.seq, grantor = row.given_by, viewer = row.viewer);
-        return Err(Refusal::new(Reason::NotYourStep, "C5", message, msg!("hint-who-can-close-list")).into());
+        refuse!(NotYourStep, "C5", message, msg!("hint-who-can-close-list"));
     }
     if !row.is_open(decision.wall) {
         let message = msg!("view-list-closed", list = row.seq);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-no-action-needed")).into());
+        refuse!(WrongState, "C5", message, msg!("hint-no-action-needed"));
     }
-    let mut facts = facts(&row);
-    facts.insert(Fact::Entry, row.seq.0.into());
-    facts.insert(Fact::Outcome, command.result.as_str().into());
+    let facts = facts!(..facts(&row), Entry = row.seq.0, Outcome = command.result.as_str());
     let seq = decision.record(Act::ListClose, "C5", row.items.clone(), facts);
     row.closed = Some(ListClosed { by: who.id, at: decision.wall, result: command.result.clone(), seq });
     VIEW_LISTS.write(decision.rows, &key, &row);
@@ -220,13 +210,12 @@ fn check_item(
         return Ok(view.source.rule.clone());
     }
     if roles.is_empty() {
-        return Err(Refusal::new(
-            Reason::RoleNotAllowed,
+        refuse!(
+            RoleNotAllowed,
             "C5",
             msg!("view-list-not-in-profile", profile = profile.profile.name),
-            msg!("hint-standing-view-or-request"),
-        )
-        .into());
+            msg!("hint-standing-view-or-request")
+        );
     }
     let what = msg!("to-receive-view-list", profile = profile.profile.name);
     Err(role_refused(viewer, what.clone(), &roles, "C5").into())
@@ -239,6 +228,6 @@ fn check_until(until: UnixMillis, now: UnixMillis) -> Result<(), Refusal> {
     Err(Refusal::invalid(msg!("view-list-deadline-invalid", deadline = until)))
 }
 
-fn facts(row: &ViewListRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::Principal, row.viewer.as_str().into()), (Fact::Document, row.document.as_str().into())])
+fn facts(row: &ViewListRow) -> Facts {
+    facts!(Principal = row.viewer.as_str(), Document = row.document.as_str())
 }

@@ -4,7 +4,7 @@
 //! people or other stations have said of the device since.
 
 use strongroom_profile::{act::Act, topic::Topic};
-use strongroom_types::{DeviceId, ItemId, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg};
+use strongroom_types::{DeviceId, ItemId, Message, RecordSeq, Refusal, UnixMillis, limits, msg};
 
 use crate::{
     base::{
@@ -129,11 +129,10 @@ pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearDevice) -> Resul
         }
         if is_lost {
             let (message, remedy) = (msg!("item-bytes-lost", item = id), msg!("hint-recover-from-this-file"));
-            return Err(Refusal::new(Reason::WrongState, "G1", message, remedy).into());
+            refuse!(WrongState, "G1", message, remedy);
         }
     }
-    let mut facts = facts(&command.device, &device);
-    facts.insert(Fact::Count, (command.items.len() as u64).into());
+    let mut facts = facts!(..facts(&command.device, &device), Count = command.items.len() as u64);
     facts.extend(form(&command.docking, None));
     Ok(decision.record(Act::DeviceClear, &rule, command.items.clone(), facts))
 }
@@ -146,8 +145,7 @@ pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishDocking) -> Re
     if is_current(decision, &command.device, Some(command.docked_at))? {
         looked(decision, &command.device, &mut row, (command.un_ingested, None), &rule)?;
     }
-    let mut facts = facts(&command.device, &device);
-    facts.insert(Fact::UnIngested, command.un_ingested.into());
+    let mut facts = facts!(..facts(&command.device, &device), UnIngested = command.un_ingested);
     facts.extend(form(&command.docking, command.deleted));
     let what = What::DockingFinished(command.docking.clone(), command.un_ingested, command.deleted);
     enter(decision, &command.device, &mut row, Some(station.id), what);

@@ -3,7 +3,7 @@
 
 use strongroom_profile::{act::Act, topic::Topic};
 use strongroom_types::{
-    DeviceId, Reason, RecordSeq, Refusal, msg,
+    DeviceId, RecordSeq, Refusal, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -57,7 +57,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &NumberDevice) -> Result
         let named = DEVICES.read(&*decision.rows, number)?.map(|other| other.id);
         if let Some(other) = DEVICE_BY_NUMBER.read(&*decision.rows, number)?.or(named).filter(|other| other != id) {
             let message = msg!("device-number-taken", number, device = other);
-            return Err(Refusal::new(Reason::AlreadyExists, &rule, message, msg!("hint-device-number-taken")).into());
+            refuse!(AlreadyExists, &rule, message, msg!("hint-device-number-taken"));
         }
         DEVICE_BY_NUMBER.write(decision.rows, number, id);
     }

@@ -220,11 +220,11 @@ fn begin(decision: &Decision<'_>, inspector: &PrincipalId, query: &HoldQuery) ->
     let standing = standing(&*decision.rows)?;
     if standing.iter().filter(|(_, row)| row.inspector == *inspector).count() >= COUNTS_OF_ONE_MAX {
         let message = msg!("draw-counting-inspector-limit", max = COUNTS_OF_ONE_MAX, inspector);
-        return Err(Refusal::new(Reason::Overloaded, "C7", message, msg!("hint-retry-draw-count-later")).into());
+        refuse!(Overloaded, "C7", message, msg!("hint-retry-draw-count-later"));
     }
     if standing.len() >= limits::DRAWS_OPEN_MAX {
         let message = msg!("draw-counting-cluster-limit", count = standing.len());
-        return Err(Refusal::new(Reason::Overloaded, "C7", message, msg!("hint-retry-draw-count-later")).into());
+        refuse!(Overloaded, "C7", message, msg!("hint-retry-draw-count-later"));
     }
     let number = standing.last().map_or(1, |(newest, _)| newest + 1);
     let (since, walk) = (clock::read(&*decision.rows)?.t, Walk::begin(&*decision.rows, query)?);

@@ -2,17 +2,14 @@
 //! its items, its terms, and the holds that name it. The wrong number stays in the case's history and on the ledger, and is free
 //! for the case that really has it.
 
-use std::collections::BTreeMap;
-
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, HoldId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    CaseId, HoldId, ItemId, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::names;
 use crate::{
-    base::{check::check_given, record::Fact, step::Stop},
+    base::{check::check_given, names, record::Fact, step::Stop},
     keeping::{
         case::{self, BindingRow, CASE_ITEMS, CASES, CASES_BY_ITEM, CaseRow},
         hold::{HOLDS, HOLDS_BY_CASE},
@@ -71,7 +68,7 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &RenumberCase) -> Re
     let (wrong, right) = (&command.case, &command.number);
     if CASES.read(decision.rows, right)?.is_some() {
         let remedy = msg!("hint-rebind-to-correct-case", right_case = right, wrong_case = wrong);
-        return Err(Refusal::new(Reason::AlreadyExists, "G6", msg!("case-already-exists", case = right), remedy).into());
+        refuse!(AlreadyExists, "G6", msg!("case-already-exists", case = right), remedy);
     }
     names::release(decision.rows, decision.rules, wrong)?;
     names::claim(decision.rows, decision.rules, right)?;
@@ -97,11 +94,7 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &RenumberCase) -> Re
     CASES.write(decision.rows, right, &row);
     CASE_NUMBERS.write(decision.rows, wrong, right);
     CASE_NUMBERS.remove(decision.rows, right);
-    let mut facts = BTreeMap::from([
-        (Fact::Case, wrong.into()),
-        (Fact::After, right.into()),
-        (Fact::ReasonGiven, command.reason.as_str().into()),
-    ]);
+    let mut facts = facts!(Case = wrong, After = right, ReasonGiven = command.reason.as_str());
     if !holds.is_empty() {
         let holds: Vec<_> = holds.iter().map(HoldId::as_str).collect();
         facts.insert(Fact::Hold, holds.join("\n").into());
@@ -132,13 +125,12 @@ fn refuse_named(rows: &dyn Rows, row: &CaseRow, bindings: &[(ItemId, BindingRow)
         None if !transfer::of_case(rows, &row.id)?.is_empty() => msg!("the-case-transfer"),
         None => return Ok(()),
     };
-    Err(Refusal::new(
-        Reason::WrongState,
+    refuse!(
+        WrongState,
         "G6",
         msg!("case-number-still-referenced", reference = named_by, case = row.id),
-        msg!("hint-open-correctly-numbered-case"),
+        msg!("hint-open-correctly-numbered-case")
     )
-    .into())
 }
 
 /// Holds that name the case go on covering it. Returns them.
