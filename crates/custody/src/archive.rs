@@ -369,8 +369,7 @@ pub(crate) fn forget_nodes(rows: &mut dyn Rows) -> Result<(), RowError> {
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeArchive) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::ArchivePropose)?;
-    access::whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::ArchivePropose)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(settings) = &command.settings {
         ArchiveSettings::check_name(&command.name)?;
@@ -390,8 +389,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeArchive) -> 
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::ArchiveApprove)?;
-    access::whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::ArchiveApprove)?;
     let mut register = Register::read(&*decision.rows)?;
     let Proposal { seq, by: proposer, said } = register.take_proposal(command.proposal)?;
     access::different_person(&by.id, &proposer, msg!("archive-approve-same-person"))?;
@@ -445,7 +443,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawArchive) -> Result<RecordSeq, Stop> {
-    access::whole_agency(&decision.authorize(Act::ArchiveWithdraw)?)?;
+    decision.authorize_agency_wide(Act::ArchiveWithdraw)?;
     let mut register = Register::read(&*decision.rows)?;
     let Proposal { seq, said, .. } = register.take_proposal(command.proposal)?;
     register.write(decision.rows);
@@ -454,7 +452,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawArchive) -
 }
 
 pub(crate) fn verify(decision: &mut Decision<'_>, command: &VerifyArchive) -> Result<RecordSeq, Stop> {
-    access::whole_agency(&decision.authorize(Act::ArchiveVerify)?)?;
+    decision.authorize_agency_wide(Act::ArchiveVerify)?;
     let mut register = Register::read(&*decision.rows)?;
     let verification = &mut register.named(&command.name)?.verification;
     verification.take_if(|known| known.finished_at.is_some() || known.is_routine);

@@ -426,7 +426,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
     }
     let members = series::members_in(&*decision.rows, &row, &row.state)?;
     let mut approve = |row: &mut BatchRow, items| {
-        row.approvals.push(DisposalStepRow { by: approver.id.clone(), at: decision.wall, seq: decision.next_seq() });
+        row.approvals.push(decision.disposal_step(&approver.id));
         row.state = next.clone();
         write(decision.rows, row);
         let facts = facts!(..facts(row), Role = role.name());

@@ -7,7 +7,7 @@ use strongroom_types::{RecordSeq, Refusal, Sha256Digest, UnixMillis, msg};
 use super::Register;
 use crate::{
     base::{record::Fact, step::Stop},
-    registers::{access, decision::Decision},
+    registers::decision::Decision,
 };
 
 /// The clock of the drill's machine may be so far ahead.
@@ -38,7 +38,7 @@ pub struct RecordDrill {
 }
 
 pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordDrill) -> Result<RecordSeq, Stop> {
-    access::whole_agency(&decision.authorize(Act::ArchiveDrill)?)?;
+    decision.authorize_agency_wide(Act::ArchiveDrill)?;
     if !(decision.cluster()?.created_at..=decision.wall.plus_ms(AHEAD_MS_MAX)).contains(&command.at) {
         return Err(Refusal::invalid(msg!("drill-time-impossible")).into());
     }

@@ -19,7 +19,7 @@ use crate::{
         record::Fact,
         step::{RoleStepRow, Stop},
     },
-    registers::{access, decision::Decision, freeze},
+    registers::{decision::Decision, freeze},
 };
 
 /// Histories of one archive that the rows name. Further ones follow when these are gone.
@@ -115,8 +115,7 @@ pub(crate) fn void(rows: &mut dyn Rows) -> Result<(), Stop> {
 }
 
 pub(crate) fn discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::ArchiveDiscard)?;
-    access::whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::ArchiveDiscard)?;
     check_reason(&command.reason)?;
     let mut register = Register::read(&*decision.rows)?;
     let fork = register.named(&command.archive)?.forks.get_mut(&command.history);

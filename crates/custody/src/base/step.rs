@@ -1,6 +1,6 @@
 //! One person's step in a decision that takes several, as it is stored; and the reasons why a decision stops.
 
-use strongroom_types::{PrincipalId, RecordSeq, Refusal, Role, UnixMillis, rows::RowError};
+use strongroom_types::{PrincipalId, RecordSeq, Refusal, Role, UnixMillis, limits, rows::RowError};
 
 /// One person's step, taken in a role.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -16,6 +16,13 @@ pub struct RoleStepRow {
     pub at: UnixMillis,
     #[n(3)]
     pub seq: RecordSeq,
+}
+
+impl RoleStepRow {
+    /// Whether a second step can still follow this one. After that time the first office has to sign again.
+    pub(crate) fn stands(&self, now: UnixMillis) -> bool {
+        now.since_ms(self.at) < limits::SECOND_STEP_MS
+    }
 }
 
 /// Why a decision stopped: refused, or the rows could not be read.

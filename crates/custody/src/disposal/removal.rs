@@ -474,7 +474,7 @@ fn approve(
     check_person(&by.id, row)?;
     different_person(&by.id, &row.executor, msg!("removal-executor-is-approver"))?;
     items.iter().try_for_each(|item| refuse_not_secret(&*decision.rows, *item))?;
-    row.approvals.push(DisposalStepRow { by: by.id.clone(), at: decision.wall, seq: decision.next_seq() });
+    row.approvals.push(decision.disposal_step(&by.id));
     row.state = next;
     write(decision.rows, row);
     let facts = facts!(..facts(row), Role = role.name());
@@ -530,7 +530,7 @@ fn file_signature(
             msg!("hint-receiver-signs-statement", removal = row.id)
         );
     }
-    let step = DisposalStepRow { by: by.id.clone(), at: decision.wall, seq: decision.next_seq() };
+    let step = decision.disposal_step(&by.id);
     row.signed = Some(SignedRow { signature: signature.clone(), step });
     row.state = RemovalState::Signed;
     write(decision.rows, row);
@@ -639,7 +639,7 @@ fn destroy_copy(
             msg!("hint-no-action-needed")
         );
     }
-    let step = DisposalStepRow { by: by.id.clone(), at: decision.wall, seq: decision.next_seq() };
+    let step = decision.disposal_step(&by.id);
     listed.destroyed = Some(DestroyedRow { on, note: note.to_owned(), step });
     SECRET_COPIES.write(decision.rows, &key, &listed);
     row.copies_open -= 1;

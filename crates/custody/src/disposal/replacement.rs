@@ -2,7 +2,7 @@
 //! signed, or the executor of a removal. The certificate shows a supervisor's replacement.
 
 use strongroom_profile::act::Act;
-use strongroom_types::{BatchId, Message, PrincipalId, RecordSeq, UnitId, limits, msg, rows::Table};
+use strongroom_types::{BatchId, Message, PrincipalId, RecordSeq, UnitId, msg, rows::Table};
 
 use crate::{
     base::{
@@ -45,7 +45,7 @@ pub(crate) fn replace(decision: &mut Decision<'_>, command: &ReplacePerson) -> R
     different_person(&by.id, &command.successor, msg!("replacement-names-decider"))?;
     let key = (command.matter, command.person.clone());
     let first = PROPOSED.read(&*decision.rows, &key)?.and_then(|(said, first)| {
-        let stands = decision.wall.since_ms(first.at) < limits::SECOND_STEP_MS;
+        let stands = first.stands(decision.wall);
         (stands && said.successor == command.successor).then_some(first)
     });
     let step = freeze::office_step(decision, &by, first.as_ref())?;

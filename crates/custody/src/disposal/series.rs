@@ -14,7 +14,7 @@ use crate::{
     base::{
         check::{check_reason, names},
         record::Fact,
-        step::{DisposalStepRow, Stop},
+        step::Stop,
     },
     disposal::{self, BatchRow, BatchState, DiskOfNode, ExecuteDisposal, ExecutionRow, ProposeDisposal},
     registers::{decision::Decision, freeze},
@@ -180,7 +180,7 @@ pub(super) fn order(
 ) {
     row.state = BatchState::Executed;
     row.execution = Some(Box::new(ExecutionRow {
-        step: DisposalStepRow { by: executor, at: decision.wall, seq: decision.next_seq() },
+        step: decision.disposal_step(&executor),
         supervisors: supervisors.to_vec(),
         disposed: 0,
         dropped: 0,

@@ -9,7 +9,7 @@ use strongroom_types::{
 use crate::{
     base::{
         check::{check_reason, names},
-        step::{DisposalStepRow, RoleStepRow, Stop},
+        step::{RoleStepRow, Stop},
     },
     field::strays,
     holders::{self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, ORDERED, Order},
@@ -136,7 +136,7 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
         Some(first) => access::different_person(&by.id, &first.by, msg!("lost-closure-same-person"))?,
         None => row.reason.clone_from(&command.reason),
     }
-    row.closed_by.push(DisposalStepRow { by: by.id, at: decision.wall, seq: decision.next_seq() });
+    row.closed_by.push(decision.disposal_step(&by.id));
     HOLDERS.write(decision.rows, &row.id, &row);
     let people: Vec<_> = row.closed_by.iter().map(|step| step.by.clone()).collect();
     let facts = facts!(
@@ -185,7 +185,7 @@ pub(crate) fn disown(rows: &mut dyn Rows, holder: &HolderId, step: RecordSeq) ->
 /// Takes one of the two steps. An office that signed long ago has to sign again.
 fn sign_erasure(decision: &Decision<'_>, by: &PrincipalRow, copy: &mut CopyRow) -> Result<(), Refusal> {
     let (seq, at) = (decision.next_seq(), decision.wall);
-    let Some(first) = copy.erasure_begun.take().filter(|first| at.since_ms(first.at) < limits::SECOND_STEP_MS) else {
+    let Some(first) = copy.erasure_begun.take().filter(|first| first.stands(at)) else {
         copy.erasure_begun = Some(RoleStepRow { by: by.id.clone(), role: by.role_for(Act::HolderErase), at, seq });
         return Ok(());
     };

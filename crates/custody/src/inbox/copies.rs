@@ -46,8 +46,7 @@ pub(super) fn held(desk: &mut Desk<'_>) -> Result<(), Stop> {
         let mut entry = Entry { unit: holder.unit, ..Entry::new(Kind::DecideCopies, &holder.id) };
         desk.each(&ORDERED, &holder.id, |desk, _, blake3| {
             let Some(copy) = COPIES.read(desk.rows, &(holder.id.clone(), blake3))? else { return Ok(()) };
-            let is_mine = match copy.erasure_begun.filter(|first| desk.now.since_ms(first.at) < limits::SECOND_STEP_MS)
-            {
+            let is_mine = match copy.erasure_begun.filter(|first| first.stands(desk.now)) {
                 Some(first) => {
                     first.by != desk.who.id
                         && Act::HolderErase.roles().iter().any(|role| *role != first.role && desk.has(*role))

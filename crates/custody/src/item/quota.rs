@@ -247,8 +247,7 @@ pub fn check(
 }
 
 pub(crate) fn set(decision: &mut Decision<'_>, command: &SetQuota) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::QuotaSet)?;
-    access::whole_agency(&by)?;
+    decision.authorize_agency_wide(Act::QuotaSet)?;
     check_reason(&command.reason)?;
     let SetQuota { holder, quota, reason } = command;
     let defaults = DEFAULTS.read(&*decision.rows, &())?.unwrap_or_default();

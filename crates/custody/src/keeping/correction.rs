@@ -521,7 +521,7 @@ fn other_office(by: &PrincipalRow, row: &CorrectionRow) -> Result<Role, Refusal>
 }
 
 fn step(decision: &Decision<'_>, by: &PrincipalRow, role: Role) -> RoleStepRow {
-    RoleStepRow { by: by.id.clone(), role, at: decision.wall, seq: decision.next_seq() }
+    decision.role_step(&by.id, role)
 }
 
 fn record(decision: &mut Decision<'_>, act: Act, row: &CorrectionRow, facts: Facts) {

@@ -328,7 +328,7 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Res
         HoldState::Released(..) => {
             refuse!(WrongState, "C1", msg!("hold-already-released", hold = row.id), msg!("hint-other-holds-remain"));
         }
-        HoldState::Releasing(first, why) if now.since_ms(first.at) < limits::SECOND_STEP_MS => {
+        HoldState::Releasing(first, why) if first.stands(now) => {
             different_person(&by.id, &first.by, msg!("hold-release-same-person"))?;
             let role = second_office(&by, &row.id, first.role)?;
             HoldState::Released(first, step(role), why)

@@ -351,7 +351,7 @@ fn check_room(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<(), Stop> {
 /// A step of one of the two offices; the table lets no others in.
 fn step(decision: &Decision<'_>, who: &PrincipalRow) -> RoleStepRow {
     let role = OFFICES.into_iter().find(|role| who.roles.contains(role)).expect("the table lets these in");
-    RoleStepRow { by: who.id.clone(), role, at: decision.wall, seq: decision.next_seq() }
+    decision.role_step(&who.id, role)
 }
 
 fn facts(row: &TransferRow) -> Facts {

@@ -24,7 +24,7 @@ use crate::{
         step::Stop,
     },
     registers::{
-        access::{PrincipalRow, different_person, whole_agency},
+        access::{PrincipalRow, different_person},
         decision::Decision,
     },
 };
@@ -143,8 +143,7 @@ pub fn last_number(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeNode) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::NodePropose)?;
-    whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::NodePropose)?;
     refuse_impossible(&command.candidate)?;
     let newest = ADMISSIONS.scan(decision.rows, &(), None, limits::PAGE_ROWS_MAX)?;
     if let Some((_, row)) = newest.iter().find(|(_, row)| row.end.is_none() && row.request == command.request) {
@@ -185,8 +184,7 @@ fn refuse_impossible(candidate: &Candidate) -> Result<(), Refusal> {
 }
 
 fn deciding(decision: &Decision<'_>, act: Act, seq: RecordSeq) -> Result<(PrincipalRow, AdmissionRow), Stop> {
-    let by = decision.authorize(act)?;
-    whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(act)?;
     let row = read(&*decision.rows, seq)?;
     if row.end.is_some() {
         let message = msg!("admission-already-decided", node = row.node);

@@ -23,7 +23,6 @@ use crate::{
         removal::{self, REMOVALS, RemovalRow, RemovalState},
     },
     registers::{
-        access,
         decision::Decision,
         freeze::{self, FREEZE, FreezeRow},
     },
@@ -107,8 +106,7 @@ fn void_disposals(decision: &mut Decision<'_>, restore: RecordSeq) -> Result<(),
 }
 
 pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeDisposal) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::DisposalResume)?;
-    access::whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::DisposalResume)?;
     check_reason(&command.reason)?;
     let Some(mut row) = freeze::in_force(&*decision.rows)?.filter(|row| row.restore == command.restore) else {
         let message = msg!("disposal-not-frozen", record = command.restore);

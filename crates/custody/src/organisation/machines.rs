@@ -8,7 +8,7 @@ use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};
 
 use crate::{
     base::{check::check_given, record::Fact, step::Stop},
-    registers::{access::whole_agency, decision::Decision},
+    registers::decision::Decision,
 };
 
 /// The longest rest of what spreads.
@@ -87,8 +87,7 @@ impl MachineChange {
 
 pub(crate) fn change(decision: &mut Decision<'_>, command: &ChangeMachine) -> Result<RecordSeq, Stop> {
     let act = command.change.act();
-    let by = decision.authorize(act)?;
-    whole_agency(&by)?;
+    decision.authorize_agency_wide(act)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());

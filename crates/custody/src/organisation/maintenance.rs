@@ -11,7 +11,7 @@ use strongroom_types::{
 
 use crate::{
     base::{check::check_reason, record::Fact, step::Stop},
-    registers::{access::whole_agency, decision::Decision},
+    registers::decision::Decision,
 };
 
 /// The newest announcement for each node.
@@ -56,8 +56,7 @@ pub fn end_of(rows: &dyn Rows, node: NodeId, now: UnixMillis) -> Result<Option<U
 }
 
 pub(crate) fn announce(decision: &mut Decision<'_>, command: &AnnounceMaintenance) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::NodeMaintenance)?;
-    whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::NodeMaintenance)?;
     check_reason(&command.reason)?;
     if !(1..=limits::PAGE_ROWS_MAX).contains(&command.nodes.len()) {
         return Err(Refusal::invalid(msg!("hint-name-nodes-or-district")).into());

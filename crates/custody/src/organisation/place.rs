@@ -6,7 +6,7 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, CorrectionId, Reason, RecordSeq, Refusal, RemovalId, Role, limits, msg,
+    BatchId, CorrectionId, Reason, RecordSeq, Refusal, RemovalId, Role, msg,
     rows::{RowError, Rows},
 };
 
@@ -18,11 +18,11 @@ use crate::{
         hold::{HOLDS, HoldState},
     },
     organisation::proposal::PROPOSALS,
-    registers::freeze,
     registers::{
         access::{PRINCIPALS, PrincipalRow},
         console::{Console, STEPS_THROUGH},
         decision::Decision,
+        freeze,
         passkey::PASSKEYS,
     },
 };
@@ -143,9 +143,7 @@ fn first_step(rows: &dyn Rows, act: Act, subject: &str) -> Result<Option<RecordS
         Act::PasskeyRegister => named(subject, |key| PASSKEYS.read(rows, &key))?.map(|row| row.invited),
         Act::HoldRelease => match named(subject, |id| HOLDS.read(rows, &id))?.map(|row| row.state) {
             // No command's time is before the clock's, so a step that has lapsed here has lapsed for the hold too.
-            Some(HoldState::Releasing(first, _)) => {
-                (clock::read(rows)?.now().since_ms(first.at) < limits::SECOND_STEP_MS).then_some(first.seq)
-            }
+            Some(HoldState::Releasing(first, _)) => first.stands(clock::read(rows)?.now()).then_some(first.seq),
             Some(HoldState::Standing | HoldState::Released(..)) | None => None,
         },
         _ => None,

@@ -13,7 +13,7 @@ use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};
 use crate::{
     base::{check::check_given, record::Facts, step::Stop},
     organisation::machines::MachineChange,
-    registers::{access::whole_agency, decision::Decision},
+    registers::decision::Decision,
 };
 
 /// Changes and classes of one plan.
@@ -80,8 +80,7 @@ impl ApplyPlan {
 }
 
 pub(crate) fn apply(decision: &mut Decision<'_>, command: &ApplyPlan) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::ClusterApply)?;
-    whole_agency(&by)?;
+    decision.authorize_agency_wide(Act::ClusterApply)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     if command.changes.len() + command.classes.len() > CHANGES_MAX {
         return Err(Refusal::invalid(msg!("plan-too-many-changes", max = CHANGES_MAX)).into());

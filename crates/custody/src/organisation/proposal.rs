@@ -24,10 +24,7 @@ use crate::{
         step::Stop,
     },
     item::ItemRow,
-    registers::{
-        access::{different_person, whole_agency},
-        decision::Decision,
-    },
+    registers::{access::different_person, decision::Decision},
     rulebook::{
         in_force::{PROFILES, ProfileRow},
         minimum_retention::{self, PROFILE_VERSIONS, VersionRow, VersionsRow},
@@ -112,8 +109,7 @@ pub struct ProposalApproval {
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> Result<RecordSeq, Stop> {
-    let security = decision.authorize(Act::ProfilePropose)?;
-    whole_agency(&security)?;
+    let security = decision.authorize_agency_wide(Act::ProfilePropose)?;
     let read = if decision.rules.knows_duty_views() { Profile::from_toml } else { Profile::from_toml_of_rules_3 };
     let profile = read(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()))?;
     if let Some(waiting) = PROPOSALS.read(decision.rows, &profile.name)? {
@@ -147,8 +143,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> 
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> Result<RecordSeq, Stop> {
-    let approver = decision.authorize(Act::ProfileApprove)?;
-    whole_agency(&approver)?;
+    let approver = decision.authorize_agency_wide(Act::ProfileApprove)?;
     let mut row = waiting(decision.rows, &command.profile)?;
     if row.seq != command.proposal {
         refuse!(
@@ -184,8 +179,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawProfile) -> Result<RecordSeq, Stop> {
-    let who = decision.authorize(Act::ProfileWithdraw)?;
-    whole_agency(&who)?;
+    decision.authorize_agency_wide(Act::ProfileWithdraw)?;
     check_text(msg!("the-reason"), &command.reason)?;
     if command.reason.trim().is_empty() {
         return Err(field_missing("reason", "G9").into());

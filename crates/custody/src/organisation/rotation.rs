@@ -24,10 +24,7 @@ use crate::{
         step::Stop,
     },
     item::ITEM_KEYS,
-    registers::{
-        access::{different_person, whole_agency},
-        decision::Decision,
-    },
+    registers::{access::different_person, decision::Decision},
 };
 
 /// Rotations, newest first: the key is [`newest_first`] of the proposal's record.
@@ -222,8 +219,7 @@ pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<NewKeys>, RowError
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeKeys) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::KeysPropose)?;
-    whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::KeysPropose)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     let is_open = |row: &RotationRow| !matches!(row.state, RotationState::Finished | RotationState::Withdrawn);
     if let Some(row) = newest(decision.rows)?.filter(is_open) {
@@ -247,8 +243,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeKeys) -> Res
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveKeys) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::KeysApprove)?;
-    whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::KeysApprove)?;
     let row = read(decision, command.rotation, &[RotationState::Waits])?;
     different_person(&by.id, &row.proposed_by, msg!("key-rotation-same-person"))?;
     let row = RotationRow { approved_by: Some(by.id), state: RotationState::Approved, ..row };
@@ -256,7 +251,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveKeys) -> Res
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawKeys) -> Result<RecordSeq, Stop> {
-    whole_agency(&decision.authorize(Act::KeysWithdraw)?)?;
+    decision.authorize_agency_wide(Act::KeysWithdraw)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     let row = read(decision, command.rotation, &[RotationState::Waits, RotationState::Approved])?;
     let row = RotationRow { state: RotationState::Withdrawn, ..row };

@@ -40,7 +40,7 @@ use crate::{
     },
     organisation::proposal::{ProposalApproval, WITHDRAWABLE_MS},
     registers::{
-        access::{PRINCIPALS, different_person, whole_agency},
+        access::{PRINCIPALS, different_person},
         decision::Decision,
         equipment::DEVICES,
         unit::{self, FormerName, UNIT_FORMERS, UNIT_NAMES, UNITS, UnitEnd},
@@ -227,8 +227,7 @@ pub struct WithdrawUnitChange {
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeUnitChange) -> Result<RecordSeq, Stop> {
-    let security = decision.authorize(Act::UnitPropose)?;
-    whole_agency(&security)?;
+    let security = decision.authorize_agency_wide(Act::UnitPropose)?;
     check_given(msg!("the-basis"), &command.basis, "B10")?;
     check(decision.rows, &command.change)?;
     let from = not_past(command.from, decision.wall, msg!("unit-powers-would-have-moved"))?;
@@ -250,8 +249,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeUnitChange) 
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) -> Result<RecordSeq, Stop> {
-    let approver = decision.authorize(Act::UnitApprove)?;
-    whole_agency(&approver)?;
+    let approver = decision.authorize_agency_wide(Act::UnitApprove)?;
     let mut row = waiting(decision.rows, command.proposal)?;
     if let Some(due) = row.effective_at() {
         let why = match &row.approval {
@@ -271,8 +269,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) 
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawUnitChange) -> Result<RecordSeq, Stop> {
-    let who = decision.authorize(Act::UnitWithdraw)?;
-    whole_agency(&who)?;
+    decision.authorize_agency_wide(Act::UnitWithdraw)?;
     check_given(msg!("the-reason"), &command.reason, "G9")?;
     let row = waiting(decision.rows, command.proposal)?;
     UNIT_CHANGES.remove(decision.rows, &row.seq);

@@ -24,7 +24,7 @@ use crate::{
         step::Stop,
     },
     registers::{
-        access::{PrincipalRow, different_person, whole_agency},
+        access::{PrincipalRow, different_person},
         decision::Decision,
     },
 };
@@ -230,8 +230,7 @@ pub fn next_policy(record: &[u8]) -> Result<[u8; 32], Message> {
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::VoterPropose)?;
-    whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::VoterPropose)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(row) = waiting(decision.rows)? {
         refuse!(
@@ -276,8 +275,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawVoter) -> 
 }
 
 fn deciding(decision: &Decision<'_>, act: Act, seq: RecordSeq) -> Result<(PrincipalRow, VoterChangeRow), Stop> {
-    let by = decision.authorize(act)?;
-    whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(act)?;
     let row = read(&*decision.rows, seq)?;
     if row.end.is_some() {
         let message = msg!("voter-change-already-settled", record = row.seq);

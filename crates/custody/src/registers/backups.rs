@@ -17,7 +17,7 @@ use crate::{
         record::{Fact, Value},
         step::Stop,
     },
-    registers::{access, decision::Decision},
+    registers::decision::Decision,
 };
 
 /// Folders by the name that was drawn for each.
@@ -112,8 +112,7 @@ pub(crate) fn holding_keys(decision: &Decision<'_>) -> Result<Option<(Fact, Valu
 }
 
 pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginBackup) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::BackupBegin)?;
-    access::whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::BackupBegin)?;
     check_given(msg!("the-place"), &command.place, "C3")?;
     if !(0..=KEEP_MS_MAX).contains(&command.keep_ms) {
         return Err(Refusal::invalid(msg!("backup-retention-too-long")).into());
@@ -158,7 +157,7 @@ pub(crate) fn forget(decision: &mut Decision<'_>, command: &ForgetFolder) -> Res
 
 /// The row of a folder, for somebody who may do `act`.
 fn folder(decision: &Decision<'_>, act: Act, id: &IdempotencyKey) -> Result<FolderRow, Stop> {
-    access::whole_agency(&decision.authorize(act)?)?;
+    decision.authorize_agency_wide(act)?;
     Ok(BACKUP_FOLDERS
         .read(&*decision.rows, id)?
         .ok_or_else(|| Refusal::not_found(msg!("the-backup-folder", folder = id)))?)

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    PrincipalId, RecordSeq, Refusal, Role, limits, msg,
+    PrincipalId, RecordSeq, Refusal, Role, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -83,14 +83,13 @@ pub(crate) fn is_listed(rows: &(impl Rows + ?Sized), console: &Console) -> Resul
 }
 
 pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::ConsoleSet)?;
-    access::whole_agency(&by)?;
+    let by = decision.authorize_agency_wide(Act::ConsoleSet)?;
     check(decision, command)?;
     let role = by.role_for(Act::ConsoleSet);
     let is_second = match PROPOSED_CONSOLES.read(decision.rows, &())? {
         // One person always signs in the same role, so another role is another person.
         Some((first, proposed)) if proposed == *command && first.role != role => {
-            let stands = decision.wall.since_ms(first.at) < limits::SECOND_STEP_MS
+            let stands = first.stands(decision.wall)
                 && access::principal(decision.rows, &first.by)?.is_some_and(|signer| signer.revoked_at.is_none());
             if stands {
                 sponsor::independent(decision, &first.by, &by.id)?;
@@ -103,7 +102,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<
         PROPOSED_CONSOLES.remove(decision.rows, &());
         CONSOLES.write(decision.rows, &(), command);
     } else {
-        let step = RoleStepRow { by: by.id, role, at: decision.wall, seq: decision.next_seq() };
+        let step = decision.role_step(&by.id, role);
         PROPOSED_CONSOLES.write(decision.rows, &(), &(step, command.clone()));
     }
     let lines: Vec<_> = command.consoles.iter().map(|one| format!("{} {}", one.origin, one.principal)).collect();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Cite, DecisionText, ItemDigest, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal,
+    Cite, DecisionText, ItemDigest, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role,
     UnixMillis, msg,
     rows::{RowError, Rows},
 };
@@ -16,7 +16,7 @@ use crate::{
         context::{Context, Signed},
         record::{Actor, Fact, Facts, Record, Stamp, Value},
         rules::Rules,
-        step::Stop,
+        step::{DisposalStepRow, RoleStepRow, Stop},
     },
     registers::{
         access::{self, PRINCIPALS_BY_KEY, PrincipalRow},
@@ -193,6 +193,23 @@ impl Decision<'_> {
             Actor::Client(key) => access::authorize(&*self.rows, key, act),
             Actor::Node(node) => Err(only_people(*node, act).into()),
         }
+    }
+
+    /// As [`Self::authorize`], for an act that concerns the whole agency.
+    pub(crate) fn authorize_agency_wide(&self, act: Act) -> Result<PrincipalRow, Stop> {
+        let principal = self.authorize(act)?;
+        access::whole_agency(&principal)?;
+        Ok(principal)
+    }
+
+    /// A person's step in a role, with the record that is appended next.
+    pub(crate) fn role_step(&self, by: &PrincipalId, role: Role) -> RoleStepRow {
+        RoleStepRow { by: by.clone(), role, at: self.wall, seq: self.next_seq() }
+    }
+
+    /// A person's step in a disposal or removal, with the record that is appended next.
+    pub(crate) fn disposal_step(&self, by: &PrincipalId) -> DisposalStepRow {
+        DisposalStepRow { by: by.clone(), at: self.wall, seq: self.next_seq() }
     }
 
     /// The principal whose key asks, as the record has it.

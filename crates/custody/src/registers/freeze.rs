@@ -69,5 +69,5 @@ pub(crate) fn office_step(
     let open: Vec<_> = OFFICES.into_iter().filter(|role| first.is_none_or(|first| first.role != *role)).collect();
     let role = open.iter().copied().find(|role| by.roles.contains(role));
     let role = role.ok_or_else(|| access::role_refused(by, msg!("to-sign-for-other-office"), &open, "C5"))?;
-    Ok(RoleStepRow { by: by.id.clone(), role, at: decision.wall, seq: decision.next_seq() })
+    Ok(decision.role_step(&by.id, role))
 }

@@ -15,7 +15,7 @@ use crate::{
         record::Fact,
         step::Stop,
     },
-    registers::{access, decision::Decision, witnesses::check_url},
+    registers::{decision::Decision, witnesses::check_url},
 };
 
 const AUTHORITY: Table<(), TimeAuthority> = Table::new(141, "time_authority");
@@ -98,7 +98,7 @@ pub fn stamps(rows: &dyn Rows, before: Option<RecordSeq>, limit: usize) -> Resul
 }
 
 pub(crate) fn set(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Result<RecordSeq, Stop> {
-    access::whole_agency(&decision.authorize(Act::StampAuthority)?)?;
+    decision.authorize_agency_wide(Act::StampAuthority)?;
     let SetTimeAuthority { url, certificate, reason, impossible } = command.clone();
     check_given(msg!("the-reason"), &reason, "C3")?;
     let mut facts = facts!(ReasonGiven = reason);

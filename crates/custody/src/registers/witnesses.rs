@@ -5,20 +5,19 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::named;
 use strongroom_types::{
-    RecordSeq, Refusal, limits, msg,
+    RecordSeq, Refusal, limits, msg, named,
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::rules::Rules;
 use crate::{
     base::{
         check::{check_given, sha256},
         record::Fact,
+        rules::Rules,
         step::Stop,
     },
-    registers::{access, decision::Decision},
+    registers::decision::Decision,
 };
 
 /// By their verifier keys.
@@ -100,7 +99,7 @@ pub fn name_of(key: &str) -> &str {
 }
 
 pub(crate) fn set(decision: &mut Decision<'_>, command: &SetWitness) -> Result<RecordSeq, Stop> {
-    access::whole_agency(&decision.authorize(Act::WitnessSet)?)?;
+    decision.authorize_agency_wide(Act::WitnessSet)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
