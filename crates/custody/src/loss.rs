@@ -28,7 +28,7 @@ use crate::{
         sealed,
     },
     keeping::transfer::within_item,
-    registers::{decision::Decision, freeze},
+    registers::{decision::Decision, two_person},
     relocation,
 };
 
@@ -184,11 +184,10 @@ pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Resu
             let message = msg!("write-off-beside-other-history", item = id, archive);
             refuse!(WrongState, "G1", message, msg!("hint-write-off-other-history"));
         }
-        let step = freeze::office_step(decision, &by, row.signatures.first())?;
         if row.signatures.is_empty() {
             row.reason.clone_from(&command.reason);
         }
-        row.signatures.push(step);
+        two_person::sign(decision, &by, &mut row.signatures)?;
         if row.is_written_off() {
             completed += 1;
             deciders.extend(row.signatures.iter().map(|step| step.by.clone()));

@@ -12,5 +12,6 @@ pub mod passkey;
 pub mod signature;
 pub(crate) mod sponsor;
 pub mod time_stamps;
+pub mod two_person;
 pub mod unit;
 pub mod witnesses;

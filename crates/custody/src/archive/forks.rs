@@ -15,11 +15,10 @@ use strongroom_types::{
 use super::{ArchiveRow, Register};
 use crate::{
     base::{
-        check::{check_reason, names},
-        record::Fact,
+        check::check_reason,
         step::{RoleStepRow, Stop},
     },
-    registers::{decision::Decision, freeze},
+    registers::{decision::Decision, two_person},
 };
 
 /// Histories of one archive that the rows name. Further ones follow when these are gone.
@@ -126,16 +125,14 @@ pub(crate) fn discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> 
         ))
         .into());
     };
-    fork.signatures.push(freeze::office_step(decision, &by, fork.signatures.first())?);
-    let mut facts = facts!(
+    let decided = two_person::sign(decision, &by, &mut fork.signatures)?;
+    let facts = facts!(
+        ..decided,
         Archive = command.archive.as_str(),
         History = command.history.as_str(),
         Count = command.records,
         ReasonGiven = command.reason.as_str()
     );
-    if let [first, second] = &fork.signatures[..] {
-        facts.insert(Fact::DecidedBy, names(&[first.by.clone(), second.by.clone()]).into());
-    }
     register.write(decision.rows);
     Ok(decision.record(Act::ArchiveDiscard, "C4", Vec::new(), facts))
 }

@@ -6,7 +6,7 @@ use strongroom_types::{BatchId, Message, PrincipalId, RecordSeq, UnitId, msg, ro
 
 use crate::{
     base::{
-        check::{check_reason, names},
+        check::check_reason,
         record::{Fact, Value},
         step::{RoleStepRow, Stop},
     },
@@ -14,7 +14,7 @@ use crate::{
     registers::{
         access::{self, different_person, within_unit},
         decision::Decision,
-        freeze,
+        two_person,
     },
 };
 
@@ -48,15 +48,13 @@ pub(crate) fn replace(decision: &mut Decision<'_>, command: &ReplacePerson) -> R
         let stands = first.stands(decision.wall);
         (stands && said.successor == command.successor).then_some(first)
     });
-    let step = freeze::office_step(decision, &by, first.as_ref())?;
-    let seq = step.seq;
-    let mut facts = facts!(Before = &command.person, After = &command.successor, ReasonGiven = command.reason.as_str());
-    match &first {
-        Some(first) => {
-            facts.insert(Fact::DecidedBy, names(&[first.by.clone(), by.id.clone()]).into());
-            PROPOSED.remove(decision.rows, &key);
-        }
-        None => PROPOSED.write(decision.rows, &key, &(command.clone(), step)),
+    let (seq, mut signatures) = (decision.next_seq(), Vec::from_iter(first.clone()));
+    let decided = two_person::sign(decision, &by, &mut signatures)?;
+    let facts =
+        facts!(..decided, Before = &command.person, After = &command.successor, ReasonGiven = command.reason.as_str());
+    match &signatures[..] {
+        [only] => PROPOSED.write(decision.rows, &key, &(command.clone(), only.clone())),
+        _ => PROPOSED.remove(decision.rows, &key),
     }
     let record = |decision: &mut Decision<'_>, about: (Fact, Value)| {
         decision.record(Act::DisposalReplace, "C4", Vec::new(), facts.clone().into_iter().chain([about]).collect())

@@ -3,13 +3,13 @@
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    DeviceId, ItemDigest, Message, Reason, RecordSeq, Refusal, limits, msg, named, rows::Rows, text,
+    DeviceId, ItemDigest, Message, Reason, RecordSeq, Refusal, Role, limits, msg, named, rows::Rows, text,
 };
 
 use crate::{
     base::{
         check::{check_reason, names},
-        step::{RoleStepRow, Stop},
+        step::Stop,
     },
     field::strays,
     holders::{self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, ORDERED, Order},
@@ -21,7 +21,7 @@ use crate::{
     registers::{
         access::{self, PrincipalRow},
         decision::Decision,
-        freeze,
+        freeze, two_person,
     },
 };
 
@@ -184,16 +184,14 @@ pub(crate) fn disown(rows: &mut dyn Rows, holder: &HolderId, step: RecordSeq) ->
 
 /// Takes one of the two steps. An office that signed long ago has to sign again.
 fn sign_erasure(decision: &Decision<'_>, by: &PrincipalRow, copy: &mut CopyRow) -> Result<(), Refusal> {
-    let (seq, at) = (decision.next_seq(), decision.wall);
-    let Some(first) = copy.erasure_begun.take().filter(|first| first.stands(at)) else {
-        copy.erasure_begun = Some(RoleStepRow { by: by.id.clone(), role: by.role_for(Act::HolderErase), at, seq });
+    let act = Act::HolderErase;
+    let Some(first) = copy.erasure_begun.take().filter(|first| first.stands(decision.wall)) else {
+        copy.erasure_begun = Some(decision.role_step(&by.id, by.role_for(act)));
         return Ok(());
     };
-    access::different_person(&by.id, &first.by, msg!("copy-erasure-needs-two-offices"))?;
-    let open: Vec<_> = Act::HolderErase.roles().iter().copied().filter(|role| *role != first.role).collect();
-    if !open.iter().any(|role| by.roles.contains(role)) {
-        return Err(access::role_refused(by, Message::term(Act::HolderErase.name()), &open, "C4"));
-    }
-    copy.order = Some(Order::Discard(seq));
+    let same_person = msg!("copy-erasure-needs-two-offices");
+    let no_office = |open: &[Role]| access::role_refused(by, Message::term(act.name()), open, "C4");
+    let second = two_person::office_step(decision, by, (act.roles(), Some(&first)), same_person, no_office)?;
+    copy.order = Some(Order::Discard(second.seq));
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Message, Reason, RecordSeq, Refusal, Role, msg,
+    ItemId, Message, Reason, RecordSeq, Refusal, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -12,10 +12,7 @@ use crate::{
         step::{RoleStepRow, Stop},
     },
     item::{ITEMS, sealed},
-    registers::{
-        access::{PrincipalRow, different_person, within_unit},
-        decision::Decision,
-    },
+    registers::{access::within_unit, decision::Decision, two_person},
 };
 
 /// First of the two steps that release an item from quarantine.
@@ -43,15 +40,19 @@ pub(crate) fn release_quarantine(decision: &mut Decision<'_>, command: &ReleaseQ
         refuse!(WrongState, "C1", message, msg!("hint-no-action-needed"));
     }
     let first = QUARANTINE_RELEASES.read(decision.rows, &command.item)?;
-    let role = releasing_role(&by, first.as_ref())?;
-    let facts = facts!(ReasonGiven = command.reason.as_str(), Role = role.name(), Quarantined = first.is_none());
+    let offices = (Act::QuarantineRelease.roles(), first.as_ref());
+    let step = two_person::office_step(decision, &by, offices, msg!("quarantine-release-same-person"), |_| {
+        let spoken = first.as_ref().map_or("", |first| first.role.name());
+        let message = msg!("quarantine-release-same-office", role = Message::term(spoken));
+        Refusal::new(Reason::ApprovalMissing, "C1", message, msg!("hint-quarantine-needs-both-offices"))
+    })?;
+    let facts = facts!(ReasonGiven = command.reason.as_str(), Role = step.role.name(), Quarantined = first.is_none());
     let seq = decision.record(Act::QuarantineRelease, "C1", vec![command.item], facts);
     if first.is_some() {
         item.quarantined = false;
         ITEMS.write(decision.rows, &command.item, &item);
         QUARANTINE_RELEASES.remove(decision.rows, &command.item);
     } else {
-        let step = RoleStepRow { by: by.id, role, at: decision.wall, seq };
         QUARANTINE_RELEASES.write(decision.rows, &command.item, &step);
     }
     Ok(seq)
@@ -63,31 +64,6 @@ pub fn release_missing(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<
         return Ok(Vec::new());
     }
     let first = QUARANTINE_RELEASES.read(rows, &item)?;
-    let missing = |role: &&Role| first.as_ref().is_none_or(|first| first.role != **role);
-    Ok(Act::QuarantineRelease
-        .roles()
-        .iter()
-        .filter(missing)
-        .map(|role| msg!("the-release-by-role", role = Message::term(role)))
-        .collect())
-}
-
-/// The office that this person speaks for: not the one that has spoken already.
-fn releasing_role(by: &PrincipalRow, first: Option<&RoleStepRow>) -> Result<Role, Refusal> {
-    if let Some(first) = first {
-        different_person(&by.id, &first.by, msg!("quarantine-release-same-person"))?;
-    }
-    let open = Act::QuarantineRelease
-        .roles()
-        .iter()
-        .find(|role| by.roles.contains(role) && first.is_none_or(|first| first.role != **role));
-    open.copied().ok_or_else(|| {
-        let spoken = first.map_or("", |first| first.role.name());
-        Refusal::new(
-            Reason::ApprovalMissing,
-            "C1",
-            msg!("quarantine-release-same-office", role = Message::term(spoken)),
-            msg!("hint-quarantine-needs-both-offices"),
-        )
-    })
+    let missing = two_person::open_offices(Act::QuarantineRelease.roles(), first.as_ref());
+    Ok(missing.map(|role| msg!("the-release-by-role", role = Message::term(role))).collect())
 }

@@ -8,7 +8,7 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg, named,
+    CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg, named,
     rows::{RowError, Rows, Table},
 };
 
@@ -28,16 +28,14 @@ use crate::{
         shared::{self, ACTIVITY_KEEPING},
     },
     registers::{
-        access::{self, PrincipalRow, different_person, whole_agency, within_unit},
+        access::{self, PrincipalRow, whole_agency, within_unit},
         decision::Decision,
+        two_person::{self, LEGAL_AND_HEAD},
     },
 };
 
 /// Corrections by number, newest first: the key is [`newest_first`] of the number.
 pub const CORRECTIONS: Table<u64, CorrectionRow> = Table::new(28, "corrections");
-
-/// The two offices; each gives one of the two steps.
-const OFFICES: [Role; 2] = [Role::Legal, Role::Head];
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct CorrectionRow {
@@ -248,8 +246,7 @@ pub(crate) fn propose(
     refuse_unfit(decision.rows, &command.mistake)?;
     let id = next_id(decision.rows)?;
     let before = mark(decision, &command.mistake, id)?;
-    let role = office(&by, None);
-    let proposed = step(decision, &by, role);
+    let proposed = two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD);
     let row = CorrectionRow {
         id,
         mistake: command.mistake.clone(),
@@ -284,11 +281,14 @@ pub(crate) fn approve(
     if row.approved.is_some() || row.withdrawn.is_some() {
         return Err(wrong_state(decision, &row, msg!("hint-approve-only-proposed-correction"))?.into());
     }
-    different_person(&by.id, &row.proposed.by, msg!("correction-approve-same-person"))?;
-    let role = other_office(&by, &row)?;
+    let offices = (&LEGAL_AND_HEAD[..], Some(&row.proposed));
+    let step = two_person::office_step(decision, &by, offices, msg!("correction-approve-same-person"), |open| {
+        let message = msg!("correction-approve-same-office", correction = row.id, role = row.proposed.role);
+        let remedy = msg!("hint-correction-needs-approval", role = Message::term(open[0]));
+        Refusal::new(Reason::ApprovalMissing, row.mistake.rule(), message, remedy)
+    })?;
     refuse_unfit(decision.rows, &row.mistake)?;
     let in_force = clock::read(decision.rows)?.t.plus_ms(limits::CORRECTION_MS);
-    let step = step(decision, &by, role);
     let seq = step.seq;
     row.approved = Some(ApprovedRow { step, in_force });
     write(decision.rows, &row);
@@ -308,7 +308,7 @@ pub(crate) fn withdraw(
     if matches!(standing(&row, t), Standing::Withdrawn | Standing::InForce) {
         return Err(wrong_state(decision, &row, msg!("hint-set-corrected-value-again"))?.into());
     }
-    let step = step(decision, &by, office(&by, None));
+    let step = two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD);
     let seq = step.seq;
     row.withdrawn = Some(step);
     write(decision.rows, &row);
@@ -497,31 +497,6 @@ fn deciding(decision: &mut Decision<'_>, by: &PrincipalRow, id: CorrectionId) ->
     }
     reaches(decision.rows, by, &row.mistake)?;
     Ok(row)
-}
-
-/// The office that this person acts for: not the one that has spoken already, where they belong to both.
-fn office(by: &PrincipalRow, taken: Option<Role>) -> Role {
-    let open = OFFICES.iter().filter(|role| by.roles.contains(role));
-    let free = open.clone().find(|role| Some(**role) != taken);
-    *free.or_else(|| open.clone().next()).expect("the table lets only these offices in")
-}
-
-fn other_office(by: &PrincipalRow, row: &CorrectionRow) -> Result<Role, Refusal> {
-    let role = office(by, Some(row.proposed.role));
-    if role != row.proposed.role {
-        return Ok(role);
-    }
-    let missing = OFFICES.iter().find(|office| **office != role).expect("there are two");
-    Err(Refusal::new(
-        Reason::ApprovalMissing,
-        row.mistake.rule(),
-        msg!("correction-approve-same-office", correction = row.id, role),
-        msg!("hint-correction-needs-approval", role = Message::term(missing)),
-    ))
-}
-
-fn step(decision: &Decision<'_>, by: &PrincipalRow, role: Role) -> RoleStepRow {
-    decision.role_step(&by.id, role)
 }
 
 fn record(decision: &mut Decision<'_>, act: Act, row: &CorrectionRow, facts: Facts) {

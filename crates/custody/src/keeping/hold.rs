@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ActivityId, CaseId, HoldId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis,
-    limits, msg,
+    ActivityId, CaseId, HoldId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
+    msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -29,8 +29,9 @@ use crate::{
     },
     keeping::{case, gone, shared, transfer::within_item},
     registers::{
-        access::{PrincipalRow, different_person, within_unit},
+        access::{PrincipalRow, within_unit},
         decision::Decision,
+        two_person::{self, LEGAL_AND_HEAD},
     },
 };
 
@@ -48,9 +49,6 @@ pub const HOLDS_BY_ACTIVITY: Table<(ActivityId, HoldId), HoldId> = Table::new(38
 
 /// Holds by query that stand.
 pub const QUERY_HOLDS: Table<HoldId, HoldId> = Table::new(27, "query_holds");
-
-/// The offices that release a hold together.
-const OFFICES: [Role; 2] = [Role::Legal, Role::Head];
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct HoldRow {
@@ -322,21 +320,22 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Res
     let mut row = read(decision.rows, &command.hold)?;
     reaches(&by, &row)?;
     let seq = decision.next_seq();
-    let now = decision.wall;
-    let step = |role| RoleStepRow { by: by.id.clone(), role, at: now, seq };
     row.state = match row.state {
         HoldState::Released(..) => {
             refuse!(WrongState, "C1", msg!("hold-already-released", hold = row.id), msg!("hint-other-holds-remain"));
         }
-        HoldState::Releasing(first, why) if first.stands(now) => {
-            different_person(&by.id, &first.by, msg!("hold-release-same-person"))?;
-            let role = second_office(&by, &row.id, first.role)?;
-            HoldState::Released(first, step(role), why)
+        HoldState::Releasing(first, why) if first.stands(decision.wall) => {
+            let offices = (&LEGAL_AND_HEAD[..], Some(&first));
+            let second = two_person::office_step(decision, &by, offices, msg!("hold-release-same-person"), |open| {
+                let message = msg!("hold-release-same-office", role = first.role, hold = row.id);
+                let remedy = msg!("hint-hold-needs-second-release", role = Message::term(open[0]));
+                Refusal::new(Reason::ApprovalMissing, "C1", message, remedy)
+            })?;
+            HoldState::Released(first, second, why)
         }
         // An office that asked so long ago has to ask again.
         HoldState::Standing | HoldState::Releasing(..) => {
-            let role = OFFICES.into_iter().find(|role| by.roles.contains(role)).expect("the table lets these in");
-            HoldState::Releasing(step(role), command.reason.clone())
+            HoldState::Releasing(two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD), command.reason.clone())
         }
     };
     let done = !row.stands();
@@ -374,30 +373,13 @@ pub const fn state_name(row: &HoldRow) -> &'static str {
 /// The releases that are missing before a hold ends, each with the role that can give it.
 #[must_use]
 pub fn still_missing(row: &HoldRow) -> Vec<Message> {
-    let offices = |taken: Option<Role>| {
-        OFFICES
-            .iter()
-            .filter(move |role| Some(**role) != taken)
-            .map(|role| msg!("the-release-by-role", role = Message::term(role)))
-            .collect()
+    let first = match &row.state {
+        HoldState::Standing => None,
+        HoldState::Releasing(first, _) => Some(first),
+        HoldState::Released(..) => return Vec::new(),
     };
-    match &row.state {
-        HoldState::Standing => offices(None),
-        HoldState::Releasing(first, _) => offices(Some(first.role)),
-        HoldState::Released(..) => Vec::new(),
-    }
-}
-
-fn second_office(by: &PrincipalRow, hold: &HoldId, first: Role) -> Result<Role, Refusal> {
-    OFFICES.into_iter().find(|role| *role != first && by.roles.contains(role)).ok_or_else(|| {
-        let other = OFFICES.into_iter().find(|role| *role != first).expect("there are two");
-        Refusal::new(
-            Reason::ApprovalMissing,
-            "C1",
-            msg!("hold-release-same-office", role = first, hold),
-            msg!("hint-hold-needs-second-release", role = Message::term(other)),
-        )
-    })
+    let missing = two_person::open_offices(&LEGAL_AND_HEAD, first);
+    missing.map(|role| msg!("the-release-by-role", role = Message::term(role))).collect()
 }
 
 fn widened(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Result<HoldRow, Refusal> {

@@ -29,7 +29,7 @@ use crate::{
     registers::{
         access::{PrincipalRow, different_person, within_unit},
         decision::Decision,
-        unit,
+        two_person, unit,
     },
     rulebook::in_force::newest_profile,
 };
@@ -188,7 +188,7 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferCase) -> Result<
         reason: command.reason.clone(),
         document: command.document.clone(),
         items: case.items,
-        offered: step(decision, &giver),
+        offered: two_person::any_office_step(decision, &giver, &OFFICES),
         state: TransferState::Offered,
     };
     CASE_OFFERS.write(decision.rows, &case.id, &row);
@@ -221,7 +221,7 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
         );
     }
     let mut facts = facts(&row);
-    let taken = step(decision, &who);
+    let taken = two_person::any_office_step(decision, &who, &OFFICES);
     facts.insert(Fact::Role, taken.role.name().into());
     match &command.declined {
         Some(why) => {
@@ -346,12 +346,6 @@ fn check_room(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<(), Stop> {
         return Ok(());
     }
     Err(Refusal::invalid(msg!("case-transfer-limit", max)).into())
-}
-
-/// A step of one of the two offices; the table lets no others in.
-fn step(decision: &Decision<'_>, who: &PrincipalRow) -> RoleStepRow {
-    let role = OFFICES.into_iter().find(|role| who.roles.contains(role)).expect("the table lets these in");
-    decision.role_step(&who.id, role)
 }
 
 fn facts(row: &TransferRow) -> Facts {

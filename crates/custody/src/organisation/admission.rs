@@ -12,22 +12,22 @@
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    KeyHash, NodeId, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg,
+    KeyHash, Message, NodeId, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{
-        check::check_given,
-        cluster::newest_first,
         record::{Fact, Facts},
         step::Stop,
     },
     registers::{
-        access::{PrincipalRow, different_person},
         decision::Decision,
+        two_person::{self, End, Proposal},
     },
 };
+
+pub use crate::registers::two_person::End as AdmissionEnd;
 
 /// Machines that asked to become nodes, newest first: the key is [`newest_first`] of the proposal's record.
 pub const ADMISSIONS: Table<u64, AdmissionRow> = Table::new(193, "admissions");
@@ -49,26 +49,39 @@ pub struct AdmissionRow {
     pub proposed_at: UnixMillis,
     /// None while it waits.
     #[n(5)]
-    pub end: Option<AdmissionEnd>,
+    pub end: Option<End>,
     /// Whether it is a node already, which gets new keys.
     #[n(6)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub renews: bool,
 }
 
-/// How a proposed node was decided.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct AdmissionEnd {
-    /// Who approved or withdrew it.
-    #[n(0)]
-    pub by: PrincipalId,
-    #[n(1)]
-    pub at: UnixMillis,
-    #[n(2)]
-    pub seq: RecordSeq,
-    /// Reason of the withdrawal; none if it was approved.
-    #[n(3)]
-    pub withdrawn: Option<String>,
+impl Proposal for AdmissionRow {
+    const TABLE: Table<u64, Self> = ADMISSIONS;
+
+    fn name(seq: RecordSeq) -> Message {
+        msg!("the-proposed-node", record = seq)
+    }
+
+    fn proposed(&self) -> (RecordSeq, &PrincipalId) {
+        (self.seq, &self.proposed_by)
+    }
+
+    fn check_open(&self, _: Act) -> Result<(), Stop> {
+        if self.end.is_some() {
+            let message = msg!("admission-already-decided", node = self.node);
+            refuse!(WrongState, "C3", message, msg!("hint-propose-again-if-needed"));
+        }
+        Ok(())
+    }
+
+    fn close(&mut self, end: End) {
+        self.end = Some(end);
+    }
+
+    fn facts(&self) -> Facts {
+        facts!(Node = self.node.to_string())
+    }
 }
 
 /// What a request says of its machine, and what the cluster would make of it.
@@ -124,9 +137,7 @@ pub struct WithdrawNode {
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<AdmissionRow, Stop> {
-    ADMISSIONS
-        .read(rows, &newest_first(seq.0))?
-        .ok_or_else(|| Refusal::not_found(msg!("the-proposed-node", record = seq)).into())
+    two_person::read(rows, seq)
 }
 
 /// The highest number that was ever given to a node that was proposed; 0 before the first.
@@ -143,68 +154,41 @@ pub fn last_number(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeNode) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize_agency_wide(Act::NodePropose)?;
-    refuse_impossible(&command.candidate)?;
-    let newest = ADMISSIONS.scan(decision.rows, &(), None, limits::PAGE_ROWS_MAX)?;
-    if let Some((_, row)) = newest.iter().find(|(_, row)| row.end.is_none() && row.request == command.request) {
-        let message = msg!("admission-already-proposed", node = row.node, record = row.seq);
-        let remedy = msg!("hint-approve-admission", record = row.seq.0);
-        refuse!(AlreadyExists, "C3", message, remedy);
-    }
-    let row = AdmissionRow {
-        seq: decision.next_seq(),
-        node: NodeId(command.candidate.node),
-        request: command.request.clone(),
-        proposed_by: by.id,
-        proposed_at: decision.wall,
-        end: None,
-        renews: command.keys_of.is_some(),
-    };
-    ADMISSIONS.write(decision.rows, &newest_first(row.seq.0), &row);
-    Ok(decision.record(Act::NodePropose, "C3", Vec::new(), facts(&command.candidate, row.renews)))
+    two_person::propose(decision, Act::NodePropose, |decision, proposed_by| {
+        refuse_impossible(&command.candidate)?;
+        let newest = ADMISSIONS.scan(&*decision.rows, &(), None, limits::PAGE_ROWS_MAX)?;
+        if let Some((_, row)) = newest.iter().find(|(_, row)| row.end.is_none() && row.request == command.request) {
+            let message = msg!("admission-already-proposed", node = row.node, record = row.seq);
+            let remedy = msg!("hint-approve-admission", record = row.seq.0);
+            refuse!(AlreadyExists, "C3", message, remedy);
+        }
+        let row = AdmissionRow {
+            seq: decision.next_seq(),
+            node: NodeId(command.candidate.node),
+            request: command.request.clone(),
+            proposed_by,
+            proposed_at: decision.wall,
+            end: None,
+            renews: command.keys_of.is_some(),
+        };
+        Ok((row, facts(&command.candidate, command.keys_of.is_some())))
+    })
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveNode) -> Result<RecordSeq, Stop> {
-    let (by, row) = deciding(decision, Act::NodeApprove, command.admission)?;
-    different_person(&by.id, &row.proposed_by, msg!("admission-approve-same-person"))?;
-    refuse_impossible(&command.candidate)?;
-    let facts = facts!(..facts(&command.candidate, row.renews), Proposal = row.seq.0);
-    Ok(end(decision, by, row, Act::NodeApprove, None, facts))
+    let same_person = msg!("admission-approve-same-person");
+    two_person::approve(decision, Act::NodeApprove, command.admission, same_person, |row: &AdmissionRow| {
+        refuse_impossible(&command.candidate)?;
+        Ok(facts(&command.candidate, row.renews))
+    })
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawNode) -> Result<RecordSeq, Stop> {
-    let (by, row) = deciding(decision, Act::NodeWithdraw, command.admission)?;
-    check_given(msg!("the-reason"), &command.reason, "C3")?;
-    let facts = facts!(Node = row.node.to_string(), Proposal = row.seq.0, ReasonGiven = command.reason.as_str());
-    Ok(end(decision, by, row, Act::NodeWithdraw, Some(command.reason.clone()), facts))
+    two_person::withdraw::<AdmissionRow>(decision, Act::NodeWithdraw, command.admission, &command.reason)
 }
 
 fn refuse_impossible(candidate: &Candidate) -> Result<(), Refusal> {
     candidate.refused.clone().map_or(Ok(()), Err)
-}
-
-fn deciding(decision: &Decision<'_>, act: Act, seq: RecordSeq) -> Result<(PrincipalRow, AdmissionRow), Stop> {
-    let by = decision.authorize_agency_wide(act)?;
-    let row = read(&*decision.rows, seq)?;
-    if row.end.is_some() {
-        let message = msg!("admission-already-decided", node = row.node);
-        refuse!(WrongState, "C3", message, msg!("hint-propose-again-if-needed"));
-    }
-    Ok((by, row))
-}
-
-fn end(
-    decision: &mut Decision<'_>,
-    by: PrincipalRow,
-    row: AdmissionRow,
-    act: Act,
-    withdrawn: Option<String>,
-    facts: Facts,
-) -> RecordSeq {
-    let seq = decision.record(act, "C3", Vec::new(), facts);
-    let end = Some(AdmissionEnd { by: by.id, at: decision.wall, seq, withdrawn });
-    ADMISSIONS.write(decision.rows, &newest_first(row.seq.0), &AdmissionRow { end, ..row });
-    seq
 }
 
 fn facts(candidate: &Candidate, renews: bool) -> Facts {

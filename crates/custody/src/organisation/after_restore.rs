@@ -13,7 +13,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_reason, every, names},
+        check::{check_reason, every},
         cluster::{COUNTERS, NUMBERS_LEFT_OUT},
         record::{Fact, Value},
         step::Stop,
@@ -25,6 +25,7 @@ use crate::{
     registers::{
         decision::Decision,
         freeze::{self, FREEZE, FreezeRow},
+        two_person,
     },
     request::{
         self, REQUESTS_DUE, RequestState, RevokeRequest,
@@ -112,12 +113,9 @@ pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeDisposal) -> R
         let message = msg!("disposal-not-frozen", record = command.restore);
         refuse!(WrongState, "C4", message, msg!("hint-see-cluster-status"));
     };
-    row.signatures.push(freeze::office_step(decision, &by, row.signatures.first())?);
+    let decided = two_person::sign(decision, &by, &mut row.signatures)?;
     FREEZE.write(decision.rows, &(), &row);
-    let mut facts = facts!(Entry = row.restore.0, ReasonGiven = command.reason.as_str());
-    if let [first, second] = &row.signatures[..] {
-        facts.insert(Fact::DecidedBy, names(&[first.by.clone(), second.by.clone()]).into());
-    }
+    let facts = facts!(..decided, Entry = row.restore.0, ReasonGiven = command.reason.as_str());
     Ok(decision.record(Act::DisposalResume, "C4", Vec::new(), facts))
 }
 

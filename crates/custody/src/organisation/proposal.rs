@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{
-    Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, ToMessage, UnitId, UnixMillis, limits, msg,
+    Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, ToMessage, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -24,12 +24,14 @@ use crate::{
         step::Stop,
     },
     item::ItemRow,
-    registers::{access::different_person, decision::Decision},
+    registers::{decision::Decision, two_person},
     rulebook::{
         in_force::{PROFILES, ProfileRow},
         minimum_retention::{self, PROFILE_VERSIONS, VersionRow, VersionsRow},
     },
 };
+
+pub use crate::registers::two_person::ProposalApproval;
 
 /// The waiting version of each profile.
 pub const PROPOSALS: Table<ProfileName, ProposalRow> = Table::new(41, "proposals");
@@ -63,9 +65,6 @@ pub struct WithdrawProfile {
     pub reason: String,
 }
 
-/// An approved version can be withdrawn for this long, in compliance time.
-pub(crate) const WITHDRAWABLE_MS: i64 = 24 * 3600 * 1000;
-
 /// One tick puts at most this many versions in force; the next tick goes on.
 const PER_TICK: usize = 16;
 
@@ -90,22 +89,6 @@ pub struct ProposalRow {
     pub seq: RecordSeq,
     #[n(6)]
     pub approval: Option<ProposalApproval>,
-}
-
-/// Approval of a proposed version of a profile, or of a change of units.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct ProposalApproval {
-    #[n(0)]
-    pub approver: PrincipalId,
-    #[n(1)]
-    pub role: Role,
-    #[n(2)]
-    pub at: UnixMillis,
-    #[n(3)]
-    pub seq: RecordSeq,
-    /// Compliance time at which it takes effect.
-    #[n(4)]
-    pub effective_at: UnixMillis,
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> Result<RecordSeq, Stop> {
@@ -166,11 +149,9 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
             Message::none()
         );
     }
-    different_person(&approver.id, &row.proposed_by, msg!("profile-approve-same-person"))?;
-    let role = approver.role_for(Act::ProfileApprove);
-    let effective_at = clock::read(decision.rows)?.t.plus_ms(WITHDRAWABLE_MS);
-    let seq = decision.next_seq();
-    row.approval = Some(ProposalApproval { approver: approver.id, role, at: decision.wall, seq, effective_at });
+    let (by, same_person) = ((approver, Act::ProfileApprove), msg!("profile-approve-same-person"));
+    let approval = two_person::delayed_approval(decision, by, &row.proposed_by, same_person)?;
+    let ProposalApproval { role, seq, effective_at, .. } = *row.approval.insert(approval);
     PROPOSALS.write(decision.rows, &row.profile.name, &row);
     PROPOSALS_DUE.write(decision.rows, &(effective_at, row.profile.name.clone()), &());
     let facts = facts!(..facts(&row), Role = role.name(), EffectiveAt = effective_at);

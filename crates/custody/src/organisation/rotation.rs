@@ -11,20 +11,18 @@
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal, msg,
+    ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, msg,
     rows::{RowError, Rows, Table},
     spoken,
 };
 
 use crate::{
-    base::{
-        check::check_given,
-        cluster::newest_first,
-        record::{Fact, Value},
-        step::Stop,
-    },
+    base::{check::check_given, cluster::newest_first, record::Facts, step::Stop},
     item::ITEM_KEYS,
-    registers::{access::different_person, decision::Decision},
+    registers::{
+        decision::Decision,
+        two_person::{self, End, Proposal},
+    },
 };
 
 /// Rotations, newest first: the key is [`newest_first`] of the proposal's record.
@@ -72,6 +70,36 @@ pub struct RotationRow {
     /// Item keys that did not open, and stay as they were.
     #[n(7)]
     pub damaged_count: u64,
+}
+
+impl Proposal for RotationRow {
+    const TABLE: Table<u64, Self> = ROTATIONS;
+    const CHECKS_REASON_FIRST: bool = true;
+
+    fn name(seq: RecordSeq) -> Message {
+        msg!("the-key-rotation", record = seq)
+    }
+
+    fn proposed(&self) -> (RecordSeq, &PrincipalId) {
+        (self.seq, &self.proposed_by)
+    }
+
+    fn check_open(&self, act: Act) -> Result<(), Stop> {
+        // An approved rotation can be withdrawn until its keys are in force.
+        let is_withdrawable = act == Act::KeysWithdraw && self.state == RotationState::Approved;
+        if self.state == RotationState::Waits || is_withdrawable { Ok(()) } else { Err(elsewhere(self.seq)) }
+    }
+
+    fn close(&mut self, end: End) {
+        match end.withdrawn {
+            Some(_) => self.state = RotationState::Withdrawn,
+            None => (self.approved_by, self.state) = (Some(end.by), RotationState::Approved),
+        }
+    }
+
+    fn facts(&self) -> Facts {
+        facts!(Proposal = &self.seq, Key = self.keys.kek.as_slice(), State = self.state.name())
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -219,43 +247,37 @@ pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<NewKeys>, RowError
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeKeys) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize_agency_wide(Act::KeysPropose)?;
-    check_given(msg!("the-reason"), &command.reason, "C3")?;
-    let is_open = |row: &RotationRow| !matches!(row.state, RotationState::Finished | RotationState::Withdrawn);
-    if let Some(row) = newest(decision.rows)?.filter(is_open) {
-        let message = msg!("key-rotation-unfinished", record = row.seq);
-        refuse!(AlreadyExists, "C3", message, msg!("hint-see-keys-list"));
-    }
-    if in_force(decision.rows)? == Some(command.keys) {
-        refuse!(AlreadyExists, "C3", msg!("rotation-keys-already-current"), msg!("hint-see-keys-list"));
-    }
-    let row = RotationRow {
-        seq: decision.next_seq(),
-        keys: command.keys,
-        reason: command.reason.clone(),
-        proposed_by: by.id,
-        approved_by: None,
-        state: RotationState::Waits,
-        wrapped_count: 0,
-        damaged_count: 0,
-    };
-    Ok(keep(decision, &row, Act::KeysPropose, [(Fact::ReasonGiven, command.reason.as_str().into())]))
+    two_person::propose(decision, Act::KeysPropose, |decision, proposed_by| {
+        check_given(msg!("the-reason"), &command.reason, "C3")?;
+        let is_open = |row: &RotationRow| !matches!(row.state, RotationState::Finished | RotationState::Withdrawn);
+        if let Some(row) = newest(&*decision.rows)?.filter(is_open) {
+            let message = msg!("key-rotation-unfinished", record = row.seq);
+            refuse!(AlreadyExists, "C3", message, msg!("hint-see-keys-list"));
+        }
+        if in_force(&*decision.rows)? == Some(command.keys) {
+            refuse!(AlreadyExists, "C3", msg!("rotation-keys-already-current"), msg!("hint-see-keys-list"));
+        }
+        let row = RotationRow {
+            seq: decision.next_seq(),
+            keys: command.keys,
+            reason: command.reason.clone(),
+            proposed_by,
+            approved_by: None,
+            state: RotationState::Waits,
+            wrapped_count: 0,
+            damaged_count: 0,
+        };
+        Ok((row, facts!(ReasonGiven = command.reason.as_str())))
+    })
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveKeys) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize_agency_wide(Act::KeysApprove)?;
-    let row = read(decision, command.rotation, &[RotationState::Waits])?;
-    different_person(&by.id, &row.proposed_by, msg!("key-rotation-same-person"))?;
-    let row = RotationRow { approved_by: Some(by.id), state: RotationState::Approved, ..row };
-    Ok(keep(decision, &row, Act::KeysApprove, []))
+    let same_person = msg!("key-rotation-same-person");
+    two_person::approve(decision, Act::KeysApprove, command.rotation, same_person, |_: &RotationRow| Ok(Facts::new()))
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawKeys) -> Result<RecordSeq, Stop> {
-    decision.authorize_agency_wide(Act::KeysWithdraw)?;
-    check_given(msg!("the-reason"), &command.reason, "C3")?;
-    let row = read(decision, command.rotation, &[RotationState::Waits, RotationState::Approved])?;
-    let row = RotationRow { state: RotationState::Withdrawn, ..row };
-    Ok(keep(decision, &row, Act::KeysWithdraw, [(Fact::ReasonGiven, command.reason.as_str().into())]))
+    two_person::withdraw::<RotationRow>(decision, Act::KeysWithdraw, command.rotation, &command.reason)
 }
 
 /// Ends a rotation whose keys are not in force yet, when the cluster begins anew. It may have been withdrawn after the state that was
@@ -275,8 +297,8 @@ pub(crate) fn step(decision: &mut Decision<'_>, command: &StepKeys) -> Result<Re
         KeyWork::Change(_) => RotationState::Approved,
         KeyWork::Rewrap(batch) => RotationState::Wrapping(batch.after),
     };
-    let mut row = read(decision, step.rotation, &[expected])?;
-    if row.keys != step.keys {
+    let mut row: RotationRow = two_person::read(&*decision.rows, step.rotation)?;
+    if row.state != expected || row.keys != step.keys {
         return Err(elsewhere(row.seq));
     }
     match &step.work {
@@ -287,9 +309,8 @@ pub(crate) fn step(decision: &mut Decision<'_>, command: &StepKeys) -> Result<Re
                 &InForceRow { keys: row.keys, before: before.clone() },
             );
             row.state = RotationState::Wrapping(None);
-            let policy =
-                [(Fact::Policy, now.policy_digest.as_slice().into()), (Fact::PolicyText, now.policy.as_str().into())];
-            Ok(keep(decision, &row, Act::KeysChange, policy))
+            let policy = facts!(Policy = now.policy_digest.as_slice(), PolicyText = now.policy.as_str());
+            Ok(two_person::save(decision, Act::KeysChange, &row, policy))
         }
         KeyWork::Rewrap(batch) => {
             for (item, wrapped) in &now.wrapped {
@@ -303,32 +324,12 @@ pub(crate) fn step(decision: &mut Decision<'_>, command: &StepKeys) -> Result<Re
                 ROTATIONS.write(decision.rows, &newest_first(row.seq.0), &row);
                 return Ok(row.seq);
             }
-            Ok(keep(decision, &row, Act::KeysRewrap, [(Fact::Count, row.wrapped_count.into())]))
+            Ok(two_person::save(decision, Act::KeysRewrap, &row, facts!(Count = row.wrapped_count)))
         }
     }
-}
-
-/// The rotation of this record, where it is in one of these states.
-fn read(decision: &Decision<'_>, seq: RecordSeq, states: &[RotationState]) -> Result<RotationRow, Stop> {
-    let row = ROTATIONS.read(&*decision.rows, &newest_first(seq.0))?;
-    let row = row.ok_or_else(|| Refusal::not_found(msg!("the-key-rotation", record = seq)))?;
-    if states.contains(&row.state) { Ok(row) } else { Err(elsewhere(seq)) }
 }
 
 fn elsewhere(seq: RecordSeq) -> Stop {
     Refusal::new(Reason::WrongState, "C3", msg!("key-rotation-at-other-step", record = seq), msg!("hint-see-keys-list"))
         .into()
-}
-
-/// Writes the row, and the record of how it came to be so.
-fn keep(
-    decision: &mut Decision<'_>,
-    row: &RotationRow,
-    act: Act,
-    more: impl IntoIterator<Item = (Fact, Value)>,
-) -> RecordSeq {
-    ROTATIONS.write(decision.rows, &newest_first(row.seq.0), row);
-    let mut facts = facts!(Proposal = row.seq.0, Key = row.keys.kek.as_slice(), State = row.state.name());
-    facts.extend(more);
-    decision.record(act, "C3", Vec::new(), facts)
 }

@@ -38,11 +38,11 @@ use crate::{
         case::{self, CASES, CaseState, number},
         transfer,
     },
-    organisation::proposal::{ProposalApproval, WITHDRAWABLE_MS},
     registers::{
-        access::{PRINCIPALS, different_person},
+        access::PRINCIPALS,
         decision::Decision,
         equipment::DEVICES,
+        two_person::{self, ProposalApproval},
         unit::{self, FormerName, UNIT_FORMERS, UNIT_NAMES, UNITS, UnitEnd},
     },
     request::{REQUESTS, RequestState},
@@ -258,11 +258,9 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) 
         };
         refuse!(WrongState, "B10", why, msg!("hint-withdraw-wrong-rename"));
     }
-    different_person(&approver.id, &row.proposed_by, msg!("unit-change-same-person"))?;
-    let role = approver.role_for(Act::UnitApprove);
-    let effective_at = clock::read(decision.rows)?.t.plus_ms(WITHDRAWABLE_MS);
-    let seq = decision.next_seq();
-    row.approval = Some(ProposalApproval { approver: approver.id, role, at: decision.wall, seq, effective_at });
+    let (by, same_person) = ((approver, Act::UnitApprove), msg!("unit-change-same-person"));
+    let approval = two_person::delayed_approval(decision, by, &row.proposed_by, same_person)?;
+    let ProposalApproval { role, effective_at, .. } = *row.approval.insert(approval);
     UNIT_CHANGES.write(decision.rows, &row.seq, &row);
     let facts = facts!(..facts(&row), Role = role.name(), EffectiveAt = effective_at.max(row.from));
     Ok(decision.record(Act::UnitApprove, "B10", Vec::new(), facts))

@@ -19,15 +19,16 @@ use strongroom_types::{
 use crate::{
     base::{
         check::check_given,
-        cluster::newest_first,
         record::{Fact, Facts, Record},
         step::Stop,
     },
     registers::{
-        access::{PrincipalRow, different_person},
         decision::Decision,
+        two_person::{self, End, Proposal},
     },
 };
+
+pub use crate::registers::two_person::End as VoterChangeEnd;
 
 /// How many voters there may be: so many have a majority when one or two of them are gone.
 const VOTER_COUNTS: [usize; 3] = [1, 3, 5];
@@ -54,7 +55,7 @@ pub struct VoterChangeRow {
     pub proposed_at: UnixMillis,
     /// None while it waits.
     #[n(6)]
-    pub end: Option<VoterChangeEnd>,
+    pub end: Option<End>,
     /// Who votes afterwards, where their number changes. Then nobody is replaced, and `old` and `new` are 0.
     #[n(7)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
@@ -69,6 +70,34 @@ impl VoterChangeRow {
     }
 }
 
+impl Proposal for VoterChangeRow {
+    const TABLE: Table<u64, Self> = VOTER_CHANGES;
+
+    fn name(seq: RecordSeq) -> Message {
+        msg!("the-voter-replacement", record = seq)
+    }
+
+    fn proposed(&self) -> (RecordSeq, &PrincipalId) {
+        (self.seq, &self.proposed_by)
+    }
+
+    fn check_open(&self, _: Act) -> Result<(), Stop> {
+        if self.end.is_some() {
+            let message = msg!("voter-change-already-settled", record = self.seq);
+            refuse!(WrongState, "C3", message, msg!("hint-propose-again-if-needed"));
+        }
+        Ok(())
+    }
+
+    fn close(&mut self, end: End) {
+        self.end = Some(end);
+    }
+
+    fn facts(&self) -> Facts {
+        facts!(Node = named((self.old, self.new), &self.wanted))
+    }
+}
+
 /// The voters after a change: those that are wanted, or the new one in place of the old one.
 #[must_use]
 pub fn after((old, new): (NodeId, NodeId), wanted: &[NodeId], voters: &[NodeId]) -> Vec<NodeId> {
@@ -76,21 +105,6 @@ pub fn after((old, new): (NodeId, NodeId), wanted: &[NodeId], voters: &[NodeId])
     let mut after: Vec<_> = if wanted.is_empty() { voters.iter().map(replaced).collect() } else { wanted.to_vec() };
     after.sort_unstable();
     after
-}
-
-/// How a proposed replacement was decided.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct VoterChangeEnd {
-    /// Who approved or withdrew it.
-    #[n(0)]
-    pub by: PrincipalId,
-    #[n(1)]
-    pub at: UnixMillis,
-    #[n(2)]
-    pub seq: RecordSeq,
-    /// Reason of the withdrawal; none if it was approved.
-    #[n(3)]
-    pub withdrawn: Option<String>,
 }
 
 /// Facts about the cluster that custody cannot read: `engine::machine` fills them in.
@@ -132,7 +146,7 @@ pub struct ProposeVoter {
 impl ProposeVoter {
     /// Who it is about.
     pub(crate) fn named(&self) -> String {
-        if self.wanted.is_empty() { format!("{} {}", self.old, self.new) } else { names(&self.wanted) }
+        named((self.old, self.new), &self.wanted)
     }
 }
 
@@ -160,9 +174,7 @@ pub struct WithdrawVoter {
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<VoterChangeRow, Stop> {
-    VOTER_CHANGES
-        .read(rows, &newest_first(seq.0))?
-        .ok_or_else(|| Refusal::not_found(msg!("the-voter-replacement", record = seq)).into())
+    two_person::read(rows, seq)
 }
 
 /// The replacement that waits for its approval.
@@ -230,82 +242,52 @@ pub fn next_policy(record: &[u8]) -> Result<[u8; 32], Message> {
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize_agency_wide(Act::VoterPropose)?;
-    check_given(msg!("the-reason"), &command.reason, "C3")?;
-    if let Some(row) = waiting(decision.rows)? {
-        refuse!(
-            AlreadyExists,
-            "C3",
-            msg!("voter-change-pending", record = row.seq),
-            msg!("hint-settle-pending-voter-change", record = row.seq.0)
-        );
-    }
-    refuse_impossible((command.old, command.new), &command.wanted, &command.now)?;
-    let row = VoterChangeRow {
-        seq: decision.next_seq(),
-        old: command.old,
-        new: command.new,
-        reason: command.reason.clone(),
-        proposed_by: by.id,
-        proposed_at: decision.wall,
-        end: None,
-        wanted: command.wanted.clone(),
-    };
-    VOTER_CHANGES.write(decision.rows, &newest_first(row.seq.0), &row);
-    let facts = facts!(..facts(&row, &command.now), ReasonGiven = row.reason.as_str());
-    Ok(decision.record(Act::VoterPropose, "C3", Vec::new(), facts))
+    two_person::propose(decision, Act::VoterPropose, |decision, proposed_by| {
+        check_given(msg!("the-reason"), &command.reason, "C3")?;
+        if let Some(row) = waiting(&*decision.rows)? {
+            refuse!(
+                AlreadyExists,
+                "C3",
+                msg!("voter-change-pending", record = row.seq),
+                msg!("hint-settle-pending-voter-change", record = row.seq.0)
+            );
+        }
+        refuse_impossible((command.old, command.new), &command.wanted, &command.now)?;
+        let row = VoterChangeRow {
+            seq: decision.next_seq(),
+            old: command.old,
+            new: command.new,
+            reason: command.reason.clone(),
+            proposed_by,
+            proposed_at: decision.wall,
+            end: None,
+            wanted: command.wanted.clone(),
+        };
+        let facts = facts!(..facts(&row, &command.now), ReasonGiven = command.reason.as_str());
+        Ok((row, facts))
+    })
 }
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveVoter) -> Result<RecordSeq, Stop> {
-    let (by, row) = deciding(decision, Act::VoterApprove, command.change)?;
-    different_person(&by.id, &row.proposed_by, msg!("voter-replacement-same-person"))?;
-    refuse_impossible((row.old, row.new), &row.wanted, &command.now)?;
-    let mut facts = facts(&row, &command.now);
-    facts.insert(Fact::Proposal, row.seq.0.into());
-    facts.insert(Fact::Policy, command.now.policy_digest.as_slice().into());
-    facts.insert(Fact::PolicyText, command.now.policy.as_str().into());
-    Ok(end(decision, by, row, Act::VoterApprove, None, facts))
+    let (now, same_person) = (&command.now, msg!("voter-replacement-same-person"));
+    two_person::approve(decision, Act::VoterApprove, command.change, same_person, |row: &VoterChangeRow| {
+        refuse_impossible((row.old, row.new), &row.wanted, now)?;
+        Ok(facts!(..facts(row, now), Policy = now.policy_digest.as_slice(), PolicyText = now.policy.as_str()))
+    })
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawVoter) -> Result<RecordSeq, Stop> {
-    let (by, row) = deciding(decision, Act::VoterWithdraw, command.change)?;
-    check_given(msg!("the-reason"), &command.reason, "C3")?;
-    let facts = facts!(Node = named(&row), Proposal = row.seq.0, ReasonGiven = command.reason.as_str());
-    Ok(end(decision, by, row, Act::VoterWithdraw, Some(command.reason.clone()), facts))
-}
-
-fn deciding(decision: &Decision<'_>, act: Act, seq: RecordSeq) -> Result<(PrincipalRow, VoterChangeRow), Stop> {
-    let by = decision.authorize_agency_wide(act)?;
-    let row = read(&*decision.rows, seq)?;
-    if row.end.is_some() {
-        let message = msg!("voter-change-already-settled", record = row.seq);
-        refuse!(WrongState, "C3", message, msg!("hint-propose-again-if-needed"));
-    }
-    Ok((by, row))
-}
-
-fn end(
-    decision: &mut Decision<'_>,
-    by: PrincipalRow,
-    row: VoterChangeRow,
-    act: Act,
-    withdrawn: Option<String>,
-    facts: Facts,
-) -> RecordSeq {
-    let seq = decision.record(act, "C3", Vec::new(), facts);
-    let end = Some(VoterChangeEnd { by: by.id, at: decision.wall, seq, withdrawn });
-    VOTER_CHANGES.write(decision.rows, &newest_first(row.seq.0), &VoterChangeRow { end, ..row });
-    seq
+    two_person::withdraw::<VoterChangeRow>(decision, Act::VoterWithdraw, command.change, &command.reason)
 }
 
 /// Names the voters before and after, so that the record can be read without others.
 fn facts(row: &VoterChangeRow, now: &VotersNow) -> Facts {
-    facts!(Node = named(row), Before = names(&now.voters), After = names(&row.after(&now.voters)))
+    facts!(Before = names(&now.voters), After = names(&row.after(&now.voters)))
 }
 
 /// Whom a change is about.
-fn named(row: &VoterChangeRow) -> String {
-    if row.wanted.is_empty() { format!("{} {}", row.old, row.new) } else { names(&row.wanted) }
+fn named((old, new): (NodeId, NodeId), wanted: &[NodeId]) -> String {
+    if wanted.is_empty() { format!("{old} {new}") } else { names(wanted) }
 }
 
 fn names(voters: &[NodeId]) -> String {

@@ -2,23 +2,17 @@
 //! disposed of until legal and the head have signed that those are entered again.
 
 use strongroom_types::{
-    Message, RecordSeq, Refusal, Role, UnixMillis, msg,
+    Message, RecordSeq, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::step::{RoleStepRow, Stop},
-    registers::{
-        access::{self, PrincipalRow},
-        decision::Decision,
-    },
+    registers::two_person::LEGAL_AND_HEAD,
 };
 
 /// The freeze of the newest restore. The row stays when the freeze has ended.
 pub const FREEZE: Table<(), FreezeRow> = Table::new(115, "disposal_freeze");
-
-/// The two offices that end a freeze or write a loss off.
-const OFFICES: [Role; 2] = [Role::Legal, Role::Head];
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct FreezeRow {
@@ -35,7 +29,7 @@ pub struct FreezeRow {
 
 /// The freeze, while it is in force.
 pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<FreezeRow>, RowError> {
-    Ok(FREEZE.read(rows, &())?.filter(|row| row.signatures.len() < OFFICES.len()))
+    Ok(FREEZE.read(rows, &())?.filter(|row| row.signatures.len() < LEGAL_AND_HEAD.len()))
 }
 
 /// Whether a record comes from before a restore that voided grants.
@@ -55,19 +49,4 @@ impl FreezeRow {
     pub fn concern(&self) -> Message {
         msg!("disposal-frozen-after-restore", record = self.restore, time = self.state_at)
     }
-}
-
-/// A person's step in a decision of legal and the head. The second step is another person's, in the other office.
-pub(crate) fn office_step(
-    decision: &Decision<'_>,
-    by: &PrincipalRow,
-    first: Option<&RoleStepRow>,
-) -> Result<RoleStepRow, Refusal> {
-    if let Some(first) = first {
-        access::different_person(&by.id, &first.by, msg!("decision-needs-legal-and-head"))?;
-    }
-    let open: Vec<_> = OFFICES.into_iter().filter(|role| first.is_none_or(|first| first.role != *role)).collect();
-    let role = open.iter().copied().find(|role| by.roles.contains(role));
-    let role = role.ok_or_else(|| access::role_refused(by, msg!("to-sign-for-other-office"), &open, "C5"))?;
-    Ok(decision.role_step(&by.id, role))
 }
