@@ -11,4 +11,5 @@ pub(crate) mod meter;
 pub mod names;
 pub mod record;
 pub mod rules;
+pub(crate) mod scan;
 pub mod step;

@@ -22,6 +22,7 @@ use strongroom_types::{
 use crate::{
     base::{
         check::every,
+        scan,
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
     field::station::{STATIONS, StationRow},
@@ -150,7 +151,7 @@ pub fn of_principal(rows: &(impl Rows + ?Sized), principal: &PrincipalId) -> Res
 
 /// Who keeps these bytes.
 pub fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<HolderId>, RowError> {
-    crate::keeping::hold::every(|after| HOLDERS_BY_BYTES.scan(rows, &blake3, after, limits::PAGE_ROWS_MAX))
+    scan::values(&HOLDERS_BY_BYTES, rows, &blake3)
 }
 
 /// The stations that people must know of: those in service, and revoked ones until two people have closed them.

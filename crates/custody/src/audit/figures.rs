@@ -14,9 +14,9 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::each,
         cluster::{RECORDS_INDEXED, newest_first},
         record::{Fact, Record},
+        scan::each,
         step::Stop,
     },
     field::{activity::row::ItemTimesRow, unassigned},

@@ -3,51 +3,14 @@
 use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
-use strongroom_types::{
-    Cite, Joint, Message, PrincipalId, Reason, Refusal, UnixMillis, limits, msg,
-    rows::{Rows, Table, encode},
-};
+use strongroom_types::{Cite, Joint, Message, PrincipalId, Reason, Refusal, UnixMillis, limits, msg, rows::encode};
 
-use crate::base::step::Stop;
+pub use crate::base::scan::every;
 
 /// SHA-256 of the labels that an item was sealed with: of the CBOR of the map from name to value.
 #[must_use]
 pub fn labels_digest(labels: &std::collections::BTreeMap<String, String>) -> [u8; 32] {
     sha256(&encode(labels))
-}
-
-/// Looks at every row of a table, page by page.
-pub(crate) fn each<K: strongroom_types::rows::Key, V>(
-    table: &Table<K, V>,
-    rows: &(impl Rows + ?Sized),
-    mut look: impl FnMut(V) -> Result<(), Stop>,
-) -> Result<(), Stop>
-where
-    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
-{
-    let mut after = None::<Vec<u8>>;
-    loop {
-        let page = table.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
-        let Some((last, _)) = page.last() else { return Ok(()) };
-        after = Some(last.clone());
-        page.into_iter().try_for_each(|(_, row)| look(row))?;
-    }
-}
-
-/// Every row of a register: these are small.
-pub fn every<K: strongroom_types::rows::Key, V>(
-    table: &Table<K, V>,
-    rows: &(impl Rows + ?Sized),
-) -> Result<Vec<V>, Stop>
-where
-    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
-{
-    let mut found = Vec::new();
-    each(table, rows, |row| {
-        found.push(row);
-        Ok(())
-    })?;
-    Ok(found)
 }
 
 pub(crate) fn check_text(what: Message, text: &str) -> Result<(), Refusal> {

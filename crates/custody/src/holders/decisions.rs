@@ -2,13 +2,12 @@
 
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
-use strongroom_types::{
-    DeviceId, ItemDigest, Message, Reason, RecordSeq, Refusal, Role, limits, msg, named, rows::Rows, text,
-};
+use strongroom_types::{DeviceId, ItemDigest, Message, Reason, RecordSeq, Refusal, Role, msg, named, rows::Rows, text};
 
 use crate::{
     base::{
         check::{check_reason, names},
+        scan,
         step::Stop,
     },
     field::strays,
@@ -173,7 +172,7 @@ pub(crate) fn disown(rows: &mut dyn Rows, holder: &HolderId, step: RecordSeq) ->
     let mut row = holders::read(&*rows, holder)?;
     row.closed_by.retain(|signed| signed.seq != step);
     HOLDERS.write(rows, holder, &row);
-    for blake3 in hold::every(|after| ORDERED.scan(&*rows, holder, after, limits::PAGE_ROWS_MAX))? {
+    for blake3 in scan::values(&ORDERED, &*rows, holder)? {
         let copy = COPIES.read(&*rows, &(holder.clone(), blake3))?;
         if let Some(copy) = copy.filter(|copy| copy.erasure_begun.as_ref().is_some_and(|first| first.seq == step)) {
             holders::put(rows, &mut row, blake3, Some(CopyRow { erasure_begun: None, ..copy }))?;

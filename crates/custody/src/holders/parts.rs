@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use strongroom_types::{
-    Joint, RecordSeq, UnitId, limits, msg, named,
+    Joint, RecordSeq, UnitId, msg, named,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{
         record::{Fact, Facts},
+        scan,
         step::Stop,
     },
     holders::{self, HolderId, HolderRow},
-    keeping::hold::every,
     registers::{decision::Decision, unit},
 };
 
@@ -41,7 +41,7 @@ pub fn of(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<(HolderRow, PartState
         };
         Ok((holder, state))
     };
-    every(|after| PARTS.scan(rows, &order, after, limits::PAGE_ROWS_MAX))?.into_iter().map(part).collect()
+    scan::values(&PARTS, rows, &order)?.into_iter().map(part).collect()
 }
 
 /// What the record that closes an execution says of holders. A station of these units that registers no copies may have any.

@@ -22,6 +22,7 @@ use crate::{
         cluster::{COUNTERS, CountersRow},
         names,
         record::{Fact, Facts},
+        scan,
         step::Stop,
     },
     disposal::erasure,
@@ -830,12 +831,5 @@ pub fn volumes_of(
 /// # Errors
 /// [`RowError`] where one cannot be read.
 pub fn manifest(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<ManifestStep>, RowError> {
-    let mut steps = Vec::new();
-    let mut after: Option<Vec<u8>> = None;
-    loop {
-        let page = MANIFEST.scan(rows, &item, after.as_deref(), limits::PAGE_ROWS_MAX)?;
-        let Some((last, _)) = page.last() else { return Ok(steps) };
-        after = Some(last.clone());
-        steps.extend(page.into_iter().map(|(_, step)| step));
-    }
+    scan::values(&MANIFEST, rows, &item)
 }

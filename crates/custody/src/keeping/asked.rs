@@ -2,13 +2,13 @@
 //! companions and papers. `request::open` and `request::viewlist` keep the rows.
 
 use strongroom_types::{
-    ItemId, Message, Reason, RecordSeq, Refusal, RequestId, UnixMillis, limits, msg,
+    ItemId, Message, Reason, RecordSeq, Refusal, RequestId, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::rules::Rules,
-    keeping::{hold::every, paper},
+    base::{rules::Rules, scan},
+    keeping::paper,
 };
 
 /// Each with the time until which its request can be used.
@@ -32,11 +32,11 @@ pub(crate) fn refusal(rows: &(impl Rows + ?Sized), id: ItemId, now: UnixMillis) 
         return Ok(None);
     }
     for item in [id].into_iter().chain(paper::footage(rows, id)?) {
-        let asked = every(|after| ASKED.scan(rows, &item, after, limits::PAGE_ROWS_MAX))?;
+        let asked = scan::values(&ASKED, rows, &item)?;
         if let Some((request, time)) = latest(asked, now) {
             return refuse(msg!("item-in-open-request", item, request, time), msg!("hint-end-request-first", request));
         }
-        let listed = every(|after| ON_LISTS.scan(rows, &item, after, limits::PAGE_ROWS_MAX))?;
+        let listed = scan::values(&ON_LISTS, rows, &item)?;
         if let Some((list, time)) = latest(listed, now) {
             return refuse(msg!("item-on-open-list", item, list, time), msg!("hint-close-list-first"));
         }

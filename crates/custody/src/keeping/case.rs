@@ -22,6 +22,7 @@ use crate::{
         check::check_given,
         clock, names,
         record::{Fact, Facts, Value},
+        scan,
         step::Stop,
     },
     item::{refuse_quarantined, sealed},
@@ -350,20 +351,15 @@ fn archived_until(
 
 /// Every case that an item was ever bound to, and its binding.
 pub fn ever_of_item(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<(CaseRow, BindingRow)>, RowError> {
-    let (mut cases, mut after) = (Vec::new(), None::<Vec<u8>>);
-    loop {
-        let page = CASES_BY_ITEM.scan(rows, &item, after.as_deref(), limits::PAGE_ROWS_MAX)?;
-        let Some((last, _)) = page.last() else { return Ok(cases) };
-        after = Some(last.clone());
-        for (_, case) in page {
-            let missing = || RowError::Corrupt {
-                table: CASES_BY_ITEM.name,
-                detail: format!("case {case} is listed but not there"),
-            };
-            let binding = CASE_ITEMS.read(rows, &(case.clone(), item))?.ok_or_else(missing)?;
-            cases.push((CASES.read(rows, &case)?.ok_or_else(missing)?, binding));
-        }
+    let mut cases = Vec::new();
+    for listed in scan::keyed(&CASES_BY_ITEM, rows, &item) {
+        let (_, case) = listed?;
+        let missing =
+            || RowError::Corrupt { table: CASES_BY_ITEM.name, detail: format!("case {case} is listed but not there") };
+        let binding = CASE_ITEMS.read(rows, &(case.clone(), item))?.ok_or_else(missing)?;
+        cases.push((CASES.read(rows, &case)?.ok_or_else(missing)?, binding));
     }
+    Ok(cases)
 }
 
 /// A case that this person opened, that is not archived, and to which another person bound the item. A binding by this
@@ -537,17 +533,13 @@ pub(crate) fn check_list(items: &[ItemId]) -> Result<(), Refusal> {
 
 /// Whether anything is bound to a case, and no correction in force takes it back.
 fn holds_items(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<bool, RowError> {
-    let (t, mut after) = (clock::read(rows)?.t, None::<Vec<u8>>);
-    loop {
-        let page = CASE_ITEMS.scan(rows, case, after.as_deref(), limits::PAGE_ROWS_MAX)?;
-        let Some((last, _)) = page.last() else { return Ok(false) };
-        after = Some(last.clone());
-        for (_, binding) in page {
-            if !correction::in_force(rows, binding.corrected, t)? {
-                return Ok(true);
-            }
+    let t = clock::read(rows)?.t;
+    for binding in scan::keyed(&CASE_ITEMS, rows, case) {
+        if !correction::in_force(rows, binding?.1.corrected, t)? {
+            return Ok(true);
         }
     }
+    Ok(false)
 }
 
 fn subject(decision: &mut Decision<'_>, act: Act, id: &CaseId) -> Result<(PrincipalRow, CaseRow), Stop> {

@@ -9,12 +9,9 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::rules::Rules,
+    base::{rules::Rules, scan},
     item::tombstone::{self, Tombstone},
-    keeping::{
-        hold::{HoldScope, every},
-        shared::ACTIVITIES_BY_ITEM,
-    },
+    keeping::{hold::HoldScope, shared::ACTIVITIES_BY_ITEM},
     registers::{access::PrincipalRow, decision::Decision},
 };
 
@@ -43,7 +40,7 @@ pub fn activities(
         for item in &scope.items {
             if tombstone::tombstone(rows, *item)?.is_some_and(|was| who.is_none_or(|who| who.covers(was.unit()))) {
                 activities.extend(tombstone::SENT_WITH.read(rows, item)?);
-                activities.extend(every(|after| ACTIVITIES_BY_ITEM.scan(rows, item, after, limits::PAGE_ROWS_MAX))?);
+                activities.extend(scan::values(&ACTIVITIES_BY_ITEM, rows, item)?);
             }
         }
     }

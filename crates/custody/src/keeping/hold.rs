@@ -20,6 +20,7 @@ use crate::{
         check::{check_given, check_text},
         names,
         record::{Fact, Facts},
+        scan,
         step::{RoleStepRow, Stop},
     },
     item::{
@@ -193,12 +194,12 @@ pub fn over(
             holds.insert(hold.id.clone(), hold.clone());
         }
     }
-    let mut named = every(|after| HOLDS_BY_ITEM.scan(rows, &id, after, limits::PAGE_ROWS_MAX))?;
+    let mut named = scan::values(&HOLDS_BY_ITEM, rows, &id)?;
     for activity in activities {
-        named.extend(every(|after| HOLDS_BY_ACTIVITY.scan(rows, activity, after, limits::PAGE_ROWS_MAX))?);
+        named.extend(scan::values(&HOLDS_BY_ACTIVITY, rows, activity)?);
     }
     for case in cases {
-        named.extend(every(|after| HOLDS_BY_CASE.scan(rows, &case, after, limits::PAGE_ROWS_MAX))?);
+        named.extend(scan::values(&HOLDS_BY_CASE, rows, &case)?);
     }
     for id in named {
         if let std::collections::btree_map::Entry::Vacant(place) = holds.entry(id) {
@@ -222,19 +223,6 @@ pub fn any_covers(
         }
     }
     Ok(false)
-}
-
-/// Every value of an index, however many pages: a hold that is not read is a hold that does not hold.
-pub(crate) fn every<T>(
-    page: impl Fn(Option<&[u8]>) -> Result<Vec<(Vec<u8>, T)>, RowError>,
-) -> Result<Vec<T>, RowError> {
-    let (mut values, mut after) = (Vec::new(), None::<Vec<u8>>);
-    loop {
-        let rows = page(after.as_deref())?;
-        let Some((last, _)) = rows.last() else { return Ok(values) };
-        after = Some(last.clone());
-        values.extend(rows.into_iter().map(|(_, value)| value));
-    }
 }
 
 fn listed(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, RowError> {

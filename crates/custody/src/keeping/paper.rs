@@ -10,7 +10,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::keeping::{hold::every, shared::ACTIVITY_ITEMS};
+use crate::{base::scan, keeping::shared::ACTIVITY_ITEMS};
 
 /// Footage that a signed form is about, and the original of a derived item. No row is removed.
 pub const ITEMS_BY_PAPER: Table<(ItemId, ItemId), ItemId> = Table::new(33, "items_by_paper");
@@ -32,13 +32,12 @@ pub(crate) fn about_activity(rows: &mut (impl Rows + ?Sized), paper: ItemId, act
 
 /// Activities that a paper is about; none where the item is no such paper.
 pub(crate) fn activities(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<Vec<ActivityId>, RowError> {
-    every(|after| ACTIVITIES_BY_PAPER.scan(rows, &paper, after, limits::PAGE_ROWS_MAX))
+    scan::values(&ACTIVITIES_BY_PAPER, rows, &paper)
 }
 
 /// Items that a paper is about; none where the item is no paper.
 pub(crate) fn footage(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<BTreeSet<ItemId>, RowError> {
-    let mut items: BTreeSet<_> =
-        every(|after| ITEMS_BY_PAPER.scan(rows, &paper, after, limits::PAGE_ROWS_MAX))?.into_iter().collect();
+    let mut items: BTreeSet<_> = scan::values(&ITEMS_BY_PAPER, rows, &paper)?.into_iter().collect();
     for activity in activities(rows, paper)? {
         for (key, _) in ACTIVITY_ITEMS.scan(rows, &activity, None, limits::ACTIVITY_ITEMS_MAX)? {
             let id = key.last_chunk().copied().map(ItemId::new);

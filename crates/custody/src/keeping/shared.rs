@@ -7,14 +7,14 @@
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::step::Stop,
+    base::{scan, step::Stop},
     item::ItemRow,
-    keeping::{self, TriggerRow, hold::every},
+    keeping::{self, TriggerRow},
 };
 
 /// Activities that an item was attached to by hand; the one that its station named is in its description. No row is removed.
@@ -72,7 +72,7 @@ pub fn activities_of(
     id: ItemId,
     item: &ItemRow,
 ) -> Result<BTreeSet<ActivityId>, RowError> {
-    let attached = every(|after| ACTIVITIES_BY_ITEM.scan(rows, &id, after, limits::PAGE_ROWS_MAX))?;
+    let attached = scan::values(&ACTIVITIES_BY_ITEM, rows, &id)?;
     Ok(item.description.activity.iter().cloned().chain(attached).collect())
 }
 

@@ -19,6 +19,7 @@ use crate::{
         check::{check_given, check_text},
         clock,
         record::{Fact, Facts},
+        scan,
         step::{RoleStepRow, Stop},
     },
     item::ItemRow,
@@ -284,13 +285,7 @@ pub(crate) fn divide(
 
 /// What became of every offer of a case, oldest first; the one that waits comes last.
 pub fn of_case(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<Vec<TransferRow>, RowError> {
-    let (mut transfers, mut after) = (Vec::new(), None::<Vec<u8>>);
-    loop {
-        let page = CASE_TRANSFERS.scan(rows, case, after.as_deref(), limits::PAGE_ROWS_MAX)?;
-        let Some((last, _)) = page.last() else { break };
-        after = Some(last.clone());
-        transfers.extend(page.into_iter().map(|(_, row)| row));
-    }
+    let mut transfers = scan::values(&CASE_TRANSFERS, rows, case)?;
     transfers.extend(CASE_OFFERS.read(rows, case)?);
     Ok(transfers)
 }

@@ -19,6 +19,7 @@ use strongroom_types::{
 use crate::{
     base::{
         record::{Fact, Facts},
+        scan,
         step::Stop,
     },
     registers::{
@@ -142,15 +143,13 @@ pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<AdmissionRow,
 
 /// The highest number that was ever given to a node that was proposed; 0 before the first.
 pub fn last_number(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
-    let mut after = None;
-    loop {
-        let page = ADMISSIONS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
-        if let Some((_, row)) = page.iter().find(|(_, row)| !row.renews) {
+    for admission in scan::keyed(&ADMISSIONS, rows, &()) {
+        let (_, row) = admission?;
+        if !row.renews {
             return Ok(row.node.0);
         }
-        let Some((key, _)) = page.last() else { return Ok(0) };
-        after = Some(key.clone());
     }
+    Ok(0)
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeNode) -> Result<RecordSeq, Stop> {

@@ -6,16 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
-use strongroom_types::{
-    PrincipalId, RecordSeq, UnixMillis, limits, msg,
-    rows::{Rows, Table},
-};
+use strongroom_types::{PrincipalId, RecordSeq, UnixMillis, msg, rows::Rows};
 
 use crate::{
     base::{
         check::{check_reason, every},
         cluster::{COUNTERS, NUMBERS_LEFT_OUT},
         record::{Fact, Value},
+        scan,
         step::Stop,
     },
     disposal::{
@@ -55,7 +53,7 @@ pub(super) fn void(
     void_disposals(decision, restore)?;
     let reason = format!("{} {restore}", Act::ClusterRestore.name());
     let mut requests = BTreeSet::new();
-    for (key, ()) in keyed(decision, &REQUESTS_DUE)? {
+    for (key, ()) in scan::keyed(&REQUESTS_DUE, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()? {
         requests.insert(request::due_of(&key)?.1);
     }
     for id in requests {
@@ -65,11 +63,12 @@ pub(super) fn void(
         }
     }
     let at = decision.wall;
-    for (key, mut row) in keyed(decision, &VIEW_LISTS)?.into_iter().filter(|(_, row)| row.is_open(at)) {
+    let lists = scan::keyed(&VIEW_LISTS, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()?;
+    for (key, mut row) in lists.into_iter().filter(|(_, row)| row.is_open(at)) {
         row.closed = Some(ListClosed { by: by.clone(), at, result: reason.clone(), seq: restore });
         decision.rows.write(VIEW_LISTS.id, &key, strongroom_types::rows::encode(&row));
     }
-    for (key, mut row) in keyed(decision, &MANDATES)? {
+    for (key, mut row) in scan::keyed(&MANDATES, &*decision.rows, &()).collect::<Result<Vec<_>, _>>()? {
         for mandate in row.mandates.iter_mut().filter(|mandate| mandate.revoked.is_none() && at < mandate.until) {
             mandate.revoked = Some(MandateEnd { by: by.clone(), at, reason: reason.clone(), seq: restore });
         }
@@ -117,23 +116,4 @@ pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeDisposal) -> R
     FREEZE.write(decision.rows, &(), &row);
     let facts = facts!(..decided, Entry = row.restore.0, ReasonGiven = command.reason.as_str());
     Ok(decision.record(Act::DisposalResume, "C4", Vec::new(), facts))
-}
-
-/// Every row of a table, with its stored key.
-fn keyed<K: strongroom_types::rows::Key, V>(
-    decision: &Decision<'_>,
-    table: &Table<K, V>,
-) -> Result<Vec<(Vec<u8>, V)>, Stop>
-where
-    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
-{
-    let mut found = Vec::<(Vec<u8>, V)>::new();
-    loop {
-        let after = found.last().map(|(key, _)| key.as_slice());
-        let page = table.scan(&*decision.rows, &(), after, limits::PAGE_ROWS_MAX)?;
-        if page.is_empty() {
-            return Ok(found);
-        }
-        found.extend(page);
-    }
 }

@@ -18,9 +18,10 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, each, every},
+        check::{check_given, every},
         clock,
         record::Fact,
+        scan::each,
         step::{RoleStepRow, Stop},
     },
     disposal::{

@@ -24,9 +24,10 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_given, each, every},
+        check::{check_given, every},
         clock,
         record::{Fact, Facts, Value},
+        scan::each,
         step::{RoleStepRow, Stop},
     },
     field::{

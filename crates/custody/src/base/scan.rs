@@ -1,0 +1,64 @@
+//! Reads a table to its end, page by page. A limit here would be a fault: a hold that is not read does not hold.
+
+use strongroom_types::{
+    limits,
+    rows::{Key, RowError, Rows, Table},
+};
+
+use crate::base::step::Stop;
+
+/// The rows under a prefix, each with its stored key. A page is read only when it is needed. Stop at the first error.
+pub(crate) fn keyed<K: Key, V>(
+    table: &Table<K, V>,
+    rows: &(impl Rows + ?Sized),
+    prefix: &impl Key,
+) -> impl Iterator<Item = Result<(Vec<u8>, V), RowError>>
+where
+    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
+{
+    let (mut page, mut after) = (Vec::new().into_iter(), None::<Vec<u8>>);
+    std::iter::from_fn(move || {
+        if page.as_slice().is_empty() {
+            match table.scan(rows, prefix, after.as_deref(), limits::PAGE_ROWS_MAX) {
+                Ok(next) => {
+                    after = Some(next.last()?.0.clone());
+                    page = next.into_iter();
+                }
+                Err(error) => return Some(Err(error)),
+            }
+        }
+        page.next().map(Ok)
+    })
+}
+
+/// Every value under a prefix.
+pub(crate) fn values<K: Key, V>(
+    table: &Table<K, V>,
+    rows: &(impl Rows + ?Sized),
+    prefix: &impl Key,
+) -> Result<Vec<V>, RowError>
+where
+    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
+{
+    keyed(table, rows, prefix).map(|row| Ok(row?.1)).collect()
+}
+
+/// Looks at every row of a table, without keeping them.
+pub(crate) fn each<K: Key, V>(
+    table: &Table<K, V>,
+    rows: &(impl Rows + ?Sized),
+    mut look: impl FnMut(V) -> Result<(), Stop>,
+) -> Result<(), Stop>
+where
+    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
+{
+    keyed(table, rows, &()).try_for_each(|row| look(row?.1))
+}
+
+/// Every row of a register: these are small.
+pub fn every<K: Key, V>(table: &Table<K, V>, rows: &(impl Rows + ?Sized)) -> Result<Vec<V>, Stop>
+where
+    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
+{
+    Ok(values(table, rows, &())?)
+}
