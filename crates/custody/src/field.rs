@@ -1,23 +1,53 @@
 //! Work before footage is ingested: devices, the people who answer for them, activities, and what went wrong in them.
+//!
+//! Each module uses only those before it: registers and lookups come first, and the commands that touch several last.
+
+pub mod gaps;
+
+pub mod device;
+
+pub mod keeper;
 
 pub mod activity;
-pub mod clearance;
+
 pub mod deadline;
-pub mod delay;
-pub mod device;
-pub mod exemption;
-pub mod gaps;
-pub mod interruption;
-pub mod keeper;
+
 pub mod known;
-pub mod late;
-pub mod long_term;
+
+pub(crate) mod intake;
+
+pub(crate) mod notice_list;
+
 pub mod mark;
-pub mod naming;
+
+pub mod delay;
+
+pub mod long_term;
+
 pub mod notice;
-pub mod report;
-pub mod statement;
-pub mod station;
+
 pub(crate) mod strays;
-pub mod unassigned;
+
+pub mod naming;
+
+pub mod exemption;
+
+pub mod interruption;
+
+pub mod statement;
+
+pub mod clearance;
+
+pub mod station;
+
 pub(crate) mod undated;
+
+pub mod unassigned;
+
+pub mod report;
+
+pub mod late;
+
+pub mod device_rules;
+
+pub mod activity_rules;

@@ -25,7 +25,7 @@ use crate::{
         record::{Fact, Facts},
         step::Stop,
     },
-    field::notice,
+    field::notice_list,
     inspection::draw::{TARGETS, row::DrawState},
     item,
     keeping::transfer::reaches_item,
@@ -407,7 +407,7 @@ pub(crate) fn come_due(decision: &mut Decision<'_>) -> Result<(), Stop> {
         let Some(mut row) = INSPECTION_RESULTS.read(decision.rows, &of)? else { continue };
         row.overdue_since = Some(at);
         if let Some(unit) = item::unit_of(&*decision.rows, due.item)? {
-            notice::give(decision, &unit, "RECTIFICATION_OVERDUE", None, None)?;
+            notice_list::give(decision, &unit, "RECTIFICATION_OVERDUE", None, None)?;
         }
         let mut told = facts(due.of);
         told.insert(Fact::Order, entry.0.into());

@@ -283,40 +283,40 @@ declare! {
 
     /// Issues a device: the giver's step.
     67 DeviceIssue "device.issue" [Custodian]
-        => 46 field::device::{OfferDevice, offer} since 1 act {offer => offer.way.act()} about [Device device];
+        => 46 field::device_rules::{OfferDevice, offer} since 1 act {offer => offer.way.act()} about [Device device];
     /// Hands a device over to another person: the giver's step.
     68 DeviceHandOver "device.hand-over" [Recorder Custodian UnitHead Legal];
     /// Returns a device to the store: the giver's step.
     69 DeviceReturn "device.return" [Recorder Custodian UnitHead Legal];
     /// Accepts a device or declines it: the receiver's step.
     70 DeviceAccept "device.accept" [Recorder Custodian UnitHead Legal]
-        => 47 field::device::{AnswerOffer, answer} since 1 about [Device device];
+        => 47 field::device_rules::{AnswerOffer, answer} since 1 about [Device device];
     /// Reports a device lost.
     71 DeviceReportLoss "device.report-loss" [Recorder Custodian UnitHead Legal]
-        => 48 field::device::{ReportLoss, report_loss} since 1 about [Device device]
+        => 48 field::device_rules::{ReportLoss, report_loss} since 1 about [Device device]
            call device::ReportLossRequest { device = device_id, noticed_at = noticed_unix_ms, circumstances };
     /// Reports a device's fault.
     72 DeviceReportFault "device.report-fault" [Recorder Custodian UnitHead Legal]
-        => 49 field::device::{ReportFault, report_fault} since 1 about [Device device]
+        => 49 field::device_rules::{ReportFault, report_fault} since 1 about [Device device]
            call device::ReportFaultRequest { device = device_id, found_at = found_unix_ms, fault, reported_to };
     /// Confirms a device's fault.
     73 DeviceConfirmFault "device.confirm-fault" [UnitHead]
-        => 50 field::device::{ConfirmFault, confirm_fault} since 1 about [Device device]
+        => 50 field::device_rules::{ConfirmFault, confirm_fault} since 1 about [Device device]
            call device::ConfirmFaultRequest { device = device_id };
     /// Sends a device to be mended.
     74 DeviceRepair "device.repair" [Custodian]
-        => 51 field::device::{SendToRepair, repair} since 1 about [Device device]
+        => 51 field::device_rules::{SendToRepair, repair} since 1 about [Device device]
            call device::SendToRepairRequest { device = device_id, repairer, un_ingested, explanation };
     /// Takes a device back that was mended or found.
     75 DeviceRestore "device.restore" [Custodian Secrecy]
-        => 52 field::device::{RestoreDevice, restore} since 1 about [Device device]
+        => 52 field::device_rules::{RestoreDevice, restore} since 1 about [Device device]
            call device::RestoreDeviceRequest { device = device_id, note };
     /// Records what was seen when a device was docked.
     76 DeviceDock "device.dock" [Station Custodian]
         => 53 field::device::docking::{DockDevice, dock} since {dock => rules_of_docking(dock)} about [Device device];
     /// Appends a correction to a device's register.
     77 DeviceCorrect "device.correct" [Custodian]
-        => 54 field::device::{CorrectEntry, correct} since 1 about [Device device]
+        => 54 field::device_rules::{CorrectEntry, correct} since 1 about [Device device]
            call device::CorrectEntryRequest { device = device_id, entry, field, value, reason };
     /// Reads a device's register, and which devices were not collected.
     78 DeviceLedger "device.ledger" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Auditor Secrecy];
@@ -336,19 +336,19 @@ declare! {
            call activity::AcknowledgeNoticeRequest { unit = unit_id, notice = number, opinion };
     /// Opens an activity.
     82 ActivityOpen "activity.open" [Recorder Custodian UnitHead Legal]
-        => 57 field::activity::{OpenActivity, open} in Box since 1 about [Activity activity, Unit unit];
+        => 57 field::activity_rules::{OpenActivity, open} in Box since 1 about [Activity activity, Unit unit];
     /// Adds a phase to an activity.
     83 ActivityPhase "activity.phase" [Recorder Custodian UnitHead Legal]
-        => 58 field::activity::{AddPhase, add_phase} since 1 about [Activity activity];
+        => 58 field::activity_rules::{AddPhase, add_phase} since 1 about [Activity activity];
     /// Says when an activity ended, or another instant that deadlines are counted from.
     84 ActivityMoment "activity.moment" [Recorder Custodian UnitHead Legal]
-        => 59 field::activity::{SetMoment, set_moment} since 1 about [Activity activity];
+        => 59 field::activity_rules::{SetMoment, set_moment} since 1 about [Activity activity];
     /// Corrects an activity.
     85 ActivityCorrect "activity.correct" [Recorder Custodian UnitHead Legal]
-        => 60 field::activity::{CorrectActivity, correct} since 1 about [Activity activity];
+        => 60 field::activity_rules::{CorrectActivity, correct} since 1 about [Activity activity];
     /// Attaches an item to an activity, or takes it out.
     86 ActivityAttach "activity.attach" [Recorder Custodian UnitHead Legal]
-        => 61 field::activity::{AttachItem, attach} since 1 about [item, Activity activity];
+        => 61 field::activity_rules::{AttachItem, attach} since 1 about [item, Activity activity];
     /// Records an interruption.
     87 ActivityInterruption "activity.interruption" [Recorder Custodian UnitHead Legal]
         => 62 field::interruption::{RecordInterruption, record} in Box since 1
@@ -739,7 +739,7 @@ declare! {
     421 ItemRepeat "item.repeat" [];
     /// Says by which numbers stations know a device.
     430 DeviceNumber "device.number" [Custodian]
-        => 430 field::device::numbers::{NumberDevice, set} since 4 about [Device device];
+        => 430 field::device_rules::{NumberDevice, number} since 4 about [Device device];
     /// Lets a station delete from a device the files of items that the cluster has.
     431 DeviceClear "device.clear" [Station]
         => 431 field::device::docking::{ClearDevice, clear} since 4 about [items ..BATCH_ITEMS_MAX, Device device]
@@ -837,7 +837,7 @@ declare! {
            signs backup::DisposeStraysRequest { items: Vec<ItemId> = item_ids as "stray", reason: String };
     /// Records that a device was sealed by hand because a state secret may be on it, and was not uploaded.
     170 SecretSealDevice "secret.seal-device" [Recorder Station Custodian UnitHead Legal Secrecy]
-        => 140 field::device::{SealDevice, seal} since 1 about [Device device]
+        => 140 field::device_rules::{SealDevice, seal} since 1 about [Device device]
            call secret::SealDeviceRequest { device = device_id, envelope, found_by, reason, activity = activity_id };
     /// Proposes a removal to a classified carrier, or asks what a proposal would be told.
     171 SecretPropose "secret.propose" [Custodian Legal Secrecy]

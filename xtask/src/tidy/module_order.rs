@@ -6,7 +6,12 @@ use super::Finding;
 use crate::SourceFile;
 
 /// The files whose `mod` lines are such an order: the roots of crates, or modules further in.
-const ORDERED: &[&str] = &["crates/custody/src/lib.rs", "crates/console/src/lib.rs", "crates/console/src/screens.rs"];
+const ORDERED: &[&str] = &[
+    "crates/custody/src/lib.rs",
+    "crates/custody/src/field.rs",
+    "crates/console/src/lib.rs",
+    "crates/console/src/screens.rs",
+];
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
     let parents = files.iter().filter(|file| ORDERED.contains(&file.path.as_str()));

@@ -6,47 +6,26 @@
 
 pub mod row;
 
-use std::collections::BTreeMap;
-
-use strongroom_profile::{
-    Profile,
-    act::Act,
-    topic::Topic,
-    words::{DISOWNED, check_label_name},
-};
+use strongroom_profile::words::DISOWNED;
 use strongroom_types::{
-    ActivityId, DeviceId, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
-    msg,
+    ActivityId, DeviceId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::{
-        check::{self, check_text, refuse_future, required},
-        cluster::newest_first,
-        names,
-        record::{Fact, Facts},
-        rules::Rules,
-        step::Stop,
-    },
+    base::{record::Facts, rules::Rules, step::Stop},
     field::{
-        activity::row::{
-            ActivityRow, Corrected, Correction, Document, ItemTimesRow, Moment, MomentValue, Officer, Phase,
-        },
-        deadline::{self, Standing},
-        delay,
-        device::{self, finding_fact, row::Place},
+        activity::row::{ActivityRow, ItemTimesRow, Moment},
+        device::{self, row::Place},
         gaps::Recording,
-        known, long_term, notice,
     },
     item::{Description, ItemRow, refuse_quarantined, sealed, trace},
-    keeping::shared::{ACTIVITIES_BY_ITEM, ACTIVITY_ITEMS, AttachedRow, Detached, current_activities},
+    keeping::shared::{ACTIVITY_ITEMS, AttachedRow, current_activities},
     registers::{
         access::{PrincipalRow, within_unit},
         decision::Decision,
         unit,
     },
-    rulebook::in_force::{newest_profile, profile_of, rule_of},
 };
 
 pub use row::{AddPhase, AttachItem, CorrectActivity, OpenActivity, SetMoment};
@@ -58,237 +37,6 @@ pub const ITEM_TIMES: Table<ItemId, ItemTimesRow> = Table::new(51, "item_times")
 
 /// Activities of a unit, newest first.
 pub const ACTIVITIES_BY_UNIT: Table<(UnitId, u64), ActivityId> = Table::new(54, "activities_by_unit");
-
-/// Refuses a kind of activity that the profile does not list. A profile without a list accepts any word.
-fn check_kind(profile: &Profile, kind: &str) -> Result<(), Refusal> {
-    required(msg!("the-activity-kind"), kind, profile.kinds_rule())?;
-    let Some(activities) = &profile.activities else { return Ok(()) };
-    if activities.kinds.iter().any(|known| known.code == kind) {
-        return Ok(());
-    }
-    let known: Vec<_> = activities.kinds.iter().map(|known| format!("{} {}", known.code, known.words)).collect();
-    Err(Refusal::new(
-        Reason::InvalidArgument,
-        &activities.source,
-        msg!("activity-kind-unknown", profile = profile.name, kind = Message::quoted(kind)),
-        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
-    ))
-}
-
-pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenActivity) -> Result<RecordSeq, Stop> {
-    let who = decision.authorize(Act::ActivityOpen)?;
-    within_unit(&who, &command.unit)?;
-    unit::live(decision.rows, &command.unit)?;
-    let profile = profile_of(decision.rows, &command.unit)?;
-    check_kind(&profile, &command.kind)?;
-    check_content(&profile, command)?;
-    refuse_future(command.started_at, decision.wall)?;
-    if ACTIVITIES.read(decision.rows, &command.activity)?.is_some() {
-        refuse!(
-            AlreadyExists,
-            "",
-            msg!("activity-already-exists", activity = command.activity),
-            msg!("hint-correct-existing-activity")
-        );
-    }
-    names::claim(decision.rows, decision.rules, &command.activity)?;
-    let seq = decision.next_seq();
-    let row = ActivityRow {
-        id: command.activity.clone(),
-        unit: command.unit.clone(),
-        kind: command.kind.clone(),
-        officers: command.officers.clone(),
-        place: command.place.clone(),
-        started_at: command.started_at,
-        matter: command.matter.clone(),
-        party: command.party.clone(),
-        document: command.document.clone(),
-        angles: command.angles.clone(),
-        opened_by: who.id,
-        opened_at: decision.wall,
-        seq,
-        phases: Vec::new(),
-        moments: BTreeMap::new(),
-        corrections: Vec::new(),
-        interruptions: Vec::new(),
-        exemptions: Vec::new(),
-        earliest_start: command.started_at,
-        sealed: Vec::new(),
-    };
-    ACTIVITIES.write(decision.rows, &row.id, &row);
-    ACTIVITIES_BY_UNIT.write(decision.rows, &(row.unit.clone(), newest_first(seq.0)), &row.id);
-    let mut facts = facts(&row.id, &row.unit);
-    facts.insert(Fact::ActivityKind, row.kind.as_str().into());
-    facts.insert(Fact::From, row.started_at.into());
-    facts.insert(Fact::Form, opening_form(&row).into());
-    finding_fact(&mut facts, &row.findings());
-    long_term::look(decision, &row.unit, (Some(row.id.clone()), None), &[&row.matter], &profile)?;
-    Ok(decision.record(Act::ActivityOpen, profile.rule_on(Topic::Phases), Vec::new(), facts))
-}
-
-pub(crate) fn add_phase(decision: &mut Decision<'_>, command: &AddPhase) -> Result<RecordSeq, Stop> {
-    let who = decision.authorize(Act::ActivityPhase)?;
-    let mut row = own(decision, &who, &command.activity)?;
-    let rule = rule_of(decision.rows, &row.unit, Topic::Phases)?;
-    required(msg!("the-activity-phase"), &command.name, &rule)?;
-    check_text(msg!("the-place"), &command.place)?;
-    if command.ended_at.is_some_and(|ended| ended < command.started_at) {
-        return Err(Refusal::invalid(msg!("activity-phase-times-reversed")).into());
-    }
-    room(row.phases.len(), limits::ACTIVITY_PHASES_MAX, Message::term("phases"))?;
-    let mut facts = facts!(..facts(&row.id, &row.unit), Phase = command.name.as_str(), From = command.started_at);
-    if let Some(ended) = command.ended_at {
-        facts.insert(Fact::To, ended.into());
-    }
-    let seq = decision.record(Act::ActivityPhase, &rule, Vec::new(), facts);
-    row.phases.push(Phase {
-        name: command.name.clone(),
-        place: command.place.clone(),
-        started_at: command.started_at,
-        ended_at: command.ended_at,
-        seq,
-    });
-    ACTIVITIES.write(decision.rows, &command.activity, &row);
-    Ok(seq)
-}
-
-/// Sets when something happened. Another value needs a reason, and the earlier ones stay (R-003-5a, R-000-19).
-pub(crate) fn set_moment(decision: &mut Decision<'_>, command: &SetMoment) -> Result<RecordSeq, Stop> {
-    let who = decision.authorize(Act::ActivityMoment)?;
-    let mut row = own(decision, &who, &command.activity)?;
-    let profile = profile_of(decision.rows, &row.unit)?;
-    let rule = profile.ingest_rule();
-    check_text(msg!("the-reason"), &command.reason)?;
-    refuse_future(command.at, decision.wall)?;
-    if command.at < row.earliest_start {
-        return Err(Refusal::invalid(msg!("activity-moment-before-start", start = row.earliest_start)).into());
-    }
-    let delay = delay::given(&profile, command, row.moments_of(command.moment).is_empty())?;
-    let values = row.moments.entry(command.moment).or_default();
-    room(values.len(), limits::ACTIVITY_CORRECTIONS_MAX, msg!("the-activity-moment-values"))?;
-    if !values.is_empty() {
-        required(msg!("the-moment-correction-reason"), &command.reason, rule)?;
-    }
-    let before = values.last().map(|value| value.at);
-    // On the first return, what was given as the reason is the reason for delay.
-    let is_said = before.is_none() && command.delay.is_none() && delay.is_some();
-    values.push(MomentValue {
-        at: command.at,
-        by: who.id,
-        entered_at: decision.wall,
-        reason: if is_said { String::new() } else { command.reason.clone() },
-        seq: decision.next_seq(),
-        delay: delay.clone(),
-    });
-    let mut facts = facts!(..facts(&row.id, &row.unit), Field = command.moment.name(), At = command.at);
-    if let Some(before) = before {
-        facts.insert(Fact::Before, before.to_string().into());
-        facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
-    }
-    if let Some(delay) = delay {
-        facts.insert(Fact::Cause, delay.said().into());
-        notice::give(decision, &row.unit, delay::TO_CONFIRM, Some(&row.id), None)?;
-    }
-    ACTIVITIES.write(decision.rows, &command.activity, &row);
-    Ok(decision.record(Act::ActivityMoment, rule, Vec::new(), facts))
-}
-
-pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectActivity) -> Result<RecordSeq, Stop> {
-    let who = decision.authorize(Act::ActivityCorrect)?;
-    let mut row = own(decision, &who, &command.activity)?;
-    let profile = profile_of(decision.rows, &row.unit)?;
-    let rule = profile.rule_on(Topic::Archive);
-    required(msg!("the-reason"), &command.reason, rule)?;
-    room(row.corrections.len(), limits::ACTIVITY_CORRECTIONS_MAX, Message::term("corrections"))?;
-    let before = shown(&row, &command.to);
-    match &command.to {
-        Corrected::Kind(kind) => {
-            check_kind(&profile, kind)?;
-            row.kind.clone_from(kind);
-        }
-        Corrected::Place(place) => {
-            required(msg!("the-place"), place, rule)?;
-            row.place.clone_from(place);
-        }
-        Corrected::Matter(matter) => {
-            check_text(msg!("the-activity-matter"), matter)?;
-            row.matter.clone_from(matter);
-        }
-        Corrected::Party(party) => {
-            check_party(&profile, party)?;
-            row.party.clone_from(party);
-        }
-        Corrected::StartedAt(at) => {
-            refuse_future(*at, decision.wall)?;
-            row.started_at = *at;
-            row.earliest_start = row.earliest_start.min(*at);
-        }
-        Corrected::Document(document) => {
-            check_document(&profile, document)?;
-            row.document = Some(document.clone());
-        }
-        Corrected::Officers(officers) => {
-            check_officers(&profile, officers)?;
-            row.officers.clone_from(officers);
-        }
-    }
-    let after = shown(&row, &command.to);
-    let mut facts = facts(&row.id, &row.unit);
-    facts.insert(Fact::Field, command.to.field().into());
-    facts.insert(Fact::Before, before.as_str().into());
-    facts.insert(Fact::FieldValue, after.as_str().into());
-    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
-    if let Corrected::Matter(matter) = &command.to {
-        long_term::look(decision, &row.unit, (Some(row.id.clone()), None), &[matter], &profile)?;
-    }
-    let seq = decision.record(Act::ActivityCorrect, rule, Vec::new(), facts);
-    let (field, reason, at) = (command.to.field().to_owned(), command.reason.clone(), decision.wall);
-    row.corrections.push(Correction { field, before, after, reason, by: who.id, at, seq });
-    ACTIVITIES.write(decision.rows, &command.activity, &row);
-    Ok(seq)
-}
-
-/// Attaches an item to an activity, or detaches it. A recording that began after the activity's end is a finding.
-pub(crate) fn attach(decision: &mut Decision<'_>, command: &AttachItem) -> Result<RecordSeq, Stop> {
-    let who = decision.authorize(Act::ActivityAttach)?;
-    let row = own(decision, &who, &command.activity)?;
-    let rule = rule_of(decision.rows, &row.unit, Topic::Phases)?;
-    let item = sealed(decision.rows, command.item)?;
-    within_unit(&who, &item.description.unit)?;
-    refuse_quarantined(command.item, &item)?;
-    check_place(decision.rows, &row, &item, command)?;
-    let key = (command.activity.clone(), command.item);
-    let present = ACTIVITY_ITEMS.read(decision.rows, &key)?;
-    let mut facts = facts(&row.id, &row.unit);
-    let seq = decision.next_seq();
-    let attached = match (&command.detach, present) {
-        (Some(why), Some(mut attached)) if attached.detached.is_none() => {
-            required(msg!("the-activity-detach-reason"), why, &rule)?;
-            facts.insert(Fact::State, "detached".into());
-            facts.insert(Fact::ReasonGiven, why.as_str().into());
-            attached.detached = Some(Detached { reason: why.clone(), by: who.id, at: decision.wall, seq });
-            attached
-        }
-        (Some(_), _) => {
-            return Err(Refusal::not_found(msg!("the-item-in-activity", item = command.item, activity = row.id)).into());
-        }
-        (None, present) => {
-            if present.is_none() {
-                check_room(decision.rows, &row.id)?;
-            }
-            let times = times(decision.rows, command.item)?;
-            let started = times.corrected(item.description.recorded_start);
-            finding_fact(&mut facts, &backfill(&row, started));
-            facts.insert(Fact::State, "attached".into());
-            // What keeps the activity keeps this item from now on, also if it is taken out again.
-            ACTIVITIES_BY_ITEM.write(decision.rows, &(command.item, row.id.clone()), &row.id);
-            let (by, at) = (Some(who.id), decision.wall);
-            AttachedRow { phase: command.phase, angle: command.angle.clone(), by, at, seq, detached: None }
-        }
-    };
-    ACTIVITY_ITEMS.write(decision.rows, &key, &attached);
-    Ok(decision.record(Act::ActivityAttach, &rule, vec![command.item], facts))
-}
 
 /// The activity of an item, if it is this person's own work. The station must have sent the item with the activity's
 /// number. And either they opened the activity before that, or another person named them as an officer of it. This
@@ -342,69 +90,6 @@ pub fn first_of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Resu
 pub fn is_disowned(item: &ItemRow, who: &PrincipalId) -> bool {
     let last = item.labels.get(DISOWNED).and_then(|values| values.iter().rfind(|label| label.by == *who));
     last.is_some_and(|label| !label.value.trim().is_empty())
-}
-
-/// Findings that an item gets from its activity when it is sealed.
-pub(crate) fn findings_at_seal(
-    rows: &(impl Rows + ?Sized),
-    about: &Description,
-    profile: &Profile,
-    sealed_at: UnixMillis,
-) -> Result<Vec<String>, RowError> {
-    let Some(id) = &about.activity else { return Ok(Vec::new()) };
-    let Some(activity) = ACTIVITIES.read(rows, id)? else { return Ok(Vec::new()) };
-    if !unit::same(rows, &activity.unit, &about.unit)? {
-        return Ok(vec!["ACTIVITY_OF_OTHER_UNIT".to_owned()]);
-    }
-    let times = times_at_seal(rows, about)?;
-    let mut findings = backfill(&activity, times.corrected(about.recorded_start));
-    // A deadline that is counted from an assumed end gives no finding: a finding stays for good, and the real end may
-    // still be entered.
-    let due = deadline::ingest(&deadline::of_profile(profile), &activity, None).filter(|due| !due.assumed);
-    if deadline::standing(due.as_ref(), Some(sealed_at), sealed_at) == Standing::Late {
-        findings.push("LATE_INGEST".to_owned());
-    }
-    Ok(findings)
-}
-
-/// Lists a sealed item under its activity, and keeps the clock offset of its device.
-pub(crate) fn note_seal(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, profile: &Profile) -> Result<(), RowError> {
-    if let Some(activity) = &item.description.activity {
-        let (at, seq) = (item.sealed_at, item.seq);
-        let attached = AttachedRow { phase: None, angle: None, by: None, at, seq, detached: None };
-        ACTIVITY_ITEMS.write(rows, &(activity.clone(), id), &attached);
-    }
-    let mut times = times_at_seal(rows, &item.description)?;
-    let rules = deadline::of_profile(profile);
-    if known::untyped(rows, &rules, id, item)?.missing.is_empty() {
-        times.labelled_at = Some(item.sealed_at);
-        times.labelled_seq = Some(item.seq);
-    }
-    if times != ItemTimesRow::default() {
-        ITEM_TIMES.write(rows, &id, &times);
-    }
-    Ok(())
-}
-
-/// Notes when an item first had every label that it needs. This is final: labels are only ever added.
-pub(crate) fn note_label(
-    rows: &mut dyn Rows,
-    id: ItemId,
-    item: &ItemRow,
-    at: UnixMillis,
-    seq: RecordSeq,
-) -> Result<(), Stop> {
-    let mut times = times(rows, id)?;
-    if times.labelled_at.is_some() {
-        return Ok(());
-    }
-    let (_, profile) = newest_profile(rows, &item.retention.profile)?;
-    if known::untyped(rows, &deadline::of_profile(&profile.profile), id, item)?.missing.is_empty() {
-        times.labelled_at = Some(at);
-        times.labelled_seq = Some(seq);
-        ITEM_TIMES.write(rows, &id, &times);
-    }
-    Ok(())
 }
 
 pub fn times(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<ItemTimesRow, RowError> {
@@ -543,88 +228,7 @@ pub(crate) fn times_at_seal(rows: &(impl Rows + ?Sized), about: &Description) ->
     Ok(ItemTimesRow { clock: device.clock, user, ..ItemTimesRow::default() })
 }
 
-fn check_content(profile: &Profile, command: &OpenActivity) -> Result<(), Refusal> {
-    required(msg!("the-place"), &command.place, profile.rule_on(Topic::Archive))?;
-    check_text(msg!("the-activity-matter"), &command.matter)?;
-    check_party(profile, &command.party)?;
-    check_officers(profile, &command.officers)?;
-    command.document.as_ref().map_or(Ok(()), |document| check_document(profile, document))?;
-    if command.angles.len() > limits::ACTIVITY_ANGLES_MAX {
-        return Err(Refusal::invalid(msg!("activity-too-many-angles", max = limits::ACTIVITY_ANGLES_MAX)));
-    }
-    command.angles.iter().try_for_each(|angle| check_label_name(angle))
-}
-
-fn check_party(profile: &Profile, party: &str) -> Result<(), Refusal> {
-    check_text(msg!("the-activity-party"), party)?;
-    if party.trim().is_empty() {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
-            profile.rule_on(Topic::Archive),
-            msg!("activity-party-missing"),
-            msg!("hint-name-activity-party"),
-        ));
-    }
-    Ok(())
-}
-
-fn check_officers(profile: &Profile, officers: &[Officer]) -> Result<(), Refusal> {
-    if officers.is_empty() || officers.len() > limits::ACTIVITY_OFFICERS_MAX {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
-            profile.rule_on(Topic::Archive),
-            msg!("activity-officer-count", max = limits::ACTIVITY_OFFICERS_MAX),
-            msg!("hint-name-activity-officers"),
-        ));
-    }
-    for officer in officers {
-        required(msg!("the-officer-name"), &officer.name, profile.rule_on(Topic::Archive))?;
-        required(msg!("the-officer-certificate-number"), &officer.certificate, profile.rule_on(Topic::Certificates))?;
-    }
-    Ok(())
-}
-
-fn check_document(profile: &Profile, document: &Document) -> Result<(), Refusal> {
-    required(msg!("the-document-name"), &document.name, profile.rule_on(Topic::Documents))?;
-    match (document.start, document.end) {
-        (Some(start), Some(end)) if end < start => Err(Refusal::invalid(msg!("activity-document-times-reversed"))),
-        (_, _) => Ok(()),
-    }
-}
-
-fn check_place(
-    rows: &(impl Rows + ?Sized),
-    row: &ActivityRow,
-    item: &ItemRow,
-    command: &AttachItem,
-) -> Result<(), Stop> {
-    if !unit::same(rows, &item.description.unit, &row.unit)? {
-        refuse!(
-            OutsideUnit,
-            "C5",
-            msg!(
-                "activity-item-unit-mismatch",
-                item = command.item,
-                item_unit = item.description.unit,
-                activity = row.id,
-                activity_unit = row.unit
-            ),
-            msg!("hint-open-activity-in-unit")
-        );
-    }
-    let phases = u32::try_from(row.phases.len()).unwrap_or(u32::MAX);
-    if command.phase.is_some_and(|phase| phase == 0 || phase > phases) {
-        return Err(Refusal::invalid(msg!("activity-phase-out-of-range", activity = row.id, max = phases)).into());
-    }
-    Ok(command.angle.as_deref().map_or(Ok(()), check_label_name)?)
-}
-
-fn check_room(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<(), Stop> {
-    let present = ACTIVITY_ITEMS.scan(rows, activity, None, limits::ACTIVITY_ITEMS_MAX)?.len();
-    Ok(room(present + 1, limits::ACTIVITY_ITEMS_MAX, Message::term("items"))?)
-}
-
-fn room(present: usize, most: usize, what: Message) -> Result<(), Refusal> {
+pub(super) fn room(present: usize, most: usize, what: Message) -> Result<(), Refusal> {
     if present < most {
         return Ok(());
     }
@@ -636,40 +240,17 @@ pub(crate) fn room_for(present: &[RecordSeq], most: usize, what: Message) -> Res
     room(present.len(), most, what)
 }
 
-fn opening_form(row: &ActivityRow) -> String {
-    let mut form = BTreeMap::from([
-        ("officers".to_owned(), officers_text(&row.officers)),
-        ("place".to_owned(), row.place.clone()),
-        ("matter".to_owned(), row.matter.clone()),
-        ("party".to_owned(), row.party.clone()),
-    ]);
-    if let Some(document) = &row.document {
-        form.insert("document".to_owned(), document_text(document));
+/// A statement must be a sealed item of the same unit.
+pub(crate) fn check_statement(decision: &Decision<'_>, activity: &ActivityRow, id: ItemId) -> Result<(), Stop> {
+    let item = sealed(&*decision.rows, id)?;
+    refuse_quarantined(id, &item)?;
+    if unit::same(&*decision.rows, &item.description.unit, &activity.unit)? {
+        return Ok(());
     }
-    if !row.angles.is_empty() {
-        form.insert("angles".to_owned(), row.angles.join(", "));
-    }
-    check::form(&form).unwrap_or_default()
-}
-
-/// The present value of the field that a correction changes, as text.
-fn shown(row: &ActivityRow, field: &Corrected) -> String {
-    match field {
-        Corrected::Kind(_) => row.kind.clone(),
-        Corrected::Place(_) => row.place.clone(),
-        Corrected::Matter(_) => row.matter.clone(),
-        Corrected::Party(_) => row.party.clone(),
-        Corrected::StartedAt(_) => row.started_at.to_string(),
-        Corrected::Document(_) => row.document.as_ref().map_or_else(String::new, document_text),
-        Corrected::Officers(_) => officers_text(&row.officers),
-    }
-}
-
-fn officers_text(officers: &[Officer]) -> String {
-    officers.iter().map(|officer| format!("{}:{}", officer.name, officer.certificate)).collect::<Vec<_>>().join(", ")
-}
-
-fn document_text(document: &Document) -> String {
-    let time = |time: Option<UnixMillis>| time.map_or_else(|| "?".to_owned(), |time| time.to_string());
-    format!("{} {} – {}", document.name, time(document.start), time(document.end))
+    refuse!(
+        OutsideUnit,
+        "C5",
+        msg!("statement-unit-mismatch", item = id, item_unit = item.description.unit, activity_unit = activity.unit),
+        msg!("hint-ingest-statement-for-unit")
+    )
 }

@@ -18,14 +18,11 @@ use crate::{
             self, ACTIVITIES,
             row::{Delay, DelayAnswer, Moment, SetMoment},
         },
-        notice::NoticeRow,
+        notice_list::NoticeRow,
     },
     registers::{access::different_person, decision::Decision},
     rulebook::in_force::profile_of,
 };
-
-/// The notice that asks the head of a unit.
-pub(crate) const TO_CONFIRM: &str = "DELAY_TO_CONFIRM";
 
 /// Confirms a reason for delay, or refuses it.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

@@ -2,10 +2,9 @@
 //! late, or given by somebody to themselves, is accepted as a finding, and the head of the unit is told (R-000-16).
 
 use strongroom_profile::{Profile, act::Act, parts::Person};
-use strongroom_types::named;
 use strongroom_types::{
     ActivityId, Cite, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
-    rows::Table,
+    named, rows::Table,
 };
 
 use crate::{
@@ -18,11 +17,10 @@ use crate::{
     field::{
         activity::{
             self, ACTIVITIES,
-            row::{ActivityRow, Moment},
+            row::{ActivityRow, Filed, Moment},
         },
         device::finding_fact,
-        notice,
-        statement::{self, Filed},
+        notice_list,
     },
     keeping::paper,
     registers::decision::Decision,
@@ -126,13 +124,13 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordExemption) -> 
     refuse_future(command.consented_at, decision.wall)?;
     activity::room_for(&activity.exemptions, limits::ACTIVITY_EXEMPTIONS_MAX, Message::term("exemptions"))?;
     if let Some(work_record) = command.work_record {
-        statement::check(decision, &activity, work_record)?;
+        activity::check_statement(decision, &activity, work_record)?;
         paper::about_activity(decision.rows, work_record, &activity.id);
     }
     let findings = exemption_findings(command, &activity, &who.id, decision.wall);
     // One notice for each exemption is enough: it names the first finding, and the row has all of them.
     if let Some(finding) = findings.first() {
-        notice::give(decision, &activity.unit, finding, Some(&command.activity), None)?;
+        notice_list::give(decision, &activity.unit, finding, Some(&command.activity), None)?;
     }
     let mut facts = activity::facts(&activity.id, &activity.unit);
     facts.insert(Fact::Cause, command.cause.as_str().into());

@@ -19,10 +19,12 @@ use crate::{
         step::Stop,
     },
     field::{
-        activity::{self, ACTIVITIES, row::ActivityRow},
+        activity::{
+            self, ACTIVITIES,
+            row::{ActivityRow, Filed},
+        },
         exemption::{EXEMPTIONS, ExemptionRow},
         gaps::{GAP_TOLERANCE_MS, Recording},
-        statement::{self, Filed},
     },
     keeping::paper,
     registers::{access::PRINCIPALS, decision::Decision},
@@ -223,7 +225,7 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordInterruption) 
     check_text(msg!("the-interruption-text"), &command.text)?;
     activity::room_for(&activity.interruptions, limits::ACTIVITY_INTERRUPTIONS_MAX, Message::term("interruptions"))?;
     if let Some(statement) = command.statement {
-        statement::check(decision, &activity, statement)?;
+        activity::check_statement(decision, &activity, statement)?;
     }
     if let Some(keeper) = &command.kept_by {
         check_keeper(decision, &asked, keeper)?;

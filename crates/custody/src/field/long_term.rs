@@ -16,7 +16,7 @@ use crate::{
     base::{clock, cluster::newest_first, step::Stop},
     field::{
         activity,
-        notice::{self, NOTICES, NoticeRow, Question},
+        notice_list::{self, NOTICES, NoticeRow, Question},
     },
     item::ItemRow,
     keeping::{self, TriggerRow, shared},
@@ -113,7 +113,7 @@ pub(crate) fn look(
         return Ok(());
     }
     let (activity, item) = (question.activity.clone(), question.item);
-    let (unit, seq) = notice::ask(decision, unit, question)?;
+    let (unit, seq) = notice_list::ask(decision, unit, question)?;
     match (activity, item) {
         (Some(activity), _) => PROMPTS_OF_ACTIVITY.write(decision.rows, &(activity, seq), &unit),
         (None, Some(item)) => PROMPTS_OF_ITEM.write(decision.rows, &(item, seq), &unit),

@@ -11,7 +11,7 @@ use strongroom_types::{
 
 use crate::{
     base::{rules::Rules, step::Stop},
-    field::notice,
+    field::notice_list,
     item::{Description, ItemRow},
     registers::decision::Decision,
 };
@@ -40,7 +40,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, (id, item): (ItemId, &mut ItemRow
         item.findings.push(FINDING.to_owned());
     }
     OPEN_MARKS.write(decision.rows, &id, &seq);
-    notice::give_of_item(decision, (id, &item.description), FINDING)
+    notice_list::give_of_item(decision, (id, &item.description), FINDING)
 }
 
 /// The notice about the item's mark, while it waits for an answer.

@@ -1,35 +1,17 @@
 //! Statements 书面说明: ingested like any original, and filed with the interruption or exemption that they explain.
 
 use strongroom_profile::act::Act;
-use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg};
+use strongroom_types::{ActivityId, ItemId, Message, RecordSeq, Refusal, limits, msg};
 
 use crate::{
     base::{check::required, cluster::newest_first, record::Fact, step::Stop},
-    field::{
-        activity::{self, row::ActivityRow},
-        exemption::EXEMPTIONS,
-        interruption::INTERRUPTIONS,
-    },
-    item::{refuse_quarantined, sealed},
+    field::{activity, exemption::EXEMPTIONS, interruption::INTERRUPTIONS},
     keeping::paper,
-    registers::{decision::Decision, unit},
+    registers::decision::Decision,
     rulebook::in_force,
 };
 
-/// A statement that was added later.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct Filed {
-    #[n(0)]
-    pub item: ItemId,
-    #[n(1)]
-    pub reported_to: String,
-    #[n(2)]
-    pub by: PrincipalId,
-    #[n(3)]
-    pub at: UnixMillis,
-    #[n(4)]
-    pub seq: RecordSeq,
-}
+pub use crate::field::activity::row::Filed;
 
 /// Register that a statement is added to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -67,7 +49,7 @@ pub(crate) fn file(decision: &mut Decision<'_>, command: &FileStatement) -> Resu
         StatementOf::Exemption => profile.exemption_rule(),
     };
     required(Message::term("reported-to"), &command.reported_to, rule)?;
-    check(decision, &activity, command.item)?;
+    activity::check_statement(decision, &activity, command.item)?;
     paper::about_activity(decision.rows, command.item, &activity.id);
     let (seq, at) = (decision.next_seq(), decision.wall);
     let filed = Filed { item: command.item, reported_to: command.reported_to.clone(), by: who.id, at, seq };
@@ -92,21 +74,6 @@ pub(crate) fn file(decision: &mut Decision<'_>, command: &FileStatement) -> Resu
     facts.insert(Fact::Entry, command.number.0.into());
     facts.insert(Fact::ReportedTo, command.reported_to.as_str().into());
     Ok(decision.record(Act::ActivityFile, rule, vec![command.item], facts))
-}
-
-/// A statement must be a sealed item of the same unit.
-pub(crate) fn check(decision: &Decision<'_>, activity: &ActivityRow, id: ItemId) -> Result<(), Stop> {
-    let item = sealed(&*decision.rows, id)?;
-    refuse_quarantined(id, &item)?;
-    if unit::same(&*decision.rows, &item.description.unit, &activity.unit)? {
-        return Ok(());
-    }
-    refuse!(
-        OutsideUnit,
-        "C5",
-        msg!("statement-unit-mismatch", item = id, item_unit = item.description.unit, activity_unit = activity.unit),
-        msg!("hint-ingest-statement-for-unit")
-    )
 }
 
 fn push_filed(filed: &mut Vec<Filed>, new: Filed) -> Result<(), Refusal> {

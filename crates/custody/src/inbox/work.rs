@@ -7,9 +7,12 @@ use crate::{
     base::step::Stop,
     disposal,
     field::{
-        activity::{self, ACTIVITIES_BY_UNIT, row::ActivityRow},
+        activity::{
+            self, ACTIVITIES_BY_UNIT,
+            row::{ActivityRow, DELAY_TO_CONFIRM},
+        },
         deadline::{Deadline, Standing},
-        delay::{self, AnswerDelay},
+        delay::AnswerDelay,
         device::{
             DEVICE_CUSTODY,
             row::{AnswerOffer, ConfirmFault, Place, RestoreDevice},
@@ -117,7 +120,7 @@ pub(super) fn notices(desk: &mut Desk<'_>) -> Result<(), Stop> {
                 return Ok(());
             }
             let (entry, step) = match row.activity {
-                Some(activity) if row.finding == delay::TO_CONFIRM => (
+                Some(activity) if row.finding == DELAY_TO_CONFIRM => (
                     Entry::new(Kind::ConfirmDelay, &activity),
                     AnswerDelay { activity, delay: row.seq, refused: None }.into(),
                 ),

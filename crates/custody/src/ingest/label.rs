@@ -9,7 +9,7 @@ use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, RecordSeq, Refu
 
 use crate::{
     base::{check::check_text, record::Facts, step::Stop},
-    field::{activity, long_term, naming, notice},
+    field::{activity, intake, long_term, naming, notice_list},
     item::{ITEMS, ItemRow, LabelValue, refuse_quarantined, sealed},
     keeping::transfer::within_item,
     registers::{
@@ -63,7 +63,7 @@ pub(crate) fn label(decision: &mut Decision<'_>, command: &LabelItem) -> Result<
             return Err(Refusal::invalid(msg!("disown-by-holder-only")).into());
         }
         if !command.value.trim().is_empty() {
-            notice::give_of_item(decision, (command.item, &item.description), "RECORDING_DISOWNED")?;
+            notice_list::give_of_item(decision, (command.item, &item.description), "RECORDING_DISOWNED")?;
         }
     }
     let said = Said { by: principal.id, name: &command.name, value: &command.value };
@@ -142,7 +142,7 @@ fn append(
     }
     values.push(LabelValue { value: said.value.to_owned(), by: said.by.clone(), seq });
     ITEMS.write(decision.rows, &id, &item);
-    activity::note_label(decision.rows, id, &item, decision.wall, seq)?;
+    intake::note_label(decision.rows, id, &item, decision.wall, seq)?;
     naming::number(decision.rows, id, &item, profile)?;
     long_term::look_at_item(decision, (id, &item), &[said.value], profile)
 }

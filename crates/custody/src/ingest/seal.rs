@@ -19,7 +19,7 @@ use crate::{
     },
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
-        long_term, mark, naming, strays, undated,
+        intake, long_term, mark, naming, strays, undated,
     },
     ingest::{derivation, returned, upload::count},
     item::{
@@ -55,7 +55,7 @@ pub(super) fn seal_item(
     let quarantined = (device.is_none() && !description.device.is_desk()) || first_kept.is_some();
     let undated = undated::of(&*decision.rows, &description, &station.id, sealed_at)?;
     let mut findings = findings(&description, &clock, sealed_at, device.as_ref());
-    findings.extend(activity::findings_at_seal(decision.rows, &description, &profile.profile, sealed_at)?);
+    findings.extend(intake::findings_at_seal(decision.rows, &description, &profile.profile, sealed_at)?);
     findings.extend(first_kept.map(|_| RETURNED.to_owned()));
     let found = description.findings().chain(undated.as_ref().map(|_| Finding::ClockFault));
     for found in found.map(|finding| finding.name().to_owned()) {
@@ -90,7 +90,7 @@ pub(super) fn seal_item(
     {
         RECORDINGS.write(decision.rows, &content, &item);
     }
-    activity::note_seal(decision.rows, item, &row, &profile.profile)?;
+    intake::note_seal(decision.rows, item, &row, &profile.profile)?;
     if let Some(undated) = undated {
         let times = activity::times(&*decision.rows, item)?;
         ITEM_TIMES.write(

@@ -14,7 +14,7 @@ use crate::{
         record::Facts,
         step::Stop,
     },
-    field::notice,
+    field::notice_list,
     registers::{
         access::{self, PRINCIPALS, PrincipalRow},
         assertion::PART_BYTES_MAX,
@@ -185,7 +185,7 @@ pub(crate) fn register(decision: &mut Decision<'_>, command: &RegisterPasskey) -
         refuse!(WrongState, "C5", message, msg!("hint-invite-person-again"));
     }
     if let Some(unit) = &person.unit {
-        notice::give(decision, unit, "PASSKEY_REGISTERED", None, None)?;
+        notice_list::give(decision, unit, "PASSKEY_REGISTERED", None, None)?;
     }
     let facts = write(decision, PasskeyRow { officer: Some(security.key), ..row }, PasskeyState::Unconfirmed);
     Ok(decision.record(Act::PasskeyRegister, "C5", Vec::new(), facts))

@@ -35,7 +35,7 @@ use crate::{
             row::{Tie, What},
         },
         keeper::{KEEPERS, KeeperTerm},
-        notice,
+        notice_list,
     },
     item::unit_of,
     keeping::transfer::reaches_item,
@@ -269,7 +269,7 @@ fn end(decision: &mut Decision<'_>, mut row: LeaveRow) -> Result<(), Stop> {
         findings.push("SUCCESSOR_GONE".to_owned());
     }
     if let (Some(unit), false) = (&person.unit, findings.is_empty()) {
-        notice::give(decision, unit, &findings.join(" "), None, None)?;
+        notice_list::give(decision, unit, &findings.join(" "), None, None)?;
     }
     if person.revoked_at.is_none() {
         person.revoked_at = Some(decision.wall);

@@ -19,7 +19,7 @@ use crate::{
         record::{Fact, Facts},
         step::{RoleStepRow, Stop},
     },
-    field::notice,
+    field::notice_list,
     item::{refuse_quarantined, sealed},
     keeping::paper,
     registers::{
@@ -462,7 +462,7 @@ fn check_said(said_at: UnixMillis, row: &RequestRow, now: UnixMillis) -> Result<
 
 fn tell_head(decision: &mut Decision<'_>, row: &RequestRow, finding: &str) -> Result<(), Stop> {
     for unit in request::units(&*decision.rows, row)? {
-        notice::give_of_request(decision, &unit, finding, row.id)?;
+        notice_list::give_of_request(decision, &unit, finding, row.id)?;
     }
     Ok(())
 }

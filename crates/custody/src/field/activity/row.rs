@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_types::named;
-use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RecordSeq, UnitId, UnixMillis};
+use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RecordSeq, UnitId, UnixMillis, named};
 
-use crate::field::{delay, device::row::ClockOffset};
+use crate::field::device::row::ClockOffset;
+
+/// The finding, and the notice to the head of the unit, while a reason for delay is not answered.
+pub(crate) const DELAY_TO_CONFIRM: &str = "DELAY_TO_CONFIRM";
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ActivityRow {
@@ -390,8 +392,23 @@ impl ActivityRow {
         }
         let delay = self.moments_of(Moment::ReturnedToUnit).last().and_then(|value| value.delay.as_ref());
         if delay.is_some_and(|delay| delay.answer.is_none()) {
-            findings.push(delay::TO_CONFIRM.to_owned());
+            findings.push(DELAY_TO_CONFIRM.to_owned());
         }
         findings
     }
+}
+
+/// A statement that was added later to an interruption or an exemption.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Filed {
+    #[n(0)]
+    pub item: ItemId,
+    #[n(1)]
+    pub reported_to: String,
+    #[n(2)]
+    pub by: PrincipalId,
+    #[n(3)]
+    pub at: UnixMillis,
+    #[n(4)]
+    pub seq: RecordSeq,
 }
