@@ -13,12 +13,15 @@
 
 pub mod approval;
 mod duty;
+mod form;
 pub mod mandate;
 pub(crate) mod open;
 pub mod package;
 pub mod people;
+mod progress;
 pub mod reading;
 pub mod register;
+mod row;
 pub mod session;
 pub mod uses;
 pub mod viewlist;
@@ -28,40 +31,43 @@ use std::collections::BTreeMap;
 use strongroom_profile::{
     Profile, Source,
     act::Act,
-    acts::{ActRule, NoRule, RecipientKind, RequestAct},
+    acts::{ActRule, NoRule, RequestAct},
     derived::Method,
-    fields::{PURPOSE, RECIPIENT_KIND, asked_handed_on},
-    words::{self, check_label_name},
+    fields::PURPOSE,
 };
 use strongroom_types::{
     Cite, ItemId, Joint, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, RequestId, Role, UnitId,
-    UnixMillis, limits, msg, named,
+    UnixMillis, msg,
     rows::{RowError, Rows, Table},
     time::DAY_MS,
 };
 
 use crate::{
     base::{
-        check::{check_given, check_text, fields_missing, form},
-        clock,
+        check::{check_given, form},
         cluster::{COUNTERS, newest_first},
         record::{Fact, Facts},
         step::Stop,
     },
-    item::{refuse_quarantined, sealed, unit_of},
-    keeping::{
-        confidentiality,
-        transfer::{reaches_item, within_item},
-    },
+    item::{sealed, unit_of},
+    keeping::{confidentiality, transfer::reaches_item},
     registers::{
         access::{self, PrincipalRow, role_refused},
         decision::Decision,
     },
     request::{
-        approval::{ApprovalRow, PaperRow},
+        approval::ApprovalRow,
+        form::{check_fields, check_filled, check_handed_on, check_items, check_recipient, one_profile},
         mandate::{Asked, UnderMandate},
     },
-    rulebook::in_force::{PROFILES, newest_profile},
+    rulebook::in_force::PROFILES,
+};
+
+pub use progress::{Standing, next_steps, standing, state, still_missing};
+pub(crate) use progress::{is_over, roles_given};
+
+pub use row::{
+    ApproveRequest, RejectRequest, RequestRow, RequestState, RequestStep, RevokeRequest, SubmitRequest, WithdrawRequest,
 };
 
 /// Requests by number, newest first: the key is [`newest_first`] of the number.
@@ -70,139 +76,8 @@ pub const REQUESTS: Table<u64, RequestRow> = Table::new(11, "requests");
 /// Requests by the wall times at which time does something to them.
 pub const REQUESTS_DUE: Table<(UnixMillis, RequestId), ()> = Table::new(91, "requests_due");
 
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct SubmitRequest {
-    /// The act that is asked for.
-    #[n(0)]
-    pub act: RequestAct,
-    /// Of which items.
-    #[n(1)]
-    pub items: Vec<ItemId>,
-    /// The form.
-    #[n(2)]
-    pub fields: BTreeMap<String, String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct ApproveRequest {
-    #[n(0)]
-    pub request: RequestId,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RejectRequest {
-    #[n(0)]
-    pub request: RequestId,
-    /// Why.
-    #[n(1)]
-    pub reason: String,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct WithdrawRequest {
-    #[n(0)]
-    pub request: RequestId,
-    /// Why.
-    #[n(1)]
-    pub reason: String,
-}
-
-/// Takes an approval or a grant back.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RevokeRequest {
-    #[n(0)]
-    pub request: RequestId,
-    /// Why.
-    #[n(1)]
-    pub reason: String,
-}
-
 /// Most ends that one tick records; the next tick goes on.
 const PER_TICK: usize = 16;
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RequestRow {
-    /// Its number.
-    #[n(0)]
-    pub id: RequestId,
-    /// The act that is asked for.
-    #[n(1)]
-    pub act: RequestAct,
-    /// Of which items.
-    #[n(2)]
-    pub items: Vec<ItemId>,
-    /// The form.
-    #[n(3)]
-    pub fields: BTreeMap<String, String>,
-    /// Who asks.
-    #[n(4)]
-    pub requester: PrincipalId,
-    /// When.
-    #[n(5)]
-    pub submitted_at: UnixMillis,
-    /// Profile and version whose chain applies.
-    #[n(6)]
-    pub profile: ProfileName,
-    #[n(7)]
-    pub version: u64,
-    /// Where it stands.
-    #[n(8)]
-    pub state: RequestState,
-    /// Approvals so far.
-    #[n(9)]
-    pub approvals: Vec<ApprovalRow>,
-    /// Sessions begun.
-    #[n(10)]
-    pub uses: u32,
-    /// Every step that was taken, oldest first.
-    #[n(11)]
-    #[cbor(default)]
-    pub steps: Vec<RequestStep>,
-    /// A signed form that waits for its attestation.
-    #[n(12)]
-    pub paper: Option<PaperRow>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RequestStep {
-    /// What was done.
-    #[n(0)]
-    pub act: Act,
-    /// By whom; none where time did it.
-    #[n(1)]
-    pub by: Option<PrincipalId>,
-    /// When.
-    #[n(2)]
-    pub at: UnixMillis,
-    #[n(3)]
-    pub seq: RecordSeq,
-    /// The one item that was shown; none where it was about all of them.
-    #[n(4)]
-    pub item: Option<ItemId>,
-}
-
-/// Where a request stands.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub enum RequestState {
-    /// Approvals are missing.
-    #[n(0)]
-    Pending,
-    /// Granted until this instant.
-    #[n(1)]
-    Approved(#[n(0)] UnixMillis),
-    /// Rejected, by whom and why.
-    #[n(2)]
-    Rejected(#[n(0)] PrincipalId, #[n(1)] String),
-    /// Withdrawn by the requester, and why.
-    #[n(3)]
-    Withdrawn(#[n(0)] PrincipalId, #[n(1)] String),
-    /// Taken back, by whom and why.
-    #[n(4)]
-    Revoked(#[n(0)] PrincipalId, #[n(1)] String),
-    /// It was not decided in time, and lapsed at this instant.
-    #[n(5)]
-    Lapsed(#[n(0)] UnixMillis),
-}
 
 pub(crate) fn submit(decision: &mut Decision<'_>, command: &SubmitRequest) -> Result<RequestRow, Stop> {
     let requester = decision.authorize(Act::RequestSubmit)?;
@@ -535,99 +410,6 @@ fn unspecified(profile: &ProfileName, act: RequestAct, source: &Source) -> Refus
     )
 }
 
-/// Approvals that are still missing, in words that name who can give them.
-#[must_use]
-pub fn still_missing(row: &RequestRow, rule: &ActRule) -> Vec<Message> {
-    rule.approvers.missing(&roles_given(row))
-}
-
-pub(crate) fn roles_given(row: &RequestRow) -> Vec<Role> {
-    row.approvals.iter().map(|approval| approval.role).collect()
-}
-
-named! {
-    /// Where a request stands at a given time.
-    pub enum Standing {
-        /// Approvals are missing.
-        0 Pending = "pending",
-        /// It is a grant.
-        1 Approved = "approved",
-        /// An approver rejected it.
-        2 Rejected = "rejected",
-        /// The grant ended.
-        3 Expired = "expired",
-        /// Every use of the grant was made.
-        4 Spent = "spent",
-        /// The requester withdrew it.
-        5 Withdrawn = "withdrawn",
-        /// It was taken back.
-        6 Revoked = "revoked",
-        /// It was not decided in time.
-        7 Lapsed = "lapsed",
-    }
-}
-
-/// The state that counts: where an item's class was lowered and nothing is missing any more, nobody is left who could say so,
-/// and it is granted for as long as it would have waited.
-#[must_use]
-pub fn state(row: &RequestRow, rule: &ActRule) -> RequestState {
-    match &row.state {
-        RequestState::Pending if still_missing(row, rule).is_empty() => RequestState::Approved(decide_by(row, rule)),
-        state => state.clone(),
-    }
-}
-
-/// Where a request stands at `now`.
-#[must_use]
-pub fn standing(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Standing {
-    match &state(row, rule) {
-        RequestState::Pending if now >= decide_by(row, rule) => Standing::Lapsed,
-        RequestState::Pending => Standing::Pending,
-        RequestState::Rejected(..) => Standing::Rejected,
-        RequestState::Withdrawn(..) => Standing::Withdrawn,
-        RequestState::Revoked(..) => Standing::Revoked,
-        RequestState::Lapsed(_) => Standing::Lapsed,
-        RequestState::Approved(_) if row.uses >= rule.uses => Standing::Spent,
-        RequestState::Approved(until) if is_over(*until, rule, now) => Standing::Expired,
-        RequestState::Approved(_) => Standing::Approved,
-    }
-}
-
-/// Whether a grant that ends at `until` has ended.
-pub(crate) fn is_over(until: UnixMillis, rule: &ActRule, now: UnixMillis) -> bool {
-    clock::is_over(until, i64::from(rule.valid_days) * DAY_MS, now)
-}
-
-/// The next steps that are possible, each with the role or person who can take it.
-#[must_use]
-pub fn next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Vec<Message> {
-    let names = |roles: &[Role]| Joint::Or.terms(roles);
-    match standing(row, rule, now) {
-        Standing::Pending => {
-            let mut next = still_missing(row, rule);
-            if let Some(paper) = &row.paper {
-                next.push(msg!("the-paper-attestation", paper = paper.seq));
-            }
-            let (requester, until) = (&row.requester, decide_by(row, rule));
-            next.push(msg!("hint-requester-can-withdraw", time = until, requester));
-            next
-        }
-        Standing::Approved => {
-            let mut next: Vec<_> = row.approvals.iter().filter_map(|approval| approval.unconfirmed()).collect();
-            let left = rule.uses - row.uses;
-            next.push(msg!("grant-uses-left", remaining = left, max = rule.uses, roles = names(&rule.executors)));
-            next.push(msg!("hint-who-can-revoke-grant"));
-            next
-        }
-        Standing::Rejected
-        | Standing::Expired
-        | Standing::Spent
-        | Standing::Withdrawn
-        | Standing::Revoked
-        | Standing::Lapsed => vec![msg!("hint-resubmit-if-still-needed")],
-    }
-}
-
 fn wrong_state(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Refusal {
     let message = msg!("request-wrong-state", request = row.id, state = Message::term(standing(row, rule, now).name()));
     Refusal::new(Reason::WrongState, "C5", message, Joint::Semicolon.of(next_steps(row, rule, now)))
@@ -649,126 +431,6 @@ fn not_yours(who: &PrincipalRow, what: &str, row: &RequestRow, rule: &ActRule, n
 /// Facts that every record of a request holds.
 pub(crate) fn facts(row: &RequestRow) -> Facts {
     facts!(Request = row.id)
-}
-
-fn check_items(items: &[ItemId]) -> Result<(), Refusal> {
-    if items.is_empty() || items.len() > limits::REQUEST_ITEMS_MAX {
-        return Err(Refusal::invalid(msg!("request-item-count", max = limits::REQUEST_ITEMS_MAX)));
-    }
-    let mut sorted = items.to_vec();
-    sorted.sort_unstable();
-    if sorted.windows(2).any(|pair| pair[0] == pair[1]) {
-        return Err(Refusal::invalid(msg!("request-duplicate-item")));
-    }
-    Ok(())
-}
-
-/// All items of a request fall under one profile, so that one chain decides.
-fn one_profile(
-    decision: &Decision<'_>,
-    requester: &PrincipalRow,
-    items: &[ItemId],
-) -> Result<(ProfileName, u64), Stop> {
-    let mut found: Option<ProfileName> = None;
-    for id in items {
-        let item = sealed(&*decision.rows, *id)?;
-        within_item(&*decision.rows, requester, *id, &item)?;
-        refuse_quarantined(*id, &item)?;
-        match &found {
-            Some(profile) if *profile != item.retention.profile => {
-                return Err(Refusal::invalid(msg!(
-                    "request-mixed-profiles",
-                    profile,
-                    other_profile = item.retention.profile
-                ))
-                .into());
-            }
-            Some(_) => {}
-            None => found = Some(item.retention.profile.clone()),
-        }
-    }
-    let profile = found.ok_or_else(|| Refusal::invalid(msg!("request-without-items")))?;
-    let (version, _) = newest_profile(&*decision.rows, &profile)?;
-    Ok((profile, version))
-}
-
-/// Where the text names recipients, the form says which of them it is for.
-fn check_recipient(fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<(), Refusal> {
-    let given = fields.get(RECIPIENT_KIND).map(String::as_str);
-    if rule.recipients.is_empty() || rule.recipients.iter().any(|kind| given == Some(kind.name())) {
-        return Ok(());
-    }
-    Err(Refusal::new(
-        Reason::FieldMissing,
-        &rule.source,
-        msg!("request-recipient-not-covered", field = Message::quoted(RECIPIENT_KIND)),
-        msg!(
-            "hint-pass-purpose-field",
-            field = Message::term(RECIPIENT_KIND),
-            purposes = told_recipients(&rule.recipients)
-        ),
-    ))
-}
-
-/// Refuses a form with empty fields, and names all of them at once.
-fn check_filled(act: RequestAct, fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<(), Refusal> {
-    let is_empty = |name: &&str| fields.get(*name).is_none_or(|text| text.trim().is_empty());
-    if !is_empty(&RECIPIENT_KIND) {
-        check_recipient(fields, rule)?;
-    }
-    let mut empty: Vec<_> = rule.fields.iter().map(String::as_str).filter(is_empty).collect();
-    let by_text = !empty.is_empty() || (!rule.recipients.is_empty() && is_empty(&RECIPIENT_KIND));
-    for name in asked_handed_on(act, rule).iter().copied().filter(is_empty) {
-        if !empty.contains(&name) {
-            empty.push(name);
-        }
-    }
-    // If only the kind of recipient is missing, the next check says what there is.
-    if empty.is_empty() || (empty == [RECIPIENT_KIND] && !rule.recipients.is_empty()) {
-        return Ok(());
-    }
-    let refusal = if by_text { fields_missing(&empty, &rule.source) } else { fields_missing(&empty, "G8") };
-    if !empty.contains(&RECIPIENT_KIND) {
-        return Err(refusal);
-    }
-    let known = if rule.recipients.is_empty() { RecipientKind::ALL.to_vec() } else { rule.recipients.clone() };
-    let kinds =
-        msg!("hint-allowed-recipient-kinds", field = Message::term(RECIPIENT_KIND), kinds = told_recipients(&known));
-    Err(Refusal { remedy: Joint::Semicolon.of([&refusal.remedy, &kinds]), ..refusal })
-}
-
-/// Kinds of recipient, each by its code and its words: either may be typed.
-fn told_recipients(kinds: &[RecipientKind]) -> Message {
-    let told = |kind: &RecipientKind| format!("{} {}", kind.name(), words::recipient(*kind)[0]);
-    Joint::Comma.terms(kinds.iter().map(told))
-}
-
-fn check_handed_on(act: RequestAct, fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<(), Refusal> {
-    if asked_handed_on(act, rule).is_empty() {
-        return Ok(());
-    }
-    let kind = fields.get(RECIPIENT_KIND).map(String::as_str);
-    if RecipientKind::ALL.iter().any(|known| kind == Some(known.name())) {
-        return Ok(());
-    }
-    let message = msg!("request-recipient-kind-unknown", field = Message::quoted(RECIPIENT_KIND));
-    Err(Refusal::new(
-        Reason::FieldMissing,
-        "G8",
-        message,
-        msg!("hint-all-recipient-kinds", kinds = told_recipients(&RecipientKind::ALL)),
-    ))
-}
-
-fn check_fields(fields: &BTreeMap<String, String>) -> Result<(), Refusal> {
-    if fields.len() > limits::LABELS_MAX {
-        return Err(Refusal::invalid(msg!("request-too-many-fields", max = limits::LABELS_MAX)));
-    }
-    for (name, text) in fields {
-        check_label_name(name)?;
-        check_text(Message::text(name), text)?;
-    }
-    Ok(())
 }
 
 /// The request, noted as what the command is about.

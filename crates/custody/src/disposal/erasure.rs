@@ -12,35 +12,37 @@
 //! ([`crate::disposal::removal`]). Each record commits to
 //! its list in the same way ([`EraseList`]), and says of which kind it is.
 
+mod permit;
+mod row;
+
 use std::collections::BTreeMap;
 
-use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, RemovalId,
-    ToMessage, TreeHash, limits, msg,
+    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, NodeId, RecordSeq, Refusal, RemovalId, limits, msg,
     rows::{Key, RowError, Rows, Table, encode},
 };
 
 use crate::{
     base::{
         check::check_reason,
-        record::{Fact, Facts, Record, RecordError, Value},
+        record::{Fact, Facts, Value},
         step::{DisposalStepRow, Stop},
     },
     disposal::{
         self, DISPOSALS, DiskOfNode, ExecutionRow,
-        removal::{
-            self, REMOVALS,
-            statement::{self, Statement},
-        },
+        removal::{self, REMOVALS},
     },
-    item::{
-        manifest,
-        tombstone::{PermitKind, UNSWEPT},
-    },
+    item::{manifest, tombstone::UNSWEPT},
     registers::{access::different_person, decision::Decision},
 };
+
+pub use row::{
+    AttestKeys, CloseLost, EraseOrderRow, Keeper, LostRow, NoteErasedAgain, NoteErasure, PartRow, PartState,
+    ReleaseSlots, SweepDisposed,
+};
+
+pub use permit::{NoPermit, Permitted, permitted};
 
 /// Orders to every disk, by their record.
 pub const ERASE_ORDERS: Table<RecordSeq, EraseOrderRow> = Table::new(63, "erase_orders");
@@ -63,296 +65,10 @@ const RECEIPT_DOMAIN: &[u8] = b"strongroom erasure receipt v1\n";
 /// Begins the text that a node signs for keys that are gone.
 const KEYS_DOMAIN: &[u8] = b"strongroom keys gone v1\n";
 
-/// What one disk erased by one order, or by the orders without a batch up to this one. Proposed by the disk's node.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct NoteErasure {
-    #[n(0)]
-    pub disk: DiskId,
-    #[n(1)]
-    pub order: RecordSeq,
-    /// Shards that went; none where an earlier try, whose answer was lost in a crash, had done it.
-    #[n(2)]
-    pub shards: u64,
-    #[n(3)]
-    pub payload_bytes: u64,
-    /// Ed25519 of the node over [`receipt_message`].
-    #[n(4)]
-    pub signature: ByteVec,
-    /// The node's registered key. `engine::machine` fills it in and verifies the signature.
-    #[n(5)]
-    pub vkey: String,
-}
-
-/// What a disk erased a second time, because it came back from an older image. Proposed by the disk's node.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct NoteErasedAgain {
-    #[n(0)]
-    pub disk: DiskId,
-    #[n(1)]
-    pub order: RecordSeq,
-    #[n(2)]
-    pub shards: u64,
-}
-
-/// A replica confirms that it holds no key of a batch any more. Proposed by its node.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct AttestKeys {
-    #[n(0)]
-    pub batch: BatchId,
-    /// Log index up to which its log is purged; the batch was executed before it.
-    #[n(1)]
-    pub purged_to: u64,
-    /// Ed25519 of the node over [`keys_message`].
-    #[n(2)]
-    pub signature: ByteVec,
-    /// The node's registered key. `engine::machine` fills it in and verifies the signature.
-    #[n(3)]
-    pub vkey: String,
-}
-
-/// Closes a disk or a replica as lost. It takes two people, each with this command.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct CloseLost {
-    /// The disk or replica that is lost.
-    #[n(0)]
-    pub keeper: Keeper,
-    /// Why it cannot come back.
-    #[n(1)]
-    pub reason: String,
-}
-
-/// Releases places that slots have left. Proposed by a node.
-#[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct ReleaseSlots {
-    /// The places. `engine::machine` fills them in, whatever was proposed.
-    #[n(0)]
-    pub list: Option<EraseList>,
-}
-
-/// A disk or a replica: it keeps something of an item, and has a part in the item's disposal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode)]
-pub enum Keeper {
-    /// A disk: shards.
-    #[n(0)]
-    Disk(#[n(0)] DiskId),
-    /// A node's replica of the metadata: wrapped keys.
-    #[n(1)]
-    Replica(#[n(0)] NodeId),
-}
-
-impl Key for Keeper {
-    fn write_to(&self, bytes: &mut Vec<u8>) {
-        match self {
-            Self::Disk(disk) => {
-                bytes.push(0);
-                disk.write_to(bytes);
-            }
-            Self::Replica(node) => {
-                bytes.push(1);
-                node.write_to(bytes);
-            }
-        }
-    }
-}
-
-impl ToMessage for Keeper {
-    fn to_message(&self) -> Message {
-        match self {
-            Self::Disk(disk) => msg!("the-disk-to-erase", disk),
-            Self::Replica(node) => msg!("the-replica-of-node", node),
-        }
-    }
-}
-
-/// Sweeps rows that disposed items left.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct SweepDisposed {
-    /// At most this many rows.
-    #[n(0)]
-    pub limit: u32,
-}
-
-/// An order to every disk, under the sequence of its record.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct EraseOrderRow {
-    /// The number under which parts are kept: a batch's or a removal's; none for debris.
-    #[n(0)]
-    pub batch: Option<BatchId>,
-    /// What goes.
-    #[n(1)]
-    pub list: EraseList,
-    /// The removal, where it is one's.
-    #[n(2)]
-    pub removal: Option<RemovalId>,
-}
-
-impl EraseOrderRow {
-    /// Which kind of permit this order takes.
-    #[must_use]
-    pub fn kind(&self) -> PermitKind {
-        match (self.removal, self.batch) {
-            (Some(_), _) => PermitKind::Removal,
-            (None, Some(_)) => PermitKind::Disposal,
-            (None, None) if self.list.targets().iter().all(EraseTarget::is_left_place) => PermitKind::Release,
-            (None, None) => PermitKind::Debris,
-        }
-    }
-}
-
-/// What a keeper has to do, or did, for one batch.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct PartRow {
-    /// The node that has the disk or replica.
-    #[n(0)]
-    pub node: NodeId,
-    /// How far it is.
-    #[n(1)]
-    pub state: PartState,
-}
-
-/// How far a keeper is with a batch.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub enum PartState {
-    /// It has not answered.
-    #[n(0)]
-    Pending,
-    /// The disk erased, by this record.
-    #[n(1)]
-    Erased {
-        /// The receipt's record.
-        #[n(0)]
-        seq: RecordSeq,
-        /// Shards that went.
-        #[n(1)]
-        shards: u64,
-        #[n(2)]
-        payload_bytes: u64,
-    },
-    /// The replica gave its word, by this record.
-    #[n(2)]
-    KeysGone {
-        /// The word's record.
-        #[n(0)]
-        seq: RecordSeq,
-        /// Log index up to which its log is purged.
-        #[n(1)]
-        purged_to: u64,
-    },
-    /// It was closed as lost, by this record.
-    #[n(3)]
-    Lost {
-        /// The second person's record.
-        #[n(0)]
-        seq: RecordSeq,
-    },
-}
-
-impl PartState {
-    /// Its name on the wire and on the command line.
-    #[must_use]
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Self::Pending => "pending",
-            Self::Erased { .. } => "erased",
-            Self::KeysGone { .. } => "keys-gone",
-            Self::Lost { .. } => "lost",
-        }
-    }
-}
-
-/// A disk or replica that somebody called lost.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct LostRow {
-    /// Why.
-    #[n(0)]
-    pub reason: String,
-    /// Who said so first.
-    #[n(1)]
-    pub first: DisposalStepRow,
-    /// Who agreed. Only then is it closed.
-    #[n(2)]
-    pub second: Option<DisposalStepRow>,
-}
-
 /// How many disks and replicas a batch waits for.
 pub(crate) struct Pending {
     pub(crate) disks: u32,
     pub(crate) replicas: u32,
-}
-
-/// What a record permits to erase.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Permitted {
-    /// In which cluster.
-    pub cluster: ClusterId,
-    /// What the list's root is.
-    pub root: TreeHash,
-    /// How long the list is.
-    pub count: u64,
-    /// Of which kind it is.
-    pub kind: PermitKind,
-}
-
-/// Why a record permits nothing.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NoPermit {
-    /// Its bytes are no record.
-    #[error(transparent)]
-    Record(#[from] RecordError),
-    /// It records a refusal.
-    #[error("the record is of a refusal: {0}")]
-    Refused(Reason),
-    /// It records an act that permits no erasure.
-    #[error("the record is of {0}, which lets nobody erase anything")]
-    OtherAct(&'static str),
-    /// It lacks the cluster, root or count.
-    #[error("the record commits to no list of what is erased")]
-    NoList,
-    /// It is of a removal, and the receiver has not signed for exactly what it lets be erased.
-    #[error("the record of a removal holds no signature of the receiver for exactly what is erased")]
-    NotSigned,
-}
-
-/// Reads from a record's bytes what it permits to erase.
-///
-/// # Errors
-/// [`NoPermit`] where it permits nothing.
-pub fn permitted(record: &[u8]) -> Result<Permitted, NoPermit> {
-    let record = Record::from_bytes(record)?;
-    if let Some(reason) = record.refused {
-        return Err(NoPermit::Refused(reason));
-    }
-    let (kind, root) = match record.act {
-        Act::DisposalExecute => (PermitKind::Disposal, Fact::EraseRoot),
-        Act::UploadExpire | Act::UploadResume | Act::OrphanDispose => (PermitKind::Debris, Fact::EraseRoot),
-        Act::SecretExecute => (PermitKind::Removal, Fact::RemovalRoot),
-        Act::SlotRelease => (PermitKind::Release, Fact::EraseRoot),
-        other => return Err(NoPermit::OtherAct(other.name())),
-    };
-    let cluster = record.bytes(Fact::Cluster).and_then(|id| ClusterId::try_from(id).ok());
-    let root = record.bytes(root).and_then(|root| TreeHash::try_from(root).ok());
-    let (Some(cluster), Some(root), Some(count)) = (cluster, root, record.number(Fact::EraseCount)) else {
-        return Err(NoPermit::NoList);
-    };
-    let permitted = Permitted { cluster, root, count, kind };
-    if kind == PermitKind::Removal && !is_signed_for(&record, &permitted) {
-        return Err(NoPermit::NotSigned);
-    }
-    Ok(permitted)
-}
-
-/// Whether the receiver signed for exactly what a removal's record lets be erased. Asked again by every disk.
-fn is_signed_for(record: &Record, permitted: &Permitted) -> bool {
-    let key = record.bytes(Fact::ReceiverKey).and_then(|key| <&[u8; 32]>::try_from(key).ok());
-    let (Some(text), Some(key), Some(signature)) = (record.bytes(Fact::Statement), key, record.bytes(Fact::Signature))
-    else {
-        return false;
-    };
-    let Ok(statement) = Statement::parse_canonical(text) else { return false };
-    let is_of = |list: EraseList| (list.root(), list.count()) == (permitted.root, permitted.count);
-    statement.cluster == permitted.cluster
-        && statement.erase_list().is_some_and(is_of)
-        && statement::is_signed(key, text, signature)
 }
 
 /// What a node signs when a disk of it has erased.

@@ -16,6 +16,9 @@
 //! permit that does not continue the newest checkpoint that it has verified. Metadata that was set back may lack a
 //! withdrawal, so nothing may be erased under it.
 
+mod checks;
+mod obligation;
+mod row;
 pub mod statement;
 
 use std::collections::BTreeSet;
@@ -23,37 +26,44 @@ use std::collections::BTreeSet;
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, HoldId, ItemId, Joint, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, Role, UnitId,
-    UnixMillis, argument, limits, msg,
-    rows::{RowError, Rows, Table, encode},
+    BatchId, HoldId, ItemId, Message, PrincipalId, Reason, Refusal, RemovalId, Role, UnitId, UnixMillis, limits, msg,
+    rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{
-        check::{self, check_reason, names, refuse_future},
+        check::{check_reason, names, refuse_future},
         cluster::newest_first,
         record::{Fact, Facts},
         step::{DisposalStepRow, Stop},
     },
     disposal::{
-        self, DISPOSAL_BY_ITEM, DiskOfNode, ExecutionRow, SUPERVISORS_COUNT, erasure,
-        removal::statement::{StatedItem, Statement, is_signed},
+        self, DISPOSAL_BY_ITEM, ExecutionRow, SUPERVISORS_COUNT, erasure,
+        removal::{
+            checks::{check_executor, check_form, check_person, only_executor, too_early, within_units, wrong_state},
+            statement::{StatedItem, Statement, is_signed},
+        },
     },
     holders,
     item::{
-        ItemRow, UploadEnd, bytes, derived, sealed,
+        ItemRow, bytes, derived, sealed,
         tombstone::{RemovedItem, Tombstone},
     },
-    keeping::{
-        self, Class, RestrictionKind,
-        retention::{self, KeepReason, Keeper},
-        twins,
-    },
+    keeping::{self, Class, RestrictionKind, twins},
     registers::{
-        access::{self, PrincipalRow, different_person, role_refused, within_unit},
+        access::{PrincipalRow, different_person, role_refused, within_unit},
         decision::Decision,
         freeze,
     },
+};
+
+pub use obligation::{obligations, obligations_digest};
+
+pub(super) use checks::check_successor;
+
+pub use row::{
+    CopyAt, CopyRow, DestroyedRow, ExecuteRemoval, Obligation, ProposeRemoval, RemovalForm, RemovalItemRow, RemovalRow,
+    RemovalState, RemovalStep, SignedRow, StepRemoval,
 };
 
 /// Removals by number, newest first. They share the numbers of [`DISPOSALS`](crate::disposal::DISPOSALS): a number is of one or of the other.
@@ -64,262 +74,6 @@ pub const REMOVAL_ITEMS: Table<(RemovalId, ItemId), RemovalItemRow> = Table::new
 
 /// Copies that each removal lists, by position.
 pub const SECRET_COPIES: Table<(RemovalId, u64), CopyRow> = Table::new(98, "secret_copies");
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct ProposeRemoval {
-    #[n(0)]
-    pub items: Vec<ItemId>,
-    /// To whom and why.
-    #[n(1)]
-    pub form: RemovalForm,
-    /// The only person who may hand the bytes over and execute the removal.
-    #[n(2)]
-    pub executor: PrincipalId,
-    /// Copies that the proposer knows of: discs, backups.
-    #[n(3)]
-    pub copies: Vec<CopyAt>,
-}
-
-/// To whom something is removed, on what, and why.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RemovalForm {
-    /// The receiving organ 接收单位.
-    #[n(0)]
-    pub organ: String,
-    /// Who receives it 接收人.
-    #[n(1)]
-    pub receiver: String,
-    /// The receiver's Ed25519 key.
-    #[cbor(n(2), with = "minicbor::bytes")]
-    pub receiver_key: [u8; 32],
-    /// Number of the classified carrier 涉密载体编号.
-    #[n(3)]
-    pub carrier: String,
-    /// What it rests on 依据.
-    #[n(4)]
-    pub basis: String,
-}
-
-/// A place with a copy of what is removed.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct CopyAt {
-    /// Where.
-    #[n(0)]
-    pub place: String,
-    /// Who must destroy it.
-    #[n(1)]
-    pub keeper: String,
-    /// The record that tells of it; none for what the proposer told.
-    #[n(2)]
-    pub seq: Option<RecordSeq>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct StepRemoval {
-    #[n(0)]
-    pub removal: RemovalId,
-    #[n(1)]
-    pub step: RemovalStep,
-}
-
-/// Steps of a removal besides its execution.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub enum RemovalStep {
-    /// Approves, in the one office that is missing.
-    #[n(0)]
-    Approve,
-    /// Withdraws it before its execution, and why.
-    #[n(1)]
-    Withdraw(#[n(0)] String),
-    /// Files the receiver's signature over the [`Statement`].
-    #[n(2)]
-    FileSignature(#[n(0)] ByteVec),
-    /// Ticks a copy off as destroyed: which, when, and how.
-    #[n(3)]
-    DestroyCopy(#[n(0)] u64, #[n(1)] UnixMillis, #[n(2)] String),
-    /// A supervisor signs that nothing is left.
-    #[n(4)]
-    Close,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct ExecuteRemoval {
-    #[n(0)]
-    pub removal: RemovalId,
-    /// The two who supervise it.
-    #[n(1)]
-    pub supervisors: Vec<PrincipalId>,
-    /// Every disk of the cluster. Filled in by `engine::machine`; a value from the proposer is ignored.
-    #[n(2)]
-    pub disks: Vec<DiskOfNode>,
-    /// Every replica of the metadata; filled in likewise.
-    #[n(3)]
-    pub replicas: Vec<NodeId>,
-    /// Copies that the ledger tells of; filled in likewise.
-    #[n(4)]
-    pub copies: Vec<CopyAt>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RemovalRow {
-    /// Its number.
-    #[n(0)]
-    pub id: RemovalId,
-    /// Who proposed it.
-    #[n(1)]
-    pub proposer: PrincipalId,
-    /// Wall time of the proposal.
-    #[n(2)]
-    pub proposed_at: UnixMillis,
-    /// Record of the proposal.
-    #[n(3)]
-    pub seq: RecordSeq,
-    /// To whom and why.
-    #[n(4)]
-    pub form: RemovalForm,
-    /// The only person who may hand the bytes over and execute the removal.
-    #[n(5)]
-    pub executor: PrincipalId,
-    /// Units whose items are in it.
-    #[n(6)]
-    pub units: Vec<UnitId>,
-    #[n(7)]
-    pub items: u32,
-    /// Where it stands.
-    #[n(8)]
-    pub state: RemovalState,
-    /// Approvals so far: the secrecy office, then the head.
-    #[n(9)]
-    pub approvals: Vec<DisposalStepRow>,
-    /// The end of a session in which everything was handed over and verified.
-    #[n(10)]
-    pub handed: Option<DisposalStepRow>,
-    /// The receiver's signature, and who filed it.
-    #[n(11)]
-    pub signed: Option<SignedRow>,
-    #[n(12)]
-    pub execution: Option<Box<ExecutionRow>>,
-    /// Copies that are listed.
-    #[n(13)]
-    pub copies: u32,
-    /// Listed copies whose destruction is not confirmed yet.
-    #[n(14)]
-    pub copies_open: u32,
-}
-
-/// The receiver's signature.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct SignedRow {
-    /// Ed25519 over the statement.
-    #[n(0)]
-    pub signature: ByteVec,
-    /// Who filed it, when, by which record.
-    #[n(1)]
-    pub step: DisposalStepRow,
-}
-
-/// Where a removal stands.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub enum RemovalState {
-    /// Waiting for the secrecy office.
-    #[n(0)]
-    Proposed,
-    /// Waiting for the head.
-    #[n(1)]
-    SecrecyApproved,
-    /// The bytes are handed over; the receiver signs.
-    #[n(2)]
-    Approved,
-    /// Waiting to be executed.
-    #[n(3)]
-    Signed,
-    /// The items are gone; disks, replicas and keepers of copies do their part.
-    #[n(4)]
-    Executed,
-    /// Nothing is left here, no copy is open, and two supervisors have signed.
-    #[n(5)]
-    Closed,
-    /// Withdrawn, by whom and why.
-    #[n(6)]
-    Withdrawn(#[n(0)] PrincipalId, #[n(1)] String),
-}
-
-impl RemovalState {
-    /// Its name on the wire, in records and on the command line.
-    #[must_use]
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Self::Proposed => "proposed",
-            Self::SecrecyApproved => "secrecy-approved",
-            Self::Approved => "approved",
-            Self::Signed => "signed",
-            Self::Executed => "executed",
-            Self::Closed => "closed",
-            Self::Withdrawn(..) => "withdrawn",
-        }
-    }
-}
-
-/// One item of a removal. Kept for good.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RemovalItemRow {
-    #[n(0)]
-    pub unit: UnitId,
-    /// Length and digests.
-    #[n(1)]
-    pub original: UploadEnd,
-    /// What kept it when it went, and goes with it; empty before.
-    #[n(2)]
-    pub obligations: Vec<Obligation>,
-}
-
-/// Something that kept an item when it was removed, and follows the bytes.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct Obligation {
-    /// What it is, such as `hold 专案一`.
-    #[n(0)]
-    pub by: String,
-    /// Rule or article id.
-    #[n(1)]
-    pub rule: String,
-    /// In Chinese.
-    #[n(2)]
-    pub text_zh: String,
-    /// In English.
-    #[n(3)]
-    pub text_en: String,
-    /// Until when; none where it has no end.
-    #[n(4)]
-    pub until: Option<UnixMillis>,
-    /// Record that set it.
-    #[n(5)]
-    pub seq: RecordSeq,
-}
-
-/// A copy that a removal lists.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct CopyRow {
-    /// Where it is, and who must destroy it.
-    #[n(0)]
-    pub at: CopyAt,
-    /// Present once somebody has ticked it off.
-    #[n(1)]
-    pub destroyed: Option<DestroyedRow>,
-}
-
-/// That a copy is gone.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct DestroyedRow {
-    /// When it was destroyed.
-    #[n(0)]
-    pub on: UnixMillis,
-    /// How.
-    #[n(1)]
-    pub note: String,
-    /// The person who confirmed it.
-    #[n(2)]
-    pub step: DisposalStepRow,
-}
 
 /// What a proposal of this item would be told: everything that is checked of one item.
 pub fn check_proposed(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) -> Result<ItemRow, Stop> {
@@ -794,108 +548,6 @@ pub fn statement_of(
     })
 }
 
-/// Everything that keeps an item, as it would follow the bytes.
-pub fn obligations(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<Obligation>, RowError> {
-    let kept = retention::kept(rows, id, item)?;
-    let named: Vec<_> = kept.iter().map(|one| name_of(&one.by).frozen()).collect();
-    let told = retention::explain(rows, item, kept)?;
-    let obligation = |(by, told): (String, KeepReason)| Obligation {
-        by,
-        rule: told.rule,
-        text_zh: told.text_zh,
-        text_en: told.text_en,
-        until: told.until,
-        seq: told.seq,
-    };
-    Ok(named.into_iter().zip(told).map(obligation).collect())
-}
-
-fn name_of(by: &Keeper) -> Message {
-    match by {
-        Keeper::Floor => Message::term("floor"),
-        Keeper::Extension(who, _) => msg!("the-retention-extension-by-person", person = who),
-        Keeper::Trigger(code, ..) => msg!("the-trigger", trigger = Message::term(code)),
-        Keeper::OpenCase(case) | Keeper::ArchivedCase(case) => msg!("the-case", case),
-        Keeper::Hold(hold, _) => msg!("the-hold", hold),
-        Keeper::Taken(_, profile) => msg!("the-profile", profile),
-        Keeper::Footage(_, by) => name_of(by),
-    }
-}
-
-/// The digest by which an execution's record binds what follows its items: SHA-256 of the CBOR of items with their
-/// obligations, by id. A certificate shows them in full.
-#[must_use]
-pub fn obligations_digest(listed: impl Iterator<Item = (ItemId, Vec<Obligation>)>) -> [u8; 32] {
-    check::sha256(&encode(&listed.collect::<Vec<_>>()))
-}
-
-impl RemovalRow {
-    /// Whether it can still be withdrawn.
-    #[must_use]
-    pub const fn is_open(&self) -> bool {
-        match self.state {
-            RemovalState::Proposed | RemovalState::SecrecyApproved | RemovalState::Approved | RemovalState::Signed => {
-                true
-            }
-            RemovalState::Executed | RemovalState::Closed | RemovalState::Withdrawn(..) => false,
-        }
-    }
-
-    /// The steps that are missing before it is complete, each with the office or person who can take it.
-    #[must_use]
-    pub fn still_missing(&self) -> Vec<Message> {
-        let offices =
-            [Role::Secrecy, Role::Head].map(|role| msg!("the-approval-by-roles", roles = Message::term(role)));
-        let before = match self.state {
-            RemovalState::Proposed => 0,
-            RemovalState::SecrecyApproved => 1,
-            RemovalState::Approved => 2,
-            RemovalState::Signed => 3,
-            RemovalState::Executed => {
-                let execution = self.execution.as_deref();
-                let waits = [
-                    (execution.map_or(0, |execution| execution.disks_pending), msg!("the-removal-disks-to-erase")),
-                    (
-                        execution.map_or(0, |execution| execution.replicas_pending),
-                        msg!("the-removal-replicas-with-keys"),
-                    ),
-                    (self.copies_open, msg!("the-removal-copies-to-destroy")),
-                ];
-                let mut missing: Vec<_> = waits
-                    .iter()
-                    .filter(|(n, _)| *n > 0)
-                    .map(|(n, what)| Joint::Space.of([argument!(n), argument!(what)]))
-                    .collect();
-                let unsigned = |name: &&PrincipalId| {
-                    execution.is_some_and(|execution| execution.signatures.iter().all(|step| step.by != **name))
-                };
-                let supervisors = execution.map_or(&[][..], |execution| &execution.supervisors[..]);
-                missing.extend(
-                    supervisors
-                        .iter()
-                        .filter(unsigned)
-                        .map(|name| msg!("the-removal-supervisor-signature", supervisor = name)),
-                );
-                return missing;
-            }
-            RemovalState::Closed | RemovalState::Withdrawn(..) => return Vec::new(),
-        };
-        let mut missing: Vec<_> = offices.into_iter().skip(before).collect();
-        if before < 3 {
-            if self.handed.is_none() {
-                missing.push(msg!("the-removal-handover", executor = self.executor));
-            }
-            missing.push(msg!("the-removal-receiver-signature", receiver = self.form.receiver));
-        }
-        missing.push(msg!("the-removal-execution", executor = self.executor));
-        missing
-    }
-
-    fn people(&self) -> impl Iterator<Item = (&PrincipalId, &'static str)> {
-        std::iter::once((&self.proposer, "proposed")).chain(self.approvals.iter().map(|step| (&step.by, "approved")))
-    }
-}
-
 pub(crate) fn write(rows: &mut dyn Rows, row: &RemovalRow) {
     REMOVALS.write(rows, &newest_first(row.id.0), row);
 }
@@ -933,127 +585,6 @@ fn about_items(decision: &mut Decision<'_>, row: &RemovalRow) -> Result<Vec<Item
     Ok(items)
 }
 
-fn check_form(command: &ProposeRemoval) -> Result<(), Refusal> {
-    let form = &command.form;
-    for (what, text) in [
-        (msg!("the-receiving-organ"), &form.organ),
-        (msg!("the-removal-receiver"), &form.receiver),
-        (msg!("the-removal-carrier"), &form.carrier),
-    ] {
-        check_line(what, text)?;
-    }
-    check_reason(&form.basis)?;
-    let (count, max) = (command.items.len(), limits::REMOVAL_ITEMS_MAX);
-    if count == 0 || count > max {
-        return Err(Refusal::invalid(msg!("removal-item-count", max, count)));
-    }
-    let distinct: BTreeSet<_> = command.items.iter().collect();
-    if distinct.len() != count {
-        return Err(Refusal::invalid(msg!("removal-item-duplicate")));
-    }
-    if command.copies.len() > limits::REMOVAL_ITEMS_MAX {
-        return Err(Refusal::invalid(msg!("removal-too-many-copies", max)));
-    }
-    for copy in &command.copies {
-        check_line(msg!("the-copy-location"), &copy.place)?;
-        check_line(msg!("the-copy-destroyer"), &copy.keeper)?;
-    }
-    Ok(())
-}
-
-/// One line of text: it stands in a statement that a person reads and signs.
-fn check_line(what: Message, text: &str) -> Result<(), Refusal> {
-    if text.trim().is_empty() {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
-            "B10",
-            msg!("input-empty", input = what),
-            msg!("hint-fill-empty-value"),
-        ));
-    }
-    let max = limits::BASIS_BYTES_MAX;
-    if text.len() > max || text.trim() != text || text.chars().any(char::is_control) {
-        return Err(Refusal::invalid(msg!("removal-field-malformed", field = what, max)));
-    }
-    Ok(())
-}
-
-/// The executor needs access and a role that may execute removals, and must not be the person who proposes this one.
-fn check_executor(rows: &(impl Rows + ?Sized), proposer: &PrincipalId, name: &PrincipalId) -> Result<(), Stop> {
-    let known = access::principal(rows, name)?.filter(|known| known.revoked_at.is_none());
-    let executor = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = name)))?;
-    different_person(name, proposer, msg!("removal-proposer-is-executor"))?;
-    access::refuse_leaving(rows, name)?;
-    if executor.roles.iter().any(|role| Act::SecretExecute.roles().contains(role)) {
-        return Ok(());
-    }
-    Err(role_refused(&executor, msg!("to-execute-the-removal"), Act::SecretExecute.roles(), "B10").into())
-}
-
-/// Whether somebody could have been named as the executor of this removal, and is not.
-pub(super) fn check_successor(rows: &dyn Rows, row: &RemovalRow, name: &PrincipalId) -> Result<(), Stop> {
-    check_executor(rows, &row.proposer, name)?;
-    different_person(name, &row.executor, msg!("replacement-same-person"))?;
-    check_person(name, row)?;
-    access::principal(rows, name)?.map_or(Ok(()), |successor| within_units(&successor, row)).map_err(Stop::from)
-}
-
-fn check_person(who: &PrincipalId, row: &RemovalRow) -> Result<(), Refusal> {
-    row.people().try_for_each(|(other, step)| {
-        different_person(
-            who,
-            other,
-            msg!("removal-person-already-involved", person = other, step = Message::term(step), removal = row.id),
-        )
-    })
-}
-
-fn only_executor(row: &RemovalRow, by: &PrincipalRow, what: Message) -> Result<(), Refusal> {
-    if by.id == row.executor {
-        return Ok(());
-    }
-    Err(Refusal::new(
-        Reason::NotYourStep,
-        "B10",
-        msg!("removal-not-executor", person = by.id, removal = row.id, executor = row.executor, action = what),
-        msg!("hint-ask-removal-executor", executor = row.executor),
-    ))
-}
-
-fn within_units(principal: &PrincipalRow, row: &RemovalRow) -> Result<(), Refusal> {
-    row.units.iter().try_for_each(|unit| within_unit(principal, unit))
-}
-
-fn wrong_state(row: &RemovalRow, remedy: Message) -> Refusal {
-    let state = match &row.state {
-        RemovalState::Withdrawn(by, why) => msg!("withdrawn-by-person", person = by, reason = why),
-        RemovalState::Proposed
-        | RemovalState::SecrecyApproved
-        | RemovalState::Approved
-        | RemovalState::Signed
-        | RemovalState::Executed
-        | RemovalState::Closed => Message::term(row.state.name()),
-    };
-    Refusal::new(Reason::WrongState, "B10", msg!("removal-wrong-state", removal = row.id, state), remedy)
-}
-
-/// As [`wrong_state`], for what comes later than where it stands: says what is missing, and by whom.
-fn too_early(row: &RemovalRow, remedy: Message) -> Refusal {
-    let reason = match row.state {
-        RemovalState::Proposed | RemovalState::SecrecyApproved => Reason::ApprovalMissing,
-        RemovalState::Approved => Reason::SignatureInvalid,
-        RemovalState::Signed | RemovalState::Executed | RemovalState::Closed | RemovalState::Withdrawn(..) => {
-            return wrong_state(row, remedy);
-        }
-    };
-    let missing = Joint::Comma.of(row.still_missing());
-    Refusal::new(
-        reason,
-        "B10",
-        msg!("removal-steps-missing", removal = row.id, state = Message::term(row.state.name()), missing),
-        remedy,
-    )
-}
 /// What remains of an item that was removed.
 fn tombstone_of(item: &ItemRow, removal: &RemovalRow, step: &DisposalStepRow) -> Tombstone {
     Tombstone::Removed(Box::new(RemovedItem {

@@ -10,6 +10,8 @@
 //!
 //! A new name moves no powers, so one person is enough.
 
+mod plan;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     slice,
@@ -27,16 +29,11 @@ use crate::{
         check::{check_given, every},
         clock,
         record::{Fact, Facts, Value},
-        scan::each,
         step::{RoleStepRow, Stop},
     },
-    field::{
-        device::{self, row::What},
-        notice::NOTICES,
-    },
-    item::unit_of,
+    field::device::{self, row::What},
     keeping::{
-        case::{self, CASES, CaseState, number},
+        case::{self, number},
         transfer,
     },
     registers::{
@@ -46,9 +43,10 @@ use crate::{
         two_person::{self, ProposalApproval},
         unit::{self, FormerName, UNIT_FORMERS, UNIT_NAMES, UNITS, UnitEnd},
     },
-    request::{REQUESTS, RequestState},
     rulebook::in_force::newest_profile,
 };
+
+pub use plan::{Counts, Share, plan};
 
 /// Changes that are not in effect yet, by the record of their proposal.
 pub const UNIT_CHANGES: Table<RecordSeq, UnitChangeRow> = Table::new(77, "unit_changes");
@@ -522,70 +520,6 @@ pub(crate) fn not_past(given: Option<UnixMillis>, now: UnixMillis, what: Message
         )),
         given => Ok(given.unwrap_or(now)),
     }
-}
-
-/// What goes from a unit that ends to one of its successors.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Share {
-    pub from: UnitId,
-    pub to: UnitId,
-    pub counts: Counts,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
-    /// People and stations with access.
-    pub people: u64,
-    pub devices: u64,
-    /// Cases that are not archived.
-    pub cases: u64,
-    /// Requests that nobody has decided.
-    pub requests: u64,
-    /// Notices that nobody has seen.
-    pub notices: u64,
-}
-
-/// Counts what a change would move. Nothing is written.
-///
-/// # Errors
-/// [`Stop`] if a proposal of this change would be refused.
-pub fn plan(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<Vec<Share>, Stop> {
-    check(rows, change)?;
-    let Some(ending) = change.ending() else { return Ok(Vec::new()) };
-    let (main, named) = (ending.main()?, ending.named());
-    let pairs = ending.units.iter().flat_map(|from| ending.successors.iter().map(move |to| (from.clone(), to.clone())));
-    let mut shares: BTreeMap<_, Counts> = pairs.map(|pair| (pair, Counts::default())).collect();
-    let mut count = |unit: &UnitId, what: Option<Subject>, field: fn(&mut Counts) -> &mut u64| -> Result<(), Stop> {
-        let from = unit::current(rows, unit)?.id;
-        if ending.units.contains(&from) {
-            let to = what.and_then(|what| named.get(&what).copied()).unwrap_or(main);
-            *field(shares.entry((from, to.clone())).or_default()) += 1;
-        }
-        Ok(())
-    };
-    each(&PRINCIPALS, rows, |person| match (person.revoked_at, &person.unit) {
-        (None, Some(unit)) => count(unit, Some(Subject::Person(person.id)), |counts| &mut counts.people),
-        (Some(_), _) | (_, None) => Ok(()),
-    })?;
-    each(&DEVICES, rows, |device| count(&device.unit, Some(Subject::Device(device.id)), |counts| &mut counts.devices))?;
-    each(&CASES, rows, |case| match case.state {
-        CaseState::Open(_) | CaseState::Closed(..) => {
-            count(&case.unit, Some(Subject::Case(case.id)), |counts| &mut counts.cases)
-        }
-        CaseState::Archived => Ok(()),
-    })?;
-    each(&REQUESTS, rows, |request| {
-        let first = request.items.first().filter(|_| request.state == RequestState::Pending);
-        match first.map(|item| unit_of(rows, *item)).transpose()?.flatten() {
-            Some(unit) => count(&unit, None, |counts| &mut counts.requests),
-            None => Ok(()),
-        }
-    })?;
-    each(&NOTICES, rows, |notice| match notice.seen {
-        None => count(&notice.unit, None, |counts| &mut counts.notices),
-        Some(_) => Ok(()),
-    })?;
-    Ok(shares.into_iter().map(|((from, to), counts)| Share { from, to, counts }).collect())
 }
 
 fn facts(row: &UnitChangeRow) -> Facts {

@@ -1,0 +1,85 @@
+//! Reads from a record alone what it permits to erase. Disks decide by this, without any row.
+
+use strongroom_profile::act::Act;
+use strongroom_types::{ClusterId, EraseList, Reason, TreeHash};
+
+use crate::{
+    base::record::{Fact, Record, RecordError},
+    disposal::removal::statement::{self, Statement},
+    item::tombstone::PermitKind,
+};
+
+/// What a record permits to erase.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Permitted {
+    /// In which cluster.
+    pub cluster: ClusterId,
+    /// What the list's root is.
+    pub root: TreeHash,
+    /// How long the list is.
+    pub count: u64,
+    /// Of which kind it is.
+    pub kind: PermitKind,
+}
+
+/// Why a record permits nothing.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum NoPermit {
+    /// Its bytes are no record.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    /// It records a refusal.
+    #[error("the record is of a refusal: {0}")]
+    Refused(Reason),
+    /// It records an act that permits no erasure.
+    #[error("the record is of {0}, which lets nobody erase anything")]
+    OtherAct(&'static str),
+    /// It lacks the cluster, root or count.
+    #[error("the record commits to no list of what is erased")]
+    NoList,
+    /// It is of a removal, and the receiver has not signed for exactly what it lets be erased.
+    #[error("the record of a removal holds no signature of the receiver for exactly what is erased")]
+    NotSigned,
+}
+
+/// Reads from a record's bytes what it permits to erase.
+///
+/// # Errors
+/// [`NoPermit`] where it permits nothing.
+pub fn permitted(record: &[u8]) -> Result<Permitted, NoPermit> {
+    let record = Record::from_bytes(record)?;
+    if let Some(reason) = record.refused {
+        return Err(NoPermit::Refused(reason));
+    }
+    let (kind, root) = match record.act {
+        Act::DisposalExecute => (PermitKind::Disposal, Fact::EraseRoot),
+        Act::UploadExpire | Act::UploadResume | Act::OrphanDispose => (PermitKind::Debris, Fact::EraseRoot),
+        Act::SecretExecute => (PermitKind::Removal, Fact::RemovalRoot),
+        Act::SlotRelease => (PermitKind::Release, Fact::EraseRoot),
+        other => return Err(NoPermit::OtherAct(other.name())),
+    };
+    let cluster = record.bytes(Fact::Cluster).and_then(|id| ClusterId::try_from(id).ok());
+    let root = record.bytes(root).and_then(|root| TreeHash::try_from(root).ok());
+    let (Some(cluster), Some(root), Some(count)) = (cluster, root, record.number(Fact::EraseCount)) else {
+        return Err(NoPermit::NoList);
+    };
+    let permitted = Permitted { cluster, root, count, kind };
+    if kind == PermitKind::Removal && !is_signed_for(&record, &permitted) {
+        return Err(NoPermit::NotSigned);
+    }
+    Ok(permitted)
+}
+
+/// Whether the receiver signed for exactly what a removal's record lets be erased. Asked again by every disk.
+fn is_signed_for(record: &Record, permitted: &Permitted) -> bool {
+    let key = record.bytes(Fact::ReceiverKey).and_then(|key| <&[u8; 32]>::try_from(key).ok());
+    let (Some(text), Some(key), Some(signature)) = (record.bytes(Fact::Statement), key, record.bytes(Fact::Signature))
+    else {
+        return false;
+    };
+    let Ok(statement) = Statement::parse_canonical(text) else { return false };
+    let is_of = |list: EraseList| (list.root(), list.count()) == (permitted.root, permitted.count);
+    statement.cluster == permitted.cluster
+        && statement.erase_list().is_some_and(is_of)
+        && statement::is_signed(key, text, signature)
+}

@@ -1,0 +1,48 @@
+//! The holds, cases, triggers and retention that follow an item to its carrier.
+
+use strongroom_types::{
+    ItemId, Message, msg,
+    rows::{RowError, Rows, encode},
+};
+
+use crate::{
+    base::check,
+    disposal::removal::row::Obligation,
+    item::ItemRow,
+    keeping::retention::{self, KeepReason, Keeper},
+};
+
+/// Everything that keeps an item, as it would follow the bytes.
+pub fn obligations(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<Obligation>, RowError> {
+    let kept = retention::kept(rows, id, item)?;
+    let named: Vec<_> = kept.iter().map(|one| name_of(&one.by).frozen()).collect();
+    let told = retention::explain(rows, item, kept)?;
+    let obligation = |(by, told): (String, KeepReason)| Obligation {
+        by,
+        rule: told.rule,
+        text_zh: told.text_zh,
+        text_en: told.text_en,
+        until: told.until,
+        seq: told.seq,
+    };
+    Ok(named.into_iter().zip(told).map(obligation).collect())
+}
+
+fn name_of(by: &Keeper) -> Message {
+    match by {
+        Keeper::Floor => Message::term("floor"),
+        Keeper::Extension(who, _) => msg!("the-retention-extension-by-person", person = who),
+        Keeper::Trigger(code, ..) => msg!("the-trigger", trigger = Message::term(code)),
+        Keeper::OpenCase(case) | Keeper::ArchivedCase(case) => msg!("the-case", case),
+        Keeper::Hold(hold, _) => msg!("the-hold", hold),
+        Keeper::Taken(_, profile) => msg!("the-profile", profile),
+        Keeper::Footage(_, by) => name_of(by),
+    }
+}
+
+/// The digest by which an execution's record binds what follows its items: SHA-256 of the CBOR of items with their
+/// obligations, by id. A certificate shows them in full.
+#[must_use]
+pub fn obligations_digest(listed: impl Iterator<Item = (ItemId, Vec<Obligation>)>) -> [u8; 32] {
+    check::sha256(&encode(&listed.collect::<Vec<_>>()))
+}

@@ -1,0 +1,156 @@
+//! Plans a draw before it is recorded: the items to select from, the ratio, and the draw that it repeats.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::parts::Inspection;
+use strongroom_types::{
+    ItemId, Message, ProfileName, Reason, Refusal, Role, UnitId, limits, msg,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::step::Stop,
+    inspection::draw::{DRAWS, RecordDraw, count::Walk, inspection_of, role_of, row::DrawRow, sample, wrong_state},
+    item::query::{self, HoldQuery},
+    registers::access::PrincipalRow,
+};
+
+/// Earlier draws that a new one is compared with.
+const COMPARED_MAX: usize = limits::PAGE_ROWS_MAX;
+
+/// What a draw would select from, and by which rule.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// Profile that governs the items.
+    pub profile: ProfileName,
+    /// Its section on inspection.
+    pub inspection: Inspection,
+    /// In which role the inspector draws.
+    pub role: Role,
+    /// How much is drawn, in percent.
+    pub ratio_percent: u32,
+    /// The items, sorted.
+    pub items: Vec<ItemId>,
+    /// How many are drawn.
+    pub sample: usize,
+    /// The newest earlier draw of the same items or by the same query.
+    pub repeats: Option<DrawRow>,
+}
+
+/// What a draw by `who` would select from. A draw is planned the same way when it is recorded, in more than one step.
+///
+/// # Errors
+/// [`Stop`] with the first thing against it.
+pub fn plan(
+    rows: &(impl Rows + ?Sized),
+    who: &PrincipalRow,
+    query: &HoldQuery,
+    ratio_percent: Option<u32>,
+) -> Result<Plan, Stop> {
+    check_asked(who, query)?;
+    let (mut walk, mut items) = (Walk::begin(rows, query)?, Vec::new());
+    while !walk.is_over() {
+        items.extend(walk.go_on(rows, query)?);
+    }
+    planned(rows, who, query, ratio_percent, (items, walk.profiles))
+}
+
+pub(super) fn check_asked(who: &PrincipalRow, query: &HoldQuery) -> Result<(), Stop> {
+    query::check_query(who, query)?;
+    if query.from.is_none() || query.to.is_none() {
+        refuse!(FieldMissing, "C7", msg!("draw-period-missing"), msg!("hint-give-draw-period"));
+    }
+    Ok(())
+}
+
+/// Plans a draw from these items, which were sealed under these profiles.
+pub(super) fn planned(
+    rows: &(impl Rows + ?Sized),
+    who: &PrincipalRow,
+    query: &HoldQuery,
+    ratio_percent: Option<u32>,
+    (mut items, profiles): (Vec<ItemId>, BTreeMap<ProfileName, UnitId>),
+) -> Result<Plan, Stop> {
+    items.sort_unstable();
+    let profile = only(profiles)?;
+    let inspection = inspection_of(rows, &profile)?;
+    let role = role_of(who, &inspection, msg!("to-draw-samples"))?;
+    let ratio_percent = ratio(&profile, &inspection, ratio_percent)?;
+    let sample = sample::size(items.len(), ratio_percent);
+    if sample > limits::DRAW_SAMPLE_MAX {
+        let max = limits::DRAW_SAMPLE_MAX;
+        refuse!(
+            InvalidArgument,
+            "C7",
+            msg!("draw-sample-too-large", percent = ratio_percent, count = items.len(), sample_size = sample, max),
+            msg!("hint-split-draw")
+        );
+    }
+    let repeats = earlier(rows, query, &items)?;
+    Ok(Plan { profile, inspection, role, ratio_percent, items, sample, repeats })
+}
+
+/// The one profile that governs what is drawn from.
+fn only(profiles: BTreeMap<ProfileName, UnitId>) -> Result<ProfileName, Refusal> {
+    let mut each = profiles.iter();
+    match (each.next(), each.next()) {
+        (None, _) => {
+            Err(Refusal::new(Reason::NotFound, "C7", msg!("draw-population-empty"), msg!("hint-widen-draw-query")))
+        }
+        (Some((profile, _)), None) => Ok(profile.clone()),
+        (Some((one, unit)), Some((other, _))) => Err(Refusal::new(
+            Reason::InvalidArgument,
+            "C7",
+            msg!("draw-mixed-profiles", first_profile = one, second_profile = other),
+            msg!("hint-draw-per-unit", unit),
+        )),
+    }
+}
+
+/// How much is drawn: what the text says, or what the inspector says where it leaves that open.
+fn ratio(profile: &ProfileName, inspection: &Inspection, stated: Option<u32>) -> Result<u32, Refusal> {
+    let rule = &inspection.source;
+    match (inspection.ratio_percent, stated) {
+        (Some(text), None) => Ok(text),
+        (Some(text), Some(stated)) if text == stated => Ok(text),
+        (Some(text), Some(stated)) => Err(Refusal::new(
+            Reason::InvalidArgument,
+            rule,
+            msg!("draw-ratio-mismatch", profile, required_percent = text, given_percent = stated),
+            msg!("hint-omit-draw-ratio"),
+        )),
+        (None, Some(stated)) if (1..=100).contains(&stated) => Ok(stated),
+        (None, Some(_)) => Err(Refusal::invalid(msg!("draw-ratio-out-of-range"))),
+        (None, None) => Err(Refusal::new(
+            Reason::FieldMissing,
+            rule,
+            msg!("draw-ratio-missing", profile),
+            msg!("hint-give-draw-ratio"),
+        )),
+    }
+}
+
+/// The newest earlier draw of the same items, or by the same query.
+fn earlier(rows: &(impl Rows + ?Sized), query: &HoldQuery, items: &[ItemId]) -> Result<Option<DrawRow>, RowError> {
+    let population = sample::population(items);
+    let rows = DRAWS.scan(rows, &(), None, COMPARED_MAX)?;
+    let same = |row: &DrawRow| row.population == population || row.query == *query;
+    Ok(rows.into_iter().map(|(_, row)| row).find(same))
+}
+
+pub(super) fn check_repetition(plan: &Plan, command: &RecordDraw) -> Result<(), Refusal> {
+    let Some(earlier) = &plan.repeats else { return Ok(()) };
+    if earlier.state.is_open() {
+        let remedy = msg!("hint-wait-for-earlier-draw", draw = earlier.id);
+        return Err(wrong_state(earlier, msg!("draw-same-population"), remedy.clone()));
+    }
+    if command.reason.trim().is_empty() {
+        return Err(Refusal::new(
+            Reason::FieldMissing,
+            "C7",
+            msg!("draw-repetition-reason-missing", draw = earlier.id, state = Message::term(earlier.state.name())),
+            msg!("hint-give-draw-repetition-reason"),
+        ));
+    }
+    Ok(())
+}

@@ -1,0 +1,145 @@
+//! Checks the items and the form fields of a new request against its profile.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::{
+    acts::{ActRule, RecipientKind, RequestAct},
+    fields::{RECIPIENT_KIND, asked_handed_on},
+    words::{self, check_label_name},
+};
+use strongroom_types::{ItemId, Joint, Message, ProfileName, Reason, Refusal, limits, msg};
+
+use crate::{
+    base::{
+        check::{check_text, fields_missing},
+        step::Stop,
+    },
+    item::{refuse_quarantined, sealed},
+    keeping::transfer::within_item,
+    registers::{access::PrincipalRow, decision::Decision},
+    rulebook::in_force::newest_profile,
+};
+
+pub(super) fn check_items(items: &[ItemId]) -> Result<(), Refusal> {
+    if items.is_empty() || items.len() > limits::REQUEST_ITEMS_MAX {
+        return Err(Refusal::invalid(msg!("request-item-count", max = limits::REQUEST_ITEMS_MAX)));
+    }
+    let mut sorted = items.to_vec();
+    sorted.sort_unstable();
+    if sorted.windows(2).any(|pair| pair[0] == pair[1]) {
+        return Err(Refusal::invalid(msg!("request-duplicate-item")));
+    }
+    Ok(())
+}
+
+/// All items of a request fall under one profile, so that one chain decides.
+pub(super) fn one_profile(
+    decision: &Decision<'_>,
+    requester: &PrincipalRow,
+    items: &[ItemId],
+) -> Result<(ProfileName, u64), Stop> {
+    let mut found: Option<ProfileName> = None;
+    for id in items {
+        let item = sealed(&*decision.rows, *id)?;
+        within_item(&*decision.rows, requester, *id, &item)?;
+        refuse_quarantined(*id, &item)?;
+        match &found {
+            Some(profile) if *profile != item.retention.profile => {
+                return Err(Refusal::invalid(msg!(
+                    "request-mixed-profiles",
+                    profile,
+                    other_profile = item.retention.profile
+                ))
+                .into());
+            }
+            Some(_) => {}
+            None => found = Some(item.retention.profile.clone()),
+        }
+    }
+    let profile = found.ok_or_else(|| Refusal::invalid(msg!("request-without-items")))?;
+    let (version, _) = newest_profile(&*decision.rows, &profile)?;
+    Ok((profile, version))
+}
+
+/// Where the text names recipients, the form says which of them it is for.
+pub(super) fn check_recipient(fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<(), Refusal> {
+    let given = fields.get(RECIPIENT_KIND).map(String::as_str);
+    if rule.recipients.is_empty() || rule.recipients.iter().any(|kind| given == Some(kind.name())) {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        Reason::FieldMissing,
+        &rule.source,
+        msg!("request-recipient-not-covered", field = Message::quoted(RECIPIENT_KIND)),
+        msg!(
+            "hint-pass-purpose-field",
+            field = Message::term(RECIPIENT_KIND),
+            purposes = told_recipients(&rule.recipients)
+        ),
+    ))
+}
+
+/// Refuses a form with empty fields, and names all of them at once.
+pub(super) fn check_filled(act: RequestAct, fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<(), Refusal> {
+    let is_empty = |name: &&str| fields.get(*name).is_none_or(|text| text.trim().is_empty());
+    if !is_empty(&RECIPIENT_KIND) {
+        check_recipient(fields, rule)?;
+    }
+    let mut empty: Vec<_> = rule.fields.iter().map(String::as_str).filter(is_empty).collect();
+    let by_text = !empty.is_empty() || (!rule.recipients.is_empty() && is_empty(&RECIPIENT_KIND));
+    for name in asked_handed_on(act, rule).iter().copied().filter(is_empty) {
+        if !empty.contains(&name) {
+            empty.push(name);
+        }
+    }
+    // If only the kind of recipient is missing, the next check says what there is.
+    if empty.is_empty() || (empty == [RECIPIENT_KIND] && !rule.recipients.is_empty()) {
+        return Ok(());
+    }
+    let refusal = if by_text { fields_missing(&empty, &rule.source) } else { fields_missing(&empty, "G8") };
+    if !empty.contains(&RECIPIENT_KIND) {
+        return Err(refusal);
+    }
+    let known = if rule.recipients.is_empty() { RecipientKind::ALL.to_vec() } else { rule.recipients.clone() };
+    let kinds =
+        msg!("hint-allowed-recipient-kinds", field = Message::term(RECIPIENT_KIND), kinds = told_recipients(&known));
+    Err(Refusal { remedy: Joint::Semicolon.of([&refusal.remedy, &kinds]), ..refusal })
+}
+
+/// Kinds of recipient, each by its code and its words: either may be typed.
+fn told_recipients(kinds: &[RecipientKind]) -> Message {
+    let told = |kind: &RecipientKind| format!("{} {}", kind.name(), words::recipient(*kind)[0]);
+    Joint::Comma.terms(kinds.iter().map(told))
+}
+
+pub(super) fn check_handed_on(
+    act: RequestAct,
+    fields: &BTreeMap<String, String>,
+    rule: &ActRule,
+) -> Result<(), Refusal> {
+    if asked_handed_on(act, rule).is_empty() {
+        return Ok(());
+    }
+    let kind = fields.get(RECIPIENT_KIND).map(String::as_str);
+    if RecipientKind::ALL.iter().any(|known| kind == Some(known.name())) {
+        return Ok(());
+    }
+    let message = msg!("request-recipient-kind-unknown", field = Message::quoted(RECIPIENT_KIND));
+    Err(Refusal::new(
+        Reason::FieldMissing,
+        "G8",
+        message,
+        msg!("hint-all-recipient-kinds", kinds = told_recipients(&RecipientKind::ALL)),
+    ))
+}
+
+pub(super) fn check_fields(fields: &BTreeMap<String, String>) -> Result<(), Refusal> {
+    if fields.len() > limits::LABELS_MAX {
+        return Err(Refusal::invalid(msg!("request-too-many-fields", max = limits::LABELS_MAX)));
+    }
+    for (name, text) in fields {
+        check_label_name(name)?;
+        check_text(Message::text(name), text)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,105 @@
+//! Says where a request stands at a given time, and which steps it still needs.
+
+use strongroom_profile::acts::ActRule;
+use strongroom_types::{Joint, Message, Role, UnixMillis, msg, named, time::DAY_MS};
+
+use crate::{
+    base::clock,
+    request::{
+        decide_by,
+        row::{RequestRow, RequestState},
+    },
+};
+
+/// Approvals that are still missing, in words that name who can give them.
+#[must_use]
+pub fn still_missing(row: &RequestRow, rule: &ActRule) -> Vec<Message> {
+    rule.approvers.missing(&roles_given(row))
+}
+
+pub(crate) fn roles_given(row: &RequestRow) -> Vec<Role> {
+    row.approvals.iter().map(|approval| approval.role).collect()
+}
+
+named! {
+    /// Where a request stands at a given time.
+    pub enum Standing {
+        /// Approvals are missing.
+        0 Pending = "pending",
+        /// It is a grant.
+        1 Approved = "approved",
+        /// An approver rejected it.
+        2 Rejected = "rejected",
+        /// The grant ended.
+        3 Expired = "expired",
+        /// Every use of the grant was made.
+        4 Spent = "spent",
+        /// The requester withdrew it.
+        5 Withdrawn = "withdrawn",
+        /// It was taken back.
+        6 Revoked = "revoked",
+        /// It was not decided in time.
+        7 Lapsed = "lapsed",
+    }
+}
+
+/// The state that counts: where an item's class was lowered and nothing is missing any more, nobody is left who could say so,
+/// and it is granted for as long as it would have waited.
+#[must_use]
+pub fn state(row: &RequestRow, rule: &ActRule) -> RequestState {
+    match &row.state {
+        RequestState::Pending if still_missing(row, rule).is_empty() => RequestState::Approved(decide_by(row, rule)),
+        state => state.clone(),
+    }
+}
+
+/// Where a request stands at `now`.
+#[must_use]
+pub fn standing(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Standing {
+    match &state(row, rule) {
+        RequestState::Pending if now >= decide_by(row, rule) => Standing::Lapsed,
+        RequestState::Pending => Standing::Pending,
+        RequestState::Rejected(..) => Standing::Rejected,
+        RequestState::Withdrawn(..) => Standing::Withdrawn,
+        RequestState::Revoked(..) => Standing::Revoked,
+        RequestState::Lapsed(_) => Standing::Lapsed,
+        RequestState::Approved(_) if row.uses >= rule.uses => Standing::Spent,
+        RequestState::Approved(until) if is_over(*until, rule, now) => Standing::Expired,
+        RequestState::Approved(_) => Standing::Approved,
+    }
+}
+
+/// Whether a grant that ends at `until` has ended.
+pub(crate) fn is_over(until: UnixMillis, rule: &ActRule, now: UnixMillis) -> bool {
+    clock::is_over(until, i64::from(rule.valid_days) * DAY_MS, now)
+}
+
+/// The next steps that are possible, each with the role or person who can take it.
+#[must_use]
+pub fn next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Vec<Message> {
+    let names = |roles: &[Role]| Joint::Or.terms(roles);
+    match standing(row, rule, now) {
+        Standing::Pending => {
+            let mut next = still_missing(row, rule);
+            if let Some(paper) = &row.paper {
+                next.push(msg!("the-paper-attestation", paper = paper.seq));
+            }
+            let (requester, until) = (&row.requester, decide_by(row, rule));
+            next.push(msg!("hint-requester-can-withdraw", time = until, requester));
+            next
+        }
+        Standing::Approved => {
+            let mut next: Vec<_> = row.approvals.iter().filter_map(|approval| approval.unconfirmed()).collect();
+            let left = rule.uses - row.uses;
+            next.push(msg!("grant-uses-left", remaining = left, max = rule.uses, roles = names(&rule.executors)));
+            next.push(msg!("hint-who-can-revoke-grant"));
+            next
+        }
+        Standing::Rejected
+        | Standing::Expired
+        | Standing::Spent
+        | Standing::Withdrawn
+        | Standing::Revoked
+        | Standing::Lapsed => vec![msg!("hint-resubmit-if-still-needed")],
+    }
+}

@@ -1,0 +1,139 @@
+//! Stored rows of requests, and the commands that change them. Field numbers are stored and never reused.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::{act::Act, acts::RequestAct};
+use strongroom_types::{ItemId, PrincipalId, ProfileName, RecordSeq, RequestId, UnixMillis};
+
+use crate::request::approval::{ApprovalRow, PaperRow};
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct SubmitRequest {
+    /// The act that is asked for.
+    #[n(0)]
+    pub act: RequestAct,
+    /// Of which items.
+    #[n(1)]
+    pub items: Vec<ItemId>,
+    /// The form.
+    #[n(2)]
+    pub fields: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ApproveRequest {
+    #[n(0)]
+    pub request: RequestId,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RejectRequest {
+    #[n(0)]
+    pub request: RequestId,
+    /// Why.
+    #[n(1)]
+    pub reason: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct WithdrawRequest {
+    #[n(0)]
+    pub request: RequestId,
+    /// Why.
+    #[n(1)]
+    pub reason: String,
+}
+
+/// Takes an approval or a grant back.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RevokeRequest {
+    #[n(0)]
+    pub request: RequestId,
+    /// Why.
+    #[n(1)]
+    pub reason: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RequestRow {
+    /// Its number.
+    #[n(0)]
+    pub id: RequestId,
+    /// The act that is asked for.
+    #[n(1)]
+    pub act: RequestAct,
+    /// Of which items.
+    #[n(2)]
+    pub items: Vec<ItemId>,
+    /// The form.
+    #[n(3)]
+    pub fields: BTreeMap<String, String>,
+    /// Who asks.
+    #[n(4)]
+    pub requester: PrincipalId,
+    /// When.
+    #[n(5)]
+    pub submitted_at: UnixMillis,
+    /// Profile and version whose chain applies.
+    #[n(6)]
+    pub profile: ProfileName,
+    #[n(7)]
+    pub version: u64,
+    /// Where it stands.
+    #[n(8)]
+    pub state: RequestState,
+    /// Approvals so far.
+    #[n(9)]
+    pub approvals: Vec<ApprovalRow>,
+    /// Sessions begun.
+    #[n(10)]
+    pub uses: u32,
+    /// Every step that was taken, oldest first.
+    #[n(11)]
+    #[cbor(default)]
+    pub steps: Vec<RequestStep>,
+    /// A signed form that waits for its attestation.
+    #[n(12)]
+    pub paper: Option<PaperRow>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RequestStep {
+    /// What was done.
+    #[n(0)]
+    pub act: Act,
+    /// By whom; none where time did it.
+    #[n(1)]
+    pub by: Option<PrincipalId>,
+    /// When.
+    #[n(2)]
+    pub at: UnixMillis,
+    #[n(3)]
+    pub seq: RecordSeq,
+    /// The one item that was shown; none where it was about all of them.
+    #[n(4)]
+    pub item: Option<ItemId>,
+}
+
+/// Where a request stands.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub enum RequestState {
+    /// Approvals are missing.
+    #[n(0)]
+    Pending,
+    /// Granted until this instant.
+    #[n(1)]
+    Approved(#[n(0)] UnixMillis),
+    /// Rejected, by whom and why.
+    #[n(2)]
+    Rejected(#[n(0)] PrincipalId, #[n(1)] String),
+    /// Withdrawn by the requester, and why.
+    #[n(3)]
+    Withdrawn(#[n(0)] PrincipalId, #[n(1)] String),
+    /// Taken back, by whom and why.
+    #[n(4)]
+    Revoked(#[n(0)] PrincipalId, #[n(1)] String),
+    /// It was not decided in time, and lapsed at this instant.
+    #[n(5)]
+    Lapsed(#[n(0)] UnixMillis),
+}

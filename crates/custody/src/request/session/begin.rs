@@ -1,0 +1,291 @@
+//! The four ways to begin a session: under a grant, a standing view, a duty or a removal.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::{
+    Profile,
+    act::Act,
+    acts::{ActRule, Duty, Over, RequestAct, StandingView},
+};
+use strongroom_types::{
+    Cite, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId, UnitId, UnixMillis, limits,
+    msg,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::{
+        check::form,
+        record::{Fact, Facts},
+        step::Stop,
+    },
+    disposal::removal,
+    field::activity,
+    inspection::draw,
+    item::{ItemRow, sealed},
+    keeping::{case, transfer::within_item},
+    registers::{
+        access::{PrincipalRow, role_refused},
+        decision::Decision,
+    },
+    request::{
+        self, RequestRow,
+        approval::{self, ApprovalRow},
+        different_person, duty,
+        reading::{self, Way},
+        register,
+        session::{BeginSession, SESSION_MS, SESSIONS, SessionRow, check_requester, granted_until, outside},
+        uses, viewlist,
+    },
+    rulebook::in_force::newest_profile,
+};
+
+pub(super) fn begin_granted(
+    decision: &mut Decision<'_>,
+    command: &BeginSession,
+    reader: &PrincipalRow,
+    request: RequestId,
+    only: Option<ItemId>,
+) -> Result<(SessionId, RecordSeq), Stop> {
+    let mut row = request::read(decision.rows, request)?;
+    row.items.iter().for_each(|item| decision.about(*item));
+    let rule = request::rule_of_row(decision.rows, &row)?;
+    check_act(&row, only)?;
+    request::refuse_forbidden(&*decision.rows, &row)?;
+    row.state = request::state(&row, &rule);
+    let until = granted_until(&row, &rule, decision.wall)?;
+    check_requester(decision.rows, &row)?;
+    if !reader.roles.iter().any(|role| rule.executors.contains(role)) {
+        let what = msg!("to-execute-request", request);
+        return Err(role_refused(reader, what.clone(), &rule.executors, &rule.source).into());
+    }
+    different_person(&reader.id, &row.requester, msg!("requester-executor-same-person"))?;
+    for who in row.approvals.iter().flat_map(ApprovalRow::deciders) {
+        different_person(&reader.id, who, msg!("approver-executor-same-person"))?;
+    }
+    for item in &row.items {
+        let sealed = sealed(decision.rows, *item)?;
+        within_item(decision.rows, reader, *item, &sealed)?;
+        if rule.owning_unit {
+            of_owning_unit(reader, &sealed.description.unit, &rule)?;
+        }
+        reading::check(&*decision.rows, Way::Grant(&row), *item)?;
+    }
+    register::complete(&*decision.rows, &row, &rule, &command.registered)?;
+    approval::refuse_unconfirmed(&row, &rule, decision.wall)?;
+    let items = match only {
+        Some(item) if row.items.contains(&item) => vec![item],
+        Some(item) => return Err(outside(item, msg!("the-grant")).into()),
+        None => row.items.clone(),
+    };
+    row.uses += 1;
+    let act = if only.is_some() { Act::ViewBegin } else { Act::CopyOutBegin };
+    request::step(decision, &mut row, act);
+    row.steps.iter_mut().next_back().expect("a step was noted just now").item = only;
+    request::write(decision.rows, &row);
+    let mut facts = facts!(..request::facts(&row), RequestAct = row.act.name(), Count = u64::from(row.uses));
+    if let Some(form) = form(&command.registered) {
+        facts.insert(Fact::Form, form.into());
+    }
+    let session = SessionRow {
+        entered: register::enter_session(&*decision.rows, &row, &rule, &items)?,
+        deciding: None,
+        items,
+        principal: reader.id.clone(),
+        request: Some(request),
+        seq: decision.next_seq(),
+        ends_at: until.min(decision.wall.plus_ms(SESSION_MS)),
+        ended: None,
+        removal: None,
+        registered: command.registered.clone(),
+    };
+    let seq = write(decision, command.session, &session, act, &rule.source.rule, facts);
+    if rule.keep_copy {
+        register::keep_copy(decision, &row, &rule, &session)?;
+    }
+    Ok((command.session, seq))
+}
+
+pub(super) fn begin_standing(
+    decision: &mut Decision<'_>,
+    id: SessionId,
+    reader: &PrincipalRow,
+    item: ItemId,
+    reason: &str,
+) -> Result<(SessionId, RecordSeq), Stop> {
+    decision.about(item);
+    let sealed = sealed(decision.rows, item)?;
+    within_item(decision.rows, reader, item, &sealed)?;
+    reading::check(&*decision.rows, Way::Standing, item)?;
+    let (_, profile) = newest_profile(decision.rows, &sealed.retention.profile)?;
+    let (standing, tie) = match standing_view(decision.rows, &profile.profile, reader, item, &sealed, decision.wall) {
+        Err(Stop::Refused(_))
+            if reason.len() <= limits::TEXT_BYTES_MAX && duty::must_label(decision, reader, item, &sealed)? =>
+        {
+            return begin_for_duty(decision, id, reader, (item, Duty::Labelling, None), reason);
+        }
+        found => found?,
+    };
+    if reason.trim().is_empty() || reason.len() > limits::TEXT_BYTES_MAX {
+        refuse!(FieldMissing, "C5", msg!("standing-view-reason-missing"), msg!("hint-pass-view-reason"));
+    }
+    let facts = facts!(ReasonGiven = reason, Basis = tie);
+    let session = without_request(decision, reader, vec![item], None);
+    Ok((id, write(decision, id, &session, Act::ViewBegin, &standing.source.rule, facts)))
+}
+
+/// The reason of a view for a request is its number.
+pub(super) fn begin_for_duty(
+    decision: &mut Decision<'_>,
+    id: SessionId,
+    reader: &PrincipalRow,
+    (item, duty, deciding): (ItemId, Duty, Option<RequestId>),
+    reason: &str,
+) -> Result<(SessionId, RecordSeq), Stop> {
+    let sealed = sealed(decision.rows, item)?;
+    within_item(decision.rows, reader, item, &sealed)?;
+    reading::check(&*decision.rows, Way::Duty, item)?;
+    duty::refuse_forbidden(decision, &sealed, duty)?;
+    let facts = facts!(ReasonGiven = reason, Basis = duty.name());
+    let session = SessionRow {
+        ends_at: decision.wall.plus_ms(duty::VIEW_MS),
+        deciding,
+        ..without_request(decision, reader, vec![item], None)
+    };
+    Ok((id, write(decision, id, &session, Act::ViewBegin, "C5", facts)))
+}
+
+/// Hands the originals of an approved removal over, by its executor alone. No grant is spent: until the receiver has
+/// signed, a hand-over that broke off is begun again.
+pub(super) fn begin_removal(
+    decision: &mut Decision<'_>,
+    id: SessionId,
+    reader: &PrincipalRow,
+    removal: RemovalId,
+) -> Result<(SessionId, RecordSeq), Stop> {
+    decision
+        .about_all(&removal::items(&*decision.rows, removal)?.into_iter().map(|(item, _)| item).collect::<Vec<_>>());
+    let (row, items) = removal::handing_over(&*decision.rows, removal, reader)?;
+    let facts = facts!(Removal = removal, Carrier = row.form.carrier.as_str(), Authority = row.form.organ.as_str());
+    let session = without_request(decision, reader, items, Some(removal));
+    Ok((id, write(decision, id, &session, Act::CopyOutBegin, "B10", facts)))
+}
+
+/// The standing view that this person has of an item, and what ties the item to them.
+fn standing_view(
+    rows: &(impl Rows + ?Sized),
+    profile: &Profile,
+    reader: &PrincipalRow,
+    item: ItemId,
+    row: &ItemRow,
+    now: UnixMillis,
+) -> Result<(StandingView, String), Stop> {
+    let of_role = |view: &&StandingView| reader.roles.iter().any(|role| view.roles.contains(role));
+    for view in profile.standing_views.iter().filter(of_role) {
+        if let Some(tie) = tie(rows, view, reader, item, row, now)? {
+            return Ok((view.clone(), tie));
+        }
+    }
+    let narrower = profile.standing_views.iter().find(of_role);
+    let cite = match (narrower, profile.open.get("standing-view")) {
+        (Some(view), _) => Cite::from(&view.source),
+        (None, Some(source)) if !source.rule.is_empty() => source.into(),
+        (None, _) => "C5".into(),
+    };
+    let message = match narrower {
+        Some(view) => msg!("item-outside-standing-view", person = reader.id, scope = Message::term(view.over.name())),
+        None => msg!("standing-view-not-granted", profile = profile.name, person = reader.id),
+    };
+    let remedy = msg!("hint-submit-view-request");
+    refuse!(ApprovalMissing, cite, message, remedy)
+}
+
+/// What ties an item to a person, where a standing view over such items reaches it.
+fn tie(
+    rows: &(impl Rows + ?Sized),
+    view: &StandingView,
+    reader: &PrincipalRow,
+    item: ItemId,
+    row: &ItemRow,
+    now: UnixMillis,
+) -> Result<Option<String>, RowError> {
+    let (over, who) = (view.over, &reader.id);
+    match over {
+        Over::Unit | Over::Agency => Ok(Some(over.name().to_owned())),
+        Over::OwnActivity => {
+            Ok(activity::own_of(rows, who, item, row)?.map(|activity| msg!("the-activity", activity).frozen()))
+        }
+        Over::OwnCase => Ok(case::own_of(rows, who, item)?.map(|case| msg!("the-case", case).frozen())),
+        Over::Draw => Ok(draw::covers(rows, reader, &view.roles, item)?.then(|| over.name().to_owned())),
+        Over::HandedOver => {
+            let list = viewlist::open_with(rows, who, item, now)?;
+            Ok(list.map(|list| msg!("the-review-in-list", document = list.document, list = list.seq).frozen()))
+        }
+    }
+}
+
+/// Where the text says 由使用部门, only a person of the owning unit carries it out, and nobody for the whole agency.
+fn of_owning_unit(reader: &PrincipalRow, unit: &UnitId, rule: &ActRule) -> Result<(), Refusal> {
+    if reader.unit.is_some() && reader.covers(unit) {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        Reason::OutsideUnit,
+        &rule.source,
+        msg!("executor-outside-owning-unit", person = reader.id, unit),
+        msg!("hint-ask-unit-executor", unit),
+    ))
+}
+
+fn without_request(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    items: Vec<ItemId>,
+    removal: Option<RemovalId>,
+) -> SessionRow {
+    SessionRow {
+        items,
+        principal: reader.id.clone(),
+        request: None,
+        seq: decision.next_seq(),
+        ends_at: decision.wall.plus_ms(SESSION_MS),
+        ended: None,
+        removal,
+        registered: BTreeMap::new(),
+        entered: None,
+        deciding: None,
+    }
+}
+
+/// Writes a session that begins, and its record.
+fn write(
+    decision: &mut Decision<'_>,
+    id: SessionId,
+    session: &SessionRow,
+    act: Act,
+    rule: &str,
+    mut facts: Facts,
+) -> RecordSeq {
+    facts.insert(Fact::Session, id.as_bytes().as_slice().into());
+    if session.removal.is_none() {
+        uses::note(decision.rows, session.seq);
+    }
+    SESSIONS.write(decision.rows, &id, session);
+    decision.record(act, rule, session.items.clone(), facts)
+}
+
+fn check_act(row: &RequestRow, only: Option<ItemId>) -> Result<(), Refusal> {
+    let fits = match row.act {
+        RequestAct::View => only.is_some(),
+        RequestAct::Copy | RequestAct::Transfer | RequestAct::Provide | RequestAct::Publish => only.is_none(),
+    };
+    if fits {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        Reason::OutsideGrant,
+        "G8",
+        msg!("request-for-other-act", request = row.id, act = Message::term(row.act.name())),
+        msg!("hint-request-needed-act"),
+    ))
+}
