@@ -25,9 +25,7 @@ use crate::{
 };
 
 /// The command with codes where words were said; none where it says none.
-///
-/// # Errors
-/// [`Stop`] with the choices where a word names several things, or where a row cannot be read.
+/// Refuses with the choices where a word names several things.
 pub(crate) fn in_codes(decision: &Decision<'_>, command: &Command) -> Result<Option<Command>, Stop> {
     match put(&*decision.rows, command) {
         // A caller who may not do this at all is told only that, and not which words the profile knows.
@@ -134,10 +132,7 @@ fn put(rows: &dyn Rows, command: &Command) -> Result<Option<Command>, Stop> {
     }))
 }
 
-/// Puts the labels of a query into codes.
-///
-/// # Errors
-/// [`Stop`] where a label is named twice, or where a row cannot be read.
+/// Puts the labels of a query into codes. Refuses where a label is named twice.
 pub fn query(rows: &dyn Rows, query: &mut HoldQuery) -> Result<(), Stop> {
     if !has_words(&query.labels) {
         return Ok(());
@@ -152,7 +147,8 @@ pub fn query(rows: &dyn Rows, query: &mut HoldQuery) -> Result<(), Stop> {
     }
     query.labels = renamed(&query.labels, |name| {
         let codes: BTreeSet<_> = agencies.values().map(|words| words::label(words, name)).collect();
-        // What agencies have several codes for stays as it was said: it is compared with each item in its own agency's words.
+        // A word that agencies have several codes for stays as it was said: each item compares it in its own agency's
+        // words.
         Ok(codes.first().filter(|_| codes.len() == 1).map_or_else(|| name.to_owned(), Clone::clone))
     })?;
     Ok(())
@@ -171,7 +167,7 @@ fn form(rows: &dyn Rows, submit: &SubmitRequest) -> Result<Option<BTreeMap<Strin
     for (name, of) in [(PURPOSE, Of::Purpose), (RECIPIENT_KIND, Of::Recipient)] {
         let Some(said) = fields.get(name).filter(|value| !is_code(value)).cloned() else { continue };
         let code = words::code(&words, of, &said)?;
-        // Whoever signs reads which court it is, and not only that it is one.
+        // The signer reads which court it is, and not only that it is one.
         if name == RECIPIENT_KIND && is_code(&code) && words::is_name(&words, of, &code, &said) {
             fields.entry(RECIPIENT.to_owned()).or_insert(said);
         }

@@ -22,7 +22,7 @@ use crate::{
     signed_decision,
 };
 
-/// What a command came to.
+/// The result of a command.
 #[derive(Clone, Debug)]
 pub struct Applied {
     /// The answer, or the refusal: a refused command changed no row.
@@ -32,9 +32,7 @@ pub struct Applied {
 }
 
 /// Decides a command and changes the rows where it is granted.
-///
-/// # Errors
-/// [`RowError`] where state cannot be read: the node must stop.
+/// An error means that state cannot be read: the node must stop.
 pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Result<Applied, RowError> {
     let mut overlay = Overlay::new(&*rows);
     let mut decision = Decision::new(&mut overlay, context, command.act(), command.about())?;
@@ -88,9 +86,6 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
 
 /// The record of a refusal that the caller of this crate (`engine::machine`) decided before it asked custody. None if
 /// the refusal only says to try again.
-///
-/// # Errors
-/// [`RowError`] where state cannot be read: the node must stop.
 pub fn refused(
     rows: &dyn Rows,
     context: &Context,
@@ -101,9 +96,6 @@ pub fn refused(
 }
 
 /// Like [`refused`], for an act that is no command of custody.
-///
-/// # Errors
-/// [`RowError`] where state cannot be read: the node must stop.
 pub fn refused_act(
     rows: &dyn Rows,
     context: &Context,

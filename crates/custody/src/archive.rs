@@ -169,7 +169,7 @@ pub struct Head {
     pub locked_until: UnixMillis,
 }
 
-/// What nodes do for an archive.
+/// A job that nodes do for an archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(index_only)]
 pub enum Work {
@@ -183,7 +183,7 @@ pub enum Work {
     Verify,
     #[n(4)]
     Recover,
-    /// Whoever writes the metadata deletes the old.
+    /// Deletes old metadata. The node that writes the metadata does it.
     #[n(5)]
     Prune,
 }
@@ -261,22 +261,16 @@ impl Register {
         REGISTER.write(rows, &(), self);
     }
 
-    /// # Errors
-    /// `NOT_FOUND`.
     pub fn named(&mut self, name: &str) -> Result<&mut ArchiveRow, Refusal> {
         let found = self.archives.iter_mut().find(|row| row.name == name);
         found.ok_or_else(|| Refusal::not_found(msg!("the-archive", archive = Message::quoted(name).shortened(64))))
     }
 
-    /// # Errors
-    /// `NOT_FOUND`.
     pub fn by_id(&mut self, id: RecordSeq) -> Result<&mut ArchiveRow, Refusal> {
         let found = self.archives.iter_mut().find(|row| row.id == id);
         found.ok_or_else(|| Refusal::not_found(msg!("the-archive", archive = id)))
     }
 
-    /// # Errors
-    /// `NOT_FOUND`.
     pub fn take_proposal(&mut self, seq: RecordSeq) -> Result<Proposal, Refusal> {
         let at = self.proposals.iter().position(|proposal| proposal.seq == seq);
         Ok(self.proposals.remove(at.ok_or_else(|| Refusal::not_found(msg!("the-archive-proposal", record = seq)))?))
@@ -336,7 +330,7 @@ impl ArchiveRow {
     }
 }
 
-/// What each archive did about the keys of an execution, for the record that closes it.
+/// Facts for the record that closes an execution: which archives have erased its keys, and which still hold them.
 pub(crate) fn told(rows: &dyn Rows, order: RecordSeq) -> Result<Facts, RowError> {
     let mut told = BTreeMap::<Fact, Vec<String>>::new();
     let register = Register::read(rows)?;

@@ -77,9 +77,7 @@ pub(crate) const SUPERVISORS_COUNT: usize = 2;
 
 /// Says why an item has to be kept at `now`, where it has to be. Every rule that keeps an item is asked here and
 /// nowhere else; anything that is not certain keeps it.
-///
-/// # Errors
-/// [`Stop`] with the reason that keeps it: the rule, the record and the date.
+/// Refuses with the reason that keeps it: the rule, the record and the date.
 pub fn refuse_kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<(), Stop> {
     if !item.has_returned() {
         refuse_quarantined(id, item)?;
@@ -90,9 +88,7 @@ pub fn refuse_kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now:
 }
 
 /// The time by which expiry is judged (rule C2), where the clock can be trusted.
-///
-/// # Errors
-/// [`Stop`] with `CLOCK_UNTRUSTED`; or `OVERLOADED` while the catalogue catches up with new rules or a camera's number.
+/// Refuses with `CLOCK_UNTRUSTED`; or `OVERLOADED` while the catalogue catches up with new rules or a camera's number.
 pub fn now(rows: &(impl Rows + ?Sized)) -> Result<UnixMillis, Stop> {
     let clock = clock::read(rows)?;
     clock::trusted(&clock)?;
@@ -101,7 +97,7 @@ pub fn now(rows: &(impl Rows + ?Sized)) -> Result<UnixMillis, Stop> {
     Ok(clock.t.min(clock.wall))
 }
 
-/// What a proposal of this item would be told: everything that is checked of one item.
+/// Every check that a proposal makes of one item.
 pub fn check_proposed(
     rows: &(impl Rows + ?Sized),
     principal: &PrincipalRow,
@@ -408,9 +404,6 @@ pub(crate) fn check_signing(what: Message, execution: &ExecutionRow, supervisor:
 }
 
 /// The batch of this number.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: BatchId) -> Result<BatchRow, Stop> {
     DISPOSALS
         .read(rows, &newest_first(id.0))?

@@ -102,7 +102,7 @@ pub struct CopyRow {
     pub executions: Vec<RecordSeq>,
 }
 
-/// What a holder has to do with a copy.
+/// An order to a holder about a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Order {
     /// By this execution of a disposal or a removal. Nothing takes this order back.
@@ -129,17 +129,12 @@ impl HolderRow {
         self.closed_by.len() >= 2
     }
 
-    /// Refuses somebody whose rights do not reach its unit.
-    ///
-    /// # Errors
-    /// `OUTSIDE_UNIT`.
+    /// Refuses somebody whose rights do not reach its unit (`OUTSIDE_UNIT`).
     pub fn check_reach(&self, who: &PrincipalRow) -> Result<(), Refusal> {
         self.unit.as_ref().map_or_else(|| access::whole_agency(who), |unit| access::within_unit(who, unit))
     }
 }
 
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: &HolderId) -> Result<HolderRow, Stop> {
     HOLDERS.read(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-holder", holder = id.to_string())).into())
 }

@@ -35,19 +35,19 @@ use crate::{
     signed_decision,
 };
 
-/// What looking through one list may cost, in short rows read in order.
+/// The most that looking through one list may cost, in short rows read in order.
 const LIST_COST_MAX: usize = 60_000;
 /// Rows that are fetched at a time.
 const FETCH_ROWS: usize = 64;
 /// Stands for what the person would type.
 const TYPED: &str = "-";
 
-/// What waits for one person.
+/// The entries that wait for one person.
 #[derive(Debug, Default)]
 pub struct Inbox {
     /// Their turn: the earliest deadline first, then what has waited longest.
     pub entries: Vec<Entry>,
-    /// What they began, while it is the turn of others.
+    /// Matters that they began, while it is the turn of others.
     pub waiting: Vec<Entry>,
     /// Lists in which more may wait.
     pub cut: Vec<&'static str>,
@@ -59,9 +59,9 @@ pub struct Entry {
     pub kind: Kind,
     /// The id of what it is about; empty where it is about many items.
     pub subject: String,
-    /// What people wrote of it.
+    /// The text that people wrote.
     pub text: String,
-    /// What the cluster says of it, in place of a text.
+    /// The cluster's own message, in place of a text.
     pub concern: Message,
     /// A code that tells it apart within its kind.
     pub detail: String,

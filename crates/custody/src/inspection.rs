@@ -35,7 +35,7 @@ use crate::{
 pub const INSPECTION_RESULTS: Table<(InspectionOf, ItemId, RecordSeq), ResultRow> =
     Table::new(87, "inspection_results");
 
-/// What inspections found that is to be put right, by its date and the record that asks for it.
+/// Rectifications that inspections ask for, right, by its date and the record that asks for it.
 pub const RECTIFICATIONS_DUE: Table<(UnixMillis, RecordSeq), DueRow> = Table::new(88, "rectifications_due");
 
 /// Most that one tick finds overdue; the next tick goes on.
@@ -78,7 +78,7 @@ pub struct HeadResult {
     /// Whether it is as it should be.
     #[n(0)]
     pub met: bool,
-    /// What was seen; may be empty.
+    /// Observations; may be empty.
     #[n(1)]
     pub note: String,
 }
@@ -86,7 +86,6 @@ pub struct HeadResult {
 /// A rectification 整改: what must be put right, by whom and by when.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Rectification {
-    /// What is to be done.
     #[n(0)]
     pub measure: String,
     /// Who answers for it.
@@ -110,7 +109,6 @@ pub struct RecordResult {
     /// The problem 问题; given where a head is not met.
     #[n(3)]
     pub problem: String,
-    /// What must be put right, if anything.
     #[n(4)]
     pub rectification: Option<Rectification>,
     /// Period of the report 通报期 that it goes into; may be empty.
@@ -134,7 +132,7 @@ pub struct AnswerRectification {
     /// The entry that asked for it.
     #[n(2)]
     pub entry: RecordSeq,
-    /// What was done.
+    /// The measure that was taken.
     #[n(3)]
     pub done: String,
 }
@@ -142,7 +140,7 @@ pub struct AnswerRectification {
 /// One entry.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ResultRow {
-    /// What was found under each head.
+    /// The result under each head.
     #[n(0)]
     pub heads: BTreeMap<String, HeadResult>,
     #[n(1)]
@@ -154,10 +152,8 @@ pub struct ResultRow {
     /// Who entered it.
     #[n(4)]
     pub by: PrincipalId,
-    /// In which role.
     #[n(5)]
     pub role: Role,
-    /// When.
     #[n(6)]
     pub at: UnixMillis,
     #[n(7)]
@@ -165,7 +161,7 @@ pub struct ResultRow {
     /// The entry that it corrects, and why.
     #[n(8)]
     pub corrects: Option<(RecordSeq, String)>,
-    /// What was done about it: by whom, when, by which record.
+    /// The answer to it: by whom, when, by which record.
     #[n(9)]
     pub answered: Option<Answered>,
     /// When it was found overdue.
@@ -180,16 +176,15 @@ pub struct ResultRow {
     pub article: String,
 }
 
-/// What was done about a problem.
+/// The answer to a problem.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Answered {
-    /// What.
+    /// The measure that was taken.
     #[n(0)]
     pub done: String,
     /// Who says so.
     #[n(1)]
     pub by: PrincipalId,
-    /// When.
     #[n(2)]
     pub at: UnixMillis,
     #[n(3)]
@@ -223,7 +218,7 @@ impl ResultRow {
     }
 }
 
-/// What an inspection is of.
+/// The subject of an inspection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subject {
     /// Its items: all of them, in the order in which they were drawn or named.
@@ -237,7 +232,6 @@ pub struct Subject {
 /// The sheet 抽查记录 of an inspection.
 #[derive(Clone, Debug)]
 pub struct Sheet {
-    /// What it is of.
     pub subject: Subject,
     /// Each item with its entries, oldest first; the last one counts. An item without one has no result yet.
     pub lines: Vec<(ItemId, Vec<ResultRow>)>,
@@ -251,10 +245,8 @@ impl Sheet {
     }
 }
 
-/// What an inspection is of. A draw has items once it is drawn.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`, or `WRONG_STATE` where it is not drawn.
+/// The subject of an inspection. A draw has items once it is drawn.
+/// Refuses with `NOT_FOUND`, or `WRONG_STATE` where it is not drawn.
 pub fn subject(rows: &(impl Rows + ?Sized), of: InspectionOf) -> Result<Subject, Stop> {
     match of {
         InspectionOf::Draw(id) => {
@@ -274,9 +266,6 @@ pub fn subject(rows: &(impl Rows + ?Sized), of: InspectionOf) -> Result<Subject,
 }
 
 /// The sheet of an inspection.
-///
-/// # Errors
-/// [`Stop`] as [`subject`], or where a row cannot be read.
 pub fn sheet(rows: &(impl Rows + ?Sized), of: InspectionOf) -> Result<Sheet, Stop> {
     let subject = subject(rows, of)?;
     let lines = subject.items.iter().map(|item| Ok((*item, entries(rows, of, *item)?)));

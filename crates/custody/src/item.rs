@@ -70,10 +70,10 @@ pub struct Description {
     /// Labels known at docking.
     #[n(6)]
     pub labels: BTreeMap<String, String>,
-    /// What it is made of, where the station says so (R-000-2).
+    /// Its media type, where the station says so (R-000-2).
     #[n(7)]
     pub media_type: Option<MediaType>,
-    /// What the device signed or computed of it, where it did (R-001-7).
+    /// The device's signature or digest, where it did (R-001-7).
     #[n(8)]
     pub device_proof: Option<DeviceProof>,
     /// The file name byte for byte, where it is no UTF-8: cameras and old archives write GBK.
@@ -82,7 +82,7 @@ pub struct Description {
     /// Present where it is no original, and was made of one.
     #[n(10)]
     pub derived: Option<Box<derived::Derivation>>,
-    /// What the sender read of the file, and where the times and the type came from.
+    /// The facts that the sender read of the file, and where the times and the type came from.
     #[n(11)]
     pub facts: Option<Box<MediaFacts>>,
 }
@@ -100,7 +100,7 @@ impl Description {
         self.facts.as_ref().is_some_and(|facts| facts.is_companion)
     }
 
-    /// What its sender found odd.
+    /// The findings that its sender reported.
     pub fn findings(&self) -> impl Iterator<Item = Finding> {
         self.facts.iter().flat_map(|facts| facts.findings.iter().copied())
     }
@@ -124,7 +124,7 @@ impl Description {
     }
 }
 
-/// What a device says of its own recording: a signature or a digest. It is kept as it came, and nothing here judges it.
+/// A device's proof of its own recording: a signature or a digest. It is kept as it came, and nothing here judges it.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct DeviceProof {
     /// In which form, such as `gb35114` or `sha256`.
@@ -178,7 +178,7 @@ pub struct ItemRow {
     /// Findings, such as `CLOCK_FAULT` (G4).
     #[n(8)]
     pub findings: Vec<String>,
-    /// What else was said of it, oldest first.
+    /// Later statements about it, oldest first.
     #[n(9)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub statements: Vec<Statement>,
@@ -244,10 +244,7 @@ pub struct LabelValue {
     pub seq: RecordSeq,
 }
 
-/// The item, where it is sealed.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`, or `DISPOSED` where it was.
+/// The item, where it is sealed. Refuses with `NOT_FOUND`, or `DISPOSED` where it was.
 pub fn sealed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<ItemRow, Stop> {
     if let Some(row) = ITEMS.read(rows, &item)? {
         return Ok(row);
@@ -267,10 +264,7 @@ pub fn unit_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<UnitI
     Ok(tombstone::tombstone(rows, item)?.map(|tombstone| tombstone.unit().clone()))
 }
 
-/// Refuses acts on an item that is still in quarantine.
-///
-/// # Errors
-/// `QUARANTINED`.
+/// Refuses acts on an item that is still in quarantine (`QUARANTINED`).
 pub fn refuse_quarantined(id: ItemId, item: &ItemRow) -> Result<(), Refusal> {
     if !item.quarantined {
         return Ok(());

@@ -1,4 +1,4 @@
-//! What people say about the keeping of an item: longer than the rules ask, for good, restricted, of which class.
+//! Decisions about the keeping of an item: longer than the rules ask, for good, restricted, of which class.
 //!
 //! All of it is one-way or kept with its history: an extension only lengthens, a long-term trigger 长期留存 has no
 //! end, and a mistake in either is corrected by two offices ([`crate::keeping::correction`]), never edited.
@@ -46,7 +46,7 @@ use crate::{
 /// The keeping of each item.
 pub const KEEPING: Table<ItemId, KeepingRow> = Table::new(20, "keeping");
 
-/// What people have set about the keeping of one item; absent until somebody sets something.
+/// People's decisions about the keeping of one item; absent until somebody sets something.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct KeepingRow {
     /// Extensions, oldest first.
@@ -75,7 +75,6 @@ pub struct ExtensionRow {
     /// The person who extended it.
     #[n(1)]
     pub by: PrincipalId,
-    /// Why.
     #[n(2)]
     pub reason: String,
     #[n(3)]
@@ -91,7 +90,7 @@ pub struct TriggerRow {
     /// Its code in the profile.
     #[n(0)]
     pub code: String,
-    /// What it rests on 依据.
+    /// Its basis 依据.
     #[n(1)]
     pub basis: String,
     /// Who set it 设定人.
@@ -107,10 +106,8 @@ pub struct TriggerRow {
 /// Why an item is stored and shown in lawful chains only.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RestrictionRow {
-    /// What kind.
     #[n(0)]
     pub kind: RestrictionKind,
-    /// Why.
     #[n(1)]
     pub reason: String,
     /// Who restricted it.
@@ -137,7 +134,7 @@ named! {
 pub struct ClassRow {
     #[n(0)]
     pub class: Class,
-    /// What it rests on 依据.
+    /// Its basis 依据.
     #[n(1)]
     pub basis: String,
     /// Who set it.
@@ -169,7 +166,6 @@ pub struct ExtendItem {
     /// The later end.
     #[n(1)]
     pub until: UnixMillis,
-    /// Why.
     #[n(2)]
     pub reason: String,
 }
@@ -182,7 +178,6 @@ pub struct TriggerItem {
     /// The trigger's code.
     #[n(1)]
     pub code: String,
-    /// What it rests on.
     #[n(2)]
     pub basis: String,
     /// Whether it keeps everything of the item's activity, and not this item alone.
@@ -196,10 +191,9 @@ pub struct TriggerItem {
 pub struct RestrictItem {
     #[n(0)]
     pub item: ItemId,
-    /// What kind; none ends the restriction.
+    /// None ends the restriction.
     #[n(1)]
     pub kind: Option<RestrictionKind>,
-    /// Why.
     #[n(2)]
     pub reason: String,
 }
@@ -211,7 +205,6 @@ pub struct ClassifyItem {
     pub item: ItemId,
     #[n(1)]
     pub class: Class,
-    /// What it rests on.
     #[n(2)]
     pub basis: String,
 }
@@ -288,7 +281,7 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
     Ok(decision.record(Act::ItemTrigger, &rule, vec![command.item], facts))
 }
 
-/// What a trigger's record says of it.
+/// The facts of a trigger's record.
 pub(crate) fn trigger_facts(trigger: &TriggerRow) -> Facts {
     facts!(Trigger = trigger.code.as_str(), Basis = trigger.basis.as_str())
 }
@@ -364,10 +357,7 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
     Ok(seq)
 }
 
-/// Refuses what no lawful chain asks for on an item that is restricted.
-///
-/// # Errors
-/// [`Stop`] with `RESTRICTED`.
+/// Refuses what no lawful chain asks for on an item that is restricted (`RESTRICTED`).
 pub fn refuse_restricted(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
     let Some(restriction) = in_effect(rows, item)?.restriction else { return Ok(()) };
     refuse!(

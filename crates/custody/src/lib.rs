@@ -4,7 +4,7 @@
 //! and identities come in with the command; it reads and writes only typed rows. A refused command changes no
 //! row, and its refusal is a record like any other act. Nothing here knows of disks, networks or Raft.
 //!
-//! The rooms below stand on one another: each uses only those before it (`cargo run -p xtask -- tidy` looks).
+//! Each module below uses only those before it; `cargo run -p xtask -- tidy` checks that.
 
 #[macro_use]
 pub mod base;

@@ -35,7 +35,7 @@ use crate::{
 /// Items in one command.
 pub const ITEMS_MAX: usize = limits::PAGE_ROWS_MAX;
 
-/// What a node found when it tried to read chunks.
+/// A node's findings when it tried to read chunks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NoteLoss {
     /// Chunks with too few good shards, even if every silent disk that is not lost had one.

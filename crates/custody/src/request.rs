@@ -331,9 +331,6 @@ pub fn decide_by(row: &RequestRow, rule: &ActRule) -> UnixMillis {
 }
 
 /// The request of this number.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: RequestId) -> Result<RequestRow, Stop> {
     REQUESTS
         .read(rows, &newest_first(id.0))?
@@ -346,9 +343,7 @@ pub(crate) fn write(rows: &mut dyn Rows, row: &RequestRow) {
 
 /// The rule that applies to a request of this act under this profile. Where the text tells purposes apart, the form's
 /// field `purpose` says which.
-///
-/// # Errors
-/// [`Stop`] with `ACT_UNSPECIFIED` where the profile leaves the act out, `FIELD_MISSING` where no purpose is named.
+/// Refuses with `ACT_UNSPECIFIED` where the profile leaves the act out, `FIELD_MISSING` where no purpose is named.
 pub fn rule_of(
     rows: &(impl Rows + ?Sized),
     profile: &ProfileName,
@@ -369,18 +364,12 @@ pub fn rule_of(
 }
 
 /// Like [`rule_of`], for a request that was submitted, with the approvals that the classes of its items add (G11).
-///
-/// # Errors
-/// Those of [`rule_of`].
 pub fn rule_of_row(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<ActRule, Stop> {
     let rule = rule_of(rows, &row.profile, row.version, row.act, &row.fields)?;
     Ok(confidentiality::raised(rows, &profile_at(rows, &row.profile, row.version)?, rule, &row.items)?)
 }
 
-/// Refuses what the class of an item forbids, whenever it was set.
-///
-/// # Errors
-/// [`Stop`] with `RESTRICTED`.
+/// Refuses what the class of an item forbids, whenever it was set (`RESTRICTED`).
 pub(crate) fn refuse_forbidden(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<(), Stop> {
     confidentiality::refuse_forbidden(rows, &profile_at(rows, &row.profile, row.version)?, row.act, &row.items)
 }
@@ -391,10 +380,7 @@ fn profile_at(rows: &(impl Rows + ?Sized), name: &ProfileName, version: u64) -> 
     Ok(row.ok_or_else(missing)?.profile)
 }
 
-/// Whoever asks, approves and hands out are three people.
-///
-/// # Errors
-/// `SAME_PERSON`.
+/// Requester, approver and executor are three people. Refuses with `SAME_PERSON`.
 pub(crate) fn different_person(who: &PrincipalId, other: &PrincipalId, steps: Message) -> Result<(), Refusal> {
     access::different_person(who, other, steps).map_err(|refusal| Refusal { rule: "G8".to_owned(), ..refusal })
 }
@@ -482,7 +468,7 @@ pub fn units(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Vec<UnitId
     Ok(units)
 }
 
-/// What somebody decides in: an office of their own, or one that a mandate gives them.
+/// The office that somebody decides in: an office of their own, or one that a mandate gives them.
 pub(crate) struct Office {
     pub(crate) role: Role,
     pub(crate) mandate: Option<UnderMandate>,

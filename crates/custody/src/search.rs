@@ -38,7 +38,7 @@ use crate::{
 /// Fewer digits of an id would be met by chance.
 const ID_DIGITS_MIN: usize = 8;
 
-/// What is looked for: items that meet every condition.
+/// A search for items that meet every condition.
 #[derive(Clone, Debug, Default)]
 pub struct Query {
     /// Words, each in any text of the card.
@@ -93,7 +93,7 @@ pub struct Hit {
     /// Without the lines that are not the caller's to see.
     pub card: Card,
     pub position: Position,
-    /// What the words stand for here.
+    /// The values that the words stand for here.
     pub matches: Vec<String>,
 }
 
@@ -106,9 +106,7 @@ impl Page {
 }
 
 /// A page of the items that fit, the latest recording first.
-///
-/// # Errors
-/// [`Stop`] with `OUTSIDE_UNIT`, `NOT_FOUND` of a unit, or `INVALID_ARGUMENT` for too many words.
+/// Refuses with `OUTSIDE_UNIT`, `NOT_FOUND` of a unit, or `INVALID_ARGUMENT` for too many words.
 pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> Result<Found, Stop> {
     let device = query.device.as_ref().map(|device| names::registered(rows, &DEVICES, device)).transpose()?;
     let case = query.case.as_ref().map(|id| names::registered(rows, &case::CASES, id)).transpose()?;
@@ -175,10 +173,7 @@ pub fn days(
     Ok(days)
 }
 
-/// The unit that is asked for, or else all that somebody's rights reach.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND` or `OUTSIDE_UNIT`.
+/// The unit that is asked for, or else all that somebody's rights reach. Refuses with `NOT_FOUND` or `OUTSIDE_UNIT`.
 pub fn units(rows: &dyn Rows, who: &PrincipalRow, asked: Option<&UnitId>) -> Result<Vec<UnitId>, Stop> {
     match (asked, &who.unit) {
         (Some(asked), _) => {
@@ -221,7 +216,7 @@ struct Wanted {
     ids: Option<[ItemId; 2]>,
 }
 
-/// What there is at a position.
+/// The entry at a position.
 enum Seen {
     Card(UnitId, Card),
     /// An item of a unit that is not searched.

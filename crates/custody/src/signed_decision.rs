@@ -190,7 +190,7 @@ const fn months_of(term: Term) -> Option<u32> {
     }
 }
 
-/// What the receiver of a removal signs, and with which key.
+/// The statement that the receiver of a removal signs, and with which key.
 struct Receiver {
     statement: Vec<u8>,
     key: [u8; 32],

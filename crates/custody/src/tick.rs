@@ -42,7 +42,6 @@ pub struct AdvanceClock {
     /// How much, in milliseconds.
     #[n(0)]
     pub by_ms: i64,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }

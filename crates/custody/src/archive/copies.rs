@@ -293,7 +293,7 @@ pub(super) fn put(
     regroup(rows, id, &new, Some(item))
 }
 
-/// What becomes of an item whose chunks are not all in packs.
+/// The fate of an item whose chunks are not all in packs.
 fn incomplete(rows: &dyn Rows, item: ItemId) -> Result<CopyState, RowError> {
     Ok(match standing::of(rows, item)? {
         Some(Standing::Lost(_)) => CopyState::Lost,

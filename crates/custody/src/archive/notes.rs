@@ -1,4 +1,5 @@
-//! What nodes report of an archive. Only new copies, an erasure, damage, another history and the end of a read-back leave a record: the rest is housekeeping.
+//! Reports of nodes about an archive. Only new copies, an erasure, damage, another history and the end of a read-back
+//! leave a record: the rest is housekeeping.
 
 use std::collections::BTreeMap;
 
@@ -118,7 +119,7 @@ impl Note {
     }
 }
 
-/// What a note records: its items, and a fact beside the archive's name.
+/// The content of a note's record: its items, and a fact beside the archive's name.
 type Recorded = Option<(Vec<ItemId>, Vec<(Fact, Value)>)>;
 
 pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteArchive) -> Result<u32, Stop> {

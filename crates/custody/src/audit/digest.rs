@@ -20,7 +20,7 @@ use crate::{
     registers::decision::Decision,
 };
 
-/// What keeps the retention digest.
+/// The stored retention digest.
 pub const RETENTION_DIGEST: Table<(), DigestRow> = Table::new(99, "retention_digest");
 
 /// How often a digest is recorded, by compliance time.
@@ -99,9 +99,6 @@ pub fn recompute(rows: &(impl Rows + ?Sized)) -> Result<Sum, RowError> {
 }
 
 /// The kept sum. A state from before there was one has none: it is made once, from all rows.
-///
-/// # Errors
-/// [`RowError`] where it is not what it should be.
 pub fn sum(rows: &(impl Rows + ?Sized)) -> Result<Sum, RowError> {
     match read(rows)? {
         Some(row) => of(&row),
@@ -110,9 +107,6 @@ pub fn sum(rows: &(impl Rows + ?Sized)) -> Result<Sum, RowError> {
 }
 
 /// The sum that a row holds.
-///
-/// # Errors
-/// [`RowError`] where it is none.
 pub fn of(row: &DigestRow) -> Result<Sum, RowError> {
     let hash = SetHash::from_bytes(&row.sum).ok_or_else(|| RowError::Corrupt {
         table: RETENTION_DIGEST.name,
@@ -121,7 +115,7 @@ pub fn of(row: &DigestRow) -> Result<Sum, RowError> {
     Ok(Sum { hash, rows: row.rows })
 }
 
-/// What a command changes of the sum, from the rows before it and its changes.
+/// The change that a command makes to the sum, from the rows before it and its changes.
 pub(crate) fn changed(
     rows: &dyn Rows,
     changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,

@@ -37,7 +37,7 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counted {
     pub figure: Figure,
-    /// What tells it apart within the figure; may be empty.
+    /// Tells it apart within the figure; may be empty.
     pub detail: String,
     /// None where it is of no unit, such as a refusal to somebody of the whole agency.
     pub unit: Option<UnitId>,
@@ -52,7 +52,7 @@ pub struct Counted {
     pub request: Option<RequestId>,
 }
 
-/// What an activity adds to the figures, as it stands at `now`. It counts for its first officer, or else for the person
+/// The figures of an activity, as it stands at `now`. It counts for its first officer, or else for the person
 /// who opened it.
 pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) -> Result<Vec<Counted>, Stop> {
     let report = report::of(rows, activity, now)?;
@@ -89,7 +89,7 @@ pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: Uni
     Ok(counted)
 }
 
-/// What a recording without an activity adds to the figures. It counts for whoever had the device, or else for nobody.
+/// The figures of a recording without an activity. It counts for whoever had the device, or else for nobody.
 pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<Vec<Counted>, Stop> {
     let Some(alone) = unassigned::of(rows, id, item, now)? else { return Ok(Vec::new()) };
     let one = |(figure, at, seq)| Counted {
@@ -109,7 +109,7 @@ pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: Uni
     Ok(marks.chain(item_figures(item, &alone.times, alone.ingest, alone.label)).map(one).collect())
 }
 
-/// What became of the recording that an activity has to have: one figure for each activity.
+/// The fate of the recording that an activity has to have: one figure for each activity.
 const fn fate(preservation: Preservation, is_recorded: bool) -> Figure {
     match preservation {
         _ if is_recorded => Figure::Recorded,
@@ -158,7 +158,7 @@ pub fn incidents(rows: &dyn Rows, seq: RecordSeq, limit: usize) -> Result<Vec<Re
     Ok(found.into_iter().rev().take(limit).collect())
 }
 
-/// What a record adds to the figures.
+/// The figures of a record.
 pub fn of_record(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -> Result<Vec<Counted>, RowError> {
     let act = || record.text(Fact::RequestAct).unwrap_or_default().to_owned();
     let (figure, detail) = match (record.refused, record.act) {
@@ -204,7 +204,7 @@ fn results(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -> Resu
     newest.heads.into_iter().map(|(head, found)| (head, found.met)).map(one).collect()
 }
 
-/// Whoever had the camera, and the recording's activity. If they were not at it, its first officer.
+/// The person who had the camera, and the recording's activity. If they were not at it, its first officer.
 fn answerable(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(String, Option<ActivityId>), RowError> {
     let Some(trace::Counted { item, .. }) = trace::read(rows, id)? else { return Ok(Default::default()) };
     let holder = activity::times(rows, id)?.user.map(|user| user.to_string()).unwrap_or_default();

@@ -26,7 +26,7 @@ const SAID_TWICE: [(&str, Fact); 7] = [
     ("public-key", Fact::Key),
 ];
 
-/// What the records so far say about passkeys.
+/// Passkeys as the records so far describe them.
 #[derive(Clone, Debug, Default)]
 pub struct Passkeys {
     cluster: Option<ClusterId>,

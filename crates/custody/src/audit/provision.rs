@@ -1,5 +1,5 @@
-//! What each unit has of the equipment that its text asks for (R-000-4, R-001-6, R-003-1): registered devices beside registered
-//! officers and the ratio. Which tier a unit belongs to, and whether it has enough, is for people to say.
+//! Each unit's stock of the equipment that its text asks for (R-000-4, R-001-6, R-003-1): registered devices beside
+//! registered officers and the ratio. Which tier a unit belongs to, and whether it has enough, is for people to say.
 
 use std::collections::BTreeMap;
 

@@ -92,9 +92,6 @@ pub struct RowDifference {
 
 impl Replay {
     /// Follows the next record, which was appended at compliance time `t`. A digest is compared and followed by nothing.
-    ///
-    /// # Errors
-    /// [`ReplayError`] where the record does not say what its act has to say.
     pub fn follow(&mut self, seq: RecordSeq, t: UnixMillis, record: &Record) -> Result<Option<Compared>, ReplayError> {
         let said = Said { seq, t, record };
         let failed = |what| ReplayError { seq, act: record.act, what };
@@ -113,7 +110,7 @@ impl Replay {
         Ok(None)
     }
 
-    /// What was checked of passkeys.
+    /// The results of checking passkeys.
     #[must_use]
     pub const fn passkeys(&self) -> &Passkeys {
         &self.passkeys

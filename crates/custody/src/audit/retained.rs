@@ -289,7 +289,7 @@ pub struct KeptBatch {
     pub executed: Option<RecordSeq>,
 }
 
-/// What came of an item of a batch: `listed`, `disposed`, or the reason for which it dropped out.
+/// The fate of an item of a batch: `listed`, `disposed`, or the reason for which it dropped out.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct KeptFate {
     /// As one word.
@@ -320,10 +320,7 @@ pub struct KeptTransfer {
     pub version: u64,
 }
 
-/// What a stored row says of retention; none where it says nothing, or its table does not count.
-///
-/// # Errors
-/// [`RowError`] where the row does not decode.
+/// The part of a stored row that decides retention; none where it says nothing, or its table does not count.
 pub fn of_row(table: TableId, bytes: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
     Ok(match table.0 {
         n if n == UNITS.id.0 => Some(encode(&unit(&unit::UNITS.decode(bytes)?))),
@@ -411,7 +408,7 @@ fn plain(bytes: &[u8]) -> String {
     }
 }
 
-/// What one row says, in words that a person can compare.
+/// One row, in words that a person can compare.
 #[must_use]
 pub fn words(table: TableId, value: &[u8]) -> Message {
     fn told<V: std::fmt::Debug + for<'b> minicbor::Decode<'b, ()>>(value: &[u8]) -> Message {

@@ -17,7 +17,7 @@ use crate::{
 
 const MIGRATED: &str = "data version 1 to 3";
 
-/// What is known of the version that the records so far were written in.
+/// The rules version of the records so far, as far as it is known.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Version {
     /// Nothing, and the sum is the same in both.

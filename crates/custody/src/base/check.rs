@@ -91,7 +91,7 @@ pub(crate) fn required<'a>(name: Message, text: &str, rule: impl Into<Cite<'a>>)
     Ok(())
 }
 
-/// What a person saw cannot lie in the future; a clock may be a little ahead.
+/// Refuses an observed time in the future; a clock may be a little ahead.
 pub(crate) fn refuse_future(at: UnixMillis, now: UnixMillis) -> Result<(), Refusal> {
     const AHEAD_MS_MAX: i64 = 10 * 60 * 1000;
     if at.since_ms(now) <= AHEAD_MS_MAX {

@@ -32,12 +32,12 @@ pub struct ClockRow {
     /// Ticks so far.
     #[n(5)]
     pub ticks: u64,
-    /// What corrections in force add to the recorded outages, or take off.
+    /// The time that corrections in force add to the recorded outages, or take off.
     #[n(6)]
     pub corrected_ms: i64,
 }
 
-/// What a voter read last, and where T stood then.
+/// A voter's last reading, and where T stood then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ReadingRow {
     /// Voter.
@@ -96,7 +96,7 @@ impl ClockRow {
         self.wall.max(self.t)
     }
 
-    /// What outages explain of the distance to the wall clocks: the recorded ones, as they were corrected.
+    /// The part of the distance to the wall clocks that recorded outages explain, as they were corrected.
     #[must_use]
     pub const fn explained_ms(&self) -> i64 {
         self.outages_ms.saturating_add(self.corrected_ms)
@@ -136,9 +136,7 @@ pub fn read(rows: &(impl Rows + ?Sized)) -> Result<ClockRow, RowError> {
 
 /// Whether expiry may be decided by this clock (rule C2): T and the wall clocks must be within a day of each
 /// other, apart from the outages that are recorded and corrected.
-///
-/// # Errors
-/// `CLOCK_UNTRUSTED`: disposal freezes; ingest, reading and handing out go on.
+/// Refuses with `CLOCK_UNTRUSTED`: disposal freezes; ingest, reading and handing out go on.
 pub fn trusted(clock: &ClockRow) -> Result<(), Refusal> {
     let apart_ms = clock.unexplained_ms();
     if apart_ms.saturating_abs() <= limits::CLOCK_APART_MS_MAX {

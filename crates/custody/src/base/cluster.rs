@@ -1,4 +1,4 @@
-//! What the cluster is, and its counters.
+//! The cluster's own row, and its counters.
 
 use strongroom_types::{
     ClusterId, UnixMillis,
@@ -7,7 +7,6 @@ use strongroom_types::{
 
 pub const COUNTERS: Table<(), CountersRow> = Table::new(17, "counters");
 
-/// What the cluster is.
 pub const CLUSTER: Table<(), ClusterRow> = Table::new(18, "cluster");
 
 /// Present where uses and incidents of devices were indexed from the genesis on. An older state has to be searched for them.
@@ -40,7 +39,7 @@ pub struct CountersRow {
     pub uploads: u64,
 }
 
-/// What the cluster is, from its genesis.
+/// The cluster's identity and settings, from its genesis.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ClusterRow {
     #[n(0)]

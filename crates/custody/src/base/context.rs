@@ -35,7 +35,7 @@ pub struct Signature {
     pub passkey: Option<Box<Asserted>>,
 }
 
-/// What a passkey signs (WebAuthn). The digest of the assent is in it.
+/// The data that a passkey signs (WebAuthn). The digest of the assent is in it.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Asserted {
     /// `authenticatorData`: host name, flags and counter.

@@ -1,4 +1,4 @@
-//! What the ledger remembers of an act: who, what, to which items, with what result and by which rule.
+//! The ledger's record of an act: who, what, to which items, with what result and by which rule.
 //!
 //! A record's bytes are the CBOR of [`Record`]; the tree commits to them with a salt. Facts have numbers, so that
 //! a record written today reads the same in ten years.
@@ -49,7 +49,6 @@ named! {
         3 Sha256 = "sha256",
         /// Register number of the device.
         4 Device = "device",
-        /// Unit.
         5 Unit = "unit",
         /// File name on the device.
         6 FileName = "file_name",
@@ -65,7 +64,6 @@ named! {
         11 Profile = "profile",
         /// The item was put in quarantine.
         12 Quarantined = "quarantined",
-        /// Request.
         13 Request = "request",
         /// One of the five acts.
         14 RequestAct = "request_act",
@@ -73,7 +71,6 @@ named! {
         15 ReasonGiven = "reason",
         /// Role in which somebody acted.
         16 Role = "role",
-        /// Session.
         17 Session = "session",
         /// Whether a session ended complete.
         18 Complete = "complete",
@@ -93,15 +90,12 @@ named! {
         24 Source = "source",
         /// How many like it in the same minute.
         25 Count = "count",
-        /// Node.
         26 Node = "node",
-        /// District.
         27 District = "district",
         /// Length of an outage in milliseconds.
         28 OutageMs = "outage_ms",
         /// Digest of a file or configuration.
         29 Digest = "digest",
-        /// Cluster.
         30 Cluster = "cluster",
         /// A trial cluster.
         31 Trial = "trial",
@@ -129,15 +123,15 @@ named! {
         42 Until = "until",
         /// Long-term trigger.
         43 Trigger = "trigger",
-        /// What something rests on 依据.
+        /// The basis 依据.
         44 Basis = "basis",
         /// Authority that asked.
         45 Authority = "authority",
         /// Number of a letter 文号.
         46 Document = "document",
-        /// What a hold covers besides items and cases, one query a line.
+        /// The queries of a hold, one a line.
         47 Query = "query",
-        /// What a case is about 案由.
+        /// The title of a case 案由.
         48 Title = "title",
         /// How a case ended.
         49 Outcome = "outcome",
@@ -147,13 +141,13 @@ named! {
         51 Term = "term",
         /// Number of a correction.
         52 Correction = "correction",
-        /// What a correction is about.
+        /// The kind of mistake that a correction is about.
         53 Mistake = "mistake",
         /// Compliance time from which something is in force.
         54 InForce = "in_force",
-        /// What it was before.
+        /// The earlier value.
         55 Before = "before",
-        /// What it is now.
+        /// The new value.
         56 After = "after",
         /// How far a trial clock was set ahead, in milliseconds.
         150 AdvancedMs = "advanced_ms",
@@ -169,7 +163,7 @@ named! {
         94 Entry = "entry",
         /// A field that was corrected, or an instant that was set.
         95 Field = "field",
-        /// What it is from now on.
+        /// The new value of a field.
         96 FieldValue = "field_value",
         /// When something happened.
         98 At = "at",
@@ -181,7 +175,6 @@ named! {
         101 Way = "way",
         /// To whom something was reported.
         102 ReportedTo = "reported_to",
-        /// Phase.
         103 Phase = "phase",
         /// Cause, as one word.
         104 Cause = "cause",
@@ -189,7 +182,6 @@ named! {
         105 VoiceNoteMs = "voice_note_ms",
         /// Who keeps a report.
         106 KeptBy = "kept_by",
-        /// Legal basis.
         107 LegalBasis = "legal_basis",
         /// Who agreed.
         108 ConsentedBy = "consented_by",
@@ -203,7 +195,6 @@ named! {
         132 EraseCount = "erase_count",
         /// SHA-256 of the CBOR of every item with its basis.
         133 BasisList = "basis_list",
-        /// Disk.
         134 Disk = "disk",
         /// Shards that were erased.
         135 Shards = "shards",
@@ -243,11 +234,10 @@ named! {
         172 ConfirmBy = "confirm_by",
         /// Units that have the powers of another from now on, the main one first, one a line.
         175 Successor = "successor",
-        /// What goes to another than the main successor: unit and what, one a line.
+        /// Cases, devices and people that go to another than the main successor: unit and subject, one a line.
         176 Moved = "moved",
         /// Unit that something is offered to.
         177 ToUnit = "to_unit",
-        /// Draw.
         180 Draw = "draw",
         /// How much of something, in percent.
         181 RatioPercent = "ratio_percent",
@@ -259,11 +249,11 @@ named! {
         184 Voters = "voters",
         /// The earlier draw that this one repeats.
         185 Repeats = "repeats",
-        /// What a voter committed to.
+        /// A voter's commitment.
         186 Commitment = "commitment",
-        /// What a voter revealed.
+        /// A voter's revealed share.
         187 Share = "share",
-        /// What all shares came to.
+        /// The seed made of all shares.
         188 Seed = "seed",
         /// Voters that something waits for, or waited for in vain.
         189 Missing = "missing",
@@ -277,17 +267,17 @@ named! {
         209 Divided = "divided",
         /// The record of the retention digest before this one.
         210 EarlierDigest = "earlier_digest",
-        /// What an inspection found wrong.
+        /// A problem that an inspection found.
         211 Problem = "problem",
         /// Mandates that ended with somebody's access: holder and record, one a line.
         212 MandatesEnded = "mandates_ended",
         /// Text of the policy by which checkpoints are judged from then on.
         213 PolicyText = "policy_text",
-        /// What an original is made of.
+        /// Media type of an original.
         214 MediaType = "media_type",
         /// In which form a device signed or computed something of a recording.
         215 DeviceScheme = "device_scheme",
-        /// What it signed or computed.
+        /// The device's signature or digest.
         216 DeviceProof = "device_proof",
         /// The original that a derived item was made of.
         360 DerivedFrom = "derived_from",
@@ -313,7 +303,7 @@ named! {
         303 Console = "console",
         /// The host name that passkeys are made for.
         304 RpId = "rp_id",
-        /// What the counter of a passkey showed: `KEY_MAYBE_COPIED`.
+        /// A finding from a passkey's counter: `KEY_MAYBE_COPIED`.
         305 KeyFinding = "key_finding",
         /// Removal to a classified carrier.
         200 Removal = "removal",
@@ -321,7 +311,7 @@ named! {
         201 Carrier = "carrier",
         /// Root of the list of what a removal erases: read of its record alone, and of no disposal's.
         202 RemovalRoot = "removal_root",
-        /// What a receiver signs, byte for byte.
+        /// The statement that a receiver signs, byte for byte.
         203 Statement = "statement",
         /// The receiver's key.
         204 ReceiverKey = "receiver_key",
@@ -329,7 +319,7 @@ named! {
         205 Envelope = "envelope",
         /// SHA-256 of the CBOR of what follows each item to a carrier.
         206 Obligations = "obligations",
-        /// What the office imposed on somebody 责任追究方式, in the words of its text.
+        /// A sanction imposed on somebody 责任追究方式, in the words of its text.
         240 Sanction = "sanction",
         /// Who decided it.
         241 DecidedBy = "decided_by",
@@ -490,7 +480,7 @@ pub struct Record {
     /// Who acted.
     #[n(1)]
     pub stamp: Stamp,
-    /// What was done or asked.
+    /// The act that was done or asked for.
     #[n(2)]
     pub act: Act,
     /// Absent where it was done; the reason where it was refused.
@@ -515,9 +505,6 @@ impl Record {
     }
 
     /// Reads a record from its bytes, and only from exactly the bytes that [`Self::to_bytes`] gives.
-    ///
-    /// # Errors
-    /// [`RecordError`] where the bytes are not a record in its one form.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, RecordError> {
         let record: Self = minicbor::decode(bytes).map_err(|error| RecordError::NotARecord(error.to_string()))?;
         if record.to_bytes() == bytes { Ok(record) } else { Err(RecordError::NotCanonical) }

@@ -5,10 +5,8 @@ use strongroom_types::{PrincipalId, RecordSeq, Refusal, Role, UnixMillis, limits
 /// One person's step, taken in a role.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RoleStepRow {
-    /// Who took it.
     #[n(0)]
     pub by: PrincipalId,
-    /// In which role.
     #[n(1)]
     pub role: Role,
     /// When, by the wall clock.
@@ -49,10 +47,8 @@ impl From<RowError> for Stop {
 /// A step of a disposal or removal: its role follows from the step.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct DisposalStepRow {
-    /// Who.
     #[n(0)]
     pub by: PrincipalId,
-    /// When.
     #[n(1)]
     pub at: UnixMillis,
     #[n(2)]

@@ -1,4 +1,4 @@
-//! What happens after a decision to erase: disks get orders and return receipts, each replica confirms that the keys
+//! The steps after a decision to erase: disks get orders and return receipts, each replica confirms that the keys
 //! are gone, and lost disks and replicas are closed.
 //!
 //! ```text
@@ -50,7 +50,7 @@ pub const ERASE_ORDERS: Table<RecordSeq, EraseOrderRow> = Table::new(63, "erase_
 /// The last order that each disk has followed.
 pub const DISK_PROGRESS: Table<DiskId, RecordSeq> = Table::new(64, "disk_progress");
 
-/// What each disk and replica has to do, or did, for each batch.
+/// The part of each disk and replica in each batch.
 pub const PARTS: Table<(BatchId, Keeper), PartRow> = Table::new(65, "disposal_parts");
 
 /// Parts that are not done, by the order's record: an index over [`PARTS`].
@@ -71,13 +71,13 @@ pub(crate) struct Pending {
     pub(crate) replicas: u32,
 }
 
-/// What a node signs when a disk of it has erased.
+/// The bytes that a node signs when a disk of it has erased.
 #[must_use]
 pub fn receipt_message(cluster: ClusterId, node: NodeId, note: &NoteErasure) -> Vec<u8> {
     [RECEIPT_DOMAIN, &encode(&(cluster, node, note.disk, note.order, note.shards, note.payload_bytes))].concat()
 }
 
-/// What a node signs when its replica holds no key of a batch any more.
+/// The bytes that a node signs when its replica holds no key of a batch any more.
 #[must_use]
 pub fn keys_message(cluster: ClusterId, node: NodeId, word: &AttestKeys) -> Vec<u8> {
     [KEYS_DOMAIN, &encode(&(cluster, node, word.batch, word.purged_to))].concat()
@@ -99,7 +99,7 @@ pub fn followed(rows: &(impl Rows + ?Sized), disk: DiskId) -> Result<Option<Reco
     DISK_PROGRESS.read(rows, &disk)
 }
 
-/// What each keeper did for a batch: disks by id, then replicas.
+/// Each keeper's part in a batch: disks by id, then replicas.
 pub fn parts(
     rows: &(impl Rows + ?Sized),
     batch: BatchId,
@@ -123,7 +123,7 @@ pub fn all_parts(rows: &(impl Rows + ?Sized), batch: BatchId) -> Result<Vec<(Kee
     }
 }
 
-/// What a keeper has not done, oldest first: orders and their batches.
+/// A keeper's open orders and their batches, oldest first.
 pub fn pending(
     rows: &(impl Rows + ?Sized),
     keeper: Keeper,

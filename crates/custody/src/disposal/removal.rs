@@ -75,7 +75,7 @@ pub const REMOVAL_ITEMS: Table<(RemovalId, ItemId), RemovalItemRow> = Table::new
 /// Copies that each removal lists, by position.
 pub const SECRET_COPIES: Table<(RemovalId, u64), CopyRow> = Table::new(98, "secret_copies");
 
-/// What a proposal of this item would be told: everything that is checked of one item.
+/// Every check that a proposal makes of one item.
 pub fn check_proposed(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) -> Result<ItemRow, Stop> {
     let item = sealed(rows, id)?;
     within_unit(principal, &item.description.unit)?;
@@ -84,10 +84,7 @@ pub fn check_proposed(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id:
     Ok(item)
 }
 
-/// Refuses what is not restricted, or restricted for another reason than that it is or may be a state secret.
-///
-/// # Errors
-/// [`Stop`] with `WRONG_STATE`.
+/// Refuses an item that is not restricted as a state secret or a suspected one (`WRONG_STATE`).
 pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
     let said = keeping::in_effect(rows, id)?;
     let refuse = |message, remedy: Message| Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
@@ -109,8 +106,8 @@ pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), 
     )
 }
 
-/// What was made of a secret, or has its bytes, shows it too, and must not be forgotten here. Another removal or a disposal that is
-/// only pending does not count: it can be withdrawn.
+/// An item that was made of a secret, or has its bytes, shows it too, and must not be forgotten here. Another removal
+/// or a disposal that is only pending does not count: it can be withdrawn.
 fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Result<(), Stop> {
     for made in derived::showing(rows, original)? {
         if REMOVAL_ITEMS.read(rows, &(id, made))?.is_none() {
@@ -441,7 +438,7 @@ fn close(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &PrincipalRow) -
     Ok(())
 }
 
-/// What its executor hands over, where `by` is who may.
+/// The removal that its executor hands over, if `by` may do that.
 pub(crate) fn handing_over(
     rows: &(impl Rows + ?Sized),
     id: RemovalId,
@@ -484,9 +481,6 @@ pub(crate) fn refuse_ended(rows: &(impl Rows + ?Sized), id: RemovalId, reader: &
 }
 
 /// The removal of this number.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<RemovalRow, Stop> {
     REMOVALS
         .read(rows, &newest_first(id.0))?
@@ -526,7 +520,7 @@ pub fn removed_under(rows: &(impl Rows + ?Sized), hold: &HoldId) -> Result<Vec<(
     Ok(found)
 }
 
-/// What the receiver signs.
+/// The statement that the receiver signs.
 pub fn statement_of(
     rows: &(impl Rows + ?Sized),
     cluster: strongroom_types::ClusterId,
@@ -585,7 +579,7 @@ fn about_items(decision: &mut Decision<'_>, row: &RemovalRow) -> Result<Vec<Item
     Ok(items)
 }
 
-/// What remains of an item that was removed.
+/// The tombstone of an item that was removed.
 fn tombstone_of(item: &ItemRow, removal: &RemovalRow, step: &DisposalStepRow) -> Tombstone {
     Tombstone::Removed(Box::new(RemovedItem {
         unit: item.description.unit.clone(),

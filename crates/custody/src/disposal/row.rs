@@ -37,7 +37,6 @@ pub struct ApproveDisposal {
 pub struct WithdrawDisposal {
     #[n(0)]
     pub batch: BatchId,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
@@ -76,7 +75,6 @@ pub struct SignDisposal {
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct BatchRow {
-    /// Its number.
     #[n(0)]
     pub id: BatchId,
     /// Who proposed it.
@@ -193,12 +191,11 @@ pub struct BatchItemRow {
     pub basis: String,
     #[n(1)]
     pub unit: UnitId,
-    /// What came of it.
     #[n(2)]
     pub fate: ItemFate,
 }
 
-/// What came of an item in a batch.
+/// The fate of an item in a batch.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum ItemFate {
     /// It is in the batch.

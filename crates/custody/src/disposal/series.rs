@@ -73,7 +73,7 @@ pub fn waiting(row: &BatchRow) -> usize {
     list.map_or(0, |list| list.batches.len().saturating_sub(list.taken as usize))
 }
 
-/// What the approvers of a series sign; none for a batch.
+/// The text that the approvers of a series sign; none for a batch.
 #[must_use]
 pub fn assent(row: &BatchRow) -> Option<DecisionText> {
     let list = row.list.as_ref()?;

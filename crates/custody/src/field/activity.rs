@@ -128,9 +128,6 @@ pub(crate) fn own(decision: &Decision<'_>, who: &PrincipalRow, id: &ActivityId) 
 }
 
 /// The activity of this number.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: &ActivityId) -> Result<ActivityRow, Stop> {
     ACTIVITIES.read(rows, id)?.ok_or_else(|| {
         Refusal::new(Reason::NotFound, "B10", msg!("activity-not-open", activity = id), msg!("hint-open-activity"))
@@ -167,7 +164,7 @@ pub fn recordings(rows: &(impl Rows + ?Sized), activity: &ActivityRow) -> Result
     Ok(attached)
 }
 
-/// What an item recorded of an activity; none if it does not belong to it.
+/// An item as a recording of an activity; none if it does not belong to it.
 pub fn recording_of(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,

@@ -253,7 +253,7 @@ pub(crate) fn attach(decision: &mut Decision<'_>, command: &AttachItem) -> Resul
             let started = times.corrected(item.description.recorded_start);
             finding_fact(&mut facts, &backfill(&row, started));
             facts.insert(Fact::State, "attached".into());
-            // What keeps the activity keeps this item from now on, also if it is taken out again.
+            // Everything that keeps the activity keeps this item from now on, also if it is taken out again.
             ACTIVITIES_BY_ITEM.write(decision.rows, &(command.item, row.id.clone()), &row.id);
             let (by, at) = (Some(who.id), decision.wall);
             AttachedRow { phase: command.phase, angle: command.angle.clone(), by, at, seq, detached: None }

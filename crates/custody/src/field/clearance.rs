@@ -92,7 +92,7 @@ pub(crate) fn refuse_owing(
     Ok(ties)
 }
 
-/// What a person has to do with which devices.
+/// A person's ties to devices.
 pub fn ties(rows: &(impl Rows + ?Sized), person: &PrincipalId) -> Result<Vec<(DeviceId, Tie)>, Stop> {
     let found = DEVICES_OF.scan(rows, person, None, limits::DEVICES_OF_PERSON_MAX)?;
     found.into_iter().map(|(key, tie)| Ok((device_of(person, &key)?, tie))).collect()
@@ -116,7 +116,7 @@ fn custody_rule(rows: &(impl Rows + ?Sized), unit: Option<&UnitId>) -> Result<So
     }
 }
 
-/// What somebody owes of a device, in words.
+/// A person's debts on a device, in words.
 fn owing(rows: &(impl Rows + ?Sized), person: &PrincipalId, device: &DeviceId, tie: Tie) -> Result<Message, RowError> {
     Ok(match tie {
         Tie::Holds => msg!("clearance-device-not-returned", device),

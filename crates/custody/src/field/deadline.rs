@@ -41,7 +41,7 @@ pub enum Due {
     Hours(i64),
 }
 
-/// What ends later than this is due so long after midnight; both in minutes.
+/// Work that ends later than this is due so long after midnight; both in minutes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Evening {
     pub after: i64,

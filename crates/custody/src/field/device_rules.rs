@@ -290,7 +290,7 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
     let facts =
         facts!(..facts(&command.device, &device), Holder = row.place.holder(), ReasonGiven = command.note.as_str());
     if let Place::Lost(Some(person)) | Place::Sealed(Some(person), _) = &row.place {
-        // What went with it was lost or sealed with it, and comes back with it.
+        // Its accessories was lost or sealed with it, and comes back with it.
         row.accessories.retain(|one| one.with != *person);
     }
     let entry = (Some(custodian.id), What::Restored(command.note.clone()));
@@ -378,8 +378,8 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectEntry) -> Re
     Ok(decision.record(Act::DeviceCorrect, &rule, Vec::new(), facts))
 }
 
-/// What an entry says of accessories decides who owes any: those of a return are returned, also if they came later, and
-/// who was issued a device owes no others than the entry of that names.
+/// The accessories in an entry decide decides who owes any: those of a return are returned, also if they came later,
+/// and who was issued a device owes no others than the entry of that names.
 fn correct_accessories(
     decision: &mut Decision<'_>,
     command: &CorrectEntry,

@@ -37,7 +37,7 @@ pub const INTERRUPTIONS: Table<(UnitId, u64), InterruptionRow> = Table::new(52, 
 /// A cause that no regulation lists 等客观原因: it must be described in words.
 const OTHER: &str = "other";
 
-/// What a profile asks of an interruption. If it says nothing, R-000-13 and R-001-10 apply together.
+/// A profile's requirements of an interruption. If it says nothing, R-000-13 and R-001-10 apply together.
 struct Asked {
     profile: Profile,
 }

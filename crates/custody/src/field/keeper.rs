@@ -151,9 +151,7 @@ fn name_for_device(
 }
 
 /// Refuses a custodian's step with this device if somebody else was named for it.
-///
-/// # Errors
-/// [`Stop`] with `NOT_YOUR_STEP` where another person was named.
+/// Refuses with `NOT_YOUR_STEP` where another person was named.
 pub(crate) fn require(
     rows: &(impl Rows + ?Sized),
     who: &PrincipalRow,

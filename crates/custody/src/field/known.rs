@@ -19,7 +19,7 @@ use crate::{
     registers::unit::UNITS,
 };
 
-/// What labels and registers say of an end or a length that nobody knows.
+/// The word in labels and registers for an end or a length that nobody knows.
 pub const UNKNOWN: &str = "不明";
 
 /// The known labels of an item, under the names that profiles have for them.

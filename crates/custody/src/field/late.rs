@@ -23,7 +23,6 @@ pub struct Late {
     pub delay: Option<MomentValue>,
 }
 
-/// What it comes to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LateState {
     /// It came late.

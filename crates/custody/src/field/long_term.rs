@@ -38,7 +38,6 @@ pub struct TriggerActivity {
     /// The trigger's code.
     #[n(1)]
     pub code: String,
-    /// What it rests on.
     #[n(2)]
     pub basis: String,
 }
@@ -136,7 +135,7 @@ pub fn prompts_of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityId) -
     told_all(rows, waiting(rows, Some(activity), None)?)
 }
 
-/// What a notice asks about, as far as it is not answered.
+/// The questions of a notice that are not answered.
 pub fn told(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<Vec<Prompt>, Stop> {
     told_all(rows, notice.questions().into_iter().map(|question| (notice.clone(), question)).collect())
 }

@@ -42,7 +42,7 @@ pub struct NoticeRow {
     #[n(9)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub triggers: Vec<String>,
-    /// What else the same record's words are asked of: one label may be that of recordings of several activities.
+    /// Further questions of the same record: one label may be that of recordings of several activities.
     #[n(10)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub further: Vec<Question>,
@@ -61,7 +61,7 @@ pub struct Question {
 }
 
 impl NoticeRow {
-    /// What the head is asked; nothing where the notice only tells.
+    /// The questions to the head; nothing where the notice only tells.
     #[must_use]
     pub fn questions(&self) -> Vec<Question> {
         let first = Question { activity: self.activity.clone(), item: self.item, triggers: self.triggers.clone() };

@@ -186,7 +186,7 @@ fn item_report(
     Ok(Some(ItemReport { id, item, attached, times, counts, gone, ingest, label, findings }))
 }
 
-/// What reports have to remember of an item that is about to go.
+/// The facts that reports have to remember of an item that is about to go.
 pub(crate) fn going(rows: &dyn Rows, id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<Going, Stop> {
     let rules = deadline::of_profile(&in_force::profile_of(rows, &item.description.unit)?);
     Ok(Going {

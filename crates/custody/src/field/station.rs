@@ -1,4 +1,4 @@
-//! What the cluster knows of ingest stations 采集工作站: the newest report of each, and what about it needs somebody.
+//! Ingest stations 采集工作站: the newest report of each, and the concerns that follow from it.
 //!
 //! A report replaces one row and leaves no record, because it is no act and comes every five minutes. Concerns are judged
 //! when somebody asks, so silence needs no timer.
@@ -45,7 +45,7 @@ pub struct ReportStation {
     /// Its clock minus the cluster's.
     #[n(3)]
     pub clock_offset_ms: Option<i64>,
-    /// What its spool can still take.
+    /// Free space in its spool.
     #[n(4)]
     pub room_bytes: u64,
     /// The same at the rate of its last days; none before it has taken anything.
@@ -144,7 +144,7 @@ impl StationRow {
         (self.report.backlog_files > 0).then(|| self.heard_at.plus_ms(-age_ms))
     }
 
-    /// What about it needs somebody, the worst first.
+    /// Its concerns, the worst first.
     #[must_use]
     pub fn concerns(&self, now: UnixMillis) -> Vec<(Concern, Message)> {
         let report = &self.report;

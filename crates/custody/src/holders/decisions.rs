@@ -1,4 +1,4 @@
-//! What people decide about holders and their copies.
+//! People's decisions about holders and their copies.
 
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
@@ -28,7 +28,7 @@ use crate::{
 pub const ORDERED_MAX: usize = 100;
 
 named! {
-    /// What people can have done with a copy.
+    /// An order that people can give about a copy.
     pub enum Verb {
         /// The secrecy office lets a withheld copy be sent.
         0 Release = "release",
@@ -55,7 +55,7 @@ pub struct OrderCopies {
 pub struct CloseHolder {
     #[n(0)]
     pub holder: HolderId,
-    /// What became of its disk.
+    /// The fate of its disk.
     #[n(1)]
     pub reason: String,
 }

@@ -44,7 +44,8 @@ pub fn of(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<(HolderRow, PartState
     scan::values(&PARTS, rows, &order)?.into_iter().map(part).collect()
 }
 
-/// What the record that closes an execution says of holders. A station of these units that registers no copies may have any.
+/// Facts about holders for the record that closes an execution. A station of these units that registers no copies may
+/// have any.
 pub(crate) fn told(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) -> Result<Facts, Stop> {
     let (rows, mut told) = (&*decision.rows, BTreeMap::<Fact, Vec<String>>::new());
     if !decision.rules.knows_standings() {

@@ -1,4 +1,4 @@
-//! What a holder says of its copies. Only an ordered erasure and the return of a removed secret leave a record.
+//! A holder's report of its copies. Only an ordered erasure and the return of a removed secret leave a record.
 
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
@@ -133,7 +133,7 @@ fn first_seen(decision: &mut Decision<'_>, by: &PrincipalRow, said: &HeldCopy) -
         if let Some((Standing::Removed(_), item)) = standing::of_bytes(&*decision.rows, said.blake3)? {
             sight(decision, item, &by.id, said.device.as_ref())?;
         }
-        // What one station has withheld, none sends.
+        // No station sends a copy that one station has withheld.
         is_suspect |= bytes::SUSPECT.read(&*decision.rows, &said.blake3)? == Some(true);
     }
     let said = HeldCopy { is_suspect, ..said.clone() };

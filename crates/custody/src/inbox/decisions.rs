@@ -304,7 +304,7 @@ pub(super) fn cases(desk: &mut Desk<'_>) -> Result<(), Stop> {
     })
 }
 
-/// What a grant was given for and nobody has done yet.
+/// The use that a grant was given for, if nobody has made it yet.
 fn unused(row: &RequestRow) -> Option<Under> {
     if row.act != RequestAct::View {
         return (row.uses == 0).then_some(Under::CopyOut(row.id));

@@ -1,4 +1,4 @@
-//! What follows from ingest stations: stations that need somebody, cameras that stay away, and visits to confirm.
+//! Inbox entries about ingest stations: stations that need somebody, cameras that stay away, and visits to confirm.
 
 use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_types::{Joint, Role};

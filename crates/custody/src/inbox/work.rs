@@ -41,7 +41,7 @@ use crate::{
     search::{self, Page, Query, card::Position, due},
 };
 
-/// What is still open of older activities is a matter of the monthly figures.
+/// Older activities that are still open are left to the monthly figures.
 const ACTIVITIES_MS: i64 = 31 * 24 * 3600 * 1000;
 /// No act ends the alarm of a disowned signature. It is shown so long after it was raised, and stays in its own list.
 const DISOWNED_MS: i64 = 90 * 24 * 3600 * 1000;
@@ -352,7 +352,7 @@ fn number(of: InspectionOf) -> String {
     }
 }
 
-/// What a key of [`INSPECTION_RESULTS`] names.
+/// Decodes a key of [`INSPECTION_RESULTS`].
 fn result_of(key: &[u8]) -> Option<(InspectionOf, ItemId)> {
     let number = u64::from_be_bytes(*key.get(8..)?.first_chunk()?);
     let both = [InspectionOf::Draw(DrawId(number)), InspectionOf::Target(RecordSeq(number))];

@@ -23,7 +23,6 @@ pub const QUARANTINE_RELEASES: Table<ItemId, RoleStepRow> = Table::new(29, "quar
 pub struct ReleaseQuarantine {
     #[n(0)]
     pub item: ItemId,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }

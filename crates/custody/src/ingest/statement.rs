@@ -1,4 +1,4 @@
-//! What is said of an item after its seal: a correction of its times or type, and another name or time under which the
+//! Statements about an item after its seal: a correction of its times or type, and another name or time under which the
 //! same recording comes. Both are appended. The receipt keeps the sealed values, and holds cover every time that was given.
 
 use strongroom_profile::act::Act;

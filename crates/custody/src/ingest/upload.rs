@@ -63,7 +63,7 @@ const EPOCHS_LEFT_OUT: u32 = 1 << 16;
 /// Open uploads by the instant of their last progress.
 pub const UPLOADS_BY_PROGRESS: Table<(UnixMillis, ItemId), ()> = Table::new(19, "uploads_by_progress");
 
-/// What came of an upload that repeats an item stays this long, for callers who did not get the answer.
+/// The result of an upload that repeats an item stays this long, for callers who did not get the answer.
 const REPEATED_MS: i64 = 3600 * 1000;
 
 /// Opens an upload for a station's unit. Its epoch 0 belongs to the first stream at the node that took the call.
@@ -374,15 +374,12 @@ fn expire_upload(decision: &mut Decision<'_>, item: ItemId, row: &UploadRow) -> 
     Ok(())
 }
 
-/// What the stream that is cut off may have put beyond its committed progress: it can commit none of it any more.
+/// The shards that a superseded stream may have put beyond its committed progress: it can no longer commit them.
 fn superseded_debris(item: ItemId, row: &UploadRow) -> EraseList {
     EraseList::new([EraseTarget::Upload(item, row.epoch, row.chunks)]).expect("one target is a list")
 }
 
 /// The item's upload, where it is open.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read_upload(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<UploadRow, Stop> {
     UPLOADS.read(rows, &item)?.ok_or_else(|| {
         Refusal::new(Reason::NotFound, "", msg!("upload-not-open", item), msg!("hint-reopen-expired-upload")).into()
@@ -452,9 +449,6 @@ pub fn volumes_of(
 }
 
 /// The committed steps of an item, in order.
-///
-/// # Errors
-/// [`RowError`] where one cannot be read.
 pub fn manifest(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<ManifestStep>, RowError> {
     scan::values(&MANIFEST, rows, &item)
 }

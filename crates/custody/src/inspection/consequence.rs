@@ -64,7 +64,6 @@ pub struct EnterConsequence {
     /// Number of the decision 文号; may be empty.
     #[n(4)]
     pub document: String,
-    /// What for.
     #[n(5)]
     pub reason: String,
     /// The entry that this one corrects or takes back.

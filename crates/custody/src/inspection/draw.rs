@@ -66,7 +66,7 @@ pub const DRAW_COUNTED: Table<(u64, u64), ByteVec> = Table::new(58, "draw_counte
 /// Draws that are under way.
 pub const DRAWS_OPEN: Table<DrawId, DrawId> = Table::new(84, "draws_open");
 
-/// What somebody inspects, and why.
+/// The items that somebody inspects, and why.
 pub const INSPECTED: Table<(PrincipalId, ItemId), InspectedBy> = Table::new(85, "inspected");
 
 /// Draws that selected an item.
@@ -137,16 +137,13 @@ pub struct TargetInspection {
     pub reason: String,
 }
 
-/// What a voter signs when it commits.
+/// The bytes that a voter signs when it commits.
 #[must_use]
 pub fn commit_message(cluster: ClusterId, node: NodeId, commit: &CommitDraw) -> Vec<u8> {
     [COMMIT_DOMAIN, &encode(&(cluster, node, commit.draw.0, commit.commitment))].concat()
 }
 
 /// The draw of this number.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: DrawId) -> Result<DrawRow, Stop> {
     DRAWS.read(rows, &newest_first(id.0))?.ok_or_else(|| Refusal::not_found(msg!("the-draw", draw = id)).into())
 }
@@ -156,7 +153,7 @@ pub fn population(rows: &(impl Rows + ?Sized), id: DrawId) -> Result<Vec<ItemId>
     count::listed(rows, &DRAW_POPULATION, &id)
 }
 
-/// What a completed draw selected, in the order of the ranks; nothing while it is not completed.
+/// The items that a completed draw selected, in the order of the ranks; nothing while it is not completed.
 pub fn drawn(rows: &(impl Rows + ?Sized), row: &DrawRow) -> Result<Vec<ItemId>, RowError> {
     let DrawState::Completed(seed, _) = row.state else { return Ok(Vec::new()) };
     let size = usize::try_from(row.sample).unwrap_or(usize::MAX);
@@ -190,10 +187,7 @@ pub fn covers(
     Ok(false)
 }
 
-/// Refuses a draw or a targeted inspection of this unit, or of the whole agency, to somebody of another.
-///
-/// # Errors
-/// `OUTSIDE_UNIT`.
+/// Refuses a draw or a targeted inspection of this unit, or of the whole agency, to somebody of another (`OUTSIDE_UNIT`).
 pub fn reaches(who: &PrincipalRow, unit: Option<&UnitId>) -> Result<(), Refusal> {
     match unit {
         Some(unit) => within_unit(who, unit),
@@ -353,7 +347,7 @@ pub(crate) fn reveal(decision: &mut Decision<'_>, command: &RevealDraw) -> Resul
     Ok(row)
 }
 
-/// What a tick of the compliance clock means for draws that are under way.
+/// Advances the draws that are under way. Runs at every tick of the compliance clock.
 pub(crate) fn pass(decision: &mut Decision<'_>) -> Result<(), Stop> {
     count::pass(decision)?;
     for mut row in open(&*decision.rows)? {

@@ -11,7 +11,7 @@ use strongroom_types::{
 
 use crate::{base::rules::Rules, item::Description};
 
-/// What was made of each original, as long as it is kept.
+/// The items derived from each original, as long as it is kept.
 pub const DERIVED_ITEMS: Table<(ItemId, ItemId), ItemId> = Table::new(35, "derived_items");
 
 /// The logs and previews of each recording, from rules version 5 on.

@@ -21,7 +21,7 @@ use crate::{
     registers::{equipment::DEVICES, unit},
 };
 
-/// What a hold by query covers: items that meet every condition it names.
+/// The query of a hold. It covers items that meet every condition it names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct HoldQuery {
     /// Recorded by this unit.
@@ -151,9 +151,6 @@ pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Re
 }
 
 /// Refuses a unit or a device that neither the register nor any footage knows: a hold on it would keep nothing.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn check_names(rows: &dyn Rows, query: &HoldQuery) -> Result<(), Stop> {
     if let Some(unit) = &query.unit {
         unit::known(rows, unit)?;

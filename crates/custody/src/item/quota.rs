@@ -28,7 +28,7 @@ use crate::{
 
 pub const ACCOUNTS: Table<Holder, AccountRow> = Table::new(154, "quota_accounts");
 
-/// What holds for those without a quota of their own.
+/// Quotas for those without a quota of their own.
 pub const DEFAULTS: Table<(), DefaultsRow> = Table::new(155, "quota_defaults");
 
 /// The items that the accounts count as stored.
@@ -74,7 +74,7 @@ pub struct AccountRow {
     /// The last day on which it sent anything, counted from 1970.
     #[n(3)]
     day: i64,
-    /// What it sent on that day, sealed or not.
+    /// Bytes sent on that day, sealed or not.
     #[n(4)]
     day_bytes: u64,
 }
@@ -119,7 +119,7 @@ pub struct Standing {
     pub quota: Quota,
 }
 
-/// What a sender wants to add.
+/// The data that a sender wants to add.
 #[derive(Clone, Copy, Debug)]
 pub enum Coming {
     /// A new original of this length; 0 where it is unknown.
@@ -221,10 +221,7 @@ pub fn standings(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<Standing>, RowE
         .collect())
 }
 
-/// Refuses more bytes from a sender who, or whose unit, has no quota left for them.
-///
-/// # Errors
-/// [`Stop`] with `QUOTA_EXCEEDED`.
+/// Refuses more bytes from a sender who, or whose unit, has no quota left for them (`QUOTA_EXCEEDED`).
 pub fn check(
     rows: &dyn Rows,
     (sender, about): (&PrincipalId, &Description),

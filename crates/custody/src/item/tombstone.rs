@@ -1,4 +1,4 @@
-//! What remains of an item that is gone.
+//! Tombstones: the remains of items that are gone.
 
 use strongroom_types::{
     ActivityId, BatchId, DeviceId, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, UnitId, UnixMillis, msg,
@@ -11,7 +11,7 @@ use crate::{
     rulebook::minimum_retention::Retention,
 };
 
-/// What remains of items and uploads that are gone.
+/// Tombstones of items and uploads that are gone.
 pub const TOMBSTONES: Table<ItemId, Tombstone> = Table::new(62, "tombstones");
 
 /// The activity that an item which is gone was sent with, from rules version 5 on. A hold that names the item covers it.
@@ -20,7 +20,7 @@ pub(crate) const SENT_WITH: Table<ItemId, ActivityId> = Table::new(218, "gone_se
 /// Items and uploads that are gone and whose manifests are not swept yet.
 pub const UNSWEPT: Table<ItemId, ()> = Table::new(69, "unswept");
 
-/// What remains of an item or of an upload that is gone. Kept for good, and the id is never used again.
+/// The remains of an item or of an upload that is gone. Kept for good, and the id is never used again.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Tombstone {
     /// An item that was disposed of.
@@ -147,7 +147,7 @@ impl Tombstone {
         }
     }
 
-    /// What became of it, in a few words.
+    /// Its fate, in a few words.
     #[must_use]
     pub fn told(&self) -> Message {
         match self {
@@ -221,7 +221,7 @@ impl PermitKind {
     }
 }
 
-/// What remains of an item or upload that is gone.
+/// The tombstone of an item or upload that is gone.
 pub fn tombstone(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Tombstone>, RowError> {
     TOMBSTONES.read(rows, &id)
 }

@@ -62,7 +62,7 @@ pub enum Gone {
     Untimed,
 }
 
-/// What an item is to reports when it goes.
+/// The facts that reports need of an item when it goes.
 pub(crate) struct Going {
     pub(crate) unlabelled_at: Option<UnixMillis>,
     pub(crate) is_unassigned: bool,

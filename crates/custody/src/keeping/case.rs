@@ -51,7 +51,7 @@ pub struct CaseRow {
     /// Unit that handles it.
     #[n(1)]
     pub unit: UnitId,
-    /// What it is about 案由.
+    /// 案由.
     #[n(2)]
     pub title: String,
     /// Who opened it.
@@ -90,7 +90,6 @@ pub enum CaseState {
 }
 
 impl CaseState {
-    /// As one word.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -260,7 +259,6 @@ pub struct OpenCase {
     /// Unit that handles it.
     #[n(1)]
     pub unit: UnitId,
-    /// What it is about.
     #[n(2)]
     pub title: String,
 }
@@ -304,15 +302,11 @@ pub struct ArchiveCase {
 pub struct ReopenCase {
     #[n(0)]
     pub case: CaseId,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
 
 /// The case of this number.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseRow, Stop> {
     if let Some(row) = CASES.read(rows, id)? {
         return Ok(row);
@@ -501,9 +495,7 @@ pub(crate) fn reopen(decision: &mut Decision<'_>, command: &ReopenCase) -> Resul
 }
 
 /// The term, where there is one that can be.
-///
-/// # Errors
-/// `TERM_MISSING`, or `INVALID_ARGUMENT` where it is out of bounds.
+/// Refuses with `TERM_MISSING`, or `INVALID_ARGUMENT` where it is out of bounds.
 pub fn checked_term(term: Option<Term>) -> Result<Term, Refusal> {
     match term {
         Some(term @ (Term::Months(1..=1200) | Term::Permanent)) => Ok(term),

@@ -1,4 +1,4 @@
-//! What the class 密级 of an item does to a request for it (G11): it adds approvals to every act and forbids some. Both are
+//! The class 密级 of an item governs requests for it (G11): it adds approvals to every act and forbids some. Both are
 //! asked for when the request is decided and again when it is carried out, because a class may be set in between.
 
 use strongroom_profile::{
@@ -33,10 +33,7 @@ pub(crate) fn raised(
 }
 
 /// Refuses an act that the class of one of these items forbids. If the profile does not mention the class of an item,
-/// the item can be published only if that class is open. A withdrawn item allows no act.
-///
-/// # Errors
-/// [`Stop`] with `RESTRICTED`.
+/// the item can be published only if that class is open. A withdrawn item allows no act. Refuses with `RESTRICTED`.
 pub(crate) fn refuse_forbidden(
     rows: &(impl Rows + ?Sized),
     profile: &Profile,
@@ -71,7 +68,7 @@ fn class_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Class, RowError
     Ok(keeping::in_effect(rows, item)?.class.map_or(Class::Open, |set| set.class))
 }
 
-/// What a profile says of a class. Profiles write its code with an underscore.
+/// A profile's rule for a class. Profiles write its code with an underscore.
 fn stated(profile: &Profile, class: Class) -> Option<&Confidentiality> {
     let code = class.name().replace('-', "_");
     profile.confidentiality.iter().find(|stated| stated.code == code)

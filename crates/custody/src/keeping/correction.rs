@@ -39,13 +39,11 @@ pub const CORRECTIONS: Table<u64, CorrectionRow> = Table::new(28, "corrections")
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct CorrectionRow {
-    /// Its number.
     #[n(0)]
     pub id: CorrectionId,
     /// The mistake that it corrects.
     #[n(1)]
     pub mistake: Mistake,
-    /// Why.
     #[n(2)]
     pub reason: String,
     /// Who proposed it.
@@ -94,7 +92,6 @@ pub enum Mistake {
 }
 
 impl Mistake {
-    /// As one word.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -147,7 +144,6 @@ pub struct ProposeCorrection {
     /// The mistake that it corrects.
     #[n(0)]
     pub mistake: Mistake,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
@@ -163,7 +159,6 @@ pub struct ApproveCorrection {
 pub struct WithdrawCorrection {
     #[n(0)]
     pub correction: CorrectionId,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
@@ -200,9 +195,6 @@ pub fn standing(row: &CorrectionRow, t: UnixMillis) -> Standing {
 }
 
 /// The correction of this number.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: CorrectionId) -> Result<CorrectionRow, Stop> {
     CORRECTIONS
         .read(rows, &newest_first(id.0))?

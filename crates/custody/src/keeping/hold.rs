@@ -62,7 +62,6 @@ pub struct HoldRow {
     /// Number of its letter 来函文号.
     #[n(2)]
     pub document: String,
-    /// Why.
     #[n(3)]
     pub reason: String,
     /// Who placed it.
@@ -120,7 +119,7 @@ impl HoldRow {
     }
 }
 
-/// What a hold is placed on.
+/// The items, cases and queries that a hold is placed on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct HoldScope {
     #[n(0)]
@@ -147,7 +146,6 @@ pub struct PlaceHold {
     /// Number of its letter; may be empty.
     #[n(2)]
     pub document: String,
-    /// Why.
     #[n(3)]
     pub reason: String,
     /// On what.
@@ -161,15 +159,11 @@ pub struct ReleaseHold {
     /// The matter's name.
     #[n(0)]
     pub hold: HoldId,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
 
 /// The hold of this name.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, Stop> {
     HOLDS.read(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-hold", hold = id)).into())
 }
@@ -261,7 +255,7 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
     }
     decision.record(Act::HoldPlace, "G3", command.scope.items.clone(), facts);
     gone::record(decision, Act::HoldPlace, gone);
-    // Whoever asked for the release did not know what the hold covers now.
+    // The person who asked for the release did not know what the hold covers now.
     if let HoldState::Releasing(first, _) = &row.state {
         keep(decision, &row.id, first.seq)?;
         row.state = HoldState::Standing;
@@ -396,10 +390,7 @@ fn widened(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Result<HoldR
     Ok(row)
 }
 
-/// Activities that a scope covers whole.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND` where an item is not there.
+/// Activities that a scope covers whole. Refuses with `NOT_FOUND` where an item is not there.
 pub fn activities_of(rows: &(impl Rows + ?Sized), scope: &HoldScope) -> Result<BTreeSet<ActivityId>, Stop> {
     let mut activities = BTreeSet::new();
     for item in scope.items.iter().filter(|_| scope.whole_activities) {

@@ -44,7 +44,7 @@ pub struct OutageRow {
     /// Where T stood.
     #[n(2)]
     pub t: UnixMillis,
-    /// What the wall clocks of a majority said.
+    /// The wall time of a majority of the voters.
     #[n(3)]
     pub wall: UnixMillis,
     /// Its length as it counts: the recorded one until a correction is in force.
@@ -66,19 +66,17 @@ pub struct RightOutage {
     pub right_ms: i64,
 }
 
-/// What a correction comes to.
+/// The effect of a correction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Planned {
-    /// What outages explain now.
+    /// The time that outages explain now.
     pub before_ms: i64,
-    /// What they would explain.
+    /// The time that they would explain.
     pub after_ms: i64,
 }
 
-/// What these corrections would come to, whether they fit or not.
-///
-/// # Errors
-/// [`Stop`] with `INVALID_ARGUMENT` or `NOT_FOUND` where they name no outages, one twice, or lengths that there are not.
+/// The effect of these corrections, to, whether they fit or not.
+/// Refuses with `INVALID_ARGUMENT` or `NOT_FOUND` where they name no outages, one twice, or lengths that there are not.
 pub fn plan(rows: &(impl Rows + ?Sized), right: &[RightOutage]) -> Result<Planned, Stop> {
     let distinct: BTreeSet<_> = right.iter().map(|one| one.outage).collect();
     if !(1..=limits::OUTAGES_CORRECTED_MAX).contains(&right.len()) || distinct.len() != right.len() {
@@ -104,10 +102,7 @@ pub fn plan(rows: &(impl Rows + ?Sized), right: &[RightOutage]) -> Result<Planne
     Ok(Planned { before_ms, after_ms: before_ms.saturating_add(by_ms) })
 }
 
-/// Refuses what does not make the sum fit the wall clocks of a majority as they are now.
-///
-/// # Errors
-/// `CLOCK_UNTRUSTED`.
+/// Refuses what does not make the sum fit the wall clocks of a majority as they are now (`CLOCK_UNTRUSTED`).
 pub fn refuse_unfit(clock: &ClockRow, planned: Planned) -> Result<(), Refusal> {
     let apart_ms = clock.wall.since_ms(clock.t);
     if apart_ms < -limits::CLOCK_APART_MS_MAX {
@@ -139,9 +134,6 @@ pub fn refuse_unfit(clock: &ClockRow, planned: Planned) -> Result<(), Refusal> {
 }
 
 /// The outage that this record found.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<OutageRow, Stop> {
     OUTAGES
         .read(rows, &newest_first(seq.0))?

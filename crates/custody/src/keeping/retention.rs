@@ -32,7 +32,6 @@ use crate::{
 /// One thing that keeps an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Kept {
-    /// What it is.
     pub by: Keeper,
     /// Until when; none where it has no end.
     pub until: Option<UnixMillis>,
@@ -40,7 +39,7 @@ pub struct Kept {
     pub seq: RecordSeq,
 }
 
-/// What keeps an item.
+/// A reason to keep an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Keeper {
     /// The profile's floor, or that it names none.
@@ -125,7 +124,8 @@ impl<'a, R: Rows + ?Sized> Keepers<'a, R> {
         Ok(kept)
     }
 
-    /// What keeps the footage longest that this paper is about; none where it is about none. A paper may be about a paper in turn.
+    /// The longest keeping of the footage that this paper is about; none if there is none. A paper may be about a
+    /// paper.
     fn with_footage(&self, paper: ItemId) -> Result<Option<Kept>, RowError> {
         let (mut seen, mut open, mut longest) = (BTreeSet::from([paper]), vec![paper], None::<Kept>);
         while let Some(next) = open.pop() {
@@ -153,7 +153,7 @@ impl<'a, R: Rows + ?Sized> Keepers<'a, R> {
         Ok(activities)
     }
 
-    /// What keeps an item by itself.
+    /// The reasons that keep an item by itself.
     fn own(&self, id: ItemId, item: &ItemRow) -> Result<Vec<Kept>, RowError> {
         let (rows, t) = (self.rows, self.t);
         let mut kept = vec![floor_of(rows, item)?];
@@ -281,9 +281,7 @@ fn strength(one: &Kept) -> (bool, bool, Option<UnixMillis>) {
 }
 
 /// Refuses what would end an item that something keeps at `now`, by the strongest reason.
-///
-/// # Errors
-/// [`Stop`] with `HOLD_ACTIVE`, `FLOOR_UNSPECIFIED` or `RETENTION_ACTIVE`.
+/// Refuses with `HOLD_ACTIVE`, `FLOOR_UNSPECIFIED` or `RETENTION_ACTIVE`.
 pub fn refuse_kept(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
@@ -389,7 +387,7 @@ fn listed(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<ItemRow, RowError> 
     ITEMS.read(rows, &id)?.ok_or_else(missing)
 }
 
-/// What keeps the item, in words.
+/// Explains why the item is kept, in words.
 pub fn explain(rows: &(impl Rows + ?Sized), item: &ItemRow, kept: Vec<Kept>) -> Result<Vec<KeepReason>, RowError> {
     kept.into_iter().map(|one| told(rows, item, one)).collect()
 }
@@ -483,7 +481,7 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: Kept) -> Result<KeepRe
     })
 }
 
-/// What the floor rests on, and what it says in Chinese and in English.
+/// The basis of the floor, and its wording in Chinese and in English.
 fn told_floor(
     rows: &(impl Rows + ?Sized),
     item: &ItemRow,

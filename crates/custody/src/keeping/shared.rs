@@ -26,7 +26,7 @@ pub const ACTIVITY_ITEMS: Table<(ActivityId, ItemId), AttachedRow> = Table::new(
 /// The keeping of whole activities.
 pub const ACTIVITY_KEEPING: Table<ActivityId, ActivityKeepingRow> = Table::new(37, "activity_keeping");
 
-/// What people have set about the keeping of one activity; absent until somebody sets something.
+/// People's decisions about the keeping of one activity; absent until somebody sets something.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ActivityKeepingRow {
     /// Long-term triggers, oldest first.

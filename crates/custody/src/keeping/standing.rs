@@ -80,7 +80,7 @@ pub(crate) fn removed_with(
     Ok(None)
 }
 
-/// What is made of a secret, or lies beside it, is one too, whatever restriction it has of its own.
+/// An item that is made of a secret, or lies beside it, is one too, whatever restriction it has of its own.
 pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Limit, RowError> {
     let (said, original) = match derived::source(rows, &item.description)? {
         Some(source) => (keeping::in_effect(rows, id)?, keeping::read(rows, source)?.restriction),

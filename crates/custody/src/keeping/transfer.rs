@@ -38,7 +38,7 @@ use crate::{
 /// Cases that are offered to another unit.
 pub const CASE_OFFERS: Table<CaseId, TransferRow> = Table::new(78, "case_offers");
 
-/// What became of offers of a case, by the record that decided.
+/// The outcomes of offers of a case, by the record that decided.
 pub const CASE_TRANSFERS: Table<(CaseId, RecordSeq), TransferRow> = Table::new(79, "case_transfers");
 
 /// The offices that speak for a side.
@@ -67,12 +67,11 @@ pub struct TransferRow {
     /// The giver's step.
     #[n(6)]
     pub offered: RoleStepRow,
-    /// What became of it.
     #[n(7)]
     pub state: TransferState,
 }
 
-/// What became of an offer.
+/// The outcome of an offer.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum TransferState {
     /// Not answered yet.
@@ -90,7 +89,6 @@ pub enum TransferState {
 }
 
 impl TransferState {
-    /// As one word.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -135,7 +133,6 @@ pub struct OfferCase {
     /// Unit that is to have it.
     #[n(1)]
     pub to: UnitId,
-    /// Why.
     #[n(2)]
     pub reason: String,
     /// Number of the letter; may be empty.
@@ -283,17 +280,14 @@ pub(crate) fn divide(
     Ok(receipt)
 }
 
-/// What became of every offer of a case, oldest first; the one that waits comes last.
+/// Every offer of a case, oldest first; the one that waits comes last.
 pub fn of_case(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<Vec<TransferRow>, RowError> {
     let mut transfers = scan::values(&CASE_TRANSFERS, rows, case)?;
     transfers.extend(CASE_OFFERS.read(rows, case)?);
     Ok(transfers)
 }
 
-/// Refuses what concerns an item that this person's unit neither made nor handles.
-///
-/// # Errors
-/// [`Stop`] with `OUTSIDE_UNIT`.
+/// Refuses what concerns an item that this person's unit neither made nor handles (`OUTSIDE_UNIT`).
 pub fn within_item(
     rows: &(impl Rows + ?Sized),
     principal: &PrincipalRow,
@@ -303,10 +297,7 @@ pub fn within_item(
     reaches_item(rows, principal, id, &item.description.unit)
 }
 
-/// Like [`within_item`], of an item that may be gone and was of `unit`.
-///
-/// # Errors
-/// [`Stop`] with `OUTSIDE_UNIT`.
+/// Like [`within_item`], of an item that may be gone and was of `unit`. Refuses with `OUTSIDE_UNIT`.
 pub fn reaches_item(
     rows: &(impl Rows + ?Sized),
     principal: &PrincipalRow,

@@ -5,7 +5,7 @@
 //!  propose(ops: request) ──▶ waits ──approve(security)──▶ the node is registered
 //!                              └──withdraw──▶ its number is never used again
 //! ```
-//! What stands in a request, `engine::machine` reads: it fills in [`Candidate`].
+//! `engine::machine` reads the request, and fills in [`Candidate`].
 //!
 //! A node that drew new keys takes the same way once more, under the number that it has.
 
@@ -30,7 +30,7 @@ use crate::{
 
 pub use crate::registers::two_person::End as AdmissionEnd;
 
-/// Machines that asked to become nodes, newest first: the key is [`newest_first`] of the proposal's record.
+/// Machines that asked to become nodes, newest first: the key is `newest_first` of the proposal's record.
 pub const ADMISSIONS: Table<u64, AdmissionRow> = Table::new(193, "admissions");
 
 /// A machine that was proposed as a node, numbered by the record of its proposal.
@@ -85,7 +85,7 @@ impl Proposal for AdmissionRow {
     }
 }
 
-/// What a request says of its machine, and what the cluster would make of it.
+/// The machine as its request describes it, and the node that it would become.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Candidate {
     /// The number that it gets.
@@ -134,9 +134,6 @@ pub struct WithdrawNode {
 }
 
 /// The node that this record proposed.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<AdmissionRow, Stop> {
     two_person::read(rows, seq)
 }

@@ -1,4 +1,4 @@
-//! What a restore voids, and how disposal resumes (rule C4).
+//! A restore voids approvals and freezes disposal, until two offices resume it (rule C4).
 //!
 //! The restored metadata does not know what was decided after it: an approval in it may have been withdrawn, a grant
 //! revoked, and an item put under a hold. So no approval or grant outlives a restore, and disposal is frozen.
@@ -38,7 +38,7 @@ pub struct ResumeDisposal {
     /// The record of the restore.
     #[n(0)]
     pub restore: RecordSeq,
-    /// What the signer compared the cluster with.
+    /// The sources that the signer compared the cluster with.
     #[n(1)]
     pub reason: String,
 }

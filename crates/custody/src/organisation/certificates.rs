@@ -1,5 +1,5 @@
-//! What nodes show clients is renewed by voters, each time with a record (rule C3). `engine::machine` refuses it for a node that
-//! is not registered, or was removed.
+//! Voters renew the certificates that nodes show clients, each time with a record (rule C3). `engine::machine` refuses
+//! it for a node that is not registered, or was removed.
 
 use strongroom_profile::act::Act;
 use strongroom_types::{KeyHash, NodeId, RecordSeq, Refusal, UnixMillis, msg, rows::Table};
@@ -9,7 +9,8 @@ use crate::{
     registers::decision::Decision,
 };
 
-/// What each node has said last of its authorities. It decides nothing: operators see by it how far a replacement is.
+/// The authorities that each node reported last. authorities. It decides nothing: operators see by it how far a
+/// replacement is.
 pub const PEER_AUTHORITIES: Table<NodeId, NoteAuthorities> = Table::new(222, "peer_authorities");
 /// Authorities that a node names at most.
 pub const AUTHORITIES_MAX: usize = 8;

@@ -44,7 +44,6 @@ pub struct DisownDecision {
     /// Record of the decision.
     #[n(0)]
     pub assent: RecordSeq,
-    /// What happened.
     #[n(1)]
     pub reason: String,
 }

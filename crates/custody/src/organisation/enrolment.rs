@@ -33,7 +33,6 @@ const PASSKEYS_PER_PERSON_MAX: usize = 16;
 /// Lets a person offer one passkey.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct InvitePasskey {
-    /// Who.
     #[n(0)]
     pub person: PrincipalId,
     /// SHA-256 of the code that they are told.
@@ -56,7 +55,7 @@ pub struct OfferPasskey {
     /// The name that browsers know it by.
     #[n(3)]
     pub credential: ByteVec,
-    /// What the person calls it.
+    /// The person's name for it.
     #[n(4)]
     pub name: String,
 }
@@ -89,7 +88,6 @@ pub struct RevokePasskey {
     /// SHA-256 of its public key.
     #[n(0)]
     pub key: KeyHash,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
@@ -109,9 +107,6 @@ pub struct InvitationRow {
 }
 
 /// The invitation with this code, where it can still be used.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn invitation(rows: &dyn Rows, code: &Sha256Digest, now: UnixMillis) -> Result<InvitationRow, Stop> {
     INVITATIONS.read(rows, code)?.filter(|row| now < row.until).ok_or_else(not_invited)
 }
@@ -213,9 +208,7 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmPasskey) -> 
 }
 
 /// Refuses somebody who is not a second person for the passkeys of `person`. The owner is one: to sign, they need a key that counts already.
-///
-/// # Errors
-/// `NOT_YOUR_STEP` or `OUTSIDE_UNIT`.
+/// Refuses with `NOT_YOUR_STEP` or `OUTSIDE_UNIT`.
 pub fn may_confirm(by: &PrincipalRow, person: &PrincipalRow) -> Result<(), Refusal> {
     let has = |role| by.roles.contains(&role);
     let is_guarded = person.roles.iter().any(|role| role.is_guarded());

@@ -1,5 +1,5 @@
 //! People leave 离岗 (requirements B10, R-000-3): at a date their access ends, and a successor takes over their posts.
-//! What they did keeps their name.
+//! Their past acts keep their name.
 //!
 //! ```text
 //!  leave(security: date, successor) ──▶ noted ──tick at the date──▶ left

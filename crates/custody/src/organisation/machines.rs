@@ -1,7 +1,8 @@
-//! What operators decide about nodes and disks: that they are drained, lost or gone, and that slots spread over all of them.
+//! Operators' decisions about nodes and disks: that they are drained, lost or gone, and that slots spread over all of
+//! them.
 //!
 //! Nobody loses footage by any of it: a slot goes elsewhere first, and a place that it left is released by a record of its own.
-//! What the topology refuses is refused here, with a record; `engine::machine` asks it and applies what is granted.
+//! A change that the topology refuses is refused here, with a record; `engine::machine` asks it and applies the others.
 
 use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};
@@ -32,7 +33,7 @@ pub struct ChangeMachine {
     pub impossible: Option<Refusal>,
 }
 
-/// What becomes of a node or disk.
+/// The new state of a node or disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum MachineChange {
     /// Its slots go elsewhere, and it takes no new ones.
@@ -70,7 +71,7 @@ impl MachineChange {
         }
     }
 
-    /// What it comes to, in a record.
+    /// The new state, as a record names it.
     pub(crate) const fn state(self) -> &'static str {
         match self {
             Self::Drain => "draining",

@@ -37,7 +37,7 @@ pub const FIRST_SIGNED: Table<u64, (PrincipalId, [u8; 32])> = Table::new(244, "s
 /// Slots or items in one command.
 pub const ORPHANS_MAX: usize = limits::ERASE_TARGETS_MAX;
 
-/// What a node found on one of its disks.
+/// The orphans that a node found on one of its disks.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NoteOrphans {
     #[n(0)]

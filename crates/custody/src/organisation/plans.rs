@@ -64,7 +64,7 @@ pub struct PlannedClass {
 }
 
 impl ApplyPlan {
-    /// What it comes to, in a record.
+    /// The plan, as a record names it.
     fn told(&self) -> String {
         let classes = self
             .classes

@@ -208,9 +208,7 @@ pub(crate) fn activate(
 }
 
 /// Number that this version of the profile would get.
-///
-/// # Errors
-/// [`Stop`] with `POLICY_LOOSEN_REFUSED` if stored items would lose anything by it.
+/// Refuses with `POLICY_LOOSEN_REFUSED` if stored items would lose anything by it.
 pub fn check_next(rows: &(impl Rows + ?Sized), profile: &Profile) -> Result<u64, Stop> {
     let Some(versions) = PROFILE_VERSIONS.read(rows, &profile.name)? else { return Ok(1) };
     let newest = versions.newest().ok_or_else(|| corrupt(format!("{} has no version", profile.name)))?.version;
@@ -267,9 +265,6 @@ fn loosens(rule: &str, message: Message, remedy: Message) -> Refusal {
 }
 
 /// The version of this profile that waits.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn waiting(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<ProposalRow, Stop> {
     PROPOSALS
         .read(rows, profile)?

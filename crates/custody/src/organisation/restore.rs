@@ -7,8 +7,9 @@
 //! which the voters before knew these people. Disks, nodes and receipts that believe those voters follow by it, and by
 //! nothing else.
 //!
-//! What was written after the state that the cluster begins with is unknown here, and may be all there is of something that was
-//! acknowledged. So no disk is ordered to erase it: neither what uploads of before left, nor places of volumes of before.
+//! Data that was written after the state that the cluster begins with is unknown here, and may be all there is of
+//! something that was acknowledged. So no disk is ordered to erase it: neither what uploads of before left, nor places
+//! of volumes of before.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,7 +49,7 @@ const SIGNERS_LEAST: usize = 2;
 /// person.
 const KNOWN_MS: i64 = 30 * 24 * 3600 * 1000;
 
-/// What the cluster is to begin anew with.
+/// The state that the cluster is to begin anew with.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RestorePlan {
     /// Drawn for this plan; every signature names it.
@@ -100,7 +101,7 @@ impl RestorePlan {
         digest.to_string()[..40].parse().expect("hex digits are a key")
     }
 
-    /// What people sign.
+    /// The text that people sign.
     #[must_use]
     pub fn assent(&self) -> DecisionText {
         DecisionText::restore_cluster(&RestoreTerms {
@@ -155,7 +156,7 @@ pub struct RestoreOrder {
     pub people: Vec<ShownRecord>,
 }
 
-/// What custody cannot know: `engine::machine` fills it in.
+/// Facts that custody cannot read: `engine::machine` fills it in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RestoreNow {
     /// Why it cannot be, where it cannot.
@@ -205,9 +206,6 @@ pub fn last(rows: &(impl Rows + ?Sized)) -> Result<Option<RestoreRow>, RowError>
 }
 
 /// The order that a record of a discontinuity holds; none where it is of something else.
-///
-/// # Errors
-/// What does not read.
 pub fn order_of(record: &[u8]) -> Result<Option<RestoreOrder>, Message> {
     let record = Record::from_bytes(record).map_err(Message::prose)?;
     if record.act != Act::ClusterRestore || record.refused.is_some() {
@@ -218,14 +216,14 @@ pub fn order_of(record: &[u8]) -> Result<Option<RestoreOrder>, Message> {
 }
 
 /// Somebody who may sign, as records say.
-struct Known {
+struct Signer {
     key: KeyHash,
     roles: BTreeSet<String>,
     /// When somebody said so last; none where the genesis file does.
     since: Option<UnixMillis>,
 }
 
-impl Known {
+impl Signer {
     fn is_new(&self, at: UnixMillis) -> bool {
         self.since.is_some_and(|since| at.0.saturating_sub(since.0) < KNOWN_MS)
     }
@@ -236,20 +234,20 @@ impl Known {
 }
 
 /// Who may sign, by records of who they are, which come oldest first.
-struct People(BTreeMap<PrincipalId, Known>);
+struct People(BTreeMap<PrincipalId, Signer>);
 
 impl People {
     fn of(records: &[Record]) -> Self {
-        let mut people: BTreeMap<PrincipalId, Known> = BTreeMap::new();
+        let mut people: BTreeMap<PrincipalId, Signer> = BTreeMap::new();
         for record in records.iter().filter(|record| record.refused.is_none()) {
             let key = || Some(KeyHash::new(record.bytes(Fact::Key)?.try_into().ok()?));
             let who = record.text(Fact::Principal).and_then(|name| name.parse::<PrincipalId>().ok());
             let (Some(who), Some(key)) = (who, key()) else { continue };
             let since = record.stamp.principal.as_ref().map(|_| record.wall);
-            // Whoever is there for one unit decides nothing of the cluster.
+            // A person of one unit decides nothing of the cluster.
             if record.act == Act::PrincipalRegister && !record.facts.contains_key(&Fact::Unit) {
                 let roles = record.text(Fact::Role).unwrap_or_default().split(' ').map(str::to_owned).collect();
-                people.insert(who, Known { key, roles, since });
+                people.insert(who, Signer { key, roles, since });
             } else if record.act == Act::PrincipalRotate
                 && let Some(known) = people.get_mut(&who)
             {
@@ -265,7 +263,7 @@ impl People {
         cluster: ClusterId,
         plan: &RestorePlan,
         signature: &Signature,
-    ) -> Result<(&PrincipalId, &Known), Message> {
+    ) -> Result<(&PrincipalId, &Signer), Message> {
         let key = KeyHash::new(sha256(&signature.public_key));
         let (who, known) =
             self.0.iter().find(|(_, known)| known.key == key).ok_or_else(|| msg!("restore-signer-unknown"))?;
@@ -294,9 +292,6 @@ pub fn possible_signers(records: &[Record], at: UnixMillis) -> Vec<PrincipalId> 
 impl RestoreOrder {
     /// Who signed it, where those are two people or more who may decide it, by these records of who they are. The records have
     /// been proved and come oldest first.
-    ///
-    /// # Errors
-    /// What is missing.
     pub fn signers(&self, cluster: ClusterId, records: &[Record]) -> Result<Vec<PrincipalId>, Message> {
         let people = People::of(records);
         let signers = self.signatures.iter().map(|signature| people.signer(cluster, &self.plan, signature));
@@ -346,7 +341,7 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
         }
     }
     plan.voters.iter().for_each(|voter| SET_ASIDE.remove(decision.rows, voter));
-    // What clocks of before said last would count those who are gone among the voters.
+    // The last readings from before would count nodes that are gone among the voters.
     let mut clock = clock::read(&*decision.rows)?;
     clock.readings.retain(|reading| plan.voters.contains(&reading.node));
     CLOCK.write(decision.rows, &(), &clock);

@@ -30,7 +30,7 @@ pub const ROTATIONS: Table<u64, RotationRow> = Table::new(220, "key_rotations");
 /// Every key that was put in force, newest first, under the same key as its rotation.
 pub const KEYS_IN_FORCE: Table<u64, InForceRow> = Table::new(221, "keys_in_force");
 
-/// What is public of new keys.
+/// The public parts of new keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NewKeys {
     /// Name of the key-encryption key, as its recovery shares have it.
@@ -42,7 +42,7 @@ pub struct NewKeys {
 }
 
 impl NewKeys {
-    /// What the security officer compares with whoever made the recovery shares.
+    /// The security officer compares this with the person who made the recovery shares.
     #[must_use]
     pub fn fingerprint(&self) -> String {
         spoken::fingerprint(spoken::NEW_KEYS, &[&self.kek[..], &self.log].concat())
@@ -176,7 +176,7 @@ pub struct StepKeys {
     pub now: KeysNow,
 }
 
-/// What voters sign.
+/// The step that voters sign.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct KeyStep {
     #[n(0)]
@@ -222,7 +222,7 @@ pub struct Rewrap {
     pub damaged_count: u64,
 }
 
-/// What custody cannot work out: `engine::machine` fills it in.
+/// Values that custody cannot work out: `engine::machine` fills them in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct KeysNow {
     /// Text of the policy with the new key of the log.

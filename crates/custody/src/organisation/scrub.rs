@@ -15,10 +15,9 @@ use crate::{
     registers::decision::Decision,
 };
 
-/// What operators want of passes.
 pub const SCRUB_ORDERS: Table<(), ScrubOrders> = Table::new(184, "scrub_orders");
 
-/// What operators want of passes, as it stands.
+/// Operators' current orders for scrub passes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ScrubOrders {
     /// The newest record that asked for one. A disk whose pass began before it begins anew.
@@ -35,7 +34,6 @@ pub struct SteerScrub {
     /// For how long they rest, in milliseconds; 0 begins a pass now, and ends a rest.
     #[n(0)]
     pub rest_ms: i64,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
@@ -61,7 +59,7 @@ pub(crate) fn steer(decision: &mut Decision<'_>, command: &SteerScrub) -> Result
     Ok(decision.record(Act::ScrubSteer, "C3", Vec::new(), facts))
 }
 
-/// What operators want now.
+/// The current orders.
 pub fn read(rows: &(impl Rows + ?Sized)) -> Result<ScrubOrders, RowError> {
     Ok(SCRUB_ORDERS.read(rows, &())?.unwrap_or_default())
 }

@@ -439,7 +439,7 @@ fn check_units(rows: &(impl Rows + ?Sized), change: &UnitChange, ending: Ending<
     Ok(())
 }
 
-/// What a split names must belong to the unit that ends, and go to one of its successors.
+/// Everything that a split names must belong to the unit that ends, and go to one of its successors.
 fn check_moved(rows: &(impl Rows + ?Sized), Ending { units, successors, moved }: Ending<'_>) -> Result<(), Stop> {
     if moved.len() > limits::UNIT_MOVES_MAX {
         let max = limits::UNIT_MOVES_MAX;
@@ -526,7 +526,7 @@ fn facts(row: &UnitChangeRow) -> Facts {
     facts!(..attempted(&row.change), Proposal = row.seq.0)
 }
 
-/// What a change says, also if it is refused. A list that is too long, which is one reason to refuse, is cut.
+/// The facts of a change, also if it is refused. A list that is too long, which is one reason to refuse, is cut.
 pub(crate) fn attempted(change: &UnitChange) -> Facts {
     let lines = |units: &[UnitId]| {
         let names = units.iter().take(limits::UNITS_OF_CHANGE_MAX).map(UnitId::as_str);

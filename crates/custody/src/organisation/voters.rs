@@ -33,7 +33,7 @@ pub use crate::registers::two_person::End as VoterChangeEnd;
 /// How many voters there may be: so many have a majority when one or two of them are gone.
 const VOTER_COUNTS: [usize; 3] = [1, 3, 5];
 
-/// Replacements of voters, newest first: the key is [`newest_first`] of the proposal's record.
+/// Replacements of voters, newest first: the key is `newest_first` of the proposal's record.
 pub const VOTER_CHANGES: Table<u64, VoterChangeRow> = Table::new(72, "voter_changes");
 
 /// A replacement of a voter, numbered by the record of its proposal.
@@ -170,9 +170,6 @@ pub struct WithdrawVoter {
 }
 
 /// The replacement that this record proposed.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<VoterChangeRow, Stop> {
     two_person::read(rows, seq)
 }
@@ -191,9 +188,7 @@ pub fn approved(rows: &(impl Rows + ?Sized)) -> Result<Vec<VoterChangeRow>, RowE
 }
 
 /// Refuses a change that the present voters and nodes do not allow. The rights of the caller are checked elsewhere.
-///
-/// # Errors
-/// `WRONG_STATE`, `ALREADY_EXISTS` or `NOT_FOUND`.
+/// Refuses with `WRONG_STATE`, `ALREADY_EXISTS` or `NOT_FOUND`.
 pub fn refuse_impossible((old, new): (NodeId, NodeId), wanted: &[NodeId], now: &VotersNow) -> Result<(), Refusal> {
     let wrong = |message: Message, remedy: Message| Err(Refusal::new(Reason::WrongState, "C3", message, remedy));
     if wanted.is_empty() && !now.voters.contains(&old) {

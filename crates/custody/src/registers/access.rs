@@ -28,7 +28,6 @@ pub const LEAVES: Table<PrincipalId, LeaveRow> = Table::new(80, "leaves");
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct PrincipalRow {
-    /// Name.
     #[n(0)]
     pub id: PrincipalId,
     #[n(1)]
@@ -69,7 +68,6 @@ impl PrincipalRow {
 /// Somebody who leaves, or has left.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct LeaveRow {
-    /// Who.
     #[n(0)]
     pub person: PrincipalId,
     /// The person who has their posts afterwards.
@@ -78,13 +76,12 @@ pub struct LeaveRow {
     /// The date.
     #[n(2)]
     pub on: UnixMillis,
-    /// Why.
     #[n(3)]
     pub reason: String,
     /// Who noted it.
     #[n(4)]
     pub noted: RoleStepRow,
-    /// What became of it; none before the date.
+    /// The end of their access; none before the date.
     #[n(5)]
     pub left: Option<LeftRow>,
 }
@@ -92,7 +89,6 @@ pub struct LeaveRow {
 /// The end of somebody's access at the date.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct LeftRow {
-    /// When.
     #[n(0)]
     pub at: UnixMillis,
     #[n(1)]
@@ -112,9 +108,7 @@ pub struct LeftRow {
 }
 
 /// The principal whose key this is, where it may do `act`.
-///
-/// # Errors
-/// [`Stop`] with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `ROLE_NOT_ALLOWED`.
+/// Refuses with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `ROLE_NOT_ALLOWED`.
 pub fn authorize(rows: &(impl Rows + ?Sized), key: &KeyHash, act: Act) -> Result<PrincipalRow, Stop> {
     let principal = identify(rows, key)?;
     if principal.roles.iter().any(|role| act.roles().contains(role)) {
@@ -125,9 +119,7 @@ pub fn authorize(rows: &(impl Rows + ?Sized), key: &KeyHash, act: Act) -> Result
 }
 
 /// The principal whose key this is, revoked ones refused.
-///
-/// # Errors
-/// [`Stop`] with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `LOGIN_ENDED`.
+/// Refuses with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `LOGIN_ENDED`.
 pub fn identify(rows: &(impl Rows + ?Sized), key: &KeyHash) -> Result<PrincipalRow, Stop> {
     let id = PRINCIPALS_BY_KEY.read(rows, key)?.ok_or_else(|| unknown(key))?;
     let principal = principal(rows, &id)?.ok_or_else(|| unknown(key))?;
@@ -177,10 +169,7 @@ fn replaced(id: &PrincipalId, key: &KeyHash) -> Refusal {
     )
 }
 
-/// Refuses a subject outside the principal's unit.
-///
-/// # Errors
-/// `OUTSIDE_UNIT`.
+/// Refuses a subject outside the principal's unit (`OUTSIDE_UNIT`).
 pub fn within_unit(principal: &PrincipalRow, unit: &UnitId) -> Result<(), Refusal> {
     if principal.covers(unit) {
         return Ok(());
@@ -194,10 +183,7 @@ pub fn within_unit(principal: &PrincipalRow, unit: &UnitId) -> Result<(), Refusa
     ))
 }
 
-/// Refuses somebody of one unit where a whole agency is concerned.
-///
-/// # Errors
-/// `OUTSIDE_UNIT`.
+/// Refuses somebody of one unit where a whole agency is concerned (`OUTSIDE_UNIT`).
 pub fn whole_agency(principal: &PrincipalRow) -> Result<(), Refusal> {
     let Some(own) = &principal.unit else { return Ok(()) };
     Err(Refusal::new(
@@ -208,10 +194,7 @@ pub fn whole_agency(principal: &PrincipalRow) -> Result<(), Refusal> {
     ))
 }
 
-/// Refuses a second step of one matter by one person.
-///
-/// # Errors
-/// `SAME_PERSON`.
+/// Refuses a second step of one matter by one person (`SAME_PERSON`).
 pub fn different_person(who: &PrincipalId, other: &PrincipalId, steps: Message) -> Result<(), Refusal> {
     if who != other {
         return Ok(());
@@ -241,10 +224,7 @@ pub fn role_refused<'a>(principal: &PrincipalRow, what: Message, roles: &[Role],
     )
 }
 
-/// Refuses to give something new to somebody who is about to leave.
-///
-/// # Errors
-/// [`Stop`] with `WRONG_STATE`.
+/// Refuses to give something new to somebody who is about to leave (`WRONG_STATE`).
 pub(crate) fn refuse_leaving(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<(), Stop> {
     let Some(row) = waiting(rows, id)? else { return Ok(()) };
     refuse!(
@@ -261,9 +241,7 @@ pub(crate) fn waiting(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<O
 }
 
 /// Rights are scoped by unit: an officer of one unit cannot register people for another unit or for the whole agency.
-///
-/// # Errors
-/// `OUTSIDE_UNIT`.
+/// Refuses with `OUTSIDE_UNIT`.
 pub fn reaches(officer: &PrincipalRow, unit: Option<&UnitId>) -> Result<(), Refusal> {
     match (unit, &officer.unit) {
         (Some(unit), _) => within_unit(officer, unit),

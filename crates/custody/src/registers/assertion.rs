@@ -25,7 +25,7 @@ const BACKED_UP: u8 = 0x10;
 const ATTESTED: u8 = 0x40;
 const EXTENSIONS: u8 = 0x80;
 
-/// What a signature that verifies says.
+/// The content of a verified signature.
 #[derive(Clone, Copy, Debug)]
 pub struct Verified<'a> {
     /// The address of the page that asked for it. The browser writes it, and no page can choose it.
@@ -45,9 +45,7 @@ impl Verified<'_> {
 }
 
 /// Verifies a passkey's signature. The caller checks whose key it is, the origin and the text.
-///
-/// # Errors
-/// `PASSKEY_REFUSED`, with the check that failed.
+/// Refuses with `PASSKEY_REFUSED`, with the check that failed.
 pub fn verify<'a>(rules: Rules, rp_id: &str, signature: &'a Signature) -> Result<Verified<'a>, Refusal> {
     let asserted = signature.passkey.as_deref().ok_or_else(unreadable)?;
     let (authenticator, client) = (asserted.authenticator.as_slice(), asserted.client.as_slice());

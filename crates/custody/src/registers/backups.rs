@@ -29,7 +29,7 @@ const KEEP_MS_MAX: i64 = 366 * 24 * 3600 * 1000;
 /// A folder that holds backups.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct FolderRow {
-    /// What was said of it last.
+    /// Its newest report.
     #[n(0)]
     pub said: BeginBackup,
     /// Who said that.

@@ -97,7 +97,7 @@ impl<'a> Decision<'a> {
 }
 
 impl Decision<'_> {
-    /// What takes the decider's signature has it, and it is not one that was used before. Nodes decide nothing of these.
+    /// Checks the decider's signature, if the command takes one, and that it is unused. Nodes send no such commands.
     pub(crate) fn check_assent(&mut self, asked: Option<&DecisionText>) -> Result<(), Stop> {
         let Some(assent) = asked else { return Ok(()) };
         let principal = self.authorize(self.asked)?;
@@ -316,7 +316,6 @@ impl Decision<'_> {
         seq
     }
 
-    /// What the cluster is.
     pub(crate) fn cluster(&self) -> Result<ClusterRow, Stop> {
         CLUSTER.read(&*self.rows, &())?.ok_or_else(|| {
             Stop::Rows(RowError::Corrupt { table: CLUSTER.name, detail: "there is no cluster row".to_owned() })

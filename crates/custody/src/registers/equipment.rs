@@ -20,7 +20,7 @@ pub struct DeviceRow {
     pub device_type: DeviceType,
     #[n(3)]
     pub brand_model: String,
-    /// What else its register begins with.
+    /// Further details that its register begins with.
     #[n(4)]
     pub asset: Option<DeviceAsset>,
 }

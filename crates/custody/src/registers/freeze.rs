@@ -44,7 +44,7 @@ pub(crate) fn refuse_frozen(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
 }
 
 impl FreezeRow {
-    /// What people are told of it.
+    /// The message that people are shown.
     #[must_use]
     pub fn concern(&self) -> Message {
         msg!("disposal-frozen-after-restore", record = self.restore, time = self.state_at)

@@ -47,7 +47,7 @@ pub struct PasskeyRow {
     /// The name that browsers know it by.
     #[n(3)]
     pub credential: ByteVec,
-    /// What the person calls it.
+    /// The person's name for it.
     #[n(4)]
     pub name: String,
     /// Record of the invitation.
@@ -99,15 +99,13 @@ pub struct Touch {
     /// Where it was made.
     pub(crate) console: Console,
     pub(crate) counter: u32,
-    /// What was signed.
+    /// The signed text.
     pub(crate) text: String,
 }
 
 /// Checks that a passkey signed `assent` on a page of the very console that passes it on, and that it is the right
 /// passkey: the caller's for a decision, anybody's for a login, the new one for an offer.
-///
-/// # Errors
-/// [`Stop`] with `PASSKEY_REFUSED`, or `ASSENT_MISSING` where something else was signed.
+/// Refuses with `PASSKEY_REFUSED`, or `ASSENT_MISSING` where something else was signed.
 pub fn check(rows: &dyn Rows, caller: &KeyHash, assent: &DecisionText, signed: &Signed) -> Result<Touch, Stop> {
     let (by, key) = (access::identify(rows, caller)?, signature::key_of(&signed.signature));
     let person = if assent.act() == Act::PasskeyOffer.name() {

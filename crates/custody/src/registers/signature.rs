@@ -18,10 +18,10 @@ pub const SIGNED_DECISIONS: Table<(PrincipalId, IdempotencyKey), RecordSeq> = Ta
 /// The latest time at which an assent that counted was made.
 pub const NEWEST_ASSENT: Table<(), UnixMillis> = Table::new(95, "newest_assent");
 
-/// What was signed in each person's name, newest first. Logins are left out.
+/// Decisions signed in each person's name, newest first. Logins are left out.
 pub const SIGNED: Table<(PrincipalId, u64), SignedRow> = Table::new(120, "signed");
 
-/// What people say that they did not sign, newest first by the record of saying so.
+/// Decisions that people say that they did not sign, newest first by the record of saying so.
 pub const DISOWNED: Table<u64, SignedRow> = Table::new(121, "disowned");
 
 /// A decision that was signed.
@@ -36,10 +36,9 @@ pub struct SignedRow {
     /// When it counted.
     #[n(2)]
     pub at: UnixMillis,
-    /// What was decided.
     #[n(3)]
     pub act: Act,
-    /// What it is about, such as `REQ-7`.
+    /// Its subject, such as `REQ-7`.
     #[n(4)]
     pub subject: String,
     /// The key that signed.

@@ -71,17 +71,12 @@ pub struct FormerName {
 }
 
 /// The unit of this short name, ended or not.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn known(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
     UNITS.read(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit = id)).into())
 }
 
 /// The unit of this short name, where it has its powers: only such a unit is given anything new.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`, or `WRONG_STATE` where it has ended.
+/// Refuses with `NOT_FOUND`, or `WRONG_STATE` where it has ended.
 pub fn live(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
     let row = known(rows, id)?;
     let Some(end) = &row.ended else { return Ok(row) };
@@ -95,9 +90,6 @@ pub fn live(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
 }
 
 /// The unit that has the powers of this one now: itself, or the last of its main successors.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn current(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
     Ok(heir(rows, known(rows, id)?)?)
 }

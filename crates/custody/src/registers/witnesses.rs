@@ -24,7 +24,7 @@ use crate::{
 const WITNESSES: Table<(), BTreeMap<String, WitnessRow>> = Table::new(140, "witnesses");
 
 named! {
-    /// What came of asking a witness.
+    /// The result of asking a witness.
     pub enum Standing {
         /// It has not been asked yet.
         0 New = "not-asked",

@@ -41,10 +41,8 @@ pub struct ApprovalRow {
     /// By whom.
     #[n(0)]
     pub approver: PrincipalId,
-    /// In which role.
     #[n(1)]
     pub role: Role,
-    /// When.
     #[n(2)]
     pub at: UnixMillis,
     #[n(3)]
@@ -106,7 +104,6 @@ pub struct PaperRow {
     /// Who filed it.
     #[n(2)]
     pub filed_by: PrincipalId,
-    /// When.
     #[n(3)]
     pub at: UnixMillis,
     #[n(4)]

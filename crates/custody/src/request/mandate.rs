@@ -74,7 +74,6 @@ pub struct Mandate {
     /// The person who gave it; of a delegation, the person whose right it is.
     #[n(6)]
     pub given_by: PrincipalId,
-    /// When.
     #[n(7)]
     pub at: UnixMillis,
     #[n(8)]
@@ -117,10 +116,8 @@ pub struct MandateEnd {
     /// Who ended it.
     #[n(0)]
     pub by: PrincipalId,
-    /// When.
     #[n(1)]
     pub at: UnixMillis,
-    /// Why.
     #[n(2)]
     pub reason: String,
     #[n(3)]
@@ -186,7 +183,6 @@ pub struct RevokeMandate {
     /// Record that gave it.
     #[n(1)]
     pub mandate: RecordSeq,
-    /// Why.
     #[n(2)]
     pub reason: String,
 }
@@ -332,9 +328,7 @@ pub(crate) fn end(rows: &mut dyn Rows, holder: &PrincipalId, mandate: RecordSeq,
 }
 
 /// The mandate under which `holder` can decide this request in one of the `open` roles, and that role.
-///
-/// # Errors
-/// [`Stop`] with `ROLE_NOT_ALLOWED` or `SAME_PERSON`, where there is one for such a role and it does not count here.
+/// Refuses with `ROLE_NOT_ALLOWED` or `SAME_PERSON`, where there is one for such a role and it does not count here.
 pub(crate) fn serving(
     rows: &(impl Rows + ?Sized),
     holder: &PrincipalId,

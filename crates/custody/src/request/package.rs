@@ -36,7 +36,7 @@ use crate::{
     },
 };
 
-/// What the first assembly for a request fixed.
+/// The plan that the first assembly for a request fixed.
 pub const PACKAGE_PLANS: Table<RequestId, PlanRow> = Table::new(190, "package_plans");
 
 /// Packages by their record, newest first. Each disc of a set is one.
@@ -53,7 +53,7 @@ const RECEIVERS: [&str; 5] = ["receiving_org", "recipient", "applicant_unit", "r
 pub struct OpenPackage {
     #[n(0)]
     pub session: SessionId,
-    /// What a client needs to make the same bytes again. No rule reads it.
+    /// The data that a client needs to make the same bytes again. No rule reads it.
     #[n(1)]
     pub plan: ByteVec,
 }
@@ -67,7 +67,6 @@ pub struct RecordPackage {
     pub bag: Bag,
 }
 
-/// What a package is.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Bag {
     /// SHA-256 of its tag manifest.
@@ -169,7 +168,7 @@ pub fn statement(digest: &Sha256Digest, signer: &str) -> String {
 pub fn is_shown(record: &Record, request: RequestId) -> bool {
     const SHOWN: [Act; 6] =
         [Act::UploadOpen, Act::UploadResume, Act::ItemSeal, Act::ItemSm3, Act::ItemLabel, Act::QuarantineRelease];
-    // What the legal office thinks of a recording, and who disowns it, stays in the agency.
+    // The legal office's opinion of a recording, and who disowns it, stay in the agency.
     let is_internal = |name: &str| name.starts_with(VERDICT) || name == DISOWNED;
     record.refused.is_none()
         && !record.text(Fact::LabelName).is_some_and(is_internal)
@@ -177,9 +176,6 @@ pub fn is_shown(record: &Record, request: RequestId) -> bool {
 }
 
 /// The package with this digest.
-///
-/// # Errors
-/// [`RowError`] if a row cannot be read.
 pub fn with_digest(rows: &dyn Rows, digest: &Sha256Digest) -> Result<Option<PackageRow>, RowError> {
     let Some(seq) = PACKAGES_BY_DIGEST.read(rows, digest)? else { return Ok(None) };
     PACKAGES.read(rows, &newest_first(seq.0))
@@ -187,9 +183,7 @@ pub fn with_digest(rows: &dyn Rows, digest: &Sha256Digest) -> Result<Option<Pack
 
 /// The request whose plan and proofs `who` may read in this session. A session that its executor has ended counts until its
 /// day is over: a client that missed the last answer repeats its run without another use.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`, `OUTSIDE_GRANT` or `GRANT_ENDED`.
+/// Refuses with `NOT_FOUND`, `OUTSIDE_GRANT` or `GRANT_ENDED`.
 pub fn readable(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<RequestRow, Stop> {
     let (row, request) = handing_out(rows, who, id)?;
     session::check_items(rows, &row, &row.items)?;
@@ -209,10 +203,7 @@ fn handing_out(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<(Ses
     Ok((session, request))
 }
 
-/// What the first assembly fixed.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND` if there was none.
+/// The plan that the first assembly fixed.
 pub fn plan(rows: &dyn Rows, request: RequestId) -> Result<PlanRow, Stop> {
     PACKAGE_PLANS.read(rows, &request)?.ok_or_else(|| Refusal::not_found(msg!("the-package", package = request)).into())
 }
@@ -229,7 +220,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenPackage) -> Result
         let most = limits::PACKAGE_PLAN_BYTES_MAX;
         return Err(Refusal::invalid(msg!("package-plan-size-invalid", max = most)).into());
     }
-    // What was approved goes before what the executor says.
+    // Approved values take precedence over the executor's.
     let mut said =
         [&request.fields, &session.registered].into_iter().flat_map(|form| RECEIVERS.map(|name| form.get(name)));
     let named = said.find_map(|text| text.filter(|text| !text.trim().is_empty()));

@@ -35,9 +35,7 @@ struct Able {
 }
 
 /// Refuses a request that nobody could carry to its end.
-///
-/// # Errors
-/// [`Stop`] with `SAME_PERSON` where everybody who could take a step takes another, with `NOT_FOUND` where nobody could.
+/// Refuses with `SAME_PERSON` where everybody who could take a step takes another, with `NOT_FOUND` where nobody could.
 pub(crate) fn refuse_stuck(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<(), Stop> {
     let ways = ways_on(rows, row, rule, now)?;
     let Some(stuck) = stuck(&ways, None) else { return Ok(()) };
@@ -72,7 +70,7 @@ pub fn warnings(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, now: UnixMill
     Ok(warnings)
 }
 
-/// What it is to take one of these steps, and the roles that can. Handing out comes last, and is what matters.
+/// The name of one of these steps, and the roles that can take it. Handing out comes last, and counts most.
 fn told(steps: &[Step], rule: &ActRule) -> (Message, Message) {
     let names = |roles: &[Role]| Joint::Or.terms(roles);
     let approving = steps.iter().map(|step| match step {

@@ -25,9 +25,7 @@ pub enum Way<'a> {
 }
 
 /// Refuses what the standing of an item does not allow in this way.
-///
-/// # Errors
-/// [`Stop`] with `DISPOSED`, `REMOVED`, `QUARANTINED`, `RESTRICTED`, `APPROVAL_MISSING` or `GRANT_ENDED`.
+/// Refuses with `DISPOSED`, `REMOVED`, `QUARANTINED`, `RESTRICTED`, `APPROVAL_MISSING` or `GRANT_ENDED`.
 pub fn check(rows: &(impl Rows + ?Sized), way: Way<'_>, id: ItemId) -> Result<(), Stop> {
     let item = sealed(rows, id)?;
     match way {

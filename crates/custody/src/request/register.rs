@@ -54,17 +54,17 @@ const APPLICANTS: [&str; 2] = ["applicant", "applicant_unit"];
 /// Labels that say what a recording shows, as the profiles call them.
 const CONTENTS: [&str; 2] = ["content", "inspect_content"];
 
-/// What the cluster itself enters into a register. It is stored with the session that it tells of, so that nobody changes a
-/// register afterwards by another name, unit or device.
+/// Values that the cluster itself enters into a register. It is stored with the session that it tells of, so that
+/// nobody changes a register afterwards by another name, unit or device.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Entered {
-    /// What follows from the request.
+    /// Values that follow from the request.
     #[n(0)]
     pub of_request: BTreeMap<String, String>,
-    /// What is known of each recording.
+    /// Values of each recording.
     #[n(1)]
     pub of_items: BTreeMap<ItemId, BTreeMap<String, String>>,
-    /// What each recording shows, by its label or else its file name.
+    /// The content of each recording, by its label or else its file name.
     #[n(2)]
     pub contents: BTreeMap<ItemId, String>,
 }
@@ -97,7 +97,7 @@ pub(super) fn is_stamped(field: &str) -> bool {
     STAMPED.contains(&field)
 }
 
-/// What the cluster knows now of these items of a request.
+/// The register's present values for these items of a request.
 pub(super) fn enter(rows: &(impl Rows + ?Sized), row: &RequestRow, items: &[ItemId]) -> Result<Entered, RowError> {
     let mut entered = Entered::default();
     entered.of_request.insert("slip_no".to_owned(), row.id.to_string());
@@ -117,7 +117,7 @@ pub(super) fn enter(rows: &(impl Rows + ?Sized), row: &RequestRow, items: &[Item
     Ok(entered)
 }
 
-/// What stands in the register of a session that begins now: what its forms ask for, and no more.
+/// The register entry of a session that begins now: the fields that its forms ask for, and no more.
 pub(super) fn enter_session(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,

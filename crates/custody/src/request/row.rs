@@ -30,7 +30,6 @@ pub struct ApproveRequest {
 pub struct RejectRequest {
     #[n(0)]
     pub request: RequestId,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
@@ -39,7 +38,6 @@ pub struct RejectRequest {
 pub struct WithdrawRequest {
     #[n(0)]
     pub request: RequestId,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
@@ -49,14 +47,12 @@ pub struct WithdrawRequest {
 pub struct RevokeRequest {
     #[n(0)]
     pub request: RequestId,
-    /// Why.
     #[n(1)]
     pub reason: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RequestRow {
-    /// Its number.
     #[n(0)]
     pub id: RequestId,
     /// The act that is asked for.
@@ -99,13 +95,12 @@ pub struct RequestRow {
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RequestStep {
-    /// What was done.
+    /// The measure that was taken.
     #[n(0)]
     pub act: Act,
     /// By whom; none where time did it.
     #[n(1)]
     pub by: Option<PrincipalId>,
-    /// When.
     #[n(2)]
     pub at: UnixMillis,
     #[n(3)]

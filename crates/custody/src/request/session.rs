@@ -49,7 +49,7 @@ pub struct BeginSession {
     pub registered: BTreeMap<String, String>,
 }
 
-/// What a session is begun under.
+/// The right under which a session is begun.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Under {
     /// A grant to hand out: copy, transfer, provide or publish.
@@ -80,7 +80,7 @@ pub(super) const SESSION_MS: i64 = 24 * 3600 * 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct SessionRow {
-    /// What it may read.
+    /// The items that it may read.
     #[n(0)]
     pub items: Vec<ItemId>,
     /// Who reads.
@@ -105,7 +105,7 @@ pub struct SessionRow {
     #[n(7)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub registered: BTreeMap<String, String>,
-    /// What the cluster entered there; none where the act has no register.
+    /// The values that the cluster entered there; none where the act has no register.
     #[n(8)]
     pub entered: Option<Entered>,
     /// The request that the reader is to decide on. The view ends when that waits no longer.
@@ -172,11 +172,9 @@ pub(crate) fn end(decision: &mut Decision<'_>, command: &EndSession) -> Result<R
     Ok(seq)
 }
 
-/// What the holder of `key` may read in `session` now, of `item`. The check behind every byte of footage: it is
+/// The part of `item` that the holder of `key` may read in `session` now. The check behind every byte of footage: it is
 /// made again by the leader before it unwraps a key.
-///
-/// # Errors
-/// [`Stop`] with `GRANT_ENDED`, `OUTSIDE_GRANT`, or what [`access::authorize`] refuses.
+/// Refuses with `GRANT_ENDED`, `OUTSIDE_GRANT`, or what [`access::authorize`] refuses.
 pub fn check_read(
     rows: &(impl Rows + ?Sized),
     key: &KeyHash,
@@ -195,9 +193,7 @@ pub fn check_read(
 }
 
 /// Like [`check_read`], for a node that asks on behalf of a session whose reader it has authenticated.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`, `GRANT_ENDED` or `OUTSIDE_GRANT`.
+/// Refuses with `NOT_FOUND`, `GRANT_ENDED` or `OUTSIDE_GRANT`.
 pub fn check_session(rows: &(impl Rows + ?Sized), session: SessionId, item: ItemId) -> Result<SessionRow, Stop> {
     let row = read(rows, session)?;
     let reader = PRINCIPALS
@@ -313,10 +309,7 @@ pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &Se
     refuse_taken_back(rows, &request::read(rows, request)?)
 }
 
-/// Refuses a request that was revoked, or whose requester's access has ended.
-///
-/// # Errors
-/// [`Stop`] with `GRANT_ENDED`.
+/// Refuses a request that was revoked, or whose requester's access has ended (`GRANT_ENDED`).
 pub fn refuse_taken_back(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
     if let RequestState::Revoked(by, why) = &request.state {
         return Err(revoked(request, by, why).into());

@@ -31,11 +31,12 @@ pub struct Use<'a> {
     pub at: UnixMillis,
     /// The person who showed it or handed it out.
     pub by: Option<&'a PrincipalId>,
-    /// What they wrote into the register.
+    /// The values that they wrote into the register.
     pub registered: &'a BTreeMap<String, String>,
-    /// What the cluster entered when it began; sessions from before that was stored have none, and are told as things are now.
+    /// The values that the cluster entered when it began; sessions from before that was stored have none, and are told
+    /// as things are now.
     pub entered: Option<&'a Entered>,
-    /// What the reader of the register may know of.
+    /// The items that the reader of the register may know of.
     pub items: &'a [ItemId],
     /// Whether they may read the words of restricted items.
     pub sees_restricted: bool,
@@ -103,10 +104,7 @@ pub fn line(rows: &(impl Rows + ?Sized), row: &RequestRow, used: &Use<'_>) -> Re
 }
 
 /// The title of the register that `said` names: by its name in a profile, by its title, or by a part of the title that no other
-/// register has.
-///
-/// # Errors
-/// [`Stop`] with every title where it names none, or several.
+/// register has. Refuses with every title where it names none, or several.
 pub fn titled(rows: &(impl Rows + ?Sized), said: &str) -> Result<String, Stop> {
     let mut titles = BTreeSet::new();
     for row in every(&PROFILES, rows)? {
@@ -131,13 +129,13 @@ pub fn titled(rows: &(impl Rows + ?Sized), said: &str) -> Result<String, Stop> {
 }
 
 impl Use<'_> {
-    /// What people say in a field: whoever handed out, or else the request.
+    /// The value of a field: from the person who handed out, or else from the request.
     fn said<'a>(&'a self, row: &'a RequestRow, name: &str) -> Option<&'a String> {
         let mut given = [self.registered, &row.fields].into_iter().filter_map(|form| form.get(name));
         given.find(|text| !text.trim().is_empty())
     }
 
-    /// What the record of the session has.
+    /// The value from the session's record.
     fn stamped(&self, rows: &(impl Rows + ?Sized), entered: &Entered, name: &str) -> Result<String, RowError> {
         Ok(match name {
             "content_viewed" | "content_copied" => {
@@ -150,7 +148,7 @@ impl Use<'_> {
         })
     }
 
-    /// What an item shows. For a restricted item that the reader may not know of, its id.
+    /// An item's content. For a restricted item that the reader may not know of, its id.
     fn content(&self, rows: &(impl Rows + ?Sized), entered: &Entered, item: ItemId) -> Result<String, RowError> {
         let hidden = !self.sees_restricted && keeping::in_effect(rows, item)?.restriction.is_some();
         let shown = entered.contents.get(&item).filter(|_| !hidden);

@@ -42,7 +42,6 @@ pub struct ViewListRow {
     /// Who gave it.
     #[n(4)]
     pub given_by: PrincipalId,
-    /// When.
     #[n(5)]
     pub at: UnixMillis,
     /// Until when it is open.
@@ -61,10 +60,8 @@ pub struct ListClosed {
     /// Who closed it.
     #[n(0)]
     pub by: PrincipalId,
-    /// When.
     #[n(1)]
     pub at: UnixMillis,
-    /// What came of it.
     #[n(2)]
     pub result: String,
     #[n(3)]
@@ -97,7 +94,6 @@ pub struct CloseList {
     /// Record that gave it.
     #[n(1)]
     pub list: RecordSeq,
-    /// What came of it.
     #[n(2)]
     pub result: String,
 }

@@ -23,7 +23,7 @@ pub struct ProfileRow {
     /// The file's text, as it was given.
     #[n(0)]
     pub toml: String,
-    /// What it says.
+    /// The same text, parsed.
     #[n(1)]
     pub profile: Profile,
     /// Record that activated it.
@@ -32,9 +32,6 @@ pub struct ProfileRow {
 }
 
 /// The newest version of a profile, with its number.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn newest_profile(
     rows: &(impl Rows + ?Sized),
     name: &strongroom_types::ProfileName,
@@ -69,9 +66,6 @@ fn decoded(stored: Vec<u8>) -> Result<Arc<ProfileRow>, RowError> {
 }
 
 /// The profile that governs a unit now.
-///
-/// # Errors
-/// [`Stop`] with `NOT_FOUND`.
 pub fn profile_of(rows: &(impl Rows + ?Sized), unit: &UnitId) -> Result<Profile, Stop> {
     let (_, profile) = newest_profile(rows, &unit::current(rows, unit)?.profile)?;
     Ok(profile.profile.clone())

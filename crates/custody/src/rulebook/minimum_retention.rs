@@ -37,7 +37,7 @@ pub struct VersionsRow {
     pub versions: Vec<VersionRow>,
 }
 
-/// What the rules need to know of a version without reading all of it.
+/// The part of a version that the rules need, so that they do not read all of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct VersionRow {
     /// Its number, from 1.
@@ -90,15 +90,12 @@ impl VersionsRow {
             .rev()
             .max_by_key(|version| version.floor_months)?;
         let until = version.floor_months.map(|months| retention.start.plus_months_rounded_up(months));
-        // What the item was sealed with is a floor too, whatever the versions say.
+        // The floor that the item was sealed with holds too, whatever the versions say.
         Some(Governing { version, until: until.map(|until| retention.floor_until.map_or(until, |own| own.max(until))) })
     }
 }
 
-/// The versions of a profile.
-///
-/// # Errors
-/// [`RowError`] where there are none: every profile that an item or a unit names has at least one.
+/// The versions of a profile. Every profile that an item or a unit names has at least one.
 pub fn versions(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<VersionsRow, RowError> {
     let found = PROFILE_VERSIONS.read(rows, profile)?.filter(|row| !row.versions.is_empty());
     found.ok_or_else(|| missing(profile))

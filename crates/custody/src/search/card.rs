@@ -23,7 +23,7 @@ use crate::{
     rulebook::in_force::newest_profile,
 };
 
-/// What an item can be found by.
+/// The terms that an item can be found by.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Card {
     #[n(0)]
@@ -52,7 +52,7 @@ pub struct Line {
 }
 
 named! {
-    /// What a line says. A card with too many lines loses those of the last fields.
+    /// The kind of a line. A card with too many lines loses those of the last fields.
     pub enum Field {
         0 Device = "device",
         1 File = "file",
@@ -184,7 +184,7 @@ impl Key for Position {
     }
 }
 
-/// What an activity adds to the cards of its items.
+/// The lines that an activity adds to the cards of its items.
 pub(super) fn lines_of(activity: &ActivityRow) -> Vec<Line> {
     let said = [(Field::Party, &activity.party), (Field::Place, &activity.place), (Field::Matter, &activity.matter)];
     let officers = activity.officers.iter();

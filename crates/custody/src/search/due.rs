@@ -29,7 +29,7 @@ pub struct Due {
     pub item: ItemRow,
     pub position: Position,
     pub until: UnixMillis,
-    /// What keeps it longest.
+    /// The reason that keeps it longest.
     pub kept: Kept,
 }
 

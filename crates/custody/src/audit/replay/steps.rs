@@ -28,7 +28,7 @@ use crate::{
 
 type Step = fn(&mut Replay, &Said<'_>) -> Result<(), Message>;
 
-/// What each act that changes a row does to it. Every other act changes none.
+/// The step of each act that changes a row. Every other act changes none.
 pub(super) const STEPS: &[(Act, Step)] = &[
     (Act::ItemSeal, seal),
     (Act::ItemLabel, label),

@@ -9,12 +9,12 @@ use crate::{
     item::tombstone::PermitKind,
 };
 
-/// What a record permits to erase.
+/// The erasure that a record permits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Permitted {
     /// In which cluster.
     pub cluster: ClusterId,
-    /// What the list's root is.
+    /// The root of the list.
     pub root: TreeHash,
     /// How long the list is.
     pub count: u64,
@@ -43,9 +43,6 @@ pub enum NoPermit {
 }
 
 /// Reads from a record's bytes what it permits to erase.
-///
-/// # Errors
-/// [`NoPermit`] where it permits nothing.
 pub fn permitted(record: &[u8]) -> Result<Permitted, NoPermit> {
     let record = Record::from_bytes(record)?;
     if let Some(reason) = record.refused {

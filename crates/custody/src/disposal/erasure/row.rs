@@ -7,7 +7,7 @@ use strongroom_types::{
 
 use crate::{base::step::DisposalStepRow, item::tombstone::PermitKind};
 
-/// What one disk erased by one order, or by the orders without a batch up to this one. Proposed by the disk's node.
+/// The receipt of one disk by one order, or by the orders without a batch up to this one. Proposed by the disk's node.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NoteErasure {
     #[n(0)]
@@ -19,7 +19,7 @@ pub struct NoteErasure {
     pub shards: u64,
     #[n(3)]
     pub payload_bytes: u64,
-    /// Ed25519 of the node over [`receipt_message`].
+    /// Ed25519 of the node over [`super::receipt_message`].
     #[n(4)]
     pub signature: ByteVec,
     /// The node's registered key. `engine::machine` fills it in and verifies the signature.
@@ -27,7 +27,7 @@ pub struct NoteErasure {
     pub vkey: String,
 }
 
-/// What a disk erased a second time, because it came back from an older image. Proposed by the disk's node.
+/// Shards that a disk erased a second time, because it came back from an older image. Proposed by the disk's node.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NoteErasedAgain {
     #[n(0)]
@@ -46,7 +46,7 @@ pub struct AttestKeys {
     /// Log index up to which its log is purged; the batch was executed before it.
     #[n(1)]
     pub purged_to: u64,
-    /// Ed25519 of the node over [`keys_message`].
+    /// Ed25519 of the node over [`super::keys_message`].
     #[n(2)]
     pub signature: ByteVec,
     /// The node's registered key. `engine::machine` fills it in and verifies the signature.
@@ -122,7 +122,6 @@ pub struct EraseOrderRow {
     /// The number under which parts are kept: a batch's or a removal's; none for debris.
     #[n(0)]
     pub batch: Option<BatchId>,
-    /// What goes.
     #[n(1)]
     pub list: EraseList,
     /// The removal, where it is one's.
@@ -143,7 +142,7 @@ impl EraseOrderRow {
     }
 }
 
-/// What a keeper has to do, or did, for one batch.
+/// One keeper's part in one batch, due or done.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct PartRow {
     /// The node that has the disk or replica.
@@ -207,7 +206,6 @@ impl PartState {
 /// A disk or replica that somebody called lost.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct LostRow {
-    /// Why.
     #[n(0)]
     pub reason: String,
     /// Who said so first.

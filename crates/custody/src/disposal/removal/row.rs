@@ -41,7 +41,7 @@ pub struct RemovalForm {
     /// Number of the classified carrier 涉密载体编号.
     #[n(3)]
     pub carrier: String,
-    /// What it rests on 依据.
+    /// Its basis 依据.
     #[n(4)]
     pub basis: String,
 }
@@ -77,7 +77,7 @@ pub enum RemovalStep {
     /// Withdraws it before its execution, and why.
     #[n(1)]
     Withdraw(#[n(0)] String),
-    /// Files the receiver's signature over the [`Statement`].
+    /// Files the receiver's signature over the [`super::statement::Statement`].
     #[n(2)]
     FileSignature(#[n(0)] ByteVec),
     /// Ticks a copy off as destroyed: which, when, and how.
@@ -108,7 +108,6 @@ pub struct ExecuteRemoval {
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RemovalRow {
-    /// Its number.
     #[n(0)]
     pub id: RemovalId,
     /// Who proposed it.
@@ -214,7 +213,7 @@ pub struct RemovalItemRow {
     /// Length and digests.
     #[n(1)]
     pub original: UploadEnd,
-    /// What kept it when it went, and goes with it; empty before.
+    /// The obligations that kept it when it went, and go with it; empty before.
     #[n(2)]
     pub obligations: Vec<Obligation>,
 }
@@ -222,7 +221,7 @@ pub struct RemovalItemRow {
 /// Something that kept an item when it was removed, and follows the bytes.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Obligation {
-    /// What it is, such as `hold 专案一`.
+    /// Its name, such as `hold 专案一`.
     #[n(0)]
     pub by: String,
     /// Rule or article id.

@@ -1,4 +1,5 @@
-//! What the receiver of a carrier signs: which originals, by their digests, went to which carrier in which removal.
+//! The statement that the receiver of a carrier signs: which originals, by their digests, went to which carrier in
+//! which removal.
 //!
 //! ```text
 //!  strongroom removal statement v1
@@ -19,7 +20,7 @@ use strongroom_types::{ClusterId, EraseList, EraseTarget, ItemDigest, ItemId, Re
 
 const DOMAIN: &str = "strongroom removal statement v1";
 
-/// What the receiver signs: the carrier, and every original on it.
+/// The statement that the receiver signs: the carrier, and every original on it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Statement {
     /// The cluster that hands the bytes over.
@@ -88,7 +89,7 @@ impl Statement {
         if statement.to_bytes() == bytes { Ok(statement) } else { Err(NotAStatement) }
     }
 
-    /// What may be erased when it is signed: exactly its originals; none where it names none.
+    /// The items that its signature lets be erased: signed: exactly its originals; none where it names none.
     #[must_use]
     pub fn erase_list(&self) -> Option<EraseList> {
         EraseList::new(self.items.iter().map(|one| EraseTarget::Item(one.item))).ok()

@@ -46,7 +46,7 @@ pub struct ActivityRow {
     /// In the order in which they were added.
     #[n(13)]
     pub phases: Vec<Phase>,
-    /// What deadlines are counted from, each with every value that it was given.
+    /// The moments that deadlines are counted from, each with every value that it was given.
     #[n(14)]
     pub moments: BTreeMap<Moment, Vec<MomentValue>>,
     /// Oldest first.
@@ -149,7 +149,7 @@ pub struct Delay {
     /// The regulation's words for it, or their own.
     #[n(1)]
     pub words: String,
-    /// What the head of the unit said to it.
+    /// The answer of the head of the unit.
     #[n(2)]
     pub answer: Option<DelayAnswer>,
 }

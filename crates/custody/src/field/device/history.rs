@@ -1,4 +1,5 @@
-//! What a device's register says of the time of a recording: who had the device, and how far its clock was off.
+//! Looks up a recording's time in the device's register: a recording: who had the device, and how far its clock was
+//! off.
 
 use strongroom_types::{
     DeviceId, PrincipalId, UnixMillis,

@@ -1,4 +1,4 @@
-//! What the register of devices stores, and the commands that change it. Numbers are stored and never reused.
+//! Stored rows of devices, and the commands that change it. Numbers are stored and never reused.
 
 use strongroom_profile::act::Act;
 use strongroom_types::named;
@@ -284,7 +284,7 @@ pub struct Docking {
     pub at_station: Option<AtStation>,
 }
 
-/// What a station says of a docking. Whatever is empty, it has not said.
+/// A station's report of a docking. An empty field was not reported.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct AtStation {
     /// Its own name for the docking.
@@ -301,7 +301,7 @@ pub struct AtStation {
 }
 
 named! {
-    /// What ties a person to a device.
+    /// A person's tie to a device.
     pub enum Tie {
         0 Holds = "holds",
         /// They gave it away with recordings on it that are not ingested.
@@ -347,7 +347,7 @@ pub struct OfferDevice {
     pub to: Option<PrincipalId>,
     #[n(3)]
     pub accessories: String,
-    /// What was recorded with it 记录内容.
+    /// The content of its recordings 记录内容.
     #[n(4)]
     pub content: String,
     /// Recordings on it that are not ingested. A holder must say it.
@@ -412,7 +412,7 @@ pub struct SendToRepair {
 pub struct RestoreDevice {
     #[n(0)]
     pub device: DeviceId,
-    /// What was repaired, or how it was found.
+    /// The repair that was done, or how it was found.
     #[n(1)]
     pub note: String,
 }

@@ -34,10 +34,7 @@ use crate::{
     },
 };
 
-/// Whether `stream` still owns the upload.
-///
-/// # Errors
-/// [`Stop`] with `UPLOAD_SUPERSEDED` where another does.
+/// Whether `stream` still owns the upload. Refuses with `UPLOAD_SUPERSEDED` where another does.
 pub fn check_owner(
     rows: &(impl Rows + ?Sized),
     item: ItemId,
@@ -99,10 +96,8 @@ pub(super) fn check_open(decision: &Decision<'_>, station: &PrincipalRow, comman
     quota::check(&*decision.rows, (&station.id, description), quota::Coming::Announced(announced_bytes), decision.wall)
 }
 
-/// Refuses more bytes of an upload whose sender has used up a quota. The copy of a lost item is always taken.
-///
-/// # Errors
-/// [`Stop`] with `QUOTA_EXCEEDED`.
+/// Refuses more bytes of an upload whose sender has used up a quota (`QUOTA_EXCEEDED`).
+/// The copy of a lost item is always taken.
 pub fn check_quota(rows: &dyn Rows, row: &UploadRow, now: UnixMillis) -> Result<(), Stop> {
     if row.recovers.is_some() || row.end.is_some() {
         return Ok(());

@@ -68,7 +68,7 @@ pub struct Walk {
     pub profiles: BTreeMap<ProfileName, UnitId>,
 }
 
-/// What a step of a count came to.
+/// The result of one step of a count.
 pub(crate) enum Counted {
     /// The count of this number goes on.
     Partly(u64),
@@ -78,9 +78,7 @@ pub(crate) enum Counted {
 
 impl Walk {
     /// A walk that has not looked at anything.
-    ///
-    /// # Errors
-    /// [`Stop`] with `NOT_FOUND` where the query names a unit that is not there.
+    /// Refuses with `NOT_FOUND` where the query names a unit that is not there.
     pub fn begin(rows: &(impl Rows + ?Sized), query: &HoldQuery) -> Result<Self, Stop> {
         let unit = match &query.unit {
             Some(unit) if UNITS.read(rows, unit)?.is_none() => {
@@ -101,10 +99,7 @@ impl Walk {
     /// Looks at the next [`limits::DRAW_STEP_ITEMS`] items, and gives those that the query covers.
     ///
     /// An item that was sealed before the period begins was not recorded in it, whatever its device says: so a unit's
-    /// items, newest first, are looked at only back to there.
-    ///
-    /// # Errors
-    /// [`Stop`] where a draw would be too large, or a row cannot be read.
+    /// items, newest first, are looked at only back to there. Refuses where a draw would be too large.
     pub fn go_on(&mut self, rows: &(impl Rows + ?Sized), query: &HoldQuery) -> Result<Vec<ItemId>, Stop> {
         let from = query.from.unwrap_or_default();
         let (mut items, mut left) = (Vec::new(), limits::DRAW_STEP_ITEMS);

@@ -18,7 +18,7 @@ use crate::{
 /// Earlier draws that a new one is compared with.
 const COMPARED_MAX: usize = limits::PAGE_ROWS_MAX;
 
-/// What a draw would select from, and by which rule.
+/// The items that a draw would select from, and its rule.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// Profile that governs the items.
@@ -37,10 +37,8 @@ pub struct Plan {
     pub repeats: Option<DrawRow>,
 }
 
-/// What a draw by `who` would select from. A draw is planned the same way when it is recorded, in more than one step.
-///
-/// # Errors
-/// [`Stop`] with the first thing against it.
+/// The items that a draw by `who` would select from. A draw is planned the same way when it is recorded, in more than
+/// one step.
 pub fn plan(
     rows: &(impl Rows + ?Sized),
     who: &PrincipalRow,

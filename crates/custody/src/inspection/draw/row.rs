@@ -9,13 +9,11 @@ use crate::item::query::HoldQuery;
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct DrawRow {
-    /// Its number.
     #[n(0)]
     pub id: DrawId,
     /// The person who draws and inspects.
     #[n(1)]
     pub inspector: PrincipalId,
-    /// In which role.
     #[n(2)]
     pub role: Role,
     /// The query whose items are inspected.
@@ -53,7 +51,6 @@ pub struct DrawRow {
     /// Digest of that record's bytes: shares, seed and sample are bound to it.
     #[n(14)]
     pub digest: DrawDigest,
-    /// What its seed is made of.
     #[n(15)]
     pub source: SeedSource,
     /// Where it stands.
@@ -64,7 +61,7 @@ pub struct DrawRow {
     pub steps: Vec<RecordSeq>,
 }
 
-/// What the seed of a draw is made of.
+/// The source of a draw's seed.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum SeedSource {
     /// Shares of the voters as they were when it was recorded, by id. Number 1 waits for an outside witness.
@@ -72,16 +69,16 @@ pub enum SeedSource {
     Voters(#[n(0)] Vec<VoterRow>),
 }
 
-/// What one voter gave.
+/// One voter's part in a draw.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct VoterRow {
     /// The voter.
     #[n(0)]
     pub node: NodeId,
-    /// What it committed to, and the record.
+    /// Its commitment, and the record.
     #[n(1)]
     pub committed: Option<(DrawCommitment, RecordSeq)>,
-    /// What it revealed, and the record.
+    /// Its share, and the record.
     #[n(2)]
     pub revealed: Option<(DrawShare, RecordSeq)>,
 }
@@ -146,7 +143,7 @@ impl DrawState {
 }
 
 impl DrawRow {
-    /// What its voters gave, by id.
+    /// The parts of its voters, by id.
     #[must_use]
     pub fn voters(&self) -> &[VoterRow] {
         match &self.source {

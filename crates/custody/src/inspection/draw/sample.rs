@@ -21,7 +21,7 @@ const SEED_DOMAIN: &[u8] = b"strongroom draw seed 1\n";
 
 const RANK_DOMAIN: &[u8] = b"strongroom draw rank 1\n";
 
-/// What a draw is known by: the digest of the record that it begins with.
+/// Identifies a draw: the digest of the record that it begins with.
 #[must_use]
 pub fn digest(record: &[u8]) -> DrawDigest {
     DrawDigest::new(hashed(RECORD_DOMAIN, [record]))
@@ -35,14 +35,14 @@ pub fn population(items: &[ItemId]) -> PopulationDigest {
     PopulationDigest::new(hashed(POPULATION_DOMAIN, [count.as_slice()].into_iter().chain(ids)))
 }
 
-/// What a voter says before it shows its share.
+/// A voter's commitment, given before it shows its share.
 #[must_use]
 pub fn commitment(draw: DrawDigest, voter: NodeId, share: DrawShare) -> DrawCommitment {
     let voter = voter.0.to_be_bytes();
     DrawCommitment::new(hashed(COMMITMENT_DOMAIN, [draw.as_bytes().as_slice(), &voter, share.as_bytes()]))
 }
 
-/// What all shares come to. They come sorted by voter.
+/// The seed made of all shares. They come sorted by voter.
 #[must_use]
 pub fn seed(draw: DrawDigest, shares: &[(NodeId, DrawShare)]) -> DrawSeed {
     let mut hasher = blake3::Hasher::new();

@@ -14,7 +14,7 @@ use crate::{
     request::{REQUESTS, RequestState},
 };
 
-/// What goes from a unit that ends to one of its successors.
+/// Everything that goes from a unit that ends to one of its successors.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Share {
     pub from: UnitId,
@@ -35,10 +35,7 @@ pub struct Counts {
     pub notices: u64,
 }
 
-/// Counts what a change would move. Nothing is written.
-///
-/// # Errors
-/// [`Stop`] if a proposal of this change would be refused.
+/// Counts what a change would move. Nothing is written. Refuses if a proposal of this change would be refused.
 pub fn plan(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<Vec<Share>, Stop> {
     check(rows, change)?;
     let Some(ending) = change.ending() else { return Ok(Vec::new()) };

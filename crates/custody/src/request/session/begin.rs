@@ -200,7 +200,7 @@ fn standing_view(
     refuse!(ApprovalMissing, cite, message, remedy)
 }
 
-/// What ties an item to a person, where a standing view over such items reaches it.
+/// A person's tie to an item, if a standing view over such items reaches it.
 fn tie(
     rows: &(impl Rows + ?Sized),
     view: &StandingView,
