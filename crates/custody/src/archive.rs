@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ArchiveSettings, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
+    ArchiveSettings, Message, NodeId, PrincipalId, RecordSeq, Refusal, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -282,17 +282,12 @@ impl Register {
             return if self.abandoned.contains_key(&said.name) { Ok(()) } else { self.named(&said.name).map(drop) };
         };
         if let Some((archive, place)) = self.abandoned.iter().nth(ABANDONED_MAX - 1) {
-            return Err(Refusal::new(
-                Reason::WrongState,
-                "",
-                msg!("archive-abandoned", archive, place),
-                Message::none(),
-            ));
+            refuse!(WrongState, "", msg!("archive-abandoned", archive, place), Message::none());
         }
         let others: Vec<_> = self.archives.iter().filter(|row| row.name != said.name).collect();
         if let Some(same) = others.iter().find(|row| row.settings.place == settings.place) {
             let message = msg!("archive-place-taken", archive = same.name);
-            return Err(Refusal::new(Reason::AlreadyExists, "", message, msg!("hint-see-archives")));
+            refuse!(AlreadyExists, "", message, msg!("hint-see-archives"));
         }
         check_count(others.len())
     }
@@ -481,7 +476,7 @@ fn check_count(others: usize) -> Result<(), Refusal> {
     if others < ARCHIVES_MAX {
         return Ok(());
     }
-    Err(Refusal::new(Reason::WrongState, "", msg!("archive-too-many", max = ARCHIVES_MAX), msg!("hint-see-archives")))
+    refuse!(WrongState, "", msg!("archive-too-many", max = ARCHIVES_MAX), msg!("hint-see-archives"))
 }
 
 fn facts(said: &ProposeArchive) -> Facts {

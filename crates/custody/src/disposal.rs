@@ -385,20 +385,20 @@ fn sign_now(decision: &mut Decision<'_>, row: &mut BatchRow, supervisor: &Princi
 /// Refuses a signature of somebody who does not supervise it, or has signed already.
 pub(crate) fn check_signing(what: Message, execution: &ExecutionRow, supervisor: &PrincipalRow) -> Result<(), Refusal> {
     if !execution.supervisors.contains(&supervisor.id) {
-        return Err(Refusal::new(
-            Reason::RoleNotAllowed,
+        refuse!(
+            RoleNotAllowed,
             "C4",
             msg!("disposal-signer-not-supervisor", person = supervisor.id, disposal = what),
-            msg!("hint-disposal-supervisors", supervisors = names(&execution.supervisors)),
-        ));
+            msg!("hint-disposal-supervisors", supervisors = names(&execution.supervisors))
+        );
     }
     if execution.signatures.iter().any(|signed| signed.by == supervisor.id) {
-        return Err(Refusal::new(
-            Reason::SamePerson,
+        refuse!(
+            SamePerson,
             "C4",
             msg!("disposal-supervisor-already-signed", person = supervisor.id, disposal = what),
-            msg!("hint-other-supervisor-signs"),
-        ));
+            msg!("hint-other-supervisor-signs")
+        );
     }
     Ok(())
 }

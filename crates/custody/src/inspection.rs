@@ -448,12 +448,7 @@ fn check_heads(inspection: &Inspection, rule: &Source, command: &RecordResult) -
     check_text(msg!("the-inspection-report-period"), &command.report_period)?;
     let unmet = command.heads.values().any(|head| !head.met);
     if unmet && command.problem.trim().is_empty() {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
-            rule,
-            msg!("inspection-problem-missing"),
-            msg!("hint-describe-inspection-problem"),
-        ));
+        refuse!(FieldMissing, rule, msg!("inspection-problem-missing"), msg!("hint-describe-inspection-problem"));
     }
     if !unmet && command.rectification.is_some() {
         return Err(Refusal::invalid(msg!("rectification-not-needed")));

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
-    ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnitId,
+    ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, RecordSeq, Refusal, Sha256Digest, UnitId,
     UnixMillis,
     media_facts::{Finding, MediaFacts, Pause},
     msg,
@@ -275,15 +275,15 @@ pub fn refuse_quarantined(id: ItemId, item: &ItemRow) -> Result<(), Refusal> {
             false => msg!("item-quarantined-disposed-before", item = id),
         };
         let remedy = msg!("hint-dispose-or-release");
-        return Err(Refusal::new(Reason::Quarantined, "C4", message, remedy));
+        refuse!(Quarantined, "C4", message, remedy);
     }
-    Err(Refusal::new(
-        Reason::Quarantined,
+    refuse!(
+        Quarantined,
         "C1",
         match item.filed_before.first() {
             Some(number) => msg!("item-quarantined-device-was-unknown", item = id, number),
             None => msg!("item-quarantined-device-unregistered", item = id, device = item.description.device),
         },
-        msg!("hint-release-quarantine"),
-    ))
+        msg!("hint-release-quarantine")
+    )
 }

@@ -23,8 +23,7 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::{Profile, Source, act::Act, words::check_label_name};
 use strongroom_types::{
-    Cite, CorrectionId, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
-    named,
+    Cite, CorrectionId, ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg, named,
     rows::{RowError, Rows, Table},
 };
 
@@ -292,24 +291,24 @@ pub(crate) fn check_trigger(profile: &Profile, code: &str, basis: &str) -> Resul
     check_label_name(code)?;
     check_given(msg!("the-basis"), basis, "G7")?;
     if profile.open.contains_key("long-term") {
-        return Err(Refusal::new(
-            Reason::InvalidArgument,
+        refuse!(
+            InvalidArgument,
             "G7",
             msg!("profile-has-no-triggers", profile = profile.name),
-            msg!("hint-hold-or-extend-item"),
-        ));
+            msg!("hint-hold-or-extend-item")
+        );
     }
     let Some(long_term) = &profile.long_term else { return Ok(Cite::from("G7").into()) };
     if let Some(trigger) = long_term.triggers.iter().find(|trigger| trigger.code == code) {
         return Ok(trigger.source.clone());
     }
     let known: Vec<_> = long_term.triggers.iter().map(|known| format!("{} {}", known.code, known.words)).collect();
-    Err(Refusal::new(
-        Reason::InvalidArgument,
+    refuse!(
+        InvalidArgument,
         &long_term.source,
         msg!("trigger-unknown", profile = profile.name, trigger = Message::quoted(code)),
-        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
-    ))
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known))
+    )
 }
 
 /// Restricts an item or ends its restriction, at once.

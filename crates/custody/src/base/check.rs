@@ -37,7 +37,7 @@ pub(crate) fn check_reason(reason: &str) -> Result<(), Refusal> {
         return Err(Refusal::invalid(msg!("reason-too-long", max = limits::BASIS_BYTES_MAX)));
     }
     if reason.trim().is_empty() {
-        return Err(Refusal::new(Reason::FieldMissing, "C4", msg!("reason-missing"), msg!("hint-give-reason")));
+        refuse!(FieldMissing, "C4", msg!("reason-missing"), msg!("hint-give-reason"));
     }
     Ok(())
 }
@@ -81,12 +81,7 @@ pub fn sha256(bytes: &[u8]) -> [u8; 32] {
 pub(crate) fn required<'a>(name: Message, text: &str, rule: impl Into<Cite<'a>>) -> Result<(), Refusal> {
     check_text(name.clone(), text)?;
     if text.trim().is_empty() {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
-            rule,
-            msg!("input-empty", input = name),
-            msg!("hint-fill-empty-value"),
-        ));
+        refuse!(FieldMissing, rule, msg!("input-empty", input = name), msg!("hint-fill-empty-value"));
     }
     Ok(())
 }

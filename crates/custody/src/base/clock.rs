@@ -142,8 +142,8 @@ pub fn trusted(clock: &ClockRow) -> Result<(), Refusal> {
     if apart_ms.saturating_abs() <= limits::CLOCK_APART_MS_MAX {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::ClockUntrusted,
+    refuse!(
+        ClockUntrusted,
         "C2",
         msg!(
             "compliance-clock-drift-unexplained",
@@ -152,8 +152,8 @@ pub fn trusted(clock: &ClockRow) -> Result<(), Refusal> {
             outage_minutes = clock.explained_ms() / 60_000,
             unexplained_minutes = apart_ms / 60_000
         ),
-        msg!("hint-correct-clock-or-outage"),
-    ))
+        msg!("hint-correct-clock-or-outage")
+    )
 }
 
 /// Whether a term of `term_ms` that ends at `end` is over at `now`, by wall time. If the end is further away than the

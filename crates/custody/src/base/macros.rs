@@ -1,14 +1,9 @@
 //! Two macros that nearly every rule uses.
 
-/// Returns a refusal from a function whose error is [`Stop`](crate::base::step::Stop).
+/// Returns a refusal from a function whose error is a `Refusal` or a `Stop`.
 macro_rules! refuse {
     ($reason:ident, $rule:expr, $message:expr, $remedy:expr $(,)?) => {
-        return Err($crate::base::step::Stop::Refused(strongroom_types::Refusal::new(
-            strongroom_types::Reason::$reason,
-            $rule,
-            $message,
-            $remedy,
-        )))
+        return Err(strongroom_types::Refusal::new(strongroom_types::Reason::$reason, $rule, $message, $remedy).into())
     };
 }
 

@@ -226,10 +226,5 @@ pub(super) fn members_in(rows: &dyn Rows, row: &BatchRow, state: &BatchState) ->
 /// A batch of a series can be withdrawn alone, and takes every other step with its series.
 pub(super) fn refuse_member(row: &BatchRow) -> Result<(), Refusal> {
     let Some(series) = row.series else { return Ok(()) };
-    Err(Refusal::new(
-        Reason::WrongState,
-        "C4",
-        msg!("batch-is-of-series", batch = row.id, series),
-        msg!("hint-decide-series", series),
-    ))
+    refuse!(WrongState, "C4", msg!("batch-is-of-series", batch = row.id, series), msg!("hint-decide-series", series))
 }

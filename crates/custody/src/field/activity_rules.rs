@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::{Profile, act::Act, topic::Topic, words::check_label_name};
-use strongroom_types::{ActivityId, Joint, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg, rows::Rows};
+use strongroom_types::{ActivityId, Joint, Message, RecordSeq, Refusal, UnixMillis, limits, msg, rows::Rows};
 
 use crate::{
     base::{
@@ -40,12 +40,12 @@ fn check_kind(profile: &Profile, kind: &str) -> Result<(), Refusal> {
         return Ok(());
     }
     let known: Vec<_> = activities.kinds.iter().map(|known| format!("{} {}", known.code, known.words)).collect();
-    Err(Refusal::new(
-        Reason::InvalidArgument,
+    refuse!(
+        InvalidArgument,
         &activities.source,
         msg!("activity-kind-unknown", profile = profile.name, kind = Message::quoted(kind)),
-        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
-    ))
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known))
+    )
 }
 
 pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenActivity) -> Result<RecordSeq, Stop> {
@@ -278,24 +278,24 @@ fn check_content(profile: &Profile, command: &OpenActivity) -> Result<(), Refusa
 fn check_party(profile: &Profile, party: &str) -> Result<(), Refusal> {
     check_text(msg!("the-activity-party"), party)?;
     if party.trim().is_empty() {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
+        refuse!(
+            FieldMissing,
             profile.rule_on(Topic::Archive),
             msg!("activity-party-missing"),
-            msg!("hint-name-activity-party"),
-        ));
+            msg!("hint-name-activity-party")
+        );
     }
     Ok(())
 }
 
 fn check_officers(profile: &Profile, officers: &[Officer]) -> Result<(), Refusal> {
     if officers.is_empty() || officers.len() > limits::ACTIVITY_OFFICERS_MAX {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
+        refuse!(
+            FieldMissing,
             profile.rule_on(Topic::Archive),
             msg!("activity-officer-count", max = limits::ACTIVITY_OFFICERS_MAX),
-            msg!("hint-name-activity-officers"),
-        ));
+            msg!("hint-name-activity-officers")
+        );
     }
     for officer in officers {
         required(msg!("the-officer-name"), &officer.name, profile.rule_on(Topic::Archive))?;

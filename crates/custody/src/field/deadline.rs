@@ -8,7 +8,7 @@ use strongroom_profile::{
     parts::{self, Field, Start},
 };
 use strongroom_types::{
-    RecordSeq, UnixMillis,
+    RecordSeq, UnixMillis, named,
     time::{CHINA_MS, DAY_MS, HOUR_MS, MINUTE_MS},
 };
 
@@ -130,34 +130,20 @@ pub struct Deadline {
     pub assumed: bool,
 }
 
-/// How something stands to its deadline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Standing {
-    /// The text sets no time.
-    Open,
-    /// Not done, and there is time left.
-    Due,
-    /// Not done, and a warning is shown.
-    Warned,
-    OnTime,
-    /// Done after the deadline.
-    Late,
-    /// Not done, and the deadline has passed.
-    Overdue,
-}
-
-impl Standing {
-    /// Stable word for people and scripts.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Open => "open",
-            Self::Due => "due",
-            Self::Warned => "warned",
-            Self::OnTime => "on_time",
-            Self::Late => "late",
-            Self::Overdue => "overdue",
-        }
+named! {
+    /// How something stands to its deadline.
+    pub enum Standing {
+        /// The text sets no time.
+        0 Open = "open",
+        /// Not done, and there is time left.
+        1 Due = "due",
+        /// Not done, and a warning is shown.
+        2 Warned = "warned",
+        3 OnTime = "on_time",
+        /// Done after the deadline.
+        4 Late = "late",
+        /// Not done, and the deadline has passed.
+        5 Overdue = "overdue",
     }
 }
 

@@ -3,8 +3,8 @@
 
 use strongroom_profile::{Profile, act::Act, parts::Person};
 use strongroom_types::{
-    ActivityId, Cite, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
-    named, rows::Table,
+    ActivityId, Cite, ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg, named,
+    rows::Table,
 };
 
 use crate::{
@@ -171,21 +171,21 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordExemption) -> 
 fn check_asked(profile: &Profile, command: &RecordExemption) -> Result<String, Refusal> {
     let rule = profile.exemption_rule();
     let Some(asked) = &profile.exemption else {
-        return Err(Refusal::new(
-            Reason::InvalidArgument,
+        refuse!(
+            InvalidArgument,
             rule,
             msg!("exemption-not-allowed", profile = profile.name),
-            msg!("hint-record-as-interruption"),
-        ));
+            msg!("hint-record-as-interruption")
+        );
     };
     let Some(reason) = asked.reasons.iter().find(|reason| reason.code == command.cause) else {
         let known: Vec<_> = asked.reasons.iter().map(|reason| format!("{} {}", reason.code, reason.words)).collect();
-        return Err(Refusal::new(
-            Reason::InvalidArgument,
+        refuse!(
+            InvalidArgument,
             rule,
             msg!("exemption-cause-unknown", profile = profile.name, cause = Message::quoted(&command.cause)),
-            msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
-        ));
+            msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known))
+        );
     };
     required(msg!("the-reason"), &command.text, rule)?;
     check_text(msg!("the-exemption-legal-basis"), &command.legal_basis)?;
@@ -207,7 +207,7 @@ fn required_person(what: Message, name: &str, people: &[Person], rule: Cite<'_>)
     }
     let people: Vec<_> = people.iter().map(|person| person.words.as_str()).collect();
     let remedy = msg!("hint-exemption-prescribed-people", people = people.join(" / "));
-    Err(Refusal::new(Reason::FieldMissing, rule, msg!("input-empty", input = what), remedy))
+    refuse!(FieldMissing, rule, msg!("input-empty", input = what), remedy)
 }
 
 fn exemption_findings(

@@ -4,7 +4,7 @@
 
 use strongroom_profile::{Source, act::Act, topic::Topic};
 use strongroom_types::{
-    DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg,
+    DeviceId, PrincipalId, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg,
     rows::{Rows, Table},
 };
 
@@ -192,12 +192,12 @@ pub(crate) fn check_keeper(rows: &(impl Rows + ?Sized), id: &PrincipalId, unit: 
 fn check_dates(command: &NameKeeper, now: UnixMillis, rule: &Source) -> Result<UnixMillis, Refusal> {
     let from = command.from.unwrap_or(now);
     if from < now {
-        return Err(Refusal::new(
-            Reason::InvalidArgument,
+        refuse!(
+            InvalidArgument,
             rule,
             msg!("custodian-term-starts-in-past", start = from),
-            msg!("hint-omit-term-start"),
-        ));
+            msg!("hint-omit-term-start")
+        );
     }
     match command.until {
         Some(until) if until <= from => Err(Refusal::invalid(msg!("deputy-term-times-reversed"))),

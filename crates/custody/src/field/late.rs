@@ -1,6 +1,6 @@
 //! Late footage 逾期: it came after the usual deadline, or has not come at all. For monthly lists and for figures.
 
-use strongroom_types::{UnixMillis, rows::Rows};
+use strongroom_types::{UnixMillis, named, rows::Rows};
 
 use crate::{
     base::step::Stop,
@@ -23,25 +23,14 @@ pub struct Late {
     pub delay: Option<MomentValue>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LateState {
-    /// It came late.
-    Late,
-    /// It is not here.
-    Overdue,
-    /// The head of the unit confirmed a reason, and the deadline that the text gives for it was met or is not over.
-    Excused,
-}
-
-impl LateState {
-    /// Stable word for people and scripts.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Late => "late",
-            Self::Overdue => "overdue",
-            Self::Excused => "excused",
-        }
+named! {
+    pub enum LateState {
+        /// It came late.
+        0 Late = "late",
+        /// It is not here.
+        1 Overdue = "overdue",
+        /// The head of the unit confirmed a reason, and the deadline that the text gives for it was met or is not over.
+        2 Excused = "excused",
     }
 }
 

@@ -1,7 +1,7 @@
 //! Who brings in a derived item: only somebody who had its original by an approved request, in a session that is on the ledger.
 
 use strongroom_profile::{act::Act, derived::Method};
-use strongroom_types::{ItemId, Joint, Message, Reason, Refusal, limits, msg, rows::Rows};
+use strongroom_types::{ItemId, Joint, Message, Refusal, limits, msg, rows::Rows};
 
 use crate::{
     base::{check::check_given, rules::Rules, step::Stop},
@@ -58,7 +58,7 @@ fn refuse_further_tracks(codecs: &[String]) -> Result<(), Refusal> {
         return Ok(());
     }
     let message = msg!("masked-copy-has-further-tracks", codecs = Joint::Comma.of(codecs));
-    Err(Refusal::new(Reason::InvalidArgument, "G8", message, msg!("hint-export-one-track")))
+    refuse!(InvalidArgument, "G8", message, msg!("hint-export-one-track"))
 }
 
 /// Ties an item that is being sealed to its original, if it has one.

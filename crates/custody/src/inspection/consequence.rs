@@ -8,7 +8,7 @@ use strongroom_profile::{
     words::{self, Of},
 };
 use strongroom_types::{
-    ActivityId, Cite, ItemId, Joint, Message, Reason, RecordSeq, Refusal, limits, msg,
+    ActivityId, Cite, ItemId, Joint, Message, RecordSeq, Refusal, limits, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -144,12 +144,12 @@ fn sanction(profile: &Profile, said: &str) -> Result<String, Refusal> {
         return Ok(known.words.clone());
     }
     let known: Vec<_> = stated.sanctions.iter().map(|known| format!("{} {}", known.code, known.words)).collect();
-    Err(Refusal::new(
-        Reason::InvalidArgument,
+    refuse!(
+        InvalidArgument,
         &stated.source,
         msg!("consequence-sanction-unknown", profile = profile.name, sanction = Message::quoted(said)),
-        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
-    ))
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known))
+    )
 }
 
 fn cite(profile: &Profile) -> Cite<'_> {

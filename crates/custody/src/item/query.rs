@@ -4,21 +4,20 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::words::{self, check_label_name};
 use strongroom_types::{
-    ActivityId, DeviceId, Message, Reason, Refusal, UnitId, UnixMillis, limits, msg,
+    ActivityId, DeviceId, Message, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
     text,
 };
 
 use crate::{
-    base::{check::check_text, step::Stop},
-    item::{ItemRow, LabelValue},
-    registers::access::{PrincipalRow, within_unit},
+    base::{check::check_text, names, rules::Rules, step::Stop},
+    item::{ItemRow, LabelValue, index},
+    registers::{
+        access::{PrincipalRow, within_unit},
+        equipment::DEVICES,
+        unit,
+    },
     rulebook::in_force::newest_profile,
-};
-use crate::{
-    base::{names, rules::Rules},
-    item::index,
-    registers::{equipment::DEVICES, unit},
 };
 
 /// The query of a hold. It covers items that meet every condition it names.
@@ -141,12 +140,12 @@ pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Re
     match (&by.unit, &query.unit) {
         (None, _) => Ok(()),
         (Some(_), Some(unit)) => within_unit(by, unit),
-        (Some(own), None) => Err(Refusal::new(
-            Reason::OutsideUnit,
+        (Some(own), None) => refuse!(
+            OutsideUnit,
             "C5",
             msg!("query-exceeds-own-unit", person = by.id, unit = own),
-            msg!("hint-limit-query-to-unit", unit = own),
-        )),
+            msg!("hint-limit-query-to-unit", unit = own)
+        ),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use strongroom_types::{
     ActivityId, BatchId, DeviceId, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, UnitId, UnixMillis, msg,
+    named,
     rows::{RowError, Rows, Table},
 };
 
@@ -195,29 +196,17 @@ impl Tombstone {
     }
 }
 
-/// The kind of a permit to erase. A disk checks that a permit is of the kind that it was ordered under.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum PermitKind {
-    /// An executed disposal.
-    Disposal,
-    /// An executed removal, with what the receiver signed.
-    Removal,
-    /// An upload that expired, or a stream that was superseded.
-    Debris,
-    /// A place that a slot left when it went elsewhere.
-    Release,
-}
-
-impl PermitKind {
-    /// Its name in messages.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Disposal => "disposal",
-            Self::Removal => "removal",
-            Self::Debris => "debris",
-            Self::Release => "release",
-        }
+named! {
+    /// The kind of a permit to erase. A disk checks that a permit is of the kind that it was ordered under.
+    pub enum PermitKind {
+        /// An executed disposal.
+        0 Disposal = "disposal",
+        /// An executed removal, with what the receiver signed.
+        1 Removal = "removal",
+        /// An upload that expired, or a stream that was superseded.
+        2 Debris = "debris",
+        /// A place that a slot left when it went elsewhere.
+        3 Release = "release",
     }
 }
 

@@ -500,7 +500,7 @@ pub fn checked_term(term: Option<Term>) -> Result<Term, Refusal> {
     match term {
         Some(term @ (Term::Months(1..=1200) | Term::Permanent)) => Ok(term),
         Some(Term::Months(months)) => Err(Refusal::invalid(msg!("case-term-out-of-range", months))),
-        None => Err(Refusal::new(Reason::TermMissing, "G6", msg!("case-term-missing"), msg!("hint-give-case-term"))),
+        None => refuse!(TermMissing, "G6", msg!("case-term-missing"), msg!("hint-give-case-term")),
     }
 }
 

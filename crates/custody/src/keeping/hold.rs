@@ -367,16 +367,16 @@ pub fn still_missing(row: &HoldRow) -> Vec<Message> {
 fn widened(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Result<HoldRow, Refusal> {
     reaches(by, &row)?;
     if !row.stands() {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
+        refuse!(
+            AlreadyExists,
             "G3",
             msg!("released-hold-name-reused", hold = row.id),
-            msg!("hint-choose-new-hold-name"),
-        ));
+            msg!("hint-choose-new-hold-name")
+        );
     }
     if row.authority != command.authority {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
+        refuse!(
+            AlreadyExists,
             "G3",
             msg!(
                 "hold-authority-mismatch",
@@ -384,8 +384,8 @@ fn widened(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Result<HoldR
                 authority = row.authority,
                 given_authority = command.authority
             ),
-            msg!("hint-match-hold-authority"),
-        ));
+            msg!("hint-match-hold-authority")
+        );
     }
     Ok(row)
 }
@@ -476,12 +476,12 @@ fn reaches(by: &PrincipalRow, row: &HoldRow) -> Result<(), Refusal> {
     match (&row.unit, &by.unit) {
         (Some(unit), _) => within_unit(by, unit),
         (None, None) => Ok(()),
-        (None, Some(own)) => Err(Refusal::new(
-            Reason::OutsideUnit,
+        (None, Some(own)) => refuse!(
+            OutsideUnit,
             "C5",
             msg!("hold-exceeds-own-unit", person = by.id, unit = own, hold = row.id),
-            msg!("hint-hold-ask-agency-staff"),
-        )),
+            msg!("hint-hold-ask-agency-staff")
+        ),
     }
 }
 

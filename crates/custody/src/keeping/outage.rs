@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CorrectionId, Joint, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    CorrectionId, Joint, Message, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -106,12 +106,12 @@ pub fn plan(rows: &(impl Rows + ?Sized), right: &[RightOutage]) -> Result<Planne
 pub fn refuse_unfit(clock: &ClockRow, planned: Planned) -> Result<(), Refusal> {
     let apart_ms = clock.wall.since_ms(clock.t);
     if apart_ms < -limits::CLOCK_APART_MS_MAX {
-        return Err(Refusal::new(
-            Reason::ClockUntrusted,
+        refuse!(
+            ClockUntrusted,
             "C2",
             msg!("wall-clocks-behind-compliance-time", wall_time = clock.wall, compliance_time = clock.t),
-            msg!("hint-fix-wall-clocks-first"),
-        ));
+            msg!("hint-fix-wall-clocks-first")
+        );
     }
     let left_ms = apart_ms.saturating_sub(planned.after_ms);
     if left_ms.saturating_abs() <= limits::CLOCK_APART_MS_MAX {
@@ -120,8 +120,8 @@ pub fn refuse_unfit(clock: &ClockRow, planned: Planned) -> Result<(), Refusal> {
     let minutes = |ms: i64| ms / 60_000;
     let (least, most) =
         (apart_ms.saturating_sub(limits::CLOCK_APART_MS_MAX), apart_ms.saturating_add(limits::CLOCK_APART_MS_MAX));
-    Err(Refusal::new(
-        Reason::ClockUntrusted,
+    refuse!(
+        ClockUntrusted,
         "C2",
         msg!(
             "outage-correction-time-unexplained",
@@ -129,8 +129,8 @@ pub fn refuse_unfit(clock: &ClockRow, planned: Planned) -> Result<(), Refusal> {
             ahead_minutes = minutes(apart_ms),
             unexplained_minutes = minutes(left_ms)
         ),
-        msg!("hint-outage-total-range", min = minutes(least), max = minutes(most)),
-    ))
+        msg!("hint-outage-total-range", min = minutes(least), max = minutes(most))
+    )
 }
 
 /// The outage that this record found.

@@ -131,12 +131,12 @@ pub(super) fn set_triggers(
 /// Adds a trigger to those of an item or activity, which has each of them once.
 pub(super) fn add_trigger(triggers: &mut Vec<TriggerRow>, trigger: TriggerRow, of: Message) -> Result<(), Refusal> {
     if let Some(standing) = triggers.iter().find(|set| set.code == trigger.code && set.corrected.is_none()) {
-        return Err(Refusal::new(
-            Reason::AlreadyExists,
+        refuse!(
+            AlreadyExists,
             "G7",
             msg!("trigger-already-set", subject = of, trigger = trigger.code, record = standing.seq),
-            Message::none(),
-        ));
+            Message::none()
+        );
     }
     keeping::room(triggers.len(), "triggers")?;
     triggers.push(trigger);

@@ -215,12 +215,12 @@ pub fn may_confirm(by: &PrincipalRow, person: &PrincipalRow) -> Result<(), Refus
     if by.id == person.id || has(Role::Head) || has(Role::Security) || (has(Role::UnitHead) && !is_guarded) {
         return access::reaches(by, person.unit.as_ref());
     }
-    Err(Refusal::new(
-        Reason::NotYourStep,
+    refuse!(
+        NotYourStep,
         "C5",
         msg!("passkey-confirmer-not-allowed", confirmer = by.id, owner = person.id),
-        msg!("hint-passkey-eligible-confirmers"),
-    ))
+        msg!("hint-passkey-eligible-confirmers")
+    )
 }
 
 pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokePasskey) -> Result<RecordSeq, Stop> {

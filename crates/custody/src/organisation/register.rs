@@ -193,7 +193,7 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
 fn refuse_together(person: &PrincipalId, roles: &[Role]) -> Result<(), Refusal> {
     if roles.contains(&Role::Console) && roles.len() > 1 {
         let message = msg!("console-role-exclusive", principal = person);
-        return Err(Refusal::new(Reason::RoleNotAllowed, "C5", message, msg!("hint-give-console-own-certificate")));
+        refuse!(RoleNotAllowed, "C5", message, msg!("hint-give-console-own-certificate"));
     }
     let apart = [
         (Role::Ops, Act::ViewBegin, msg!("role-operator-no-footage")),
@@ -202,8 +202,8 @@ fn refuse_together(person: &PrincipalId, roles: &[Role]) -> Result<(), Refusal> 
     ];
     for (one, act, why) in apart.into_iter().filter(|(one, ..)| roles.contains(one)) {
         if let Some(other) = roles.iter().find(|role| act.roles().contains(role)) {
-            return Err(Refusal::new(
-                Reason::RoleNotAllowed,
+            refuse!(
+                RoleNotAllowed,
                 "C5",
                 msg!(
                     "roles-incompatible",
@@ -212,8 +212,8 @@ fn refuse_together(person: &PrincipalId, roles: &[Role]) -> Result<(), Refusal> 
                     other_role = Message::term(other),
                     reason = why
                 ),
-                msg!("hint-register-another-for-role", role = Message::term(one)),
-            ));
+                msg!("hint-register-another-for-role", role = Message::term(one))
+            );
         }
     }
     Ok(())

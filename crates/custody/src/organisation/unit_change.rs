@@ -19,8 +19,7 @@ use std::{
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, DeviceId, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, ToMessage, UnitId, UnixMillis, limits,
-    msg,
+    CaseId, DeviceId, Message, PrincipalId, RecordSeq, Refusal, Role, ToMessage, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -512,12 +511,12 @@ fn refuse_crossing(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(
 /// The time from which something holds: now if none was given. Refuses one that has passed.
 pub(crate) fn not_past(given: Option<UnixMillis>, now: UnixMillis, what: Message) -> Result<UnixMillis, Refusal> {
     match given {
-        Some(given) if given < now => Err(Refusal::new(
-            Reason::InvalidArgument,
+        Some(given) if given < now => refuse!(
+            InvalidArgument,
             "B10",
             msg!("effective-time-in-past", event = what, time = given),
-            msg!("hint-omit-effective-date"),
-        )),
+            msg!("hint-omit-effective-date")
+        ),
         given => Ok(given.unwrap_or(now)),
     }
 }

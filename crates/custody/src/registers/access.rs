@@ -175,23 +175,23 @@ pub fn within_unit(principal: &PrincipalRow, unit: &UnitId) -> Result<(), Refusa
         return Ok(());
     }
     let own = principal.unit.as_ref().map_or("", UnitId::as_str);
-    Err(Refusal::new(
-        Reason::OutsideUnit,
+    refuse!(
+        OutsideUnit,
         "C5",
         msg!("principal-outside-unit", principal = principal.id, own_unit = own, unit),
-        msg!("hint-ask-unit-member", unit),
-    ))
+        msg!("hint-ask-unit-member", unit)
+    )
 }
 
 /// Refuses somebody of one unit where a whole agency is concerned (`OUTSIDE_UNIT`).
 pub fn whole_agency(principal: &PrincipalRow) -> Result<(), Refusal> {
     let Some(own) = &principal.unit else { return Ok(()) };
-    Err(Refusal::new(
-        Reason::OutsideUnit,
+    refuse!(
+        OutsideUnit,
         "C5",
         msg!("principal-not-agency-wide", principal = principal.id, unit = own),
-        msg!("hint-ask-agency-wide-person"),
-    ))
+        msg!("hint-ask-agency-wide-person")
+    )
 }
 
 /// Refuses a second step of one matter by one person (`SAME_PERSON`).
@@ -199,12 +199,7 @@ pub fn different_person(who: &PrincipalId, other: &PrincipalId, steps: Message) 
     if who != other {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::SamePerson,
-        "B10",
-        msg!("steps-same-person", person = who, steps),
-        msg!("hint-ask-another-role-holder"),
-    ))
+    refuse!(SamePerson, "B10", msg!("steps-same-person", person = who, steps), msg!("hint-ask-another-role-holder"))
 }
 
 /// `ROLE_NOT_ALLOWED`, naming the roles that would do.
@@ -246,12 +241,12 @@ pub fn reaches(officer: &PrincipalRow, unit: Option<&UnitId>) -> Result<(), Refu
     match (unit, &officer.unit) {
         (Some(unit), _) => within_unit(officer, unit),
         (None, None) => Ok(()),
-        (None, Some(own)) => Err(Refusal::new(
-            Reason::OutsideUnit,
+        (None, Some(own)) => refuse!(
+            OutsideUnit,
             "C5",
             msg!("principal-not-agency-wide", principal = officer.id, unit = own),
-            msg!("hint-ask-agency-security-officer"),
-        )),
+            msg!("hint-ask-agency-security-officer")
+        ),
     }
 }
 

@@ -379,24 +379,24 @@ pub(crate) fn refuse_unconfirmed(row: &RequestRow, rule: &ActRule, now: UnixMill
     let Some(approval) = row.approvals.iter().find(|approval| approval.oral.as_ref().is_some_and(late)) else {
         return Ok(());
     };
-    Err(Refusal::new(
-        Reason::ApprovalMissing,
+    refuse!(
+        ApprovalMissing,
         &rule.source,
         msg!("oral-approval-confirmation-overdue", request = row.id, approver = approval.approver),
-        msg!("hint-confirm-oral-approval", approver = approval.approver),
-    ))
+        msg!("hint-confirm-oral-approval", approver = approval.approver)
+    )
 }
 
 fn refuse_unless(allowed: bool, what: Message, rule: &ActRule) -> Result<(), Refusal> {
     if allowed {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::ApprovalMissing,
+    refuse!(
+        ApprovalMissing,
         &rule.source,
         msg!("approval-method-not-in-profile", problem = what),
-        msg!("hint-approve-in-person", approvers = rule.approvers),
-    ))
+        msg!("hint-approve-in-person", approvers = rule.approvers)
+    )
 }
 
 /// Each of these people takes their one step: none of them asked, or had a part in an approval before.

@@ -7,7 +7,7 @@ use strongroom_profile::{
     fields::{RECIPIENT_KIND, asked_handed_on},
     words::{self, check_label_name},
 };
-use strongroom_types::{ItemId, Joint, Message, ProfileName, Reason, Refusal, limits, msg};
+use strongroom_types::{ItemId, Joint, Message, ProfileName, Refusal, limits, msg};
 
 use crate::{
     base::{
@@ -67,16 +67,16 @@ pub(super) fn check_recipient(fields: &BTreeMap<String, String>, rule: &ActRule)
     if rule.recipients.is_empty() || rule.recipients.iter().any(|kind| given == Some(kind.name())) {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::FieldMissing,
+    refuse!(
+        FieldMissing,
         &rule.source,
         msg!("request-recipient-not-covered", field = Message::quoted(RECIPIENT_KIND)),
         msg!(
             "hint-pass-purpose-field",
             field = Message::term(RECIPIENT_KIND),
             purposes = told_recipients(&rule.recipients)
-        ),
-    ))
+        )
+    )
 }
 
 /// Refuses a form with empty fields, and names all of them at once.
@@ -125,12 +125,7 @@ pub(super) fn check_handed_on(
         return Ok(());
     }
     let message = msg!("request-recipient-kind-unknown", field = Message::quoted(RECIPIENT_KIND));
-    Err(Refusal::new(
-        Reason::FieldMissing,
-        "G8",
-        message,
-        msg!("hint-all-recipient-kinds", kinds = told_recipients(&RecipientKind::ALL)),
-    ))
+    refuse!(FieldMissing, "G8", message, msg!("hint-all-recipient-kinds", kinds = told_recipients(&RecipientKind::ALL)))
 }
 
 pub(super) fn check_fields(fields: &BTreeMap<String, String>) -> Result<(), Refusal> {

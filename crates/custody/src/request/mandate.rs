@@ -256,14 +256,12 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmMandate) -> 
     let mandate = &mut row.mandates[at];
     let state = mandate.state_name(decision.wall);
     if state != "unconfirmed" {
-        let message = msg!(
-            "mandate-wrong-state",
-            kind = Message::term(mandate.kind.name()),
-            mandate = mandate.seq,
-            holder = command.holder,
-            state = Message::term(state)
+        refuse!(
+            WrongState,
+            "C5",
+            wrong_state(&command.holder, mandate, state),
+            msg!("hint-confirm-only-pending-appointment")
         );
-        refuse!(WrongState, "C5", message, msg!("hint-confirm-only-pending-appointment"));
     }
     within_scope(&who, &mandate.scope)?;
     different_person(&who.id, &mandate.given_by, msg!("appointment-confirmation-same-person"))?;
@@ -283,14 +281,7 @@ pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeMandate) -> Re
     let mandate = &mut row.mandates[at];
     let state = mandate.state_name(decision.wall);
     if matches!(state, "revoked" | "over") {
-        let message = msg!(
-            "mandate-wrong-state",
-            kind = Message::term(mandate.kind.name()),
-            mandate = mandate.seq,
-            holder = command.holder,
-            state = Message::term(state)
-        );
-        refuse!(WrongState, "C5", message, msg!("hint-no-action-needed"));
+        refuse!(WrongState, "C5", wrong_state(&command.holder, mandate, state), msg!("hint-no-action-needed"));
     }
     may_revoke(&who, mandate)?;
     let facts = facts!(..facts(&command.holder, mandate), Entry = mandate.seq.0, ReasonGiven = command.reason.as_str());
@@ -542,8 +533,8 @@ fn may_revoke(who: &PrincipalRow, mandate: &Mandate) -> Result<(), Refusal> {
     if who.id == mandate.given_by || who.roles.iter().any(|role| offices.contains(role)) {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::NotYourStep,
+    refuse!(
+        NotYourStep,
         "C5",
         msg!(
             "mandate-given-by-other",
@@ -551,8 +542,8 @@ fn may_revoke(who: &PrincipalRow, mandate: &Mandate) -> Result<(), Refusal> {
             mandate = mandate.seq,
             grantor = mandate.given_by
         ),
-        msg!("hint-who-can-revoke-mandate", grantor = mandate.given_by),
-    ))
+        msg!("hint-who-can-revoke-mandate", grantor = mandate.given_by)
+    )
 }
 
 fn find(rows: &(impl Rows + ?Sized), holder: &PrincipalId, mandate: RecordSeq) -> Result<(MandatesRow, usize), Stop> {
@@ -563,6 +554,11 @@ fn find(rows: &(impl Rows + ?Sized), holder: &PrincipalId, mandate: RecordSeq) -
 }
 
 /// A mandate is a dated row with a scope, whatever the text that it is used under: that one says whether it counts.
+fn wrong_state(holder: &PrincipalId, mandate: &Mandate, state: &str) -> Message {
+    let (kind, state) = (Message::term(mandate.kind.name()), Message::term(state));
+    msg!("mandate-wrong-state", kind, mandate = mandate.seq, holder, state)
+}
+
 const RULE: &str = "C5";
 
 fn facts(holder: &PrincipalId, mandate: &Mandate) -> Facts {

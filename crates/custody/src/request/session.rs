@@ -283,12 +283,7 @@ pub(super) fn refuse_foreign(row: &SessionRow, id: SessionId, reader: &Principal
     if row.principal == *reader {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::OutsideGrant,
-        "C5",
-        msg!("session-of-other-person", session = id),
-        msg!("hint-begin-own-session"),
-    ))
+    refuse!(OutsideGrant, "C5", msg!("session-of-other-person", session = id), msg!("hint-begin-own-session"))
 }
 
 pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &SessionRow) -> Result<(), Stop> {

@@ -42,12 +42,7 @@ pub(super) fn check_form(command: &ProposeRemoval) -> Result<(), Refusal> {
 /// One line of text: it stands in a statement that a person reads and signs.
 fn check_line(what: Message, text: &str) -> Result<(), Refusal> {
     if text.trim().is_empty() {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
-            "B10",
-            msg!("input-empty", input = what),
-            msg!("hint-fill-empty-value"),
-        ));
+        refuse!(FieldMissing, "B10", msg!("input-empty", input = what), msg!("hint-fill-empty-value"));
     }
     let max = limits::BASIS_BYTES_MAX;
     if text.len() > max || text.trim() != text || text.chars().any(char::is_control) {
@@ -94,12 +89,12 @@ pub(super) fn only_executor(row: &RemovalRow, by: &PrincipalRow, what: Message) 
     if by.id == row.executor {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::NotYourStep,
+    refuse!(
+        NotYourStep,
         "B10",
         msg!("removal-not-executor", person = by.id, removal = row.id, executor = row.executor, action = what),
-        msg!("hint-ask-removal-executor", executor = row.executor),
-    ))
+        msg!("hint-ask-removal-executor", executor = row.executor)
+    )
 }
 
 pub(super) fn within_units(principal: &PrincipalRow, row: &RemovalRow) -> Result<(), Refusal> {

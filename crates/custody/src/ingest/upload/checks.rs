@@ -113,7 +113,7 @@ pub(super) fn check_goes_on(sender: &PrincipalRow, row: &UploadRow) -> Result<()
         return Ok(());
     }
     let message = msg!("upload-opened-by-other", uploader = row.opened_by);
-    Err(Refusal::new(Reason::NotYourStep, "C1", message, msg!("hint-finish-or-restart-upload")))
+    refuse!(NotYourStep, "C1", message, msg!("hint-finish-or-restart-upload"))
 }
 
 /// Footage comes from stations, and from recorders and custodians where a unit has no station. Other people bring in
@@ -248,12 +248,12 @@ pub(super) fn compare(command: &Seal, end: &UploadEnd) -> Result<(), Refusal> {
 pub(super) fn same_original(command: &Seal, item: &ItemRow) -> Result<(ItemId, RecordSeq, UnixMillis), Refusal> {
     match compare(command, &item.original) {
         Ok(()) => Ok((command.item, item.seq, item.sealed_at)),
-        Err(difference) => Err(Refusal::new(
-            Reason::OriginalImmutable,
+        Err(difference) => refuse!(
+            OriginalImmutable,
             "G1",
             msg!("item-sealed-with-different-content", item = command.item, difference = difference.message),
-            msg!("hint-original-is-immutable"),
-        )),
+            msg!("hint-original-is-immutable")
+        ),
     }
 }
 

@@ -96,12 +96,12 @@ fn only(profiles: BTreeMap<ProfileName, UnitId>) -> Result<ProfileName, Refusal>
             Err(Refusal::new(Reason::NotFound, "C7", msg!("draw-population-empty"), msg!("hint-widen-draw-query")))
         }
         (Some((profile, _)), None) => Ok(profile.clone()),
-        (Some((one, unit)), Some((other, _))) => Err(Refusal::new(
-            Reason::InvalidArgument,
+        (Some((one, unit)), Some((other, _))) => refuse!(
+            InvalidArgument,
             "C7",
             msg!("draw-mixed-profiles", first_profile = one, second_profile = other),
-            msg!("hint-draw-per-unit", unit),
-        )),
+            msg!("hint-draw-per-unit", unit)
+        ),
     }
 }
 
@@ -111,20 +111,15 @@ fn ratio(profile: &ProfileName, inspection: &Inspection, stated: Option<u32>) ->
     match (inspection.ratio_percent, stated) {
         (Some(text), None) => Ok(text),
         (Some(text), Some(stated)) if text == stated => Ok(text),
-        (Some(text), Some(stated)) => Err(Refusal::new(
-            Reason::InvalidArgument,
+        (Some(text), Some(stated)) => refuse!(
+            InvalidArgument,
             rule,
             msg!("draw-ratio-mismatch", profile, required_percent = text, given_percent = stated),
-            msg!("hint-omit-draw-ratio"),
-        )),
+            msg!("hint-omit-draw-ratio")
+        ),
         (None, Some(stated)) if (1..=100).contains(&stated) => Ok(stated),
         (None, Some(_)) => Err(Refusal::invalid(msg!("draw-ratio-out-of-range"))),
-        (None, None) => Err(Refusal::new(
-            Reason::FieldMissing,
-            rule,
-            msg!("draw-ratio-missing", profile),
-            msg!("hint-give-draw-ratio"),
-        )),
+        (None, None) => refuse!(FieldMissing, rule, msg!("draw-ratio-missing", profile), msg!("hint-give-draw-ratio")),
     }
 }
 
@@ -143,12 +138,12 @@ pub(super) fn check_repetition(plan: &Plan, command: &RecordDraw) -> Result<(), 
         return Err(wrong_state(earlier, msg!("draw-same-population"), remedy.clone()));
     }
     if command.reason.trim().is_empty() {
-        return Err(Refusal::new(
-            Reason::FieldMissing,
+        refuse!(
+            FieldMissing,
             "C7",
             msg!("draw-repetition-reason-missing", draw = earlier.id, state = Message::term(earlier.state.name())),
-            msg!("hint-give-draw-repetition-reason"),
-        ));
+            msg!("hint-give-draw-repetition-reason")
+        );
     }
     Ok(())
 }

@@ -8,8 +8,7 @@ use strongroom_profile::{
     acts::{ActRule, Duty, Over, RequestAct, StandingView},
 };
 use strongroom_types::{
-    Cite, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId, UnitId, UnixMillis, limits,
-    msg,
+    Cite, ItemId, Message, RecordSeq, Refusal, RemovalId, RequestId, SessionId, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -229,12 +228,12 @@ fn of_owning_unit(reader: &PrincipalRow, unit: &UnitId, rule: &ActRule) -> Resul
     if reader.unit.is_some() && reader.covers(unit) {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::OutsideUnit,
+    refuse!(
+        OutsideUnit,
         &rule.source,
         msg!("executor-outside-owning-unit", person = reader.id, unit),
-        msg!("hint-ask-unit-executor", unit),
-    ))
+        msg!("hint-ask-unit-executor", unit)
+    )
 }
 
 fn without_request(
@@ -282,10 +281,10 @@ fn check_act(row: &RequestRow, only: Option<ItemId>) -> Result<(), Refusal> {
     if fits {
         return Ok(());
     }
-    Err(Refusal::new(
-        Reason::OutsideGrant,
+    refuse!(
+        OutsideGrant,
         "G8",
         msg!("request-for-other-act", request = row.id, act = Message::term(row.act.name())),
-        msg!("hint-request-needed-act"),
-    ))
+        msg!("hint-request-needed-act")
+    )
 }
