@@ -254,7 +254,7 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
         corrected: None,
     });
     KEEPING.write(decision.rows, &command.item, &row);
-    let facts = facts!(Until = command.until, ReasonGiven = command.reason.as_str());
+    let facts = facts!(Until = command.until, ReasonGiven = &command.reason);
     Ok(decision.record(Act::ItemExtend, "C1", vec![command.item], facts))
 }
 
@@ -321,7 +321,7 @@ pub(crate) fn restrict(decision: &mut Decision<'_>, command: &RestrictItem) -> R
     }
     let before = row.restriction.as_ref().map_or("none", |restriction| restriction.kind.name());
     let after = command.kind.map_or("none", RestrictionKind::name);
-    let facts = facts!(Before = before, After = after, ReasonGiven = command.reason.as_str());
+    let facts = facts!(Before = before, After = after, ReasonGiven = &command.reason);
     let seq = decision.record(act, "C1", vec![command.item], facts);
     row.restriction =
         command.kind.map(|kind| RestrictionRow { kind, reason: command.reason.clone(), by: by.id.clone(), seq });
@@ -346,7 +346,7 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
         let what = msg!("to-lower-item-class", item = command.item, class = Message::term(before.name()));
         return Err(access::role_refused(&by, what.clone(), &[strongroom_types::Role::Legal], "G11").into());
     }
-    let facts = facts!(Before = before.name(), After = command.class.name(), Basis = command.basis.as_str());
+    let facts = facts!(Before = before.name(), After = command.class.name(), Basis = &command.basis);
     let seq = decision.record(Act::ItemClassify, "G11", vec![command.item], facts);
     row.class = Some(ClassRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     KEEPING.write(decision.rows, &command.item, &row);

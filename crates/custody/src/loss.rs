@@ -201,7 +201,7 @@ pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Resu
         refuse!(WrongState, "G1", message, msg!("hint-list-losses"));
     }
     let mut facts = facts!(
-        ReasonGiven = command.reason.as_str(),
+        ReasonGiven = &command.reason,
         SizeBytes = bytes,
         State = if completed == 0 { "proposed" } else { "written-off" }
     );

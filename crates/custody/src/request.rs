@@ -124,9 +124,7 @@ pub(crate) fn submit(decision: &mut Decision<'_>, command: &SubmitRequest) -> Re
     write(decision.rows, &row);
     facts.insert(Fact::RequestAct, row.act.name().into());
     facts.insert(Fact::ReasonGiven, row.fields.get("reason").map_or("", String::as_str).into());
-    if let Some(form) = form(&row.fields) {
-        facts.insert(Fact::Form, form.into());
-    }
+    facts.extend(Fact::Form.optional(form(&row.fields)));
     decision.record(Act::RequestSubmit, &rule.source.rule, row.items.clone(), facts);
     Ok(row)
 }

@@ -105,7 +105,7 @@ pub(crate) fn advance_clock(decision: &mut Decision<'_>, command: &AdvanceClock)
     if !(1..=limits::CLOCK_ADVANCE_MS_MAX).contains(&command.by_ms) {
         return Err(Refusal::invalid(msg!("trial-clock-advance-invalid")).into());
     }
-    let facts = facts!(AdvancedMs = command.by_ms.unsigned_abs(), ReasonGiven = command.reason.as_str(), Trial = true);
+    let facts = facts!(AdvancedMs = command.by_ms.unsigned_abs(), ReasonGiven = &command.reason, Trial = true);
     let seq = decision.record(Act::ClockAdvance, "C2", Vec::new(), facts);
     clock::advance(decision.rows, command.by_ms)?;
     Ok(seq)

@@ -128,10 +128,10 @@ pub(crate) fn discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> 
     let decided = two_person::sign(decision, &by, &mut fork.signatures)?;
     let facts = facts!(
         ..decided,
-        Archive = command.archive.as_str(),
-        History = command.history.as_str(),
+        Archive = &command.archive,
+        History = &command.history,
         Count = command.records,
-        ReasonGiven = command.reason.as_str()
+        ReasonGiven = &command.reason
     );
     register.write(decision.rows);
     Ok(decision.record(Act::ArchiveDiscard, "C4", Vec::new(), facts))

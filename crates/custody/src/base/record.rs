@@ -370,6 +370,13 @@ named! {
     }
 }
 
+impl Fact {
+    /// This fact if there is a value for it, to extend [`Facts`] with.
+    pub(crate) fn optional(self, value: Option<impl Into<Value>>) -> Option<(Self, Value)> {
+        value.map(|value| (self, value.into()))
+    }
+}
+
 /// The facts of one record.
 pub type Facts = BTreeMap<Fact, Value>;
 
@@ -407,6 +414,12 @@ impl std::fmt::Display for Value {
 impl From<&str> for Value {
     fn from(text: &str) -> Self {
         Self::Text(text.to_owned())
+    }
+}
+
+impl From<&String> for Value {
+    fn from(text: &String) -> Self {
+        Self::Text(text.clone())
     }
 }
 

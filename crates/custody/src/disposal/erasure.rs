@@ -315,7 +315,7 @@ pub(crate) fn close_lost(decision: &mut Decision<'_>, command: &CloseLost) -> Re
     LOST.write(decision.rows, &keeper, &row);
     let closed = if row.second.is_some() { close_pending(decision.rows, keeper, seq)? } else { 0 };
     let mut facts = facts!(
-        ReasonGiven = command.reason.as_str(),
+        ReasonGiven = &command.reason,
         State = if row.second.is_some() { "closed" } else { "called lost" },
         Count = closed
     );

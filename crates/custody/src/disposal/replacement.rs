@@ -50,8 +50,7 @@ pub(crate) fn replace(decision: &mut Decision<'_>, command: &ReplacePerson) -> R
     });
     let (seq, mut signatures) = (decision.next_seq(), Vec::from_iter(first.clone()));
     let decided = two_person::sign(decision, &by, &mut signatures)?;
-    let facts =
-        facts!(..decided, Before = &command.person, After = &command.successor, ReasonGiven = command.reason.as_str());
+    let facts = facts!(..decided, Before = &command.person, After = &command.successor, ReasonGiven = &command.reason);
     match &signatures[..] {
         [only] => PROPOSED.write(decision.rows, &key, &(command.clone(), only.clone())),
         _ => PROPOSED.remove(decision.rows, &key),

@@ -109,10 +109,8 @@ pub(crate) fn add_phase(decision: &mut Decision<'_>, command: &AddPhase) -> Resu
         return Err(Refusal::invalid(msg!("activity-phase-times-reversed")).into());
     }
     room(row.phases.len(), limits::ACTIVITY_PHASES_MAX, Message::term("phases"))?;
-    let mut facts = facts!(..facts(&row.id, &row.unit), Phase = command.name.as_str(), From = command.started_at);
-    if let Some(ended) = command.ended_at {
-        facts.insert(Fact::To, ended.into());
-    }
+    let mut facts = facts!(..facts(&row.id, &row.unit), Phase = &command.name, From = command.started_at);
+    facts.extend(Fact::To.optional(command.ended_at));
     let seq = decision.record(Act::ActivityPhase, &rule, Vec::new(), facts);
     row.phases.push(Phase {
         name: command.name.clone(),

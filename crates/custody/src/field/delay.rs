@@ -96,9 +96,7 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDelay) -> Resu
     facts.insert(Fact::Entry, command.delay.0.into());
     facts.insert(Fact::Cause, delay.said().into());
     facts.insert(Fact::State, if command.refused.is_some() { "refused" } else { "confirmed" }.into());
-    if let Some(why) = &command.refused {
-        facts.insert(Fact::ReasonGiven, why.as_str().into());
-    }
+    facts.extend(Fact::ReasonGiven.optional(command.refused.as_ref()));
     let (at, seq, refused) = (decision.wall, decision.next_seq(), command.refused.clone());
     delay.answer = Some(DelayAnswer { by: head.id, at, seq, refused });
     ACTIVITIES.write(decision.rows, &row.id, &row);

@@ -61,12 +61,8 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferDevice) -> Resul
         accessories: command.accessories.clone(),
     };
     let mut facts = facts!(..facts(&command.device, &device), Holder = row.place.holder());
-    if let Some(to) = &command.to {
-        facts.insert(Fact::Receiver, to.as_str().into());
-    }
-    if let Some(count) = command.un_ingested {
-        facts.insert(Fact::UnIngested, count.into());
-    }
+    facts.extend(Fact::Receiver.optional(command.to.as_ref()));
+    facts.extend(Fact::UnIngested.optional(command.un_ingested));
     row.offer = Some(offer.clone());
     let what = What::Offered(offer, command.accessories.clone(), command.content.clone());
     enter(decision, &command.device, &mut row, Some(giver.id), what);
@@ -287,8 +283,7 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
             return Err(wrong_place(&command.device, &row, msg!("device-nothing-to-restore"), &rule).into());
         }
     }
-    let facts =
-        facts!(..facts(&command.device, &device), Holder = row.place.holder(), ReasonGiven = command.note.as_str());
+    let facts = facts!(..facts(&command.device, &device), Holder = row.place.holder(), ReasonGiven = &command.note);
     if let Place::Lost(Some(person)) | Place::Sealed(Some(person), _) = &row.place {
         // Its accessories was lost or sealed with it, and comes back with it.
         row.accessories.retain(|one| one.with != *person);

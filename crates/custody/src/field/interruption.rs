@@ -347,9 +347,7 @@ fn interruption_facts(command: &RecordInterruption, activity: &ActivityRow) -> F
     if let Some(note) = command.voice_note {
         facts.insert(Fact::VoiceNoteMs, note.offset_ms.into());
     }
-    if let Some(keeper) = &command.kept_by {
-        facts.insert(Fact::KeptBy, keeper.as_str().into());
-    }
+    facts.extend(Fact::KeptBy.optional(command.kept_by.as_ref()));
     facts
 }
 

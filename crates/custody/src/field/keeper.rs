@@ -206,12 +206,8 @@ fn check_dates(command: &NameKeeper, now: UnixMillis, rule: &Source) -> Result<U
 }
 
 fn facts(command: &NameKeeper, from: UnixMillis) -> Facts {
-    let mut facts = facts!(Unit = command.unit.as_str(), Principal = command.principal.as_str(), From = from);
-    if let Some(until) = command.until {
-        facts.insert(Fact::ValidUntil, until.into());
-    }
-    if let Some(device) = &command.device {
-        facts.insert(Fact::Device, device.as_str().into());
-    }
+    let mut facts = facts!(Unit = &command.unit, Principal = &command.principal, From = from);
+    facts.extend(Fact::ValidUntil.optional(command.until));
+    facts.extend(Fact::Device.optional(command.device.as_ref()));
     facts
 }

@@ -112,12 +112,8 @@ pub(crate) fn acknowledge(decision: &mut Decision<'_>, command: &AcknowledgeNoti
             msg!("hint-bare-command", command = command.unwrap_or_default())
         );
     }
-    let facts = facts!(
-        Unit = command.unit.as_str(),
-        Entry = command.notice.0,
-        Finding = row.finding.as_str(),
-        ReasonGiven = command.opinion.as_str()
-    );
+    let facts =
+        facts!(Unit = &command.unit, Entry = command.notice.0, Finding = &row.finding, ReasonGiven = &command.opinion);
     let seq = decision.record(Act::NoticeAcknowledge, rule, Vec::new(), facts);
     if let Some(item) = row.item.filter(|_| row.finding == mark::FINDING) {
         mark::OPEN_MARKS.remove(decision.rows, &item);

@@ -117,8 +117,7 @@ pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Resul
         holders::put(decision.rows, &mut holder, *blake3, Some(copy))?;
     }
     let digests: Vec<_> = command.copies.iter().map(ItemDigest::to_string).collect();
-    let facts =
-        facts!(Holder = holder.id.to_string(), FieldValue = digests.join(" "), ReasonGiven = command.reason.as_str());
+    let facts = facts!(Holder = holder.id.to_string(), FieldValue = digests.join(" "), ReasonGiven = &command.reason);
     Ok(decision.record(command.verb.act(), "C4", items, facts))
 }
 
@@ -140,7 +139,7 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
     let people: Vec<_> = row.closed_by.iter().map(|step| step.by.clone()).collect();
     let facts = facts!(
         Holder = row.id.to_string(),
-        ReasonGiven = command.reason.as_str(),
+        ReasonGiven = &command.reason,
         DecidedBy = names(&people),
         State = if row.is_closed() { "closed" } else { "called lost" }
     );

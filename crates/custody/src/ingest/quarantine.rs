@@ -45,7 +45,7 @@ pub(crate) fn release_quarantine(decision: &mut Decision<'_>, command: &ReleaseQ
         let message = msg!("quarantine-release-same-office", role = Message::term(spoken));
         Refusal::new(Reason::ApprovalMissing, "C1", message, msg!("hint-quarantine-needs-both-offices"))
     })?;
-    let facts = facts!(ReasonGiven = command.reason.as_str(), Role = step.role.name(), Quarantined = first.is_none());
+    let facts = facts!(ReasonGiven = &command.reason, Role = step.role.name(), Quarantined = first.is_none());
     let seq = decision.record(Act::QuarantineRelease, "C1", vec![command.item], facts);
     if first.is_some() {
         item.quarantined = false;

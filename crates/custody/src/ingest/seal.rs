@@ -166,9 +166,9 @@ fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<Facts, Stop> {
         SizeBytes = row.original.size_bytes,
         Blake3 = row.original.blake3.as_bytes().as_slice(),
         Sha256 = row.original.sha256.as_bytes().as_slice(),
-        Device = row.description.device.as_str(),
-        Unit = row.description.unit.as_str(),
-        FileName = row.description.file_name.as_str(),
+        Device = &row.description.device,
+        Unit = &row.description.unit,
+        FileName = &row.description.file_name,
         RecordedStart = row.description.recorded_start,
         RecordedEnd = row.description.recorded_end,
         RetentionStart = row.retention.start,
@@ -176,9 +176,7 @@ fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<Facts, Stop> {
         SealedAt = row.sealed_at,
         Policy = cluster.policy_digest.as_slice()
     );
-    if let Some(until) = row.retention.floor_until {
-        facts.insert(Fact::FloorUntil, until.into());
-    }
+    facts.extend(Fact::FloorUntil.optional(row.retention.floor_until));
     if let Some(bytes) = &row.description.file_name_bytes {
         facts.insert(Fact::FileNameBytes, bytes.as_slice().into());
     }
@@ -196,9 +194,7 @@ fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<Facts, Stop> {
         facts.insert(Fact::Tool, derived.tool.as_str().into());
         facts.insert(Fact::Request, derived.request.into());
     }
-    if let Some(activity) = &row.description.activity {
-        facts.insert(Fact::Activity, activity.as_str().into());
-    }
+    facts.extend(Fact::Activity.optional(row.description.activity.as_ref()));
     if !row.description.labels.is_empty() {
         // The digest alone: receipts carry this record, and labels name people.
         facts.insert(Fact::LabelsDigest, check::labels_digest(&row.description.labels).as_slice().into());

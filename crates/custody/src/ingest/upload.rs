@@ -88,7 +88,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenUpload) -> Result<
     ITEM_KEYS.write(decision.rows, &command.item, &command.wrapped_key);
     write_upload(decision.rows, command.item, &row);
     count(decision.rows, |counters| counters.uploads += 1)?;
-    let facts = facts!(..stream_facts(&row), Device = row.description.device.as_str());
+    let facts = facts!(..stream_facts(&row), Device = &row.description.device);
     decision.record(Act::UploadOpen, "C1", vec![command.item], facts);
     Ok(command.item)
 }
@@ -360,7 +360,7 @@ fn expire_upload(decision: &mut Decision<'_>, item: ItemId, row: &UploadRow) -> 
     count(decision.rows, |counters| counters.uploads -= 1)?;
     let seq = decision.next_seq();
     let debris = EraseList::new([EraseTarget::Item(item)]).expect("one target is a list");
-    let mut facts = facts!(Unit = row.description.unit.as_str(), SizeBytes = row.committed_bytes);
+    let mut facts = facts!(Unit = &row.description.unit, SizeBytes = row.committed_bytes);
     facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &debris)?);
     if let Some(repeated) = row.repeats
         && COPIES.read(&*decision.rows, &repeated)? == Some((repeated, item))
@@ -387,7 +387,7 @@ pub fn read_upload(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<UploadRo
 }
 
 fn stream_facts(row: &UploadRow) -> Facts {
-    facts!(Unit = row.description.unit.as_str(), Node = row.gateway.to_string(), Count = u64::from(row.epoch.0))
+    facts!(Unit = &row.description.unit, Node = row.gateway.to_string(), Count = u64::from(row.epoch.0))
 }
 
 fn write_upload(rows: &mut dyn Rows, item: ItemId, row: &UploadRow) {

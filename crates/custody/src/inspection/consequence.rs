@@ -114,20 +114,14 @@ pub(crate) fn enter(decision: &mut Decision<'_>, command: &EnterConsequence) -> 
     {
         return Err(Refusal::not_found(msg!("the-consequence-to-correct", record = seq)).into());
     }
-    let mut facts = facts!(
-        Principal = command.person.as_str(),
-        DecidedBy = command.decided_by.as_str(),
-        ReasonGiven = command.reason.as_str()
-    );
+    let mut facts = facts!(Principal = &command.person, DecidedBy = &command.decided_by, ReasonGiven = &command.reason);
     if !command.sanction.trim().is_empty() || command.corrects.is_none() {
         facts.insert(Fact::Sanction, sanction(&profile, &command.sanction)?.into());
     }
     if !command.document.is_empty() {
         facts.insert(Fact::Document, command.document.as_str().into());
     }
-    if let Some(seq) = command.corrects {
-        facts.insert(Fact::Corrects, seq.0.into());
-    }
+    facts.extend(Fact::Corrects.optional(command.corrects.map(|seq| seq.0)));
     if let About::Activity(activity) = &command.about {
         facts.insert(Fact::Activity, activity.into());
     }

@@ -304,7 +304,7 @@ pub(crate) fn commit(decision: &mut Decision<'_>, command: &CommitDraw) -> Resul
         Commitment = command.commitment.as_bytes().as_slice(),
         Cluster = decision.cluster()?.cluster.as_bytes().as_slice(),
         Signature = command.signature.as_slice(),
-        SignerKey = command.vkey.as_str()
+        SignerKey = &command.vkey
     );
     let seq = decision.record(Act::DrawCommit, "C7", Vec::new(), facts);
     row.voter_mut(node).expect("it is a voter of this draw").committed = Some((command.commitment, seq));
@@ -379,7 +379,7 @@ pub(crate) fn target(decision: &mut Decision<'_>, command: &TargetInspection) ->
         }
         rules.insert(rule.rule.clone());
     }
-    let facts = facts!(Complaint = command.complaint.as_str(), ReasonGiven = command.reason.as_str(), Way = "targeted");
+    let facts = facts!(Complaint = &command.complaint, ReasonGiven = &command.reason, Way = "targeted");
     let rule = rules.into_iter().collect::<Vec<_>>().join(" ");
     let seq = decision.record(Act::InspectionTarget, &rule, command.items.clone(), facts);
     for item in &command.items {
@@ -443,7 +443,7 @@ fn complete(decision: &mut Decision<'_>, row: &mut DrawRow) -> Result<(), Stop> 
         State = row.state.name(),
         Seed = seed.as_bytes().as_slice(),
         SampleCount = row.sample,
-        Principal = row.inspector.as_str()
+        Principal = &row.inspector
     );
     decision.record(Act::DrawAdvance, &row.rule, drawn, facts);
     Ok(())
@@ -461,9 +461,7 @@ fn step(decision: &mut Decision<'_>, row: &mut DrawRow, missing: &[NodeId], unti
     if !missing.is_empty() {
         facts.insert(Fact::Missing, named(missing.iter().copied()).into());
     }
-    if let Some(until) = until {
-        facts.insert(Fact::Until, until.into());
-    }
+    facts.extend(Fact::Until.optional(until));
     row.steps.push(decision.record(Act::DrawAdvance, "C7", Vec::new(), facts));
 }
 

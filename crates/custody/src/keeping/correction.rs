@@ -249,7 +249,7 @@ pub(crate) fn propose(
         effected: None,
     };
     write(decision.rows, &row);
-    let mut facts = facts!(..facts(&row), Before = decision.rules.fact(&before), ReasonGiven = command.reason.as_str());
+    let mut facts = facts!(..facts(&row), Before = decision.rules.fact(&before), ReasonGiven = &command.reason);
     match &row.mistake {
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) => {}
         Mistake::Archive(_, _, right) => facts.extend(case::archive_facts(right)),
@@ -257,9 +257,7 @@ pub(crate) fn propose(
             facts.insert(Fact::After, decision.rules.fact(&outage::told(right, |one| Ok(one.right_ms))?));
         }
     }
-    if let Some(corrects) = row.mistake.record() {
-        facts.insert(Fact::Corrects, corrects.0.into());
-    }
+    facts.extend(Fact::Corrects.optional(row.mistake.record().map(|corrects| corrects.0)));
     record(decision, Act::CorrectionPropose, &row, facts);
     Ok((id, row.proposed.seq))
 }
@@ -305,7 +303,7 @@ pub(crate) fn withdraw(
     row.withdrawn = Some(step);
     write(decision.rows, &row);
     unmark(decision, &row)?;
-    let facts = facts!(..facts(&row), ReasonGiven = command.reason.as_str());
+    let facts = facts!(..facts(&row), ReasonGiven = &command.reason);
     record(decision, Act::CorrectionWithdraw, &row, facts);
     Ok((row.id, seq))
 }
@@ -497,9 +495,7 @@ fn record(decision: &mut Decision<'_>, act: Act, row: &CorrectionRow, facts: Fac
 
 fn facts(row: &CorrectionRow) -> Facts {
     let mut facts = facts!(Correction = row.id.0, Mistake = row.mistake.name());
-    if let Some(case) = row.mistake.case() {
-        facts.insert(Fact::Case, case.as_str().into());
-    }
+    facts.extend(Fact::Case.optional(row.mistake.case()));
     facts
 }
 

@@ -325,7 +325,7 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Res
         QUERY_HOLDS.remove(decision.rows, &row.id);
     }
     HOLDS.write(decision.rows, &row.id, &row);
-    let facts = facts!(Hold = row.id.as_str(), ReasonGiven = command.reason.as_str(), State = state_name(&row));
+    let facts = facts!(Hold = &row.id, ReasonGiven = &command.reason, State = state_name(&row));
     decision.record(Act::HoldRelease, "C1", Vec::new(), facts);
     Ok((row, seq))
 }
@@ -486,11 +486,7 @@ fn reaches(by: &PrincipalRow, row: &HoldRow) -> Result<(), Refusal> {
 }
 
 fn placed_facts(command: &PlaceHold) -> Facts {
-    let mut facts = facts!(
-        Hold = command.hold.as_str(),
-        Authority = command.authority.as_str(),
-        ReasonGiven = command.reason.as_str()
-    );
+    let mut facts = facts!(Hold = &command.hold, Authority = &command.authority, ReasonGiven = &command.reason);
     if !command.document.is_empty() {
         facts.insert(Fact::Document, command.document.as_str().into());
     }

@@ -190,8 +190,7 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferCase) -> Result<
         state: TransferState::Offered,
     };
     CASE_OFFERS.write(decision.rows, &case.id, &row);
-    let mut facts =
-        facts!(..facts(&row), Role = row.offered.role.name(), ReasonGiven = row.reason.as_str(), Count = row.items);
+    let mut facts = facts!(..facts(&row), Role = row.offered.role.name(), ReasonGiven = &row.reason, Count = row.items);
     if !row.document.is_empty() {
         facts.insert(Fact::Document, row.document.as_str().into());
     }
@@ -335,5 +334,5 @@ fn check_room(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<(), Stop> {
 }
 
 fn facts(row: &TransferRow) -> Facts {
-    facts!(Case = row.case.as_str(), Unit = row.from.as_str(), ToUnit = row.to.as_str(), Proposal = row.offered.seq.0)
+    facts!(Case = &row.case, Unit = &row.from, ToUnit = &row.to, Proposal = row.offered.seq.0)
 }

@@ -47,7 +47,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawItem) -> R
         return Err(access::role_refused(&by, what, &[Role::Legal], "G1").into());
     }
     refuse(&*decision.rows, id)?;
-    let facts = facts!(ReasonGiven = command.reason.as_str());
+    let facts = facts!(ReasonGiven = &command.reason);
     let seq = decision.record(Act::ItemWithdraw, "G1", vec![id], facts);
     row.withdrawal = Some(WithdrawalRow { reason: command.reason.clone(), by: by.id, seq });
     KEEPING.write(decision.rows, &id, &row);

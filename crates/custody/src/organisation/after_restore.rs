@@ -114,6 +114,6 @@ pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeDisposal) -> R
     };
     let decided = two_person::sign(decision, &by, &mut row.signatures)?;
     FREEZE.write(decision.rows, &(), &row);
-    let facts = facts!(..decided, Entry = row.restore.0, ReasonGiven = command.reason.as_str());
+    let facts = facts!(..decided, Entry = row.restore.0, ReasonGiven = &command.reason);
     Ok(decision.record(Act::DisposalResume, "C4", Vec::new(), facts))
 }

@@ -56,8 +56,7 @@ pub(crate) fn disown(decision: &mut Decision<'_>, command: &DisownDecision) -> R
         let message = msg!("signed-decision-not-disownable", record = command.assent);
         refuse!(NotFound, "C5", message, Message::none());
     };
-    let facts =
-        facts!(Corrects = row.seq.0, Key = row.key.as_bytes().as_slice(), ReasonGiven = command.reason.as_str());
+    let facts = facts!(Corrects = row.seq.0, Key = row.key.as_bytes().as_slice(), ReasonGiven = &command.reason);
     let seq = decision.record(Act::AssentDisown, "C5", Vec::new(), facts);
     (row.disowned, row.disowned_at) = (Some(seq), Some(decision.wall));
     SIGNED.write(decision.rows, &key, &row);

@@ -116,12 +116,7 @@ pub(crate) fn leave(decision: &mut Decision<'_>, command: &LeavePrincipal) -> Re
     };
     LEAVES.write(decision.rows, &row.person, &row);
     LEAVES_DUE.write(decision.rows, &(on, row.person.clone()), &row.person);
-    let facts = facts!(
-        Principal = row.person.as_str(),
-        Receiver = row.to.as_str(),
-        EffectiveAt = on,
-        ReasonGiven = row.reason.as_str()
-    );
+    let facts = facts!(Principal = &row.person, Receiver = &row.to, EffectiveAt = on, ReasonGiven = &row.reason);
     decision.record(Act::PrincipalLeave, "B10", Vec::new(), facts);
     Ok(seq)
 }
@@ -135,7 +130,7 @@ pub(crate) fn stay(decision: &mut Decision<'_>, command: &StayPrincipal) -> Resu
         .ok_or_else(|| Refusal::not_found(msg!("the-leave-date", person = command.person)))?;
     LEAVES.remove(decision.rows, &row.person);
     LEAVES_DUE.remove(decision.rows, &(row.on, row.person.clone()));
-    let facts = facts!(Principal = row.person.as_str(), State = "stays", ReasonGiven = command.reason.as_str());
+    let facts = facts!(Principal = &row.person, State = "stays", ReasonGiven = &command.reason);
     Ok(decision.record(Act::PrincipalLeave, "B10", Vec::new(), facts))
 }
 
@@ -276,9 +271,9 @@ fn end(decision: &mut Decision<'_>, mut row: LeaveRow) -> Result<(), Stop> {
         PRINCIPALS.write(decision.rows, &row.person, &person);
     }
     let mut facts = facts!(
-        Principal = row.person.as_str(),
+        Principal = &row.person,
         Key = person.key.as_bytes().as_slice(),
-        Receiver = row.to.as_str(),
+        Receiver = &row.to,
         Count = posts + devices,
         Proposal = row.noted.seq.0
     );

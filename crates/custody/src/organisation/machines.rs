@@ -96,7 +96,7 @@ pub(crate) fn change(decision: &mut Decision<'_>, command: &ChangeMachine) -> Re
     if matches!(command.change, MachineChange::PauseRebalance(ms) if ms > REBALANCE_BACKOFF_MS_MAX) {
         return Err(Refusal::invalid(msg!("rebalance-pause-too-long")).into());
     }
-    let mut facts = facts!(State = command.change.state(), ReasonGiven = command.reason.as_str());
+    let mut facts = facts!(State = command.change.state(), ReasonGiven = &command.reason);
     if command.node != NodeId(0) {
         facts.insert(Fact::Node, command.node.to_string().into());
     }

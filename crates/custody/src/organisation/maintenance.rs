@@ -65,7 +65,7 @@ pub(crate) fn announce(decision: &mut Decision<'_>, command: &AnnounceMaintenanc
         return Err(Refusal::not_found(msg!("the-node", node)).into());
     }
     let names: Vec<_> = command.nodes.iter().map(NodeId::to_string).collect();
-    let mut facts = facts!(Node = names.join(" "), ReasonGiven = command.reason.as_str());
+    let mut facts = facts!(Node = names.join(" "), ReasonGiven = &command.reason);
     if let Some(length_ms) = command.length_ms {
         let from = command.from.unwrap_or(decision.wall);
         let until = from.plus_ms(length_ms);

@@ -88,6 +88,6 @@ pub(crate) fn apply(decision: &mut Decision<'_>, command: &ApplyPlan) -> Result<
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
-    let facts: Facts = facts!(State = command.told(), ReasonGiven = command.reason.as_str());
+    let facts: Facts = facts!(State = command.told(), ReasonGiven = &command.reason);
     Ok(decision.record(Act::ClusterApply, "C3", Vec::new(), facts))
 }

@@ -120,7 +120,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> 
         approval: None,
     };
     PROPOSALS.write(decision.rows, &row.profile.name, &row);
-    let facts = facts!(..facts(&row), ProfileText = row.toml.as_str());
+    let facts = facts!(..facts(&row), ProfileText = &row.toml);
     decision.record(Act::ProfilePropose, "C1", Vec::new(), facts);
     Ok(seq)
 }
@@ -167,7 +167,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawProfile) -
     }
     let row = waiting(decision.rows, &command.profile)?;
     remove(decision.rows, &row);
-    let facts = facts!(..facts(&row), ReasonGiven = command.reason.as_str());
+    let facts = facts!(..facts(&row), ReasonGiven = &command.reason);
     Ok(decision.record(Act::ProfileWithdraw, "C1", Vec::new(), facts))
 }
 

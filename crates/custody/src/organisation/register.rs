@@ -182,9 +182,7 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
     PRINCIPALS_BY_KEY.write(decision.rows, &command.key, &command.principal);
     let roles = command.roles.iter().map(|role| role.name()).collect::<Vec<_>>().join(" ");
     let mut facts = facts!(..principal_facts(&command.principal, &command.key), Role = roles);
-    if let Some(unit) = &command.unit {
-        facts.insert(Fact::Unit, unit.as_str().into());
-    }
+    facts.extend(Fact::Unit.optional(command.unit.as_ref()));
     Ok(decision.record(Act::PrincipalRegister, "C5", Vec::new(), facts))
 }
 
@@ -258,7 +256,7 @@ pub(crate) fn revoke_principal(decision: &mut Decision<'_>, command: &RevokePrin
     place::refuse_ending_by_console(decision, &row)?;
     row.revoked_at = Some(decision.wall);
     PRINCIPALS.write(decision.rows, &command.principal, &row);
-    let facts = facts!(..principal_facts(&command.principal, &row.key), ReasonGiven = command.reason.as_str());
+    let facts = facts!(..principal_facts(&command.principal, &row.key), ReasonGiven = &command.reason);
     Ok(decision.record(Act::PrincipalRevoke, "C5", Vec::new(), facts))
 }
 
@@ -284,7 +282,7 @@ pub(crate) fn write_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Resu
         ended: None,
     };
     UNITS.write(decision.rows, &command.unit, &row);
-    let facts = facts!(Unit = command.unit.as_str(), Profile = command.profile.as_str());
+    let facts = facts!(Unit = &command.unit, Profile = &command.profile);
     Ok(decision.record(Act::UnitAdd, "", Vec::new(), facts))
 }
 
@@ -326,7 +324,7 @@ pub(crate) fn write_device(
     };
     DEVICES.write(decision.rows, &command.device, &row);
     device::begin(decision, &command.device, by, keeper);
-    let facts = facts!(Device = command.device.as_str(), Unit = command.unit.as_str());
+    let facts = facts!(Device = &command.device, Unit = &command.unit);
     let rule = in_force::rule_of(decision.rows, &command.unit, Topic::DeviceCustody)?;
     Ok(decision.record(Act::DeviceAdd, &rule, Vec::new(), facts))
 }
@@ -335,7 +333,7 @@ pub(crate) fn note_refusal(decision: &mut Decision<'_>, command: &NoteRefusal) -
     let by = decision.node()?;
     let principal = command.key.as_ref().map(|key| principal_of(decision.rows, key)).transpose()?.flatten();
     let stamp = Stamp { principal, key: command.key, node: Some(by) };
-    let facts = facts!(Call = command.call.as_str(), Source = command.source.as_str(), Count = command.count);
+    let facts = facts!(Call = &command.call, Source = &command.source, Count = command.count);
     let items = command.item.into_iter().collect();
     // Any wording in it came with the command, so every replica has the same.
     let as_text = |part| if let Message::Prose(text) = part { Message::Text(text) } else { part };

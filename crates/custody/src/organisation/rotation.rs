@@ -267,7 +267,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeKeys) -> Res
             wrapped_count: 0,
             damaged_count: 0,
         };
-        Ok((row, facts!(ReasonGiven = command.reason.as_str())))
+        Ok((row, facts!(ReasonGiven = &command.reason)))
     })
 }
 

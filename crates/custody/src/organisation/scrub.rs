@@ -45,7 +45,7 @@ pub(crate) fn steer(decision: &mut Decision<'_>, command: &SteerScrub) -> Result
         return Err(Refusal::invalid(msg!("scrub-pause-too-long")).into());
     }
     let mut orders = read(&*decision.rows)?;
-    let mut facts = facts!(ReasonGiven = command.reason.as_str());
+    let mut facts = facts!(ReasonGiven = &command.reason);
     if command.rest_ms == 0 {
         orders = ScrubOrders { asked: Some(decision.next_seq()), rests_until: None };
         facts.insert(Fact::State, "asked for".into());

@@ -239,7 +239,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeUnitChange) 
         approval: None,
     };
     UNIT_CHANGES.write(decision.rows, &row.seq, &row);
-    let mut facts = facts!(..facts(&row), From = from, Basis = row.basis.as_str());
+    let mut facts = facts!(..facts(&row), From = from, Basis = &row.basis);
     if let UnitChange::Rename(_, name) = &row.change {
         facts.insert(Fact::After, name.as_str().into());
     }
@@ -269,7 +269,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawUnitChange
     check_given(msg!("the-reason"), &command.reason, "G9")?;
     let row = waiting(decision.rows, command.proposal)?;
     UNIT_CHANGES.remove(decision.rows, &row.seq);
-    let facts = facts!(..facts(&row), ReasonGiven = command.reason.as_str());
+    let facts = facts!(..facts(&row), ReasonGiven = &command.reason);
     Ok(decision.record(Act::UnitWithdraw, "B10", Vec::new(), facts))
 }
 

@@ -258,7 +258,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Re
             end: None,
             wanted: command.wanted.clone(),
         };
-        let facts = facts!(..facts(&row, &command.now), ReasonGiven = command.reason.as_str());
+        let facts = facts!(..facts(&row, &command.now), ReasonGiven = &command.reason);
         Ok((row, facts))
     })
 }

@@ -107,7 +107,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<
     }
     let lines: Vec<_> = command.consoles.iter().map(|one| format!("{} {}", one.origin, one.principal)).collect();
     let facts = facts!(
-        RpId = command.rp_id.as_str(),
+        RpId = &command.rp_id,
         Console = lines.join("\n"),
         State = if is_second { "approved" } else { "proposed" }
     );

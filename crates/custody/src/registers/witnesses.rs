@@ -104,7 +104,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetWitness) -> Result<R
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
-    let mut facts = facts!(WitnessKey = command.key.as_str(), ReasonGiven = command.reason.as_str());
+    let mut facts = facts!(WitnessKey = &command.key, ReasonGiven = &command.reason);
     // The row of a witness that is removed stays until the next policy is in force.
     if !command.url.is_empty() {
         check_url(decision.rules, &command.url)?;

@@ -225,7 +225,7 @@ pub(crate) fn file(decision: &mut Decision<'_>, command: &FilePaper) -> Result<R
     request::step(decision, &mut row, Act::PaperFile);
     request::write(decision.rows, &row);
     paper::about_items(decision.rows, command.form, &row.items);
-    let facts = facts!(..request::facts(&row), Principal = command.approver.as_str(), Role = office.role.name());
+    let facts = facts!(..request::facts(&row), Principal = &command.approver, Role = office.role.name());
     let items = row.items.iter().copied().chain([command.form]).collect();
     decision.record(Act::PaperFile, &rule.source.rule, items, facts);
     Ok(row)

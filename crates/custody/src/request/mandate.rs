@@ -284,7 +284,7 @@ pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeMandate) -> Re
         refuse!(WrongState, "C5", wrong_state(&command.holder, mandate, state), msg!("hint-no-action-needed"));
     }
     may_revoke(&who, mandate)?;
-    let facts = facts!(..facts(&command.holder, mandate), Entry = mandate.seq.0, ReasonGiven = command.reason.as_str());
+    let facts = facts!(..facts(&command.holder, mandate), Entry = mandate.seq.0, ReasonGiven = &command.reason);
     let seq = decision.record(Act::MandateRevoke, RULE, Vec::new(), facts);
     mandate.revoked = Some(MandateEnd { by: who.id, at: decision.wall, reason: command.reason.clone(), seq });
     MANDATES.write(decision.rows, &command.holder, &row);
@@ -572,12 +572,8 @@ fn facts(holder: &PrincipalId, mandate: &Mandate) -> Facts {
     if !acts.is_empty() {
         facts.insert(Fact::RequestAct, acts.iter().map(|act| act.name()).collect::<Vec<_>>().join(" ").into());
     }
-    if let Some(unit) = unit {
-        facts.insert(Fact::Unit, unit.as_str().into());
-    }
-    if let Some(profile) = profile {
-        facts.insert(Fact::Profile, profile.as_str().into());
-    }
+    facts.extend(Fact::Unit.optional(unit.as_ref()));
+    facts.extend(Fact::Profile.optional(profile.as_ref()));
     if !mandate.document.is_empty() {
         facts.insert(Fact::Document, mandate.document.as_str().into());
     }

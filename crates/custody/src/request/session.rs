@@ -157,12 +157,8 @@ pub(crate) fn end(decision: &mut Decision<'_>, command: &EndSession) -> Result<R
         return Ok(seq);
     }
     let mut facts = facts!(Session = command.session.as_bytes().as_slice(), Complete = command.complete);
-    if let Some(request) = session.request {
-        facts.insert(Fact::Request, request.into());
-    }
-    if let Some(removal) = session.removal {
-        facts.insert(Fact::Removal, removal.into());
-    }
+    facts.extend(Fact::Request.optional(session.request));
+    facts.extend(Fact::Removal.optional(session.removal));
     let seq = decision.record(Act::SessionEnd, "C5", session.items.clone(), facts);
     if let Some(removal) = session.removal.filter(|_| command.complete) {
         removal::handed_over(decision.rows, removal, DisposalStepRow { by: reader.id, at: decision.wall, seq })?;

@@ -160,7 +160,7 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<
         let message = msg!("view-list-closed", list = row.seq);
         refuse!(WrongState, "C5", message, msg!("hint-no-action-needed"));
     }
-    let facts = facts!(..facts(&row), Entry = row.seq.0, Outcome = command.result.as_str());
+    let facts = facts!(..facts(&row), Entry = row.seq.0, Outcome = &command.result);
     let seq = decision.record(Act::ListClose, "C5", row.items.clone(), facts);
     row.closed = Some(ListClosed { by: who.id, at: decision.wall, result: command.result.clone(), seq });
     VIEW_LISTS.write(decision.rows, &key, &row);
@@ -225,5 +225,5 @@ fn check_until(until: UnixMillis, now: UnixMillis) -> Result<(), Refusal> {
 }
 
 fn facts(row: &ViewListRow) -> Facts {
-    facts!(Principal = row.viewer.as_str(), Document = row.document.as_str())
+    facts!(Principal = &row.viewer, Document = &row.document)
 }

@@ -94,7 +94,7 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &RenumberCase) -> Re
     CASES.write(decision.rows, right, &row);
     CASE_NUMBERS.write(decision.rows, wrong, right);
     CASE_NUMBERS.remove(decision.rows, right);
-    let mut facts = facts!(Case = wrong, After = right, ReasonGiven = command.reason.as_str());
+    let mut facts = facts!(Case = wrong, After = right, ReasonGiven = &command.reason);
     if !holds.is_empty() {
         let holds: Vec<_> = holds.iter().map(HoldId::as_str).collect();
         facts.insert(Fact::Hold, holds.join("\n").into());

@@ -83,9 +83,7 @@ pub(super) fn begin_granted(
     row.steps.iter_mut().next_back().expect("a step was noted just now").item = only;
     request::write(decision.rows, &row);
     let mut facts = facts!(..request::facts(&row), RequestAct = row.act.name(), Count = u64::from(row.uses));
-    if let Some(form) = form(&command.registered) {
-        facts.insert(Fact::Form, form.into());
-    }
+    facts.extend(Fact::Form.optional(form(&command.registered)));
     let session = SessionRow {
         entered: register::enter_session(&*decision.rows, &row, &rule, &items)?,
         deciding: None,
@@ -165,7 +163,7 @@ pub(super) fn begin_removal(
     decision
         .about_all(&removal::items(&*decision.rows, removal)?.into_iter().map(|(item, _)| item).collect::<Vec<_>>());
     let (row, items) = removal::handing_over(&*decision.rows, removal, reader)?;
-    let facts = facts!(Removal = removal, Carrier = row.form.carrier.as_str(), Authority = row.form.organ.as_str());
+    let facts = facts!(Removal = removal, Carrier = &row.form.carrier, Authority = &row.form.organ);
     let session = without_request(decision, reader, items, Some(removal));
     Ok((id, write(decision, id, &session, Act::CopyOutBegin, "B10", facts)))
 }
