@@ -142,16 +142,13 @@ fn first(text: &str, chars_max: usize) -> String {
 /// The answer to a command.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Answer {
-    /// The upload is open.
     #[n(0)]
     UploadOpened(#[n(0)] ItemId),
     /// The stream owns the upload.
     #[n(1)]
     UploadResumed(#[n(0)] UploadEpoch),
-    /// Progress is committed.
     #[n(2)]
     ProgressCommitted(#[n(0)] u64),
-    /// The item is sealed.
     #[n(3)]
     Sealed(#[n(0)] ItemId, #[n(1)] RecordSeq, #[n(2)] UnixMillis),
     /// Done; this is its record.
@@ -160,10 +157,8 @@ pub enum Answer {
     /// The request as it now stands.
     #[n(5)]
     Request(#[n(0)] Box<RequestRow>),
-    /// The session has begun.
     #[n(6)]
     SessionBegun(#[n(0)] SessionId, #[n(1)] RecordSeq),
-    /// The clock was ticked.
     #[n(7)]
     Ticked(#[n(0)] UnixMillis),
     /// So many uploads were expired.

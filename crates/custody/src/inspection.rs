@@ -88,10 +88,8 @@ pub struct HeadResult {
 pub struct Rectification {
     #[n(0)]
     pub measure: String,
-    /// Who answers for it.
     #[n(1)]
     pub responsible: PrincipalId,
-    /// By when.
     #[n(2)]
     pub due: UnixMillis,
 }
@@ -149,7 +147,6 @@ pub struct ResultRow {
     pub rectification: Option<Rectification>,
     #[n(3)]
     pub report_period: String,
-    /// Who entered it.
     #[n(4)]
     pub by: PrincipalId,
     #[n(5)]
@@ -182,7 +179,6 @@ pub struct Answered {
     /// The measure that was taken.
     #[n(0)]
     pub done: String,
-    /// Who says so.
     #[n(1)]
     pub by: PrincipalId,
     #[n(2)]
@@ -223,7 +219,6 @@ impl ResultRow {
 pub struct Subject {
     /// Its items: all of them, in the order in which they were drawn or named.
     pub items: Vec<ItemId>,
-    /// The person who inspects.
     pub inspector: PrincipalId,
     /// Unit of it; none for the whole agency.
     pub unit: Option<UnitId>,

@@ -25,7 +25,6 @@ use strongroom_types::{
 
 use crate::{base::step::Stop, rulebook::minimum_retention::Retention};
 
-/// Sealed items.
 pub const ITEMS: Table<ItemId, ItemRow> = Table::new(8, "items");
 
 /// Wrapped item keys. The metastore keeps this table in a column family of its own.
@@ -49,7 +48,6 @@ pub const ERASED: &str = "ERASED_BEFORE_RESTORE";
 /// Catalogue data of an original, sent before its bytes.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Description {
-    /// Recording device.
     #[n(0)]
     pub device: DeviceId,
     /// Unit that recorded it.
@@ -64,7 +62,6 @@ pub struct Description {
     /// End by the device's clock.
     #[n(4)]
     pub recorded_end: UnixMillis,
-    /// Enforcement activity.
     #[n(5)]
     pub activity: Option<ActivityId>,
     /// Labels known at docking.
@@ -137,7 +134,6 @@ pub struct DeviceProof {
 /// The end of a completely received original.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct UploadEnd {
-    /// Length in bytes.
     #[n(0)]
     pub size_bytes: u64,
     /// BLAKE3, merged from the manifest's subtree values.
@@ -148,7 +144,6 @@ pub struct UploadEnd {
     pub sha256: Sha256Digest,
 }
 
-/// A sealed item.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ItemRow {
     /// Catalogue data as the sender gave it, with corrections applied.
@@ -157,7 +152,6 @@ pub struct ItemRow {
     /// Length and digests.
     #[n(1)]
     pub original: UploadEnd,
-    /// Who sent it.
     #[n(2)]
     pub sent_by: PrincipalId,
     /// Wall time of the seal.
@@ -236,7 +230,6 @@ pub struct Statement {
 pub struct LabelValue {
     #[n(0)]
     pub value: String,
-    /// Who set it.
     #[n(1)]
     pub by: PrincipalId,
     /// Record that set it.

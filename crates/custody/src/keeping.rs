@@ -109,7 +109,6 @@ pub struct RestrictionRow {
     pub kind: RestrictionKind,
     #[n(1)]
     pub reason: String,
-    /// Who restricted it.
     #[n(2)]
     pub by: PrincipalId,
     #[n(3)]
@@ -136,7 +135,6 @@ pub struct ClassRow {
     /// Its basis 依据.
     #[n(1)]
     pub basis: String,
-    /// Who set it.
     #[n(2)]
     pub by: PrincipalId,
     #[n(3)]
@@ -174,7 +172,6 @@ pub struct ExtendItem {
 pub struct TriggerItem {
     #[n(0)]
     pub item: ItemId,
-    /// The trigger's code.
     #[n(1)]
     pub code: String,
     #[n(2)]
@@ -226,7 +223,6 @@ pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow
     Ok(KeepingRow { class, restriction: own.restriction.or(original.restriction), ..own })
 }
 
-/// Adds an extension.
 pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Result<RecordSeq, Stop> {
     let (by, item, mut row) = subject(decision, Act::ItemExtend, command.item)?;
     check_given(msg!("the-reason"), &command.reason, "C1")?;

@@ -58,7 +58,6 @@ pub struct NewestDigest {
 pub struct Sum {
     /// The sum.
     pub hash: SetHash,
-    /// How many rows.
     pub rows: u64,
 }
 

@@ -39,7 +39,6 @@ pub const UNITS: Table<UnitId, KeptUnit> = of(&unit::UNITS);
 /// Versions of profiles.
 pub const PROFILES: Table<(ProfileName, u64), KeptProfile> = of(&in_force::PROFILES);
 
-/// Sealed items.
 pub const ITEMS: Table<ItemId, KeptItem> = of(&item::ITEMS);
 
 /// The keeping of single items: extensions, triggers, restriction and class.
@@ -83,7 +82,6 @@ pub const CORRECTIONS: Table<u64, KeptCorrection> = of(&correction::CORRECTIONS)
 /// Floors of each profile.
 pub const PROFILE_VERSIONS: Table<ProfileName, VersionsRow> = of(&minimum_retention::PROFILE_VERSIONS);
 
-/// Batches of disposal.
 pub const DISPOSALS: Table<u64, KeptBatch> = of(&disposal::DISPOSALS);
 
 pub const DISPOSAL_ITEMS: Table<(BatchId, ItemId), KeptFate> = of(&disposal::DISPOSAL_ITEMS);
@@ -201,7 +199,6 @@ pub struct KeptCase {
     /// Items that were ever bound to it.
     #[n(1)]
     pub items: u64,
-    /// Where it stands.
     #[n(2)]
     pub state: CaseState,
     /// Every time that its file was archived.
@@ -226,7 +223,6 @@ pub struct KeptHold {
     /// Queries in the words of records ([`query::told`]), each once.
     #[n(4)]
     pub queries: Vec<String>,
-    /// Where it stands.
     #[n(5)]
     pub state: KeptHoldState,
     /// Activities that it covers whole.
@@ -235,7 +231,6 @@ pub struct KeptHold {
     pub activities: u64,
 }
 
-/// Where a hold stands.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum KeptHoldState {
     /// It forbids disposal.
@@ -303,7 +298,6 @@ pub struct KeptTombstone {
     /// In which batch; none where it was removed to a carrier.
     #[n(0)]
     pub batch: Option<BatchId>,
-    /// By which record.
     #[n(1)]
     pub seq: RecordSeq,
 }

@@ -5,14 +5,13 @@
 //! much longer.
 
 use strongroom_types::{
-    NodeId, Reason, Refusal, UnixMillis, limits, msg,
+    NodeId, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
 /// The compliance clock.
 pub const CLOCK: Table<(), ClockRow> = Table::new(14, "clock");
 
-/// The clock's state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ClockRow {
     #[n(0)]
@@ -29,7 +28,6 @@ pub struct ClockRow {
     /// How far a trial cluster's clocks were set ahead of the voters'; 0 in every other.
     #[n(4)]
     pub trial_ms: i64,
-    /// Ticks so far.
     #[n(5)]
     pub ticks: u64,
     /// The time that corrections in force add to the recorded outages, or take off.
@@ -40,7 +38,6 @@ pub struct ClockRow {
 /// A voter's last reading, and where T stood then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ReadingRow {
-    /// Voter.
     #[n(0)]
     pub node: NodeId,
     #[cbor(n(1), with = "minicbor::bytes")]
@@ -56,7 +53,6 @@ pub struct ReadingRow {
 /// One voter's clocks, its signature already verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Reading {
-    /// Voter.
     #[n(0)]
     pub node: NodeId,
     #[cbor(n(1), with = "minicbor::bytes")]
@@ -254,6 +250,7 @@ fn lower_median(mut times: Vec<UnixMillis>) -> UnixMillis {
 
 #[cfg(test)]
 mod tests {
+    use strongroom_types::Reason;
     use strongroom_types::rows::MemoryRows;
 
     use super::*;

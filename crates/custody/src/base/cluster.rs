@@ -31,10 +31,8 @@ pub struct CountersRow {
     /// Number of the newest request.
     #[n(0)]
     pub requests: u64,
-    /// Sealed items.
     #[n(1)]
     pub items: u64,
-    /// Open uploads.
     #[n(2)]
     pub uploads: u64,
 }
@@ -47,7 +45,6 @@ pub struct ClusterRow {
     /// A trial cluster accepts a test clock and says so everywhere.
     #[n(1)]
     pub trial: bool,
-    /// When it was created.
     #[n(2)]
     pub created_at: UnixMillis,
     /// The policy file by which checkpoints are judged.

@@ -8,7 +8,6 @@ use crate::base::record::Actor;
 /// Caller, time and signature with which a command is decided.
 #[derive(Clone, Debug)]
 pub struct Context {
-    /// The caller.
     pub actor: Actor,
     /// Wall clock of the node that proposed the command.
     pub wall: UnixMillis,

@@ -41,7 +41,6 @@ pub struct Stamp {
 named! {
     /// Names of facts. Numbers are stored and never reused.
     pub enum Fact {
-        /// Length in bytes.
         1 SizeBytes = "size_bytes",
         /// BLAKE3 of the original.
         2 Blake3 = "blake3",
@@ -56,7 +55,6 @@ named! {
         7 RecordedStart = "recorded_start",
         /// End of the recording by the device's clock.
         8 RecordedEnd = "recorded_end",
-        /// Start of retention.
         9 RetentionStart = "retention_start",
         /// End of the floor; absent where it has none.
         10 FloorUntil = "floor_until",
@@ -80,9 +78,7 @@ named! {
         19 Principal = "principal",
         /// Key that was registered or ended.
         20 Key = "key",
-        /// Name of a label.
         21 LabelName = "label",
-        /// Value of a label.
         22 LabelValue = "value",
         /// Message of a refusal: [`Record::message`].
         23 Message = "message",
@@ -103,9 +99,7 @@ named! {
         32 ValidUntil = "valid_until",
         /// A finding, such as `CLOCK_FAULT`.
         33 Finding = "finding",
-        /// Call that was made.
         34 Call = "call",
-        /// When it was sealed.
         35 SealedAt = "sealed_at",
         /// State that something came to.
         36 State = "state",
@@ -139,7 +133,6 @@ named! {
         50 ArchiveDate = "archive_date",
         /// For how long a case file is kept 案卷保存期限.
         51 Term = "term",
-        /// Number of a correction.
         52 Correction = "correction",
         /// The kind of mistake that a correction is about.
         53 Mistake = "mistake",
@@ -165,11 +158,8 @@ named! {
         95 Field = "field",
         /// The new value of a field.
         96 FieldValue = "field_value",
-        /// When something happened.
         98 At = "at",
-        /// From when.
         99 From = "from",
-        /// Until when.
         100 To = "to",
         /// How a device changes hands.
         101 Way = "way",
@@ -183,11 +173,8 @@ named! {
         /// Who keeps a report.
         106 KeptBy = "kept_by",
         107 LegalBasis = "legal_basis",
-        /// Who agreed.
         108 ConsentedBy = "consented_by",
-        /// Kind of an activity.
         109 ActivityKind = "activity_kind",
-        /// Batch of a disposal.
         130 Batch = "batch",
         /// Root of the list of what is erased: with it a record is a permit.
         131 EraseRoot = "erase_root",
@@ -200,19 +187,16 @@ named! {
         135 Shards = "shards",
         /// Bytes of their payload.
         136 PayloadBytes = "payload_bytes",
-        /// Signature of a node.
         137 Signature = "signature",
         /// Key by which it is verified, as a C2SP vkey line.
         138 SignerKey = "signer_key",
         /// Log index up to which a replica's log is purged.
         139 LogIndex = "log_index",
-        /// Who supervises a disposal.
         140 Supervisors = "supervisors",
         /// Compliance time before which it cannot be approved.
         141 NotBefore = "not_before",
         /// Record that ordered to erase.
         142 Order = "order",
-        /// Items that dropped out.
         143 Dropped = "dropped",
         /// Disks that have a part in a disposal.
         144 DiskCount = "disk_count",
@@ -224,7 +208,6 @@ named! {
         81 ProfileText = "profile_text",
         /// Compliance time at which something takes effect.
         82 EffectiveAt = "effective_at",
-        /// Floor in calendar months.
         83 FloorMonths = "floor_months",
         /// Record that gave a mandate.
         170 Mandate = "mandate",
@@ -281,7 +264,6 @@ named! {
         216 DeviceProof = "device_proof",
         /// The original that a derived item was made of.
         360 DerivedFrom = "derived_from",
-        /// How it was made.
         361 Method = "method",
         /// With what it was made.
         362 Tool = "tool",
@@ -313,7 +295,6 @@ named! {
         202 RemovalRoot = "removal_root",
         /// The statement that a receiver signs, byte for byte.
         203 Statement = "statement",
-        /// The receiver's key.
         204 ReceiverKey = "receiver_key",
         /// Seal number of an envelope with a device.
         205 Envelope = "envelope",
@@ -321,7 +302,6 @@ named! {
         206 Obligations = "obligations",
         /// A sanction imposed on somebody 责任追究方式, in the words of its text.
         240 Sanction = "sanction",
-        /// Who decided it.
         241 DecidedBy = "decided_by",
         /// File name on the device byte for byte, where it is no UTF-8.
         230 FileNameBytes = "file_name_bytes",
@@ -380,7 +360,6 @@ impl Fact {
 /// The facts of one record.
 pub type Facts = BTreeMap<Fact, Value>;
 
-/// Value of a fact.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Value {
     #[n(0)]
@@ -394,7 +373,6 @@ pub enum Value {
     /// An instant.
     #[n(3)]
     Time(#[n(0)] UnixMillis),
-    /// Yes or no.
     #[n(4)]
     Flag(#[n(0)] bool),
 }
@@ -490,7 +468,6 @@ pub struct Record {
     /// Wall time of the command, bounded by the voters' median.
     #[n(0)]
     pub wall: UnixMillis,
-    /// Who acted.
     #[n(1)]
     pub stamp: Stamp,
     /// The act that was done or asked for.
@@ -505,7 +482,6 @@ pub struct Record {
     /// Items that it speaks of.
     #[n(5)]
     pub items: Vec<ItemId>,
-    /// With what.
     #[n(6)]
     pub facts: Facts,
 }

@@ -26,7 +26,6 @@ impl RoleStepRow {
 /// Why a decision stopped: refused, or the rows could not be read.
 #[derive(Debug)]
 pub enum Stop {
-    /// The rules refuse it.
     Refused(Refusal),
     /// State cannot be read: the node stops.
     Rows(RowError),

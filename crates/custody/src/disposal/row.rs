@@ -4,7 +4,6 @@ use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, Reason, Rec
 
 use crate::{base::step::DisposalStepRow, disposal::series};
 
-/// Proposes a batch.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ProposeDisposal {
     /// The items, each with its basis; an empty one stands for the batch's.
@@ -77,7 +76,6 @@ pub struct SignDisposal {
 pub struct BatchRow {
     #[n(0)]
     pub id: BatchId,
-    /// Who proposed it.
     #[n(1)]
     pub proposer: PrincipalId,
     /// Why it may go.
@@ -94,7 +92,6 @@ pub struct BatchRow {
     pub units: Vec<UnitId>,
     #[n(6)]
     pub items: u32,
-    /// Where it stands.
     #[n(7)]
     pub state: BatchState,
     /// Approvals so far: legal, then head.
@@ -116,7 +113,6 @@ pub struct BatchRow {
     pub spared: Option<Reason>,
 }
 
-/// Where a batch stands.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum BatchState {
     /// Waiting for objections, then for the legal office.
@@ -166,7 +162,6 @@ pub struct ExecutionRow {
     /// Items that went.
     #[n(2)]
     pub disposed: u32,
-    /// Items that dropped out.
     #[n(3)]
     pub dropped: u32,
     /// Disks that have not erased yet.

@@ -35,7 +35,6 @@ pub const PROMPTS_OF_ITEM: Table<(ItemId, RecordSeq), UnitId> = Table::new(43, "
 pub struct TriggerActivity {
     #[n(0)]
     pub activity: ActivityId,
-    /// The trigger's code.
     #[n(1)]
     pub code: String,
     #[n(2)]
@@ -59,7 +58,6 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerActivity) ->
 /// out yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prompt {
-    /// The trigger's code.
     pub code: String,
     /// The circumstance in the words of the text.
     pub words: String,

@@ -19,15 +19,12 @@ use crate::{
     rulebook::in_force::{self, newest_profile},
 };
 
-/// Appends a label.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct LabelItem {
     #[n(0)]
     pub item: ItemId,
-    /// Name of the label.
     #[n(1)]
     pub name: String,
-    /// Its new value.
     #[n(2)]
     pub value: String,
 }
@@ -40,10 +37,8 @@ const LABEL_VALUES_MAX: usize = 100;
 pub struct LabelActivity {
     #[n(0)]
     pub activity: ActivityId,
-    /// Name of the label.
     #[n(1)]
     pub name: String,
-    /// Its new value.
     #[n(2)]
     pub value: String,
 }

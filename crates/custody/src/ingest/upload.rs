@@ -49,7 +49,6 @@ pub use checks::{check_owner, check_quota};
 
 pub use row::{CommitProgress, ExpireUploads, OpenUpload, ResumeUpload, Seal, SealOriginal, UploadRow};
 
-/// Open uploads.
 pub const UPLOADS: Table<ItemId, UploadRow> = Table::new(6, "uploads");
 
 /// Uploads that were open when the cluster began anew, with the record of that. What lost streams left of them may be all there

@@ -58,7 +58,6 @@ pub struct EnterConsequence {
     /// The sanction, by its code or words; empty where an earlier entry is taken back.
     #[n(2)]
     pub sanction: String,
-    /// Who decided.
     #[n(3)]
     pub decided_by: String,
     /// Number of the decision 文号; may be empty.

@@ -78,7 +78,6 @@ pub struct ManifestStep {
 }
 
 impl ManifestStep {
-    /// Number of chunks.
     #[must_use]
     pub fn chunk_count(&self) -> u64 {
         self.runs.iter().map(|run| run.chunks.len() as u64).sum()

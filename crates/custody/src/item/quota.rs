@@ -93,7 +93,6 @@ pub struct DefaultsRow {
     pub tight_daily_bytes: Option<u64>,
 }
 
-/// Replaces a quota.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct SetQuota {
     #[n(0)]

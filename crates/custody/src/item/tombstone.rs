@@ -45,7 +45,6 @@ pub struct RemovedItem {
     /// Length and digests.
     #[n(2)]
     pub original: UploadEnd,
-    /// When it was sealed.
     #[n(3)]
     pub sealed_at: UnixMillis,
     /// Record of the seal.
@@ -62,10 +61,8 @@ pub struct RemovedItem {
     /// The organ that has the carrier.
     #[n(8)]
     pub organ: String,
-    /// Who received it.
     #[n(9)]
     pub receiver: String,
-    /// When it went.
     #[n(10)]
     pub removed_at: UnixMillis,
     /// Record by which it went.
@@ -83,7 +80,6 @@ pub struct DisposedItem {
     /// Length and digests.
     #[n(2)]
     pub original: UploadEnd,
-    /// When it was sealed.
     #[n(3)]
     pub sealed_at: UnixMillis,
     /// Record of the seal.
@@ -95,7 +91,6 @@ pub struct DisposedItem {
     /// Batch in which it went.
     #[n(6)]
     pub batch: BatchId,
-    /// When it went.
     #[n(7)]
     pub disposed_at: UnixMillis,
     /// Record by which it went.

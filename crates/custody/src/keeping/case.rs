@@ -34,7 +34,6 @@ use crate::{
     },
 };
 
-/// Cases by number.
 pub const CASES: Table<CaseId, CaseRow> = Table::new(21, "cases");
 
 /// Items that are or were evidence of a case.
@@ -54,7 +53,6 @@ pub struct CaseRow {
     /// 案由.
     #[n(2)]
     pub title: String,
-    /// Who opened it.
     #[n(3)]
     pub opened_by: PrincipalId,
     /// Record of its opening.
@@ -63,7 +61,6 @@ pub struct CaseRow {
     /// Items that were ever bound to it.
     #[n(5)]
     pub items: u64,
-    /// Where it stands.
     #[n(6)]
     pub state: CaseState,
     /// Every time that its file was archived, oldest first.
@@ -75,7 +72,6 @@ pub struct CaseRow {
     pub formers: Vec<FormerNumber>,
 }
 
-/// Where a case stands.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum CaseState {
     /// Under way; since this record.
@@ -125,7 +121,6 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Every outcome.
     pub const ALL: [Self; 6] =
         [Self::NotFiled, Self::Withdrawn, Self::NotPunished, Self::Transferred, Self::Concluded, Self::Mistaken];
 
@@ -171,7 +166,6 @@ pub struct ArchiveRow {
     /// When it was entered, by the later of the compliance clock and the voters' wall clocks: no term starts before.
     #[n(1)]
     pub entered: UnixMillis,
-    /// Who entered it.
     #[n(2)]
     pub by: PrincipalId,
     #[n(3)]
@@ -241,7 +235,6 @@ impl ToMessage for Term {
 /// That an item is evidence of a case.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct BindingRow {
-    /// Who bound it.
     #[n(0)]
     pub by: PrincipalId,
     #[n(1)]
@@ -277,7 +270,6 @@ pub struct BindCase {
 pub struct CloseCase {
     #[n(0)]
     pub case: CaseId,
-    /// How it ended.
     #[n(1)]
     pub outcome: Outcome,
     /// Why, or on what decision.

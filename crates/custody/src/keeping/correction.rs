@@ -46,13 +46,11 @@ pub struct CorrectionRow {
     pub mistake: Mistake,
     #[n(2)]
     pub reason: String,
-    /// Who proposed it.
     #[n(3)]
     pub proposed: RoleStepRow,
     /// Who approved it, and when it comes into force.
     #[n(4)]
     pub approved: Option<ApprovedRow>,
-    /// Who withdrew it.
     #[n(5)]
     pub withdrawn: Option<RoleStepRow>,
     /// The record that put a correction of outages in force; a tick of the clock does that, where the sum still fits.
@@ -63,7 +61,6 @@ pub struct CorrectionRow {
 /// An approval and what follows from it.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ApprovedRow {
-    /// The approval.
     #[n(0)]
     pub step: RoleStepRow,
     /// Compliance time from which the correction is in force.
@@ -170,9 +167,7 @@ named! {
         0 Proposed = "proposed",
         /// Both offices want it; it can still be withdrawn.
         1 Approved = "approved",
-        /// It is in force.
         2 InForce = "in-force",
-        /// It was withdrawn.
         3 Withdrawn = "withdrawn",
     }
 }

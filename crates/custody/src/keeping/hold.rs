@@ -36,7 +36,6 @@ use crate::{
     },
 };
 
-/// Holds by name.
 pub const HOLDS: Table<HoldId, HoldRow> = Table::new(24, "holds");
 
 /// Holds that name an item, released ones too.
@@ -64,7 +63,6 @@ pub struct HoldRow {
     pub document: String,
     #[n(3)]
     pub reason: String,
-    /// Who placed it.
     #[n(4)]
     pub placed_by: PrincipalId,
     /// Unit of the person who placed it; none means the whole agency.
@@ -85,7 +83,6 @@ pub struct HoldRow {
     /// Queries that it covers, with what matches at any time.
     #[n(10)]
     pub queries: Vec<HoldQuery>,
-    /// Where it stands.
     #[n(11)]
     pub state: HoldState,
     /// Activities that it covers whole, because items of them were named.
@@ -94,7 +91,6 @@ pub struct HoldRow {
     pub activities: u64,
 }
 
-/// Where a hold stands.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum HoldState {
     /// It forbids disposal.
@@ -148,7 +144,6 @@ pub struct PlaceHold {
     pub document: String,
     #[n(3)]
     pub reason: String,
-    /// On what.
     #[n(4)]
     pub scope: HoldScope,
 }

@@ -92,9 +92,7 @@ impl TakenWith {
 pub struct KeepReason {
     /// Rule or article id.
     pub rule: String,
-    /// In Chinese.
     pub text_zh: String,
-    /// In English.
     pub text_en: String,
     /// The same for readers, which is not stored.
     pub message: Message,

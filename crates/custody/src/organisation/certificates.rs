@@ -34,7 +34,6 @@ pub struct NoteCertificate {
     /// The key that it is for.
     #[n(1)]
     pub key: KeyHash,
-    /// Its end.
     #[n(2)]
     pub until: UnixMillis,
 }

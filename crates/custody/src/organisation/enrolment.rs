@@ -43,7 +43,6 @@ pub struct InvitePasskey {
 /// Offers a passkey, which signs this itself.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct OfferPasskey {
-    /// For whom.
     #[n(0)]
     pub person: PrincipalId,
     /// SHA-256 of the invitation's code.
@@ -63,7 +62,6 @@ pub struct OfferPasskey {
 /// Registers a passkey that was offered.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RegisterPasskey {
-    /// For whom.
     #[n(0)]
     pub person: PrincipalId,
     /// SHA-256 of its public key.
@@ -74,7 +72,6 @@ pub struct RegisterPasskey {
 /// Confirms a passkey that a security officer has registered. Only then does it count.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ConfirmPasskey {
-    /// Whose it is.
     #[n(0)]
     pub person: PrincipalId,
     /// SHA-256 of its public key.
@@ -92,16 +89,12 @@ pub struct RevokePasskey {
     pub reason: String,
 }
 
-/// An invitation.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct InvitationRow {
-    /// For whom.
     #[n(0)]
     pub person: PrincipalId,
-    /// Its end.
     #[n(1)]
     pub until: UnixMillis,
-    /// Its record.
     #[n(2)]
     pub seq: RecordSeq,
 }

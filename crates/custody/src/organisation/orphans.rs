@@ -46,7 +46,6 @@ pub struct NoteOrphans {
     pub slots: Vec<OrphanSlot>,
     #[n(2)]
     pub items: Vec<ItemId>,
-    /// Whether this is all.
     #[n(3)]
     pub is_last: bool,
 }

@@ -19,7 +19,6 @@ use crate::{
 /// Changes and classes of one plan.
 const CHANGES_MAX: usize = 256;
 
-/// Carries out a plan.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ApplyPlan {
     /// In this order, after the classes.

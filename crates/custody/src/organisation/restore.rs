@@ -67,7 +67,6 @@ pub struct RestorePlan {
     /// Records of its ledger.
     #[n(4)]
     pub size: u64,
-    /// The ledger's root.
     #[n(5)]
     pub root: TreeHash,
     /// Records that somebody is known to have verified or cosigned. Those beyond `size` are missing.
@@ -189,7 +188,6 @@ pub struct RestoreRow {
     pub seq: RecordSeq,
     #[n(1)]
     pub plan: RestorePlan,
-    /// Who voted until then.
     #[n(2)]
     pub voters_before: Vec<NodeId>,
     /// The two people or more who decided it.

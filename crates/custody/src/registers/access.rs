@@ -17,7 +17,6 @@ use crate::{
     },
 };
 
-/// Principals by name.
 pub const PRINCIPALS: Table<PrincipalId, PrincipalRow> = Table::new(1, "principals");
 
 /// The principal that a key belongs to: that of a certificate, or of a login.
@@ -73,12 +72,10 @@ pub struct LeaveRow {
     /// The person who has their posts afterwards.
     #[n(1)]
     pub to: PrincipalId,
-    /// The date.
     #[n(2)]
     pub on: UnixMillis,
     #[n(3)]
     pub reason: String,
-    /// Who noted it.
     #[n(4)]
     pub noted: RoleStepRow,
     /// The end of their access; none before the date.

@@ -32,7 +32,6 @@ pub struct FolderRow {
     /// Its newest report.
     #[n(0)]
     pub said: BeginBackup,
-    /// Who said that.
     #[n(1)]
     pub by: PrincipalId,
     /// The backup that began last.
@@ -90,7 +89,6 @@ pub struct ForgetFolder {
     pub reason: String,
 }
 
-/// Every folder.
 pub fn folders(rows: &(impl Rows + ?Sized)) -> Result<Vec<FolderRow>, RowError> {
     Ok(BACKUP_FOLDERS.scan(rows, &(), None, FOLDERS_MAX)?.into_iter().map(|(_, row)| row).collect())
 }

@@ -3,10 +3,8 @@
 use strongroom_profile::equipment::DeviceType;
 use strongroom_types::{DeviceId, PrincipalId, UnitId, rows::Table};
 
-/// Devices by register number.
 pub const DEVICES: Table<DeviceId, DeviceRow> = Table::new(4, "devices");
 
-/// A recording device.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct DeviceRow {
     /// Register number.

@@ -32,13 +32,11 @@ pub(crate) const PASSKEYS_BY_CREDENTIAL: Table<Sha256Digest, KeyHash> = Table::n
 /// The finding that the counter of a passkey did not grow. It refuses nothing: two open pages may be sent in the other order.
 pub const MAYBE_COPIED: &str = "KEY_MAYBE_COPIED";
 
-/// A passkey.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct PasskeyRow {
     /// SHA-256 of its public key.
     #[n(0)]
     pub key: KeyHash,
-    /// Whose it is.
     #[n(1)]
     pub person: PrincipalId,
     /// SubjectPublicKeyInfo in DER.
@@ -59,7 +57,6 @@ pub struct PasskeyRow {
     /// Since when it is in this state.
     #[n(7)]
     pub at: UnixMillis,
-    /// The record of that.
     #[n(8)]
     pub seq: RecordSeq,
     /// The highest counter that it has shown.

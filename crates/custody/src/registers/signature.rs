@@ -30,7 +30,6 @@ pub struct SignedRow {
     /// In whose name.
     #[n(0)]
     pub by: PrincipalId,
-    /// Its record.
     #[n(1)]
     pub seq: RecordSeq,
     /// When it counted.
@@ -50,7 +49,6 @@ pub struct SignedRow {
     /// The record in which the person said that they did not sign it.
     #[n(7)]
     pub disowned: Option<RecordSeq>,
-    /// When they said so.
     #[n(8)]
     pub disowned_at: Option<UnixMillis>,
 }

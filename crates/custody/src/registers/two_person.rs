@@ -5,8 +5,8 @@
 //!                              └──withdraw──▶ withdrawn
 //!  two offices   one signs ──▶ waits ──another person signs the same, for the other office──▶ decided
 //! ```
-//! A new proposal implements [`Proposal`] for its row, and its three rules call [`propose`], [`approve`] and
-//! [`withdraw`]. A new decision of legal and the head keeps a list of signatures and calls [`sign`].
+//! A new proposal implements `Proposal` for its row, and its three rules call `propose`, `approve` and
+//! `withdraw`. A new decision of legal and the head keeps a list of signatures and calls `sign`.
 //!
 //! The first check that fails gives the refusal, and refusals are recorded. So the order of the checks here is fixed.
 

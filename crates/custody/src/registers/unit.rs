@@ -62,7 +62,6 @@ pub struct UnitEnd {
 pub struct FormerName {
     #[n(0)]
     pub name: String,
-    /// Until when.
     #[n(1)]
     pub until: UnixMillis,
     /// Record that ended it.

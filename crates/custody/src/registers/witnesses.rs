@@ -42,7 +42,6 @@ named! {
     }
 }
 
-/// A witness.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct WitnessRow {
     #[n(0)]

@@ -38,7 +38,6 @@ pub const PAPER_FORMS: Table<ItemId, RequestId> = Table::new(92, "paper_forms");
 /// An approval that was given.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ApprovalRow {
-    /// By whom.
     #[n(0)]
     pub approver: PrincipalId,
     #[n(1)]
@@ -63,7 +62,6 @@ pub struct ApprovalRow {
 pub struct PaperApproval {
     #[n(0)]
     pub form: ItemId,
-    /// Who filed it.
     #[n(1)]
     pub filed_by: PrincipalId,
     /// Who attests to having seen it.
@@ -73,13 +71,11 @@ pub struct PaperApproval {
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct OralApproval {
-    /// Who entered it.
     #[n(0)]
     pub entered_by: PrincipalId,
     /// The second person who heard it.
     #[n(1)]
     pub witness: PrincipalId,
-    /// When it was said.
     #[n(2)]
     pub said_at: UnixMillis,
     /// Why it could not wait.
@@ -88,7 +84,6 @@ pub struct OralApproval {
     /// By when it has to be confirmed.
     #[n(4)]
     pub confirm_by: UnixMillis,
-    /// Who confirmed it.
     #[n(5)]
     pub confirmed: Option<RoleStepRow>,
 }
@@ -101,7 +96,6 @@ pub struct PaperRow {
     /// Who signed it.
     #[n(1)]
     pub approver: PrincipalId,
-    /// Who filed it.
     #[n(2)]
     pub filed_by: PrincipalId,
     #[n(3)]
@@ -132,18 +126,15 @@ pub struct AttestPaper {
     pub paper: RecordSeq,
 }
 
-/// Enters an oral approval.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct EnterOral {
     #[n(0)]
     pub request: RequestId,
-    /// Who gave it.
     #[n(1)]
     pub approver: PrincipalId,
     /// The second person who heard it.
     #[n(2)]
     pub witness: PrincipalId,
-    /// When it was said.
     #[n(3)]
     pub said_at: UnixMillis,
     /// Why it could not wait.
@@ -151,7 +142,6 @@ pub struct EnterOral {
     pub reason: String,
 }
 
-/// Confirms an oral approval.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ConfirmOral {
     #[n(0)]

@@ -59,13 +59,10 @@ pub struct Mandate {
     /// The office in which its holder decides.
     #[n(1)]
     pub role: Role,
-    /// For what.
     #[n(2)]
     pub scope: MandateScope,
-    /// From when.
     #[n(3)]
     pub from: UnixMillis,
-    /// Until when.
     #[n(4)]
     pub until: UnixMillis,
     /// Number of the document 文号; empty for a delegation without one.
@@ -113,7 +110,6 @@ pub struct MandateScope {
 /// The end of a mandate before its time.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct MandateEnd {
-    /// Who ended it.
     #[n(0)]
     pub by: PrincipalId,
     #[n(1)]
@@ -133,7 +129,6 @@ pub struct UnderMandate {
     /// Which of the two.
     #[n(1)]
     pub kind: MandateKind,
-    /// Who gave it.
     #[n(2)]
     pub given_by: PrincipalId,
 }
@@ -143,19 +138,16 @@ pub struct GiveMandate {
     /// Which of the two.
     #[n(0)]
     pub kind: MandateKind,
-    /// To whom.
     #[n(1)]
     pub holder: PrincipalId,
     /// For which office.
     #[n(2)]
     pub role: Role,
-    /// For what.
     #[n(3)]
     pub scope: MandateScope,
     /// From when; none means at once.
     #[n(4)]
     pub from: Option<UnixMillis>,
-    /// Until when.
     #[n(5)]
     pub until: UnixMillis,
     /// Number of the document.
@@ -166,7 +158,6 @@ pub struct GiveMandate {
 /// Says that an appointment is what its document says.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ConfirmMandate {
-    /// Whose.
     #[n(0)]
     pub holder: PrincipalId,
     /// Record that gave it.
@@ -177,7 +168,6 @@ pub struct ConfirmMandate {
 /// Ends a mandate before its time.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RevokeMandate {
-    /// Whose.
     #[n(0)]
     pub holder: PrincipalId,
     /// Record that gave it.

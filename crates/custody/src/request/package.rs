@@ -82,7 +82,6 @@ pub struct Bag {
     pub count: u32,
 }
 
-/// Files a receiver's receipt.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ReceivePackage {
     #[n(0)]
@@ -128,7 +127,6 @@ pub struct PackageRow {
     pub request: RequestId,
     #[n(2)]
     pub receiver: String,
-    /// Who made it.
     #[n(3)]
     pub by: PrincipalId,
     #[n(4)]
@@ -140,14 +138,12 @@ pub struct PackageRow {
     pub receipts: Vec<ReceivedRow>,
 }
 
-/// A receiver's receipt.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ReceivedRow {
     #[n(0)]
     pub signer: String,
     #[n(1)]
     pub signed: Signed,
-    /// Who filed it.
     #[n(2)]
     pub by: PrincipalId,
     #[n(3)]

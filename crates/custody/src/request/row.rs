@@ -12,7 +12,6 @@ pub struct SubmitRequest {
     /// The act that is asked for.
     #[n(0)]
     pub act: RequestAct,
-    /// Of which items.
     #[n(1)]
     pub items: Vec<ItemId>,
     /// The form.
@@ -58,16 +57,13 @@ pub struct RequestRow {
     /// The act that is asked for.
     #[n(1)]
     pub act: RequestAct,
-    /// Of which items.
     #[n(2)]
     pub items: Vec<ItemId>,
     /// The form.
     #[n(3)]
     pub fields: BTreeMap<String, String>,
-    /// Who asks.
     #[n(4)]
     pub requester: PrincipalId,
-    /// When.
     #[n(5)]
     pub submitted_at: UnixMillis,
     /// Profile and version whose chain applies.
@@ -75,10 +71,8 @@ pub struct RequestRow {
     pub profile: ProfileName,
     #[n(7)]
     pub version: u64,
-    /// Where it stands.
     #[n(8)]
     pub state: RequestState,
-    /// Approvals so far.
     #[n(9)]
     pub approvals: Vec<ApprovalRow>,
     /// Sessions begun.
@@ -110,7 +104,6 @@ pub struct RequestStep {
     pub item: Option<ItemId>,
 }
 
-/// Where a request stands.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum RequestState {
     /// Approvals are missing.

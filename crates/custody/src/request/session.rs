@@ -40,7 +40,6 @@ pub struct BeginSession {
     /// The new session.
     #[n(0)]
     pub session: SessionId,
-    /// Under what.
     #[n(1)]
     pub under: Under,
     /// Register fields, as the person who hands out fills them in.

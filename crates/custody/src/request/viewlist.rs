@@ -30,16 +30,13 @@ pub const LISTED: Table<(PrincipalId, ItemId, u64), ()> = Table::new(94, "listed
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ViewListRow {
     // 0 was the kind of list, when a complaint had one too.
-    /// Who may look.
     #[n(1)]
     pub viewer: PrincipalId,
-    /// At what.
     #[n(2)]
     pub items: Vec<ItemId>,
     /// Number of the dossier.
     #[n(3)]
     pub document: String,
-    /// Who gave it.
     #[n(4)]
     pub given_by: PrincipalId,
     #[n(5)]
@@ -57,7 +54,6 @@ pub struct ViewListRow {
 /// The end of a list before its time.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ListClosed {
-    /// Who closed it.
     #[n(0)]
     pub by: PrincipalId,
     #[n(1)]
@@ -71,10 +67,8 @@ pub struct ListClosed {
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct GiveList {
     // 0 was the kind of list, when a complaint had one too.
-    /// Who may look.
     #[n(1)]
     pub viewer: PrincipalId,
-    /// At what.
     #[n(2)]
     pub items: Vec<ItemId>,
     /// Number of the dossier.
@@ -88,7 +82,6 @@ pub struct GiveList {
 /// Closes a list before its time.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct CloseList {
-    /// Whose.
     #[n(0)]
     pub viewer: PrincipalId,
     /// Record that gave it.

@@ -12,7 +12,6 @@ use crate::{
 /// The erasure that a record permits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Permitted {
-    /// In which cluster.
     pub cluster: ClusterId,
     /// The root of the list.
     pub root: TreeHash,

@@ -49,7 +49,6 @@ pub struct RemovalForm {
 /// A place with a copy of what is removed.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct CopyAt {
-    /// Where.
     #[n(0)]
     pub place: String,
     /// Who must destroy it.
@@ -110,7 +109,6 @@ pub struct ExecuteRemoval {
 pub struct RemovalRow {
     #[n(0)]
     pub id: RemovalId,
-    /// Who proposed it.
     #[n(1)]
     pub proposer: PrincipalId,
     /// Wall time of the proposal.
@@ -130,7 +128,6 @@ pub struct RemovalRow {
     pub units: Vec<UnitId>,
     #[n(7)]
     pub items: u32,
-    /// Where it stands.
     #[n(8)]
     pub state: RemovalState,
     /// Approvals so far: the secrecy office, then the head.
@@ -163,7 +160,6 @@ pub struct SignedRow {
     pub step: DisposalStepRow,
 }
 
-/// Where a removal stands.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum RemovalState {
     /// Waiting for the secrecy office.
@@ -227,10 +223,8 @@ pub struct Obligation {
     /// Rule or article id.
     #[n(1)]
     pub rule: String,
-    /// In Chinese.
     #[n(2)]
     pub text_zh: String,
-    /// In English.
     #[n(3)]
     pub text_en: String,
     /// Until when; none where it has no end.
@@ -258,7 +252,6 @@ pub struct DestroyedRow {
     /// When it was destroyed.
     #[n(0)]
     pub on: UnixMillis,
-    /// How.
     #[n(1)]
     pub note: String,
     /// The person who confirmed it.

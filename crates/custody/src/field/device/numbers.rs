@@ -10,7 +10,6 @@ use strongroom_types::{
 pub(crate) const NUMBERS_OF_DEVICE: Table<DeviceId, Vec<DeviceId>> = Table::new(130, "numbers_of_device");
 pub(crate) const DEVICE_BY_NUMBER: Table<DeviceId, DeviceId> = Table::new(131, "device_by_number");
 
-/// Replaces a device's numbers.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NumberDevice {
     #[n(0)]

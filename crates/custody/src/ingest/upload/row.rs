@@ -5,12 +5,10 @@ use strongroom_types::{ChunkIndex, ItemId, NodeId, PrincipalId, UnixMillis, Uplo
 
 use crate::item::{Description, UploadEnd, manifest::ManifestStep};
 
-/// An open upload.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct UploadRow {
     #[n(0)]
     pub description: Description,
-    /// Who opened it.
     #[n(1)]
     pub opened_by: PrincipalId,
     /// Newest stream; older ones can commit nothing more.
@@ -82,7 +80,6 @@ pub struct CommitProgress {
     /// First chunk; must follow what is committed.
     #[n(2)]
     pub first: ChunkIndex,
-    /// The chunks.
     #[n(3)]
     pub step: ManifestStep,
     /// Plain bytes in them.
@@ -128,7 +125,6 @@ pub struct SealOriginal {
 /// Expires uploads without progress.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ExpireUploads {
-    /// At most this many.
     #[n(0)]
     pub limit: u32,
 }

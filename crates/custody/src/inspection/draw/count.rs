@@ -57,7 +57,6 @@ pub struct Walk {
     /// Byte key of the last of them that was looked at.
     #[n(1)]
     pub after: Option<ByteVec>,
-    /// Items looked at.
     #[n(2)]
     pub looked: u64,
     /// Items that the query covers.

@@ -53,7 +53,6 @@ pub struct DrawRow {
     pub digest: DrawDigest,
     #[n(15)]
     pub source: SeedSource,
-    /// Where it stands.
     #[n(16)]
     pub state: DrawState,
     /// The records by which it came there from its beginning.
@@ -72,7 +71,6 @@ pub enum SeedSource {
 /// One voter's part in a draw.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct VoterRow {
-    /// The voter.
     #[n(0)]
     pub node: NodeId,
     /// Its commitment, and the record.
@@ -202,7 +200,6 @@ pub enum InspectedBy {
 /// A targeted inspection: what a complaint names, chosen and so marked.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct TargetRow {
-    /// Who inspects.
     #[n(0)]
     pub inspector: PrincipalId,
     /// The items that the complaint names.

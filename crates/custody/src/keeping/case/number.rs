@@ -29,7 +29,6 @@ pub struct FormerNumber {
     /// Why it was wrong.
     #[n(1)]
     pub reason: String,
-    /// Who corrected it.
     #[n(2)]
     pub by: PrincipalId,
     #[n(3)]
