@@ -36,14 +36,13 @@ pub struct FoundFile {
     pub is_companion: bool,
 }
 
-/// Why something is not ingested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Why {
     /// A receipt, or the state of an upload.
     Ours,
-    /// What an operating system leaves everywhere.
+    /// Files that an operating system leaves everywhere.
     System,
-    /// What a device signed of the file beside it, which takes it along.
+    /// A device's signature of the file beside it. It is ingested with that file.
     Proof,
     /// A link, a pipe: nothing that a device recorded.
     Special,
@@ -52,7 +51,7 @@ pub enum Why {
 }
 
 impl Why {
-    /// What such files are.
+    /// Describes such files for people.
     #[must_use]
     pub fn told(self) -> strongroom_types::Message {
         match self {
@@ -65,7 +64,7 @@ impl Why {
     }
 }
 
-/// What operating systems leave on cards, in lower case.
+/// Names that operating systems leave on cards, in lower case.
 const SYSTEM: [&str; 8] = [
     ".ds_store",
     ".fseventsd",
@@ -123,7 +122,7 @@ pub fn look_at(paths: &[PathBuf], proofs: Option<&str>, wanted: &mut dyn FnMut(&
         }
         let (is_named, name) = (named.contains(&path), file_name::of(&path).0);
         let within = format!("{}{name}", folder.as_deref().unwrap_or_default());
-        // What was named may be a link; in a folder a link leads away from the card.
+        // A path that was named may be a link; in a folder a link leads away from the card.
         let metadata = if is_named { fs::metadata(&path) } else { fs::symlink_metadata(&path) };
         let Ok(metadata) = metadata else {
             // Reading it will say why not.
@@ -219,10 +218,8 @@ fn is_receipt(path: &Path) -> bool {
     read.is_ok_and(|count| String::from_utf8_lossy(&head[..count]).contains("\"strongroom-receipt/"))
 }
 
-/// Reads the facts of a file. `within` is its path on its card, or its name. It blocks.
-///
-/// # Errors
-/// Where the file cannot be opened. One that fails later has unknown facts.
+/// Reads the facts of a file. `within` is its path on its card, or its name. It blocks. A file that fails after it was
+/// opened has unknown facts.
 pub fn describe(path: &Path, within: &str, typed: &Typed) -> Result<Described, Message> {
     let read = |file: File| Ok(describe_copy((&file, None), &file.metadata()?, (path, within), None, typed));
     File::open(path).and_then(read).map_err(|error| unreadable(path, &error))
@@ -268,9 +265,6 @@ fn earlier_chapters(path: &Path) -> Option<EarlierChapters> {
 
 /// A digest of the length and of samples from the first byte to the last. It is quick on a card, and different footage
 /// differs in the samples. A change made by hand may not, so callers must compare the file's times as well. It blocks.
-///
-/// # Errors
-/// Where the file cannot be read to that length.
 pub fn sample(file: &File, size_bytes: u64) -> io::Result<[u8; 32]> {
     let mut hash = blake3::Hasher::new();
     hash.update(&size_bytes.to_le_bytes());
@@ -352,7 +346,7 @@ mod tests {
         let counts: Vec<_> = found.skipped.iter().map(|(why, paths)| (*why, paths.len())).collect();
         assert_eq!(counts, [(Why::Ours, 1), (Why::System, 4), (Why::Proof, 1), (Why::Special, 1), (Why::Other, 4)]);
 
-        // What is named is taken, a link as well; what is not there will be said.
+        // A named path is taken even if it is a link; a missing one is reported later.
         let named = ["link", "absent", "wifi.ini", "DCIM/100/Thumbs.db"].map(at);
         assert!(look(&named, None).files.iter().map(|file| &file.path).eq(&named));
     }

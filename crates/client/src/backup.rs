@@ -29,11 +29,11 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 /// A node that says nothing for this long is given up. It writes a snapshot before its first message.
 const SILENCE_MAX: Duration = Duration::from_secs(150);
 
-/// What a run has done.
+/// The result of a backup run.
 #[derive(Debug)]
 pub struct Written {
     pub head: BackupHead,
-    /// What the folder did not have.
+    /// Bytes that the folder did not have yet.
     pub fetched_bytes: u64,
     /// Backups whose time was over.
     pub deleted: usize,
@@ -58,7 +58,6 @@ pub enum BackupError {
     Missing(String),
 }
 
-/// Why one attempt ended.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 enum Broken {
@@ -76,11 +75,9 @@ struct Run<'a> {
 }
 
 impl Client {
-    /// Writes a backup into `folder`, and deletes those there that are `keep_ms` older or more. `place` tells people where the
-    /// folder is. `progress` gets the bytes that are there, and those of the whole. Files are read and written on this task.
-    ///
-    /// # Errors
-    /// [`BackupError`]. Earlier backups stay as they were, and doing it again goes on.
+    /// Writes a backup into `folder`, and deletes those there that are `keep_ms` older or more. `place` tells people
+    /// where the folder is. `progress` gets the bytes that are there, and those of the whole. Files are read and
+    /// written on this task. After an error, earlier backups are unchanged and another run resumes.
     pub async fn write_backup(
         &self,
         folder: &Path,

@@ -27,7 +27,6 @@ use crate::error::ClientError;
 use crate::gateways::Gateways;
 use crate::login::LoginToken;
 
-/// How a client calls.
 #[derive(Clone)]
 pub struct ClientSettings {
     /// One attempt may take this long, besides what a slow link needs for a small original.
@@ -36,7 +35,7 @@ pub struct ClientSettings {
     pub patience: Duration,
     /// HTTP/2 settings.
     pub tuning: NetTuning,
-    /// What certificates are judged by.
+    /// The clock for checking certificates.
     pub time: TlsTime,
     /// Set where a cluster answers that it is only a trial.
     pub met_trial: Arc<AtomicBool>,
@@ -53,7 +52,7 @@ pub struct ClientSettings {
     pub state_folder: Option<PathBuf>,
 }
 
-/// What a client has learned of where nodes are.
+/// The node addresses that a client has learned.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetNodes {
     /// The endpoint that answered last.
@@ -102,7 +101,7 @@ const HEALTH_PATH: &str = "/grpc.health.v1.Health/Check";
 /// Rows that one call of a list asks for.
 const PAGE_ROWS: usize = 100;
 
-/// What travels with a call that decides something: the name of the metadata, and its value.
+/// The metadata entry that carries the signature of a decision: name and value.
 type Signature = (&'static str, MetadataValue<Binary>);
 
 /// A client of one cluster, with one identity. Cheap to clone; clones share connections.
@@ -134,17 +133,11 @@ struct Inner {
 
 impl Client {
     /// A client of the context's cluster as `identity`, or as the context's default one. Connects when first used.
-    ///
-    /// # Errors
-    /// [`ClientError`] where the context, its files or its addresses cannot be used.
     pub fn connect(context: &Context, identity: Option<&str>) -> Result<Self, ClientError> {
         Self::connect_with(context, identity, ClientSettings::default())
     }
 
     /// Like [`connect`](Self::connect), with settings.
-    ///
-    /// # Errors
-    /// [`ClientError`] where the context, its files or its addresses cannot be used.
     pub fn connect_with(
         context: &Context,
         identity: Option<&str>,
@@ -273,7 +266,6 @@ impl Client {
         }
     }
 
-    /// This machine's time.
     #[must_use]
     pub fn now(&self) -> UnixMillis {
         self.inner.settings.time.now()
@@ -345,10 +337,7 @@ impl Client {
         Ok(Listed { rows, is_cut })
     }
 
-    /// The machines as the node that answers sees them.
-    ///
-    /// # Errors
-    /// [`ClientError`], also where it belongs to another cluster than the context names.
+    /// The machines as the node that answers sees them. Fails if it belongs to another cluster than the context names.
     pub async fn show_status(&self) -> Result<ShowStatusResponse, ClientError> {
         let status = self.ask(ShowStatusRequest {}).await?;
         if status.cluster_id.as_ref() != self.cluster().as_bytes() {
@@ -447,10 +436,8 @@ impl Client {
         met.named = told;
     }
 
-    /// Waits as long as makes sense before the next attempt, at the next node.
-    ///
-    /// # Errors
-    /// What to tell the caller where another attempt makes no sense, or patience has ended.
+    /// Waits as long as makes sense before the next attempt, at the next node. Fails if a retry is useless or patience
+    /// has ended.
     pub(crate) async fn recover(
         &self,
         attempts: &mut Attempts,
@@ -475,7 +462,7 @@ impl Client {
         if attempts.pause(verdict != Verdict::Later).await {
             return Ok(());
         }
-        // What a node that runs has said explains more than the silence of another.
+        // A running node's answer explains more than another node's silence.
         if let Some((_, said)) = attempts.put_off.as_ref().filter(|(at, _)| at.elapsed() < PUT_OFF_HOLDS) {
             return Err(ClientError::Refused(status::to_refusal(said)));
         }
@@ -528,7 +515,7 @@ pub(crate) struct Endpoint {
     pub(crate) channel: Channel,
 }
 
-/// What a failed attempt means for the next.
+/// Whether and how to retry after a failed attempt.
 #[derive(Debug, PartialEq, Eq)]
 enum Verdict {
     /// The answer will not change.

@@ -10,10 +10,8 @@ use strongroom_types::{Refusal, msg};
 use crate::{Client, ClientError};
 
 impl Client {
-    /// The items that are evidence of a case now: not those bound by mistake, and not those that are gone.
-    ///
-    /// # Errors
-    /// [`ClientError`], also where there is none.
+    /// The items that are evidence of a case now: not those bound by mistake, and not those that are gone. Fails if
+    /// there is none.
     pub async fn evidence_of(&self, case: &str) -> Result<Vec<Bytes>, ClientError> {
         let bound =
             self.list(ListCaseItemsRequest { case_id: case.to_owned(), ..Default::default() }, usize::MAX).await?.rows;

@@ -11,33 +11,25 @@ use serde::{Deserialize, Serialize};
 use strongroom_i18n::text_file;
 use strongroom_types::{ClusterId, Message, ToMessage, argument, limits, msg};
 
-/// Why a context cannot be used.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum ContextError {
-    /// The file could not be read.
     #[message("context-file-unreadable", path)]
     Read {
-        /// The file.
         path: PathBuf,
-        /// What the system said.
         #[source]
         source: std::io::Error,
     },
-    /// The file could not be written.
     #[message("context-file-unwritable", path)]
     Write {
-        /// The file.
         path: PathBuf,
-        /// What the system said.
         #[source]
         source: std::io::Error,
     },
     /// It is not what a context file is.
     #[message("context-file-invalid", path, detail)]
     Malformed {
-        /// The file.
         path: PathBuf,
-        /// What is wrong, with its line.
+        /// The mistake, with its line.
         detail: Message,
     },
     /// No identity was asked for and the file has no default.
@@ -116,7 +108,6 @@ const IDENTITIES: &str = "identities";
 /// A context that makes sense, with its paths resolved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Context {
-    /// The cluster's id.
     pub cluster: ClusterId,
     /// Client ports of nodes; at least one.
     pub endpoints: Vec<String>,
@@ -135,9 +126,6 @@ pub struct Context {
 impl Context {
     /// Reads a context file. Certificates that lie with their keys in the folder `identities` beside it are identities too, by
     /// their file names.
-    ///
-    /// # Errors
-    /// [`ContextError`] where it cannot be read or makes no sense.
     pub fn load(path: &Path) -> Result<Self, ContextError> {
         let text = text_file::read(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut context = Self::parse(&text, path)?;
@@ -155,9 +143,6 @@ impl Context {
     }
 
     /// Adds an identity to a context file. What stands in it stays as it is.
-    ///
-    /// # Errors
-    /// [`ContextError::Write`] where the file cannot be written.
     pub fn add(path: &Path, name: &str, files: IdentityFiles) -> Result<(), ContextError> {
         #[derive(Serialize)]
         struct Added {
@@ -172,9 +157,6 @@ impl Context {
 
     /// Writes into a context file where further nodes are. Those that it has stay in it: one node that names few others, or wrong ones,
     /// must not be able to cut somebody off from the cluster. A file that has them all already is not touched.
-    ///
-    /// # Errors
-    /// [`ContextError`] where it cannot be read or written.
     pub fn add_endpoints(path: &Path, answered: Option<&str>, named: &[String]) -> Result<(), ContextError> {
         let text = text_file::read(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut file: ContextFile = toml::from_str(&text)
@@ -190,9 +172,6 @@ impl Context {
     }
 
     /// A context from the text of the file at `path`.
-    ///
-    /// # Errors
-    /// [`ContextError::Malformed`] where it makes no sense.
     pub fn parse(text: &str, path: &Path) -> Result<Self, ContextError> {
         let malformed = |detail: Message| ContextError::Malformed { path: path.to_owned(), detail };
         let file: ContextFile = toml::from_str(text).map_err(|error| malformed(Message::prose(error)))?;
@@ -228,9 +207,6 @@ impl Context {
     }
 
     /// The identity of this name, or the default one, with its name.
-    ///
-    /// # Errors
-    /// [`ContextError::UnknownIdentity`] or [`ContextError::NoDefault`].
     pub fn identity(&self, name: Option<&str>) -> Result<(&str, &IdentityFiles), ContextError> {
         let known = || self.identities.keys().cloned().collect();
         let name =
@@ -241,7 +217,6 @@ impl Context {
         }
     }
 
-    /// The names of all identities.
     pub fn identity_names(&self) -> impl Iterator<Item = &str> {
         self.identities.keys().map(String::as_str)
     }

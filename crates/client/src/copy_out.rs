@@ -47,12 +47,10 @@ const PIECES_AHEAD: usize = 4;
 const SMALL_BYTES_MAX: u64 = 1 << 20;
 const SMALL_AT_ONCE: usize = 8;
 
-/// How far it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CopyOutProgress {
     /// The item under way.
     pub item: ItemId,
-    /// Its final name.
     pub name: String,
     /// Its position among the granted items, from 0.
     pub index: usize,
@@ -60,7 +58,6 @@ pub struct CopyOutProgress {
     pub count: usize,
     /// Bytes of this item that are here.
     pub done_bytes: u64,
-    /// Bytes of this item.
     pub total_bytes: u64,
 }
 
@@ -68,19 +65,14 @@ pub struct CopyOutProgress {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CopiedItem {
     pub item: ItemId,
-    /// Its file.
     pub path: PathBuf,
-    /// Its length.
     pub size_bytes: u64,
-    /// Its BLAKE3.
     pub blake3: ItemDigest,
-    /// Its SHA-256.
     pub sha256: Sha256Digest,
     /// Its receipt's file; none where the cluster had not cosigned it yet.
     pub receipt: Option<PathBuf>,
 }
 
-/// A copy-out that is complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CopiedOut {
     /// The request that granted it.
@@ -95,7 +87,6 @@ pub struct CopiedOut {
     pub items: Vec<CopiedItem>,
 }
 
-/// A hand-over that is complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HandedOver {
     pub removal: RemovalId,
@@ -107,11 +98,10 @@ pub struct HandedOver {
     pub ended: RecordSeq,
     /// The files, in the order of the removal.
     pub items: Vec<CopiedItem>,
-    /// What the receiver signs.
+    /// The statement that the receiver signs.
     pub statement: PathBuf,
 }
 
-/// Why a copy-out did not end.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum CopyOutError {
     /// The cluster refused or could not be reached.
@@ -120,11 +110,9 @@ pub enum CopyOutError {
     /// A file could not be read or written.
     #[message("path-operation-failed", action = Message::term(doing), path)]
     File {
-        /// What was tried.
+        /// The operation that failed.
         doing: &'static str,
-        /// The file.
         path: PathBuf,
-        /// What the system said.
         #[source]
         source: io::Error,
     },
@@ -141,7 +129,6 @@ pub enum CopyOutError {
     /// A file with the final name is there, and it is not the granted item. It is left alone.
     #[message("copy-out-file-conflict", path, item, detail)]
     InTheWay {
-        /// The file.
         path: PathBuf,
         /// The item that should be there.
         item: ItemId,
@@ -159,19 +146,16 @@ pub enum CopyOutError {
     #[message("copy-out-stalled", duration = waited, done_bytes, total_bytes, item, detail)]
     Stalled {
         item: ItemId,
-        /// How long.
         waited: Duration,
         /// Bytes that are here.
         done_bytes: u64,
-        /// Bytes of the item.
         total_bytes: u64,
-        /// What went wrong last.
+        /// The last failure.
         detail: Message,
     },
 }
 
 impl CopyOutError {
-    /// What a tool's exit code should say.
     #[must_use]
     pub const fn exit_kind(&self) -> ExitKind {
         match self {
@@ -190,10 +174,8 @@ impl CopyOutError {
 
 impl Client {
     /// Copies everything that a request grants into a folder; see the module. `registered` has the register fields that
-    /// the person who hands out fills in. `progress` is called on the way, on this task.
-    ///
-    /// # Errors
-    /// [`CopyOutError`]. Whatever it is, doing it again with the same folder goes on where it was.
+    /// the person who hands out fills in. `progress` is called on the way, on this task. After any error, another run
+    /// with the same folder resumes.
     pub async fn copy_out(
         &self,
         request: RequestId,
@@ -213,10 +195,8 @@ impl Client {
     }
 
     /// Writes the originals of an approved removal into a folder, which is then put on the classified carrier, with the
-    /// statement that its receiver compares and signs. As [`Self::copy_out`] otherwise.
-    ///
-    /// # Errors
-    /// [`CopyOutError`]. Whatever it is, doing it again with the same folder goes on where it was.
+    /// statement that its receiver compares and signs. As [`Self::copy_out`] otherwise. After any error, another run
+    /// with the same folder resumes.
     pub async fn hand_over(
         &self,
         removal: RemovalId,
@@ -383,7 +363,7 @@ impl Client {
     }
 }
 
-/// What lets the footage out.
+/// The authorisation for the copy-out.
 #[derive(Clone, Copy)]
 enum GrantedBy<'a> {
     /// With what is written into its register.
@@ -487,7 +467,7 @@ impl Fetch<'_> {
         if self.path.exists() {
             return self.check_present(progress).await;
         }
-        // What an earlier run left may be damaged (it was not synced): then everything is fetched once more.
+        // A partial file of an earlier run was not synced and may be damaged: then everything is fetched again.
         match self.fetch(progress).await {
             Err(CopyOutError::WrongBytes { .. }) => self.fetch(progress).await,
             outcome => outcome,
@@ -518,7 +498,7 @@ impl Fetch<'_> {
         let (pieces, to_write) = mpsc::channel(PIECES_AHEAD);
         let writer = tokio::task::spawn_blocking(move || part.write_all(to_write));
         let received = self.receive(here, pieces, progress).await;
-        // Whatever came is written, also where receiving failed: the next run goes on from there.
+        // Received bytes are written even if receiving failed, so that the next run resumes there.
         let part =
             writer.await.map_err(|_| ClientError::protocol(msg!("copy-out-writer-thread-died")))?.map_err(writing())?;
         received?;

@@ -25,9 +25,6 @@ use crate::error::ClientError;
 /// A request that the person who decides must sign.
 pub trait Decision: Call {
     /// The text that they sign.
-    ///
-    /// # Errors
-    /// A refusal that names the field which cannot be read.
     fn assent(&self) -> Result<DecisionText, Refusal>;
 }
 
@@ -275,10 +272,8 @@ impl Client {
         self.agree(&approve.assent_by(self).await?, approve).await
     }
 
-    /// A request as the cluster has it.
-    ///
-    /// # Errors
-    /// [`ClientError`], also where the answer holds another request or none: people sign what it says.
+    /// A request as the cluster has it. Fails if the answer holds another request or none, because people sign what it
+    /// says.
     pub async fn show_request(&self, request: RequestId) -> Result<request::Request, ClientError> {
         let request_id = request.to_string();
         let shown = self.ask(request::ShowRequestRequest { request_id: request_id.clone() }).await?.request;

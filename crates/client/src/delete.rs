@@ -12,10 +12,7 @@ use crate::{Context, Failure};
 /// A call that no node offers. It is made all the same, so that its refusal can be seen.
 const DELETE_ITEM: &str = "/strongroom.catalog.v1.CatalogService/DeleteItem";
 
-/// The refusal that asking to delete an item is answered with.
-///
-/// # Errors
-/// Where it could not even be asked.
+/// The refusal that asking to delete an item is answered with. Fails only if the call could not be made.
 pub async fn attempt(context: &Context, identity: Option<&str>, item: ItemId) -> Result<Failure, Failure> {
     let (_, files) = context.identity(identity)?;
     let unusable = |error: tls::TlsError| Failure::usage(with_causes!(error));

@@ -24,10 +24,8 @@ impl Client {
         }
     }
 
-    /// Proposes the items of `asked`, in as many calls as they need. `proposed` is told their number so far.
-    ///
-    /// # Errors
-    /// [`ClientError`]. A refusal says which series the batches before it are in.
+    /// Proposes the items of `asked`, in as many calls as they need. `proposed` is told their number so far. A refusal
+    /// names the series of the batches before it.
     pub async fn propose_disposal(
         &self,
         asked: ProposeDisposalRequest,
@@ -76,10 +74,7 @@ fn as_series(answer: Disposal) -> Result<Disposal, ClientError> {
     Err(ClientError::Refused(Refusal { remedy: msg!("hint-upgrade-every-node"), ..Refusal::invalid(message) }))
 }
 
-/// The planned items that may go.
-///
-/// # Errors
-/// Where there is none.
+/// The planned items that may go. Fails if there is none.
 pub fn disposable(planned: &[PlannedItem]) -> Result<Vec<ProposedItem>, ClientError> {
     let free = planned.iter().filter(|one| one.verdict.as_ref().is_some_and(|verdict| verdict.reason.is_empty()));
     let items: Vec<_> = free.map(|one| ProposedItem { item_id: one.item_id.clone(), basis: String::new() }).collect();

@@ -19,36 +19,30 @@ pub enum ClientError {
     Unreachable {
         /// The endpoint tried last.
         endpoint: String,
-        /// How long was tried.
         waited: Duration,
-        /// What went wrong last.
+        /// The last failure.
         detail: Message,
     },
     /// One of the two certificates is not good: trying again does not help.
     #[message("endpoint-authentication-failed", endpoint, detail)]
     NotTrusted {
         endpoint: String,
-        /// What TLS said.
+        /// The TLS error.
         detail: Message,
     },
     /// The node answered something that it must not.
     #[message("node-response-invalid", detail)]
-    Protocol {
-        /// What was wrong with the answer.
-        detail: Message,
-    },
-    /// The context cannot be used.
+    Protocol { detail: Message },
     #[error(transparent)]
     Context(#[from] ContextError),
     /// A certificate, key or authority cannot be used.
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// An endpoint is no address.
     #[error(transparent)]
     Address(#[from] AddressError),
 }
 
-/// What a tool's exit code says.
+/// The meaning of an exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExitKind {
     /// 1: it failed.
@@ -60,7 +54,6 @@ pub enum ExitKind {
 }
 
 impl ExitKind {
-    /// The number.
     #[must_use]
     pub const fn code(self) -> u8 {
         match self {
@@ -85,7 +78,6 @@ impl ExitKind {
 }
 
 impl ClientError {
-    /// What a tool's exit code should say.
     #[must_use]
     pub const fn exit_kind(&self) -> ExitKind {
         match self {
@@ -95,7 +87,6 @@ impl ClientError {
         }
     }
 
-    /// The refusal, where it is one.
     #[must_use]
     pub const fn refusal(&self) -> Option<&Refusal> {
         match self {

@@ -20,9 +20,9 @@ pub struct Failure {
     reason: Option<Reason>,
     /// Rule or article, where one decided.
     rule: String,
-    /// What the article says, where the rule is one.
+    /// The article's text, if the rule is an article.
     article: String,
-    /// What or who can mend it.
+    /// The remedy.
     hint: Message,
 }
 
@@ -55,7 +55,7 @@ impl Failure {
         }
     }
 
-    /// What could not be done, and its cause, which `with_causes!` makes of an error: exit 1.
+    /// A failed operation and its cause, which `with_causes!` makes of an error: exit 1.
     pub fn caused_by(what: Message, cause: Message) -> Self {
         Self::failed(Joint::Colon.of([what, cause]))
     }
@@ -126,7 +126,6 @@ impl Failure {
         self.reason
     }
 
-    /// The message alone.
     pub const fn message(&self) -> &Message {
         &self.message
     }
@@ -136,7 +135,6 @@ impl Failure {
         &self.rule
     }
 
-    /// The exit code of the process.
     pub const fn exit_code(&self) -> u8 {
         match self.kind {
             Kind::Ended(kind) => kind.code(),
@@ -176,13 +174,13 @@ impl Failure {
         strongroom_i18n::visible(&text)
     }
 
-    /// What the reason means, then its name and the rule. In English the name says what it means.
+    /// The reason's meaning, then its name and the rule. In English the name says what it means.
     fn why(&self, lang: Lang, reason: Reason) -> String {
         let meaning = lang.value("result", reason.name());
         let name = (meaning != reason.name()).then(|| reason.name().to_owned());
         let cited = match self.rule.as_str() {
             "" => None,
-            // Whoever checks the agency's text must not look there for a rule of ours.
+            // Say that the rule is ours, so that nobody looks for it in the agency's text.
             id if rule::words(id).is_some() => Some(msg!("failure-cites-general-rule", rule = id)),
             id => Some(msg!("failure-cites-rule", rule = id)),
         };

@@ -56,10 +56,8 @@ impl Register {
         self.again.push(blake3);
     }
 
-    /// Reports what has changed, and returns the copies that have orders. `held` must name every copy that is on the disk.
-    ///
-    /// # Errors
-    /// [`ClientError`]. A cluster whose rules are older than version 5 refuses.
+    /// Reports what has changed, and returns the copies that have orders. `held` must name every copy that is on the
+    /// disk. A cluster refuses before rules version 5.
     pub async fn round(&mut self, client: &Client, held: Vec<HeldCopy>) -> Result<Vec<RegisteredCopy>, ClientError> {
         let mut told = match self.told.take() {
             Some(told) => told,

@@ -49,7 +49,6 @@ use station::{Entry, EntryName, SealedOriginal, UploadState};
 pub struct Original {
     /// Register number of the recording device.
     pub device: DeviceId,
-    /// Unit that recorded it.
     pub unit: UnitId,
     /// File name on the device, as people read it.
     pub file_name: String,
@@ -63,17 +62,15 @@ pub struct Original {
     pub activity: Option<ActivityId>,
     /// Labels known now.
     pub labels: BTreeMap<String, String>,
-    /// What it is made of, where known.
     pub media_type: Option<MediaType>,
-    /// What the device signed or computed of it: in which form, and its bytes.
+    /// The device's signature or digest of the file: its format and its bytes.
     pub device_proof: Option<(String, Bytes)>,
     /// Present where the file was made of an item, and is no original.
     pub derived: Option<Derivation>,
-    /// What was read of the file, and where the times and the type came from.
+    /// The facts read from the file, with the sources of its times and type.
     pub facts: Option<MediaFacts>,
 }
 
-/// Where the receipt goes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ReceiptPlace {
     /// `FILE.receipt`; where the original lies on a camera's card, or its folder takes none, [`Station::receipts`].
@@ -85,12 +82,10 @@ pub enum ReceiptPlace {
     Nowhere,
 }
 
-/// How to ingest.
 #[derive(Clone, Debug)]
 pub struct IngestOptions {
-    /// What the station remembers, and where.
+    /// The station's local record of uploads.
     pub station: Arc<Station>,
-    /// Where the receipt goes.
     pub receipt: ReceiptPlace,
     /// Read known originals again to the end, although they look as they did.
     pub reread: bool,
@@ -125,21 +120,18 @@ impl IngestOptions {
     }
 }
 
-/// How far it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IngestProgress {
     /// Reading again what an earlier attempt has committed, for the digest.
     Hashing {
         /// Bytes read.
         done_bytes: u64,
-        /// Bytes of the file.
         total_bytes: u64,
     },
     /// Bytes that are durable in the cluster.
     Committed {
         /// Bytes that a later attempt will not send again.
         done_bytes: u64,
-        /// Bytes of the file.
         total_bytes: u64,
     },
     /// Everything is there; the seal and its receipt are under way.
@@ -151,23 +143,16 @@ pub enum IngestProgress {
     },
 }
 
-/// What a verified receipt says.
+/// The facts in a verified receipt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReceiptFacts {
-    /// The cluster that issued it.
     pub cluster: ClusterId,
     pub item: ItemId,
-    /// Length of the original.
     pub size_bytes: u64,
-    /// BLAKE3 of the original.
     pub blake3: ItemDigest,
-    /// SHA-256 of the original.
     pub sha256: Sha256Digest,
-    /// When it was sealed.
     pub sealed_at: UnixMillis,
-    /// Ledger position of the seal.
     pub record: RecordSeq,
-    /// As what it was sealed.
     pub sealed_as: SealedAs,
 }
 
@@ -176,9 +161,7 @@ pub struct ReceiptFacts {
 pub struct SealedAs {
     /// Register number of the recording device.
     pub device: DeviceId,
-    /// Unit that recorded it.
     pub unit: UnitId,
-    /// Enforcement activity.
     pub activity: Option<ActivityId>,
     /// Start by the device's clock.
     pub recorded_start: UnixMillis,
@@ -186,9 +169,9 @@ pub struct SealedAs {
     pub recorded_end: UnixMillis,
     /// Whether it waits in quarantine until two people release it.
     pub quarantined: bool,
-    /// What was odd about it, such as `CLOCK_FAULT`.
+    /// Anomalies, such as `CLOCK_FAULT`.
     pub findings: Vec<String>,
-    /// What the device signed or computed of it: in which form, and its bytes.
+    /// The device's signature or digest of the file: its format and its bytes.
     pub device_proof: Option<(String, Bytes)>,
 }
 
@@ -199,21 +182,15 @@ pub type VerifyReceipt = dyn Fn(&[u8]) -> Result<ReceiptFacts, Message> + Send +
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IngestedItem {
     pub item: ItemId,
-    /// Length of the original.
     pub size_bytes: u64,
-    /// BLAKE3 of the original.
     pub blake3: ItemDigest,
-    /// SHA-256 of the original.
     pub sha256: Sha256Digest,
-    /// When it was sealed.
     pub sealed_at: UnixMillis,
     /// Ledger position of the seal.
     pub record: RecordSeq,
-    /// As what it was sealed.
     pub sealed_as: SealedAs,
     /// The receipt file, byte for byte.
     pub receipt: Bytes,
-    /// Where the receipt was stored.
     pub receipt_path: Option<PathBuf>,
     /// True where the original was in the cluster already.
     pub already_ingested: bool,
@@ -229,7 +206,6 @@ pub struct IngestedItem {
     pub is_read_whole: bool,
 }
 
-/// Why a file was not ingested.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum IngestError {
     /// The cluster refused or could not be reached.
@@ -238,26 +214,20 @@ pub enum IngestError {
     /// The file, its state or its receipt could not be read or written.
     #[message("path-operation-failed", action = Message::term(doing), path)]
     File {
-        /// What was tried.
+        /// The operation that failed.
         doing: &'static str,
-        /// The file.
         path: PathBuf,
-        /// What the system said.
         #[source]
         source: io::Error,
     },
     /// Somebody wrote to the file meanwhile. Nothing was sealed.
     #[message("ingest-file-changed", path)]
-    FileChanged {
-        /// The file.
-        path: PathBuf,
-    },
+    FileChanged { path: PathBuf },
     /// The cluster has other bytes than were read here. Nothing was sealed by this client.
     #[message("ingest-content-mismatch", path, property = what, cluster_value = theirs, local_value = ours)]
     DigestMismatch {
-        /// The file.
         path: PathBuf,
-        /// What differs.
+        /// The value that differs.
         what: Message,
         /// The cluster's.
         theirs: String,
@@ -265,29 +235,20 @@ pub enum IngestError {
     },
     /// The receipt does not verify, or is not this file's. The device must not be cleared.
     #[message("ingest-receipt-rejected", item, detail, path)]
-    ReceiptRejected {
-        /// The file.
-        path: PathBuf,
-        item: ItemId,
-        /// What is wrong with it.
-        detail: Message,
-    },
+    ReceiptRejected { path: PathBuf, item: ItemId, detail: Message },
     /// Nothing moved for too long.
     #[message("ingest-stalled", duration = waited, done_bytes, total_bytes, detail)]
     Stalled {
-        /// How long.
         waited: Duration,
         /// Bytes committed.
         done_bytes: u64,
-        /// Bytes of the file.
         total_bytes: u64,
-        /// What went wrong last.
+        /// The last failure.
         detail: Message,
     },
 }
 
 impl IngestError {
-    /// What a tool's exit code should say.
     #[must_use]
     pub const fn exit_kind(&self) -> ExitKind {
         match self {
@@ -338,10 +299,8 @@ impl IngestError {
 }
 
 impl Client {
-    /// Ingests a file; see the module. `progress` is called on the way, on this task.
-    ///
-    /// # Errors
-    /// [`IngestError`]. Whatever it is, doing it again is safe and goes on where it was.
+    /// Ingests a file; see the module. `progress` is called on the way, on this task. After any error, another run is
+    /// safe and resumes.
     pub async fn ingest_file(
         &self,
         path: &Path,
@@ -581,7 +540,7 @@ impl Ingest<'_> {
         for found in there {
             let other = found.and_then(|(_, receipt)| (self.verify)(&receipt).ok());
             if let Some(other) = other.filter(|other| other.item != item && self.speaks_of(other, other.item, blake3)) {
-                // Whatever else the cluster says of it, it stays, and the new receipt gets another name.
+                // On any other answer the old receipt stays, and the new one gets another name.
                 let _ = Box::pin(self.fetch_known(other.item, blake3, &mut |_| {})).await;
             }
         }
@@ -730,7 +689,6 @@ impl Ingest<'_> {
     }
 }
 
-/// An original that is an item.
 struct Stored {
     item: ItemId,
     /// None while its checkpoint is not cosigned.

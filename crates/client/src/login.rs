@@ -1,4 +1,4 @@
-//! What a console needs to call for people: their logins, the text of a decision, and sending what a passkey signed.
+//! Calls that a console makes for people: logins, the text of a decision, and decisions signed by a passkey.
 
 use std::time::Duration;
 
@@ -25,13 +25,11 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(8);
 pub struct LoginToken([u8; 32]);
 
 impl LoginToken {
-    /// Draws a new one.
     #[must_use]
     pub fn draw() -> Self {
         Self(rand::random())
     }
 
-    /// The token with these bytes.
     #[must_use]
     pub const fn new(bytes: [u8; 32]) -> Self {
         Self(bytes)
@@ -66,7 +64,7 @@ pub fn invitation_code() -> String {
 /// The text of a decision, and the nodes that agree on it.
 #[derive(Clone, Debug)]
 pub struct Agreed {
-    /// What is signed.
+    /// The text to sign.
     pub assent: DecisionText,
     /// At least two, unless the client knows only one node. They are of two districts if two districts answer.
     pub witnesses: Vec<Witness>,
@@ -75,19 +73,15 @@ pub struct Agreed {
 /// A node that was asked for the text of a decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Witness {
-    /// Its name.
     pub node: String,
-    /// Its district.
     pub district: String,
 }
 
 type Asking<'a> = dyn Fn(Client) -> BoxFuture<'a, Result<DecisionText, ClientError>> + Send + Sync + 'a;
 
 impl Client {
-    /// The text that decides `request`, as two nodes tell it. Nothing is decided.
-    ///
-    /// # Errors
-    /// [`ClientError`], also where nodes disagree, or only one of several answers.
+    /// The text that decides `request`, as two nodes tell it. Nothing is decided. Fails if nodes disagree, or only one
+    /// of several answers.
     pub async fn assent_of<Q: Signable>(&self, request: &Q) -> Result<Agreed, ClientError> {
         self.agreed(&|node| Box::pin(async move { request.assent_by(&node).await })).await
     }

@@ -26,7 +26,7 @@ pub struct Reading {
     client: Client,
     session: SessionId,
     item: ItemId,
-    /// What has not come yet.
+    /// The range that has not arrived yet.
     left: Range<u64>,
     stream: Option<(Endpoint, Streaming<ReadResponse>)>,
 }
@@ -40,10 +40,7 @@ impl Client {
 }
 
 impl Reading {
-    /// The next bytes; none at the end of the range.
-    ///
-    /// # Errors
-    /// [`ClientError`] where the cluster refuses to go on, or no node brought a byte for too long.
+    /// The next bytes; none at the end of the range. Fails if no node sends a byte for too long.
     pub async fn next(&mut self) -> Result<Option<Bytes>, ClientError> {
         let mut attempts = Attempts::new(STALL_TIMEOUT, 1);
         while !self.left.is_empty() {

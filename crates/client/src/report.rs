@@ -38,18 +38,15 @@ impl Progress {
         Self { position: AtomicU64::new(0), show: Box::new(show) }
     }
 
-    /// How much is done.
     pub fn position(&self) -> u64 {
         self.position.load(Ordering::Relaxed)
     }
 
-    /// So much is done.
     pub fn set_position(&self, position: u64) {
         self.position.store(position, Ordering::Relaxed);
         (self.show)(position);
     }
 
-    /// So much more is done.
     pub fn inc(&self, more: u64) {
         (self.show)(self.position.fetch_add(more, Ordering::Relaxed).saturating_add(more));
     }

@@ -68,7 +68,7 @@ impl Clock for FixedClock {
     }
 }
 
-/// What the cluster knows, and which faults it is to show.
+/// The fake cluster's state, and the faults to inject.
 #[derive(Default)]
 pub(crate) struct State {
     pub(crate) uploads: BTreeMap<String, Upload>,

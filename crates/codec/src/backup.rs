@@ -16,7 +16,7 @@ use crate::{
 
 /// A file is encrypted in pieces of this length; its last may be shorter.
 pub const PIECE_BYTES: u64 = 1 << 20;
-/// What encryption adds to a piece.
+/// Bytes that encryption adds to a piece.
 pub const OVERHEAD_BYTES: u64 = 32 + TAG_BYTES as u64;
 
 const NONCE: [u8; 12] = [0; 12];

@@ -28,7 +28,6 @@ pub fn chunk_bytes(size_bytes: u64, index: ChunkIndex) -> Option<usize> {
 /// A chunk of an original before it is sealed.
 #[derive(Debug, PartialEq, Eq)]
 pub struct PlainChunk {
-    /// Its position.
     pub index: ChunkIndex,
     /// Its bytes, with room behind them for [`erasure::PADDING_BYTES_MAX`] zeros.
     pub bytes: BytesMut,

@@ -32,36 +32,15 @@ pub const PADDING_BYTES_MAX: usize = DATA_SHARDS_MAX as usize - 1;
 pub enum ReconstructError {
     /// One place for each shard of the scheme, or it is unclear which is which.
     #[error("could not reconstruct: {found} places for the {expected} shards of {scheme}")]
-    WrongCount {
-        scheme: ErasureScheme,
-        /// Its k + m.
-        expected: usize,
-        /// Places that came.
-        found: usize,
-    },
-    /// Fewer shards than k.
+    WrongCount { scheme: ErasureScheme, expected: usize, found: usize },
     #[error("could not reconstruct: {scheme} needs {} shards, found {found}", scheme.data())]
-    TooFew {
-        scheme: ErasureScheme,
-        /// Shards that came.
-        found: usize,
-    },
+    TooFew { scheme: ErasureScheme, found: usize },
     /// A shard of another length than the others, or than the chunk's.
     #[error("could not reconstruct: shard {index} has {found} bytes instead of {expected}")]
-    WrongLength {
-        index: ShardIndex,
-        /// What it should have.
-        expected: usize,
-        /// What it has.
-        found: usize,
-    },
+    WrongLength { index: ShardIndex, expected: usize, found: usize },
     /// A shard that the scheme does not have.
     #[error("could not reconstruct: {scheme} has no shard {index}")]
-    NoSuchShard {
-        scheme: ErasureScheme,
-        /// The shard asked for.
-        index: ShardIndex,
-    },
+    NoSuchShard { scheme: ErasureScheme, index: ShardIndex },
 }
 
 /// An empty buffer for one chunk, with room for the zeros behind it. Its full shards are written to a disk from where they
@@ -138,9 +117,6 @@ pub(crate) fn pad_in_place(mut chunk: BytesMut) -> Bytes {
 /// The sealed chunk of `sealed_bytes` (> 0) from any k of its shards; `shards[i]` is shard i, if it is there.
 ///
 /// The result is not verified: that is for [`decode_verified`].
-///
-/// # Errors
-/// [`ReconstructError`] if fewer than k shards are there or one has the wrong length.
 pub fn reconstruct(
     scheme: ErasureScheme,
     shards: &[Option<Bytes>],
@@ -155,9 +131,6 @@ pub fn reconstruct(
 }
 
 /// One shard from any k others, without the whole chunk: what repair needs. A shard that is there is returned as it is.
-///
-/// # Errors
-/// [`ReconstructError`] if fewer than k shards are there, their lengths differ or the scheme has no such shard.
 pub fn reconstruct_shard(
     scheme: ErasureScheme,
     shards: &[Option<Bytes>],

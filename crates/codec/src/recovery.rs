@@ -16,7 +16,7 @@ const GROUPS_BEFORE_DIGITS: usize = 3;
 /// Digits of the groups from there on: the key's id, the share, and the checksum.
 const DIGITS: [usize; GROUPS - GROUPS_BEFORE_DIGITS] = [16, 8, 8, 8, 8, 8, 8, 8, 8, 8];
 
-/// What is wrong with a page. Groups and digits are counted from 1.
+/// A mistake on a page. Groups and digits are counted from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum PageError {
     #[message("share-prefix-missing")]
@@ -38,9 +38,6 @@ pub enum PageError {
 }
 
 /// The share on a page. Other words on it, upper case, spaces and line breaks do not matter.
-///
-/// # Errors
-/// [`PageError`] with the place of the mistake.
 pub fn read_page(page: &str) -> Result<Share, PageError> {
     let letters = letters(page).ok_or(PageError::NoShare)?;
     refuse_torn(&letters)?;

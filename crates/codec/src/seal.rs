@@ -19,7 +19,6 @@ use crate::{
     erasure, secret,
 };
 
-/// Bytes of a [`GcmTag`].
 pub const TAG_BYTES: usize = 16;
 
 secret::secret_key! {
@@ -33,7 +32,6 @@ pub struct ChunkPosition {
     pub item: ItemId,
     /// The upload stream that sealed it.
     pub upload_epoch: UploadEpoch,
-    /// Its position in the original.
     pub index: ChunkIndex,
 }
 
@@ -65,7 +63,6 @@ impl std::fmt::Debug for GcmTag {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a tag takes {TAG_BYTES} bytes, found {found}")]
 pub struct TagLength {
-    /// How many there were.
     pub found: usize,
 }
 
@@ -123,7 +120,6 @@ pub enum OpenError {
         at: ChunkPosition,
         /// Plain length of the chunk, which is its sealed length.
         expected: usize,
-        /// Sealed bytes that came.
         found: usize,
     },
     /// Other bytes, another key or another position.
@@ -145,9 +141,6 @@ pub fn seal(key: &ItemKey, at: ChunkPosition, mut plain: BytesMut) -> SealedChun
 }
 
 /// Opens the sealed chunk of this position where it stands.
-///
-/// # Errors
-/// [`OpenError`] if the bytes are not the chunk that was sealed for this item, epoch, index and length with this key.
 pub fn open(
     key: &ItemKey,
     at: ChunkPosition,

@@ -40,7 +40,6 @@ impl Sha256Midstate {
         self.state
     }
 
-    /// How many bytes went in.
     #[must_use]
     pub const fn bytes(&self) -> u64 {
         self.bytes
@@ -81,7 +80,6 @@ impl Sha256Stream {
         self.bytes
     }
 
-    /// Takes the next bytes.
     pub fn update(&mut self, mut bytes: &[u8]) {
         let filled = self.filled();
         self.bytes += bytes.len() as u64;
@@ -105,7 +103,6 @@ impl Sha256Stream {
         Sha256Midstate::new(self.state, self.bytes)
     }
 
-    /// The digest of all bytes.
     #[must_use]
     pub fn finish(mut self) -> Sha256Digest {
         let filled = self.filled();

@@ -20,7 +20,6 @@ use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 
 use crate::wrap::{KekId, KeyEncryptionKey};
 
-/// Most shares of one key.
 pub const SHARES_MAX: u8 = 16;
 
 const FORM: &str = "SRSHARE1";
@@ -45,7 +44,6 @@ pub enum SplitError {
     NotRandom,
 }
 
-/// Text that is not a share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum ShareTextError {
     /// Another form.
@@ -59,32 +57,25 @@ pub enum ShareTextError {
     },
 }
 
-/// Why shares do not give a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum CombineError {
-    /// No share at all.
     #[message("shares-not-given")]
     None,
     /// Shares of another key or of another splitting.
     #[message("share-from-other-set", share = index, first_share = first)]
     Mixed {
-        /// The first share.
         first: u8,
         /// The one that does not belong to it.
         index: u8,
     },
     /// The same share twice.
     #[message("share-given-twice", share = index)]
-    Repeated {
-        /// The share.
-        index: u8,
-    },
+    Repeated { index: u8 },
     /// Fewer than m.
     #[message("shares-too-few", threshold, count = found)]
     TooFew {
         /// m.
         threshold: u8,
-        /// Shares given.
         found: usize,
     },
     /// Together they give another key: one of them is false, or they come from different splittings of this key.
@@ -95,10 +86,7 @@ pub enum CombineError {
     },
     /// The key is right, but a share beyond the first m does not agree with it.
     #[message("share-inconsistent", share = index)]
-    Disagrees {
-        /// The share.
-        index: u8,
-    },
+    Disagrees { index: u8 },
 }
 
 /// One of n shares of a key. As secret as a part of the key: it does not print, only [`Share::to_text`] shows it.
@@ -225,9 +213,6 @@ const fn are_possible(threshold: u8, count: u8) -> bool {
 
 /// Splits the key into `count` shares of which any `threshold` give it back. `random` fills a buffer from a
 /// cryptographic source.
-///
-/// # Errors
-/// [`SplitError`] if the numbers are out of bounds or the source gives only zeros.
 pub fn split(
     secret: &KeyEncryptionKey,
     threshold: u8,
@@ -259,9 +244,6 @@ pub fn split(
 }
 
 /// The key of which these are shares: m of them or more, in any order. All that are given must agree.
-///
-/// # Errors
-/// [`CombineError`] if they are too few, of different sets, or do not give the key that they name.
 pub fn combine(shares: &[Share]) -> Result<KeyEncryptionKey, CombineError> {
     let first = shares.first().ok_or(CombineError::None)?;
     if let Some(stranger) = shares.iter().find(|share| !share.is_of_the_same_set(first)) {

@@ -21,11 +21,9 @@ pub enum TreeError {
     /// As many values as the size asks for, or no digest.
     #[error("could not merge {found} subtree values: {size_bytes} bytes are {expected} chunks")]
     WrongCount {
-        /// Size of the original.
         size_bytes: u64,
         /// Chunks of that size.
         expected: u64,
-        /// Values that came.
         found: u64,
     },
 }
@@ -34,7 +32,6 @@ pub enum TreeError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("plain chunk {index} has subtree value {found} instead of {expected}")]
 pub struct WrongChunk {
-    /// Position of the chunk.
     pub index: ChunkIndex,
     /// The value in the manifest.
     pub expected: SubtreeValue,
@@ -86,9 +83,6 @@ fn hash_at(index: ChunkIndex, bytes: &[u8]) -> Hasher {
 }
 
 /// Compares plain bytes with the value that the manifest has for them.
-///
-/// # Errors
-/// [`WrongChunk`] if they are other bytes, or bytes of another position.
 pub fn verify_chunk_value(
     index: ChunkIndex,
     is_only_chunk: bool,
@@ -100,9 +94,6 @@ pub fn verify_chunk_value(
 }
 
 /// Merges the values of all chunks, in order, into the digest of the original.
-///
-/// # Errors
-/// [`TreeError::WrongCount`] if there are more or fewer values than an original of this size has chunks.
 pub fn item_digest(values: &[SubtreeValue], size_bytes: u64) -> Result<ItemDigest, TreeError> {
     let (expected, found) = (chunk_count(size_bytes), values.len() as u64);
     if expected != found {

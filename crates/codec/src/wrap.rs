@@ -19,7 +19,7 @@ const WRAPPED_BYTES: usize = 32 + TAG_BYTES;
 const ID_DOMAIN: &str = "strongroom key-encryption key id";
 const SECRET_DOMAIN: &str = "strongroom secret of the key-encryption key";
 const MASK_DOMAIN: &str = "strongroom mask of a key that is wrapped anew";
-/// What the key is derived for that wraps other key-encryption keys.
+/// Derivation context of the key that wraps other key-encryption keys.
 const FOR_KEKS: &str = "wraps other key-encryption keys";
 const NO_ITEM: ItemId = ItemId::new([0; 16]);
 
@@ -94,7 +94,6 @@ impl WrappedKey {
     }
 }
 
-/// Why an item key stays wrapped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum UnwrapError {
     /// Wrapped by another key-encryption key.
@@ -126,9 +125,6 @@ pub fn wrap(kek: &KeyEncryptionKey, item: ItemId, key: &ItemKey, nonce: [u8; NON
 }
 
 /// Unwraps the key of `item`.
-///
-/// # Errors
-/// [`UnwrapError`] if it was wrapped by another key-encryption key, for another item, or is damaged.
 pub fn unwrap(kek: &KeyEncryptionKey, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, UnwrapError> {
     let given = kek.id();
     if wrapped.kek != given {

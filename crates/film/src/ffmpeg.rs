@@ -88,8 +88,7 @@ struct Plan<'a> {
 }
 
 impl<'a> Film<'a> {
-    /// # Errors
-    /// Also where none of its tracks plays, or not the chosen one.
+    /// Fails if no track plays, or not the chosen one.
     pub async fn open(path: &Path, item: &'a Item, choice: Choice) -> Result<Self, Failure> {
         let path = std::path::absolute(path).map_err(Failure::file("read", path))?;
         let (version, streams) = (run::version().await?, Streams::of(&path, choice).await?);
@@ -332,11 +331,8 @@ impl Plan<'_> {
     }
 }
 
-/// Converts a film or sound for browsers, at a bounded rate. The result is for viewing, and is not sealed. Answers what it
-/// leaves out.
-///
-/// # Errors
-/// Where ffmpeg fails, or the result is larger than `bytes_max`. Nothing is left then.
+/// Converts a film or sound for browsers, at a bounded rate. The result is for viewing, and is not sealed. Answers what
+/// it leaves out. A failure, or a result over `bytes_max`, leaves no file.
 pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<Vec<Message>, Failure> {
     let item = Item::default();
     let (film, folder) = (Film::open(file, &item, Choice::default()).await?, to.parent().unwrap_or(to));

@@ -43,10 +43,8 @@ enum Block {
 }
 
 impl Transcript {
-    /// Reads WebVTT and SRT. A cue gives a line for each of its voices, and styles and settings are left out.
-    ///
-    /// # Errors
-    /// Names the first line that belongs neither to a cue nor to a note.
+    /// Reads WebVTT and SRT. A cue gives a line for each of its voices, and styles and settings are left out. The error
+    /// names the first line that is in neither a cue nor a note.
     pub fn from_vtt(text: &str) -> Result<Self, MessageError> {
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
         let (all, mut cues) = (text.lines().collect::<Vec<_>>(), Vec::<(&str, Vec<&str>)>::new());

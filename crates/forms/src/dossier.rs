@@ -21,11 +21,11 @@ use crate::{
     records::{Reader, items, uses},
 };
 
-/// What only the beginning of a session tells.
+/// Fields that are known only once a session begins.
 const OF_SESSION: [&str; 5] = ["produced_at", "extracted_at", "provided_at", "provided_by", "by"];
-/// What only the assembly of a package tells.
+/// Fields that are known only once a package is assembled.
 const OF_PACKAGE: [&str; 4] = ["package_no", "disc_no", "digest", "policy_fingerprint"];
-/// Whoever hands out, unless the register names somebody else.
+/// Fields for the person who hands out, unless the register names somebody else.
 const MAKERS: [&str; 2] = ["produced_by", "extracted_by"];
 /// Earlier releases take a copy for a file that was added.
 const PLAYABLE_COPIES: &str =
@@ -44,9 +44,6 @@ pub struct Dossier {
 
 impl Dossier {
     /// Reads a request with its items and its latest session, if it has one.
-    ///
-    /// # Errors
-    /// [`FormError`] if the caller may not read them, or an item is gone.
     pub async fn of_request(client: &Client, request: RequestId) -> Result<Self, FormError> {
         Box::pin(async { Self::read(&mut Reader::new(client).await?, request).await }).await
     }
@@ -82,10 +79,8 @@ impl Dossier {
         packed.facts(kind).form(kind, said)
     }
 
-    /// Checks, before a use is spent, that all its forms will be final once the session has begun.
-    ///
-    /// # Errors
-    /// [`FormError`] that names every empty field, a field that no form has, or a receiver other than that of the records.
+    /// Checks, before a use is spent, that all its forms will be final once the session has begun. The error names
+    /// empty fields, unknown fields, or a receiver other than that of the records.
     pub fn check(&self, said: &Values) -> Result<(), FormError> {
         if let Some(name) = said.keys().find(|name| self.names(name.split('.').next().unwrap_or(name)).is_empty()) {
             return Err(not_typed(name).into());
@@ -160,7 +155,8 @@ impl Dossier {
         // Of the whole request: a transcript may be on another disc than its recording.
         facts.usual.extend(nature::transcripts(&facts.rows).map(|words| ("transcript".to_owned(), words)));
         facts.usual.insert("applicant".to_owned(), request.requester.clone());
-        // Whoever has no unit works for the whole agency. Of an applicant from outside, only the register can say that.
+        // A person without a unit works for the whole agency. Of an applicant from outside, only the register can say
+        // that.
         let is_ours = ["", &request.requester].contains(&first(&known, &["applicant"]));
         facts
             .usual
@@ -181,7 +177,7 @@ impl Dossier {
         Ok(Self { facts, kinds, to_register, has_playable_copies: false })
     }
 
-    /// What one of its forms is filled from.
+    /// The facts that fill one of its forms.
     pub(crate) fn facts(&self, kind: Kind) -> Facts {
         let mut facts = self.facts.clone();
         let each = |name: &str| distinct(self.facts.rows.iter().map(|row| first(row, &[name])));
@@ -204,7 +200,7 @@ impl Dossier {
         let day = first(&facts.values, &["provided_at"]).split(' ').next().unwrap_or_default();
         facts.usual.extend(values! { content: contents, burnt_at: day, period: day });
         facts.claims = nature::claims(&facts.rows);
-        // What the register had to be told, because the cluster did not know it of every item.
+        // Values from the register, where the cluster did not know them for every item.
         for (name, text) in self.facts.values.iter().filter(|(name, _)| items::LABELS.contains(&name.as_str())) {
             for row in facts.rows.iter_mut().filter(|row| first(row, &[name.as_str()]).is_empty()) {
                 row.insert(name.clone(), text.clone());
@@ -234,7 +230,7 @@ impl Dossier {
     }
 }
 
-/// What the requester wrote, then the register, then the steps: each overrides what comes before it.
+/// Reads the requester's fields, then the register, then the steps: later values override earlier ones.
 async fn of_request(reader: &Reader<'_>, request: &Request, act: RequestAct) -> Result<Values, FormError> {
     let mut known = request.fields.clone();
     // A requester can name any field, and knows nothing of a package yet.

@@ -5,7 +5,6 @@ use std::{io, path::PathBuf};
 use strongroom_client::{ClientError, Failure};
 use strongroom_types::{Refusal, ToMessage, with_causes};
 
-/// Why a form could not be made.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum FormError {
     /// The records could not be read, or a field is empty or wrong.
@@ -14,23 +13,16 @@ pub enum FormError {
     /// The typesetter is not installed.
     #[message("pdf-typst-missing")]
     NoTypst,
-    /// No Chinese font is installed.
     #[message("pdf-chinese-font-missing")]
     NoFont,
     /// The typesetter failed, and said this.
     #[message("template-typesetting-failed", error = _0)]
     Template(String),
-    /// The typesetter did not end.
     #[message("template-timeout", seconds = _0)]
     TooSlow(u64),
     /// A template, the typesetter or its folder could not be used.
     #[message("print-path-unusable", path)]
-    File {
-        /// Which one.
-        path: PathBuf,
-        /// What the system said.
-        source: io::Error,
-    },
+    File { path: PathBuf, source: io::Error },
 }
 
 impl From<Refusal> for FormError {

@@ -1,4 +1,4 @@
-//! What records say about the subject of a form, and how a form is filled from it.
+//! The recorded facts about the subject of a form, and how they fill the form.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::{
 /// Texts by the names of their fields.
 pub type Values = BTreeMap<String, String>;
 
-/// What records say about the subject of a form.
+/// The recorded facts about the subject of a form.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Facts {
     /// The unit that it belongs to; the first, if there are several.
@@ -23,16 +23,16 @@ pub struct Facts {
     pub(crate) agency: Agency,
     pub(crate) subject: String,
     pub(crate) values: Values,
-    /// What a field says for this subject, unless something else is known or typed.
+    /// Default values, used unless another is known or typed.
     pub(crate) usual: Values,
-    /// What a field says for this subject, whatever else is known or typed: nobody can type a mask away.
+    /// Values that override all others, so that nobody can type a mask away.
     #[serde(default)]
     pub(crate) claims: Values,
     pub(crate) rows: Vec<Values>,
     pub(crate) notes: Vec<String>,
 }
 
-/// What a profile says about forms.
+/// A profile's settings for forms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Agency {
     pub(crate) name: String,
@@ -94,10 +94,7 @@ impl Facts {
         form
     }
 
-    /// Checks that everything in `said` comes onto the form.
-    ///
-    /// # Errors
-    /// [`Refusal`] for a field that the form lacks, or that records fill.
+    /// Checks that everything in `said` comes onto the form. Refuses a field that the form lacks, or that records fill.
     pub fn check_said(&self, kind: Kind, said: &Values) -> Result<(), Refusal> {
         let is_taken = |name: &&String| {
             let form = self.form(kind, &Values::from([((*name).clone(), "?".to_owned())]));

@@ -61,10 +61,7 @@ pub(crate) enum Origin {
 }
 
 impl Form {
-    /// The form that may be signed.
-    ///
-    /// # Errors
-    /// `FIELD_MISSING`, naming every empty field.
+    /// The form that may be signed. `FIELD_MISSING` names every empty field.
     pub fn finalise(self) -> Result<Self, FormError> {
         refuse_empty(std::slice::from_ref(&self))?;
         Ok(Self { draft: false, ..self })

@@ -7,14 +7,12 @@ use strongroom_types::{Message, Refusal, msg};
 
 macro_rules! kinds {
     ($($variant:ident $name:literal,)*) => {
-        /// One of the forms.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         pub enum Kind {
             $(#[doc = $name] #[serde(rename = $name)] $variant,)*
         }
 
         impl Kind {
-            /// Every form.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// Its name on the command line, and that of its template.
@@ -51,11 +49,10 @@ kinds! {
     Transcript "transcript",
 }
 
-/// What a form is filled from.
+/// The kind of subject that fills a form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Source {
-    /// A request.
     Request,
     /// A case, or the items of a request.
     Case,
@@ -63,13 +60,10 @@ pub enum Source {
     Unit,
     /// A device in a period.
     Device,
-    /// An activity.
     Activity,
     /// A draw, or the record of a targeted inspection.
     Inspection,
-    /// A batch of disposal.
     Disposal,
-    /// A hold.
     Hold,
     /// A file of WebVTT.
     Transcript,
@@ -81,7 +75,6 @@ impl Kind {
         &self.blank().title
     }
 
-    /// What it is filled from.
     pub fn source(self) -> Source {
         self.blank().of
     }

@@ -1,4 +1,5 @@
-//! What each item of a form is, and the sentences that hold for it. "Copied without editing" holds for an original, and never for a clip.
+//! The nature of each item of a form, and the sentences that hold for it. "Copied without editing" holds for an
+//! original, and never for a clip.
 
 use strongroom_proto::catalog::Item;
 use strongroom_types::DeviceId;
@@ -79,7 +80,7 @@ fn masks(tool: &str) -> String {
     counts.map(|(boxes, muted)| format!("{track}，遮挡 {boxes} 处，消音 {muted} 段")).unwrap_or_default()
 }
 
-/// What a form says of these rows, where its usual words hold only for recordings that are whole.
+/// Replacements for a form's usual words, which hold only for whole recordings.
 pub(crate) fn claims(rows: &[Values]) -> Values {
     let numbers = |is: &dyn Fn(&Values) -> bool| {
         let numbers: Vec<_> = rows.iter().filter(|row| is(row)).map(|row| first(row, &["seq"])).collect();

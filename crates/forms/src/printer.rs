@@ -59,7 +59,6 @@ pub struct Printer {
 }
 
 impl Printer {
-    /// Where the typesetter is.
     #[must_use]
     pub fn program(&self) -> &Path {
         &self.typst
@@ -67,9 +66,6 @@ impl Printer {
 
     /// Looks for everything that a PDF needs. Files in `templates`, or else in the folder that `STRONGROOM_TEMPLATES` names,
     /// replace ours.
-    ///
-    /// # Errors
-    /// [`FormError`] that says what to install.
     pub fn find(templates: Option<&Path>) -> Result<Self, FormError> {
         let variable = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
         let mut places = Vec::from_iter(variable("STRONGROOM_TYPST"));
@@ -107,18 +103,12 @@ impl Printer {
     }
 
     /// The form as PDF, CSV and JSON, each with its file name.
-    ///
-    /// # Errors
-    /// As [`Printer::pdf`].
     pub async fn files(&self, form: &Form) -> Result<Vec<(String, Vec<u8>)>, FormError> {
         let files = [("pdf", self.pdf(form).await?), ("csv", form.csv()), ("json", form.json())];
         Ok(files.map(|(ending, bytes)| (form.file_name(ending), bytes)).into())
     }
 
     /// The form as PDF, with its fonts embedded.
-    ///
-    /// # Errors
-    /// [`FormError`] if the template is wrong or does not end.
     pub async fn pdf(&self, form: &Form) -> Result<Vec<u8>, FormError> {
         let root = self.root(form).map_err(failed(&env::temp_dir()))?;
         let own = format!("{}.typ", form.kind.name());

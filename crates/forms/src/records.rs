@@ -32,7 +32,7 @@ use crate::{
 /// A longer form is refused. One that was cut would be taken for the whole.
 const ROWS_MAX: usize = 5000;
 
-/// What a form is asked for about.
+/// The subject of a requested form.
 #[derive(Clone, Debug, Default)]
 pub struct About {
     /// Its number or name; [`Kind::source`] says of what.
@@ -46,9 +46,6 @@ pub struct About {
 type Reading<'a, T> = Pin<Box<dyn Future<Output = Result<T, FormError>> + Send + 'a>>;
 
 /// Reads the records of a form.
-///
-/// # Errors
-/// [`FormError`] if there is no such subject, or the caller may not read it.
 pub fn read<'a>(client: &'a Client, kind: Kind, about: &'a About) -> Reading<'a, Facts> {
     Box::pin(async move {
         let (reader, subject) = (&mut Reader::new(client).await?, about.subject.as_str());

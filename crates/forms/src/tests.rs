@@ -33,7 +33,7 @@ fn plain(kind: Kind) -> Form {
     full(kind, "甲", 1).form(kind, &Values::new())
 }
 
-/// What poppler says of a PDF, without white space.
+/// Poppler's output for a PDF, without white space.
 fn poppler(program: &str, pdf: &[u8], rest: &[&str]) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, pdf).unwrap();

@@ -55,10 +55,7 @@ pub enum Entry {
     Person(ListedPerson),
 }
 
-/// What would become of each row. `unit` stands for an empty cell.
-///
-/// # Errors
-/// Where the file is no spreadsheet with the register's headings, or the cluster does not answer.
+/// Predicts the outcome of each row. `unit` stands for an empty cell.
 pub async fn plan(
     client: &Client,
     register: Register,
@@ -86,9 +83,7 @@ pub fn next_list<'a>(rows: impl IntoIterator<Item = &'a mut Row>) -> Option<(Reg
 }
 
 /// Registers the new people by the list. Those of a list that is refused stay new, for [`Row::enter`] to name the row.
-///
-/// # Errors
-/// What would stop each row too, and a signature that is not given.
+/// Fails only for a missing signature, or an error that would stop each row too.
 pub async fn enter_lists(client: &Client, rows: &mut [Row]) -> Result<(), ClientError> {
     while let Some((request, listed)) = next_list(&mut *rows) {
         match Box::pin(client.decide(request)).await {
@@ -163,10 +158,7 @@ fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
 }
 
 impl Row {
-    /// Enters a new row. A refusal makes it a bad one.
-    ///
-    /// # Errors
-    /// What would stop the next row too.
+    /// Enters a new row. A refusal makes it a bad one. Fails only with an error that would stop the next row too.
     pub async fn enter(&mut self, client: &Client) -> Result<(), ClientError> {
         let State::New(entry) = &self.state else { return Ok(()) };
         let entered = match entry.clone() {

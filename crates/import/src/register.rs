@@ -27,7 +27,7 @@ pub enum Register {
 const UNIT: &str = "单位|unit|所属单位|所在单位|工作单位|单位名称|部门|所属部门|所在部门|使用部门|使用单位|承办单位|承办部门|办案单位|承办机构|\
     中队|所属中队|所在中队|使用中队|承办中队|办案中队|大队|所属大队|所在大队|科室|所属科室|所在科室";
 const COLUMN_COUNT: usize = 8;
-/// What offices write for a kind of device or a role, beside the glossary's words.
+/// Synonyms that offices write for a kind of device or a role, beside the glossary's words.
 const USUAL_WORDS: [(&str, &str); 11] = [
     ("bwc", "执法仪|记录仪|单警执法记录仪|单警执法视音频记录仪|4G执法记录仪|5G执法记录仪"),
     ("collection_station", "采集站|数据采集站|采集工作站|采集器"),
@@ -41,9 +41,9 @@ const USUAL_WORDS: [(&str, &str); 11] = [
     ("archivist", "档案员|档案人员"),
     ("recorder", "城管执法人员|执法人员|行政执法人员|执法队员"),
 ];
-/// What a person's unit is called where their rights reach the whole agency. An empty cell never means that.
+/// The unit of a person whose rights reach the whole agency. An empty cell never means that.
 const AGENCY: [&str; 2] = ["全机关", "agency"];
-/// What offices write for no user, and for no card.
+/// Cell values that mean no user, or no card.
 const NOBODY: [&str; 6] = ["无", "暂无", "/", "-", "—", "／"];
 
 impl Register {
@@ -134,7 +134,7 @@ impl Headings {
     }
 }
 
-/// What the cluster has, by folded names. Cases are too many, and are looked up one by one.
+/// The cluster's current entries, by folded names. Cases are too many, and are looked up one by one.
 pub(crate) struct Known {
     pub(crate) register: Register,
     pub(crate) usual_unit: String,
@@ -144,7 +144,7 @@ pub(crate) struct Known {
     people: BTreeMap<String, Principal>,
 }
 
-/// What people have said that words of their file mean: a unit's id, a kind of device or a role.
+/// The meanings that people gave to words of their file: a unit's id, a kind of device or a role.
 pub type Meanings = BTreeMap<String, String>;
 /// Words that mean nothing yet, each with the codes that it could mean and their names.
 pub type Unknown = BTreeMap<String, Vec<(String, String)>>;

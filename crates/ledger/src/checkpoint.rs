@@ -12,7 +12,6 @@ pub const TREE_SIZE_MAX: u64 = 1 << 48;
 /// A tree by its size and root: what two proofs or two voters compare.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TreeHead {
-    /// Number of leaves.
     pub size: u64,
     /// RFC 6962 root over them.
     pub root: TreeHash,
@@ -46,9 +45,6 @@ pub enum CheckpointError {
 
 impl Checkpoint {
     /// A checkpoint of `head` in the log `origin`.
-    ///
-    /// # Errors
-    /// [`CheckpointError`] where no tree can have this head.
     pub fn new(origin: KeyName, head: TreeHead) -> Result<Self, CheckpointError> {
         if head.size > TREE_SIZE_MAX {
             return Err(CheckpointError::TooLarge(head.size));
@@ -59,10 +55,7 @@ impl Checkpoint {
         Ok(Self { origin, head })
     }
 
-    /// Reads the text form; only the canonical one is taken.
-    ///
-    /// # Errors
-    /// [`CheckpointError`] for anything that `to_string` does not write.
+    /// Reads the text form; only the canonical one is taken. Accepts only what `to_string` writes.
     pub fn parse_canonical(text: &str) -> Result<Self, CheckpointError> {
         let lines: Vec<&str> = text.split('\n').take(5).collect();
         let &[origin, size, root, ""] = lines.as_slice() else { return Err(CheckpointError::Malformed) };
@@ -73,13 +66,11 @@ impl Checkpoint {
         if checkpoint.to_string() == text { Ok(checkpoint) } else { Err(CheckpointError::Malformed) }
     }
 
-    /// The log's name.
     #[must_use]
     pub const fn origin(&self) -> &KeyName {
         &self.origin
     }
 
-    /// Size and root.
     #[must_use]
     pub const fn head(&self) -> TreeHead {
         self.head

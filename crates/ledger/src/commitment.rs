@@ -13,7 +13,7 @@ use strongroom_types::RecordSeq;
 const RECORD_DOMAIN: &[u8] = b"strongroom record v1";
 const SALT_DOMAIN: &[u8] = b"strongroom salt v1";
 
-/// What a leaf says of its record: SHA-256 over domain, salt, length and bytes.
+/// A leaf's commitment to its record: SHA-256 over domain, salt, length and bytes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Commitment([u8; 32]);
 

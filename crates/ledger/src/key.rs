@@ -12,14 +12,13 @@ use zeroize::Zeroizing;
 
 use crate::{Checkpoint, Cosignature, SignedCheckpoint, TreeHead, checkpoint::CheckpointError, text};
 
-/// Longest key name in bytes.
 pub const KEY_NAME_BYTES_MAX: usize = 160;
 
 /// Name of a key or of a log: printable ASCII without spaces or plus, so that no two look alike.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct KeyName(Box<str>);
 
-/// What a key may sign; the byte is the signed-note signature type.
+/// The use of a key; the byte is the signed-note signature type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum KeyKind {
     /// Signs checkpoints as the log: Ed25519 over the note text.
@@ -39,10 +38,8 @@ pub struct VerifierKey {
 /// Why text is not a key or a name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// Not a key name.
     #[error("{0:?} is not a key name: 1 to {KEY_NAME_BYTES_MAX} printable ASCII characters without space or plus")]
     NotAName(String),
-    /// Not `name+id+base64`.
     #[error("{0:?} is not a verifier key: name+id+base64")]
     NotAVerifierKey(String),
     /// A signature type that we do not verify.
@@ -53,11 +50,10 @@ pub enum KeyError {
     /// The id is not the digest of name, kind and key.
     #[error("key {name} has id {found:08x}, but its bytes give {expected:08x}")]
     WrongId {
-        /// The key's name.
         name: KeyName,
-        /// What name, kind and key give.
+        /// Computed from name, kind and key.
         expected: u32,
-        /// What the text says.
+        /// As in the text.
         found: u32,
     },
     /// The library below refused the seed.
@@ -72,17 +68,11 @@ pub struct CosignError(pub UnixMillis);
 
 impl KeyName {
     /// A log's name: `host/CLUSTERID`.
-    ///
-    /// # Errors
-    /// [`KeyError::NotAName`] where `host` cannot be part of a name.
     pub fn of_cluster(host: &str, cluster: ClusterId) -> Result<Self, KeyError> {
         format!("{host}/{cluster}").parse()
     }
 
     /// A voter's name under its log: `ORIGIN/n1`.
-    ///
-    /// # Errors
-    /// [`KeyError::NotAName`] where this grows too long.
     pub fn of_voter(&self, node: NodeId) -> Result<Self, KeyError> {
         format!("{self}/{node}").parse()
     }
@@ -94,7 +84,6 @@ impl KeyName {
         id.parse::<ClusterId>().ok().filter(|cluster| cluster.to_string() == id)
     }
 
-    /// The text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -144,19 +133,16 @@ impl KeyKind {
 }
 
 impl VerifierKey {
-    /// A verifier key of its parts.
     #[must_use]
     pub const fn new(name: KeyName, kind: KeyKind, public: [u8; 32]) -> Self {
         Self { name, kind, public }
     }
 
-    /// The key's name.
     #[must_use]
     pub const fn name(&self) -> &KeyName {
         &self.name
     }
 
-    /// What it may sign.
     #[must_use]
     pub const fn kind(&self) -> KeyKind {
         self.kind
@@ -242,15 +228,11 @@ pub struct LogKey {
 
 impl LogKey {
     /// The log key of a 32-byte seed; the seed is wiped.
-    ///
-    /// # Errors
-    /// [`KeyError::Seed`] where the library below refuses it.
     pub fn from_seed(origin: KeyName, seed: Zeroizing<[u8; 32]>) -> Result<Self, KeyError> {
         let (verifier, pair) = key_pair(origin, KeyKind::Log, seed)?;
         Ok(Self { verifier, pair })
     }
 
-    /// The public half.
     #[must_use]
     pub const fn verifier(&self) -> &VerifierKey {
         &self.verifier
@@ -259,9 +241,6 @@ impl LogKey {
     /// A checkpoint of `head` with the log's signature and no cosignatures yet.
     ///
     /// The caller must never have signed a head that is inconsistent with this one.
-    ///
-    /// # Errors
-    /// [`CheckpointError`] where no tree can have this head.
     pub fn sign(&self, head: TreeHead) -> Result<SignedCheckpoint, CheckpointError> {
         let checkpoint = Checkpoint::new(self.verifier.name.clone(), head)?;
         let signature = sign(&self.pair, checkpoint.to_string().as_bytes());
@@ -283,15 +262,11 @@ pub struct CosignerKey {
 
 impl CosignerKey {
     /// The cosigner key of a 32-byte seed; the seed is wiped.
-    ///
-    /// # Errors
-    /// [`KeyError::Seed`] where the library below refuses it.
     pub fn from_seed(name: KeyName, seed: Zeroizing<[u8; 32]>) -> Result<Self, KeyError> {
         let (verifier, pair) = key_pair(name, KeyKind::Cosigner, seed)?;
         Ok(Self { verifier, pair })
     }
 
-    /// The public half.
     #[must_use]
     pub const fn verifier(&self) -> &VerifierKey {
         &self.verifier
@@ -303,12 +278,10 @@ impl CosignerKey {
         sign(&self.pair, statement)
     }
 
-    /// Says that, at `at` (its whole seconds count), this checkpoint is the largest consistent one known.
+    /// Says that, at `at` (its whole seconds count), this checkpoint is the largest consistent one known. Fails before
+    /// 1970.
     ///
     /// The caller must have compared size and root with its own tree first.
-    ///
-    /// # Errors
-    /// [`CosignError`] for an instant before 1970.
     pub fn cosign(&self, checkpoint: &Checkpoint, at: UnixMillis) -> Result<Cosignature, CosignError> {
         let time_s = u64::try_from(at.0).map_err(|_| CosignError(at))? / 1000;
         let signature = sign(&self.pair, cosigned_message(checkpoint, time_s).as_bytes());
@@ -322,7 +295,7 @@ impl fmt::Debug for CosignerKey {
     }
 }
 
-/// What a cosigner signs: a header line, a time line, and the note text.
+/// The message that a cosigner signs: a header line, a time line, and the note text.
 pub(crate) fn cosigned_message(checkpoint: &Checkpoint, time_s: u64) -> String {
     format!("cosignature/v1\ntime {time_s}\n{checkpoint}")
 }

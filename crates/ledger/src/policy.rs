@@ -25,7 +25,6 @@ use crate::{
     signed::NoteError,
 };
 
-/// Largest policy file in bytes.
 pub const POLICY_BYTES_MAX: usize = 32 << 10;
 /// Most voters and outside witnesses together; what tlog-policy asks every tool to take.
 pub const WITNESSES_MAX: usize = 32;
@@ -35,7 +34,7 @@ const WITNESSES: &str = "witnesses";
 const EVERYONE: &str = "everyone";
 const NONE: &str = "none";
 
-/// What the outside witnesses must do besides the voters' majority.
+/// The cosignatures required of outside witnesses, besides the voters' majority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OutsideRule {
     /// Their cosignatures are verified where there are any, and none is required.
@@ -46,7 +45,6 @@ pub enum OutsideRule {
     All,
 }
 
-/// A trust policy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Policy {
     log: VerifierKey,
@@ -59,21 +57,18 @@ pub struct Policy {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PolicyFingerprint([u8; 32]);
 
-/// Why a policy is not one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PolicyError {
     /// A line that our form does not have.
     #[error("could not read policy line {0}")]
     Line(usize),
-    /// A key that does not parse.
     #[error("could not read the key on policy line {0}")]
     Key(usize, #[source] KeyError),
     /// A key that is not of the kind its place asks for.
     #[error("{name} is not a {kind:?} key")]
     WrongKind {
-        /// The key's name.
         name: KeyName,
-        /// What it should be.
+        /// The expected kind.
         kind: KeyKind,
     },
     /// No voters, or too many witnesses.
@@ -107,7 +102,6 @@ pub struct VerifiedCheckpoint {
 /// A cosigner, and the time by its own clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CosignedBy {
-    /// The cosigner's key name.
     pub name: KeyName,
     /// Whole seconds.
     pub time: UnixMillis,
@@ -121,10 +115,8 @@ pub enum VerifyError {
     /// Not a canonical signed checkpoint.
     #[error("could not read the checkpoint")]
     Note(#[from] NoteError),
-    /// A checkpoint of another log.
     #[error("the checkpoint is of log {found}, the policy of {expected}")]
     OtherLog {
-        /// The policy's log.
         expected: KeyName,
         /// The checkpoint's origin.
         found: KeyName,
@@ -134,30 +126,18 @@ pub enum VerifyError {
     LogSignature(KeyName),
     /// A cosigner that the policy does not list.
     #[error("the policy does not list cosigner {name} with key {key_id:08x}")]
-    UnknownCosigner {
-        name: KeyName,
-        /// Its key's id.
-        key_id: u32,
-    },
+    UnknownCosigner { name: KeyName, key_id: u32 },
     /// A cosignature that does not fit.
     #[error("the cosignature of {0} is not valid")]
     Cosignature(KeyName),
-    /// Too few voters.
     #[error("{found} voters cosigned, the policy asks for {needed}")]
     VotersMissing {
-        /// How many cosigned.
         found: usize,
         /// The majority.
         needed: usize,
     },
-    /// Too few outside witnesses.
     #[error("{found} outside witnesses cosigned, the policy asks for {needed}")]
-    WitnessesMissing {
-        /// How many cosigned.
-        found: usize,
-        /// How many must.
-        needed: usize,
-    },
+    WitnessesMissing { found: usize, needed: usize },
 }
 
 impl Policy {
@@ -169,17 +149,11 @@ impl Policy {
     }
 
     /// Reads a file of one policy or of several, oldest first. There is at least one.
-    ///
-    /// # Errors
-    /// [`PolicyError`] of the first that does not read.
     pub fn parse_history(history: &str) -> Result<Vec<Self>, PolicyError> {
         Self::texts_in(history).into_iter().map(Self::parse_canonical).collect()
     }
 
     /// A policy: one log, its voters, and outside witnesses under a rule. The order of keys does not matter.
-    ///
-    /// # Errors
-    /// [`PolicyError`] where keys are of the wrong kind, listed twice, too many or missing.
     pub fn new(
         log: VerifierKey,
         voters: Vec<VerifierKey>,
@@ -194,17 +168,11 @@ impl Policy {
     }
 
     /// This policy with another voter's key in place of one of its own.
-    ///
-    /// # Errors
-    /// [`PolicyError`] where `old` is not a voter's, or `new` is listed already.
     pub fn with_voter(&self, old: &VerifierKey, new: VerifierKey) -> Result<Self, PolicyError> {
         self.with_voters(std::slice::from_ref(old), vec![new])
     }
 
     /// This policy without some voters' keys, and with those of others.
-    ///
-    /// # Errors
-    /// [`PolicyError`] where one that leaves is no voter's, or one that joins is listed already.
     pub fn with_voters(&self, leaving: &[VerifierKey], joining: Vec<VerifierKey>) -> Result<Self, PolicyError> {
         if let Some(stranger) = leaving.iter().find(|key| !self.voters.contains(key)) {
             return Err(PolicyError::NoVoter(stranger.name().clone()));
@@ -214,26 +182,17 @@ impl Policy {
     }
 
     /// This policy with another key of the same log.
-    ///
-    /// # Errors
-    /// [`PolicyError`] where the key is listed already.
     pub fn with_log(&self, public: [u8; 32]) -> Result<Self, PolicyError> {
         let log = VerifierKey::new(self.origin().clone(), self.log.kind(), public);
         Self::new(log, self.voters.clone(), self.outside.clone(), self.rule)
     }
 
     /// This policy with other outside witnesses.
-    ///
-    /// # Errors
-    /// [`PolicyError`] where a name or a key is listed twice.
     pub fn with_outside(&self, outside: Vec<VerifierKey>) -> Result<Self, PolicyError> {
         Self::new(self.log.clone(), self.voters.clone(), outside, self.rule)
     }
 
-    /// Reads a policy file; only the canonical bytes are taken.
-    ///
-    /// # Errors
-    /// [`PolicyError`] for anything that `to_string` does not write.
+    /// Reads a policy file; only the canonical bytes are taken. Accepts only what `to_string` writes.
     pub fn parse_canonical(text: &str) -> Result<Self, PolicyError> {
         if text.len() > POLICY_BYTES_MAX {
             return Err(PolicyError::NotCanonical);
@@ -248,7 +207,6 @@ impl Policy {
         PolicyFingerprint(Sha256::digest(self.to_string().as_bytes()).into())
     }
 
-    /// The log's name.
     #[must_use]
     pub const fn origin(&self) -> &KeyName {
         self.log.name()
@@ -273,9 +231,6 @@ impl Policy {
     }
 
     /// Whether one cosignature is good for `checkpoint`, for the one who collects them.
-    ///
-    /// # Errors
-    /// [`VerifyError::UnknownCosigner`] or [`VerifyError::Cosignature`].
     pub fn check_cosignature(
         &self,
         checkpoint: &Checkpoint,
@@ -458,13 +413,11 @@ impl std::str::FromStr for PolicyFingerprint {
 }
 
 impl VerifiedCheckpoint {
-    /// The log's name.
     #[must_use]
     pub const fn origin(&self) -> &KeyName {
         self.checkpoint.origin()
     }
 
-    /// Size and root.
     #[must_use]
     pub const fn head(&self) -> TreeHead {
         self.checkpoint.head()

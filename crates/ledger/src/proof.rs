@@ -22,7 +22,6 @@ use crate::{
     Leaf, Policy, SignedCheckpoint, TREE_SIZE_MAX, TreeHead, VerifiedCheckpoint, VerifyError, signed::NoteError, text,
 };
 
-/// Largest proof file in bytes.
 pub const PROOF_BYTES_MAX: usize = 64 << 10;
 /// Most hashes in a proof: the depth of the largest tree, plus one for consistency.
 const PROOF_HASHES_MAX: usize = 49;
@@ -36,7 +35,6 @@ const _: () = assert!(1u64 << (PROOF_HASHES_MAX - 1) >= TREE_SIZE_MAX);
 /// The hashes that lead from one leaf to a root.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InclusionProof {
-    /// Which leaf.
     pub seq: RecordSeq,
     /// From the leaf's sibling up.
     pub hashes: Vec<TreeHash>,
@@ -45,9 +43,7 @@ pub struct InclusionProof {
 /// The hashes that show one tree to be the beginning of another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsistencyProof {
-    /// Leaves of the older tree.
     pub old_size: u64,
-    /// Leaves of the newer tree.
     pub new_size: u64,
     /// In the order of RFC 6962; none where either is trivial.
     pub hashes: Vec<TreeHash>,
@@ -79,7 +75,6 @@ pub enum ProofError {
     /// The checkpoint in it does not count under the policy.
     #[error("the checkpoint of the proof does not count under the policy")]
     Policy(#[from] VerifyError),
-    /// The proof is for another leaf.
     #[error("the proof is for record {proved}, the leaf is {leaf}")]
     OtherLeaf {
         /// The proof's index.
@@ -92,35 +87,17 @@ pub enum ProofError {
     ExtraNotLeaf,
     /// The leaf is not in the tree by these hashes.
     #[error("the hashes do not lead from record {seq} to the root of {size} leaves")]
-    NotIncluded {
-        /// The leaf.
-        seq: RecordSeq,
-        /// The tree's size.
-        size: u64,
-    },
+    NotIncluded { seq: RecordSeq, size: u64 },
     /// The proof is between trees of other sizes.
     #[error("the proof is from {old_size} to {new_size} leaves, the trees have other sizes")]
-    OtherSizes {
-        /// The proof's old size.
-        old_size: u64,
-        /// The proof's new size.
-        new_size: u64,
-    },
+    OtherSizes { old_size: u64, new_size: u64 },
     /// The older tree is not a beginning of the newer one: a fork, or damage.
     #[error("the tree of {new_size} leaves does not begin with the tree of {old_size}")]
-    NotConsistent {
-        /// The older size.
-        old_size: u64,
-        /// The newer size.
-        new_size: u64,
-    },
+    NotConsistent { old_size: u64, new_size: u64 },
 }
 
 impl InclusionProof {
     /// Whether `leaf` is in the tree of `head`.
-    ///
-    /// # Errors
-    /// [`ProofError::OtherLeaf`] or [`ProofError::NotIncluded`].
     pub fn verify(&self, leaf: &Leaf, head: TreeHead) -> Result<(), ProofError> {
         if leaf.seq != self.seq {
             return Err(ProofError::OtherLeaf { proved: self.seq, leaf: leaf.seq });
@@ -143,9 +120,6 @@ impl InclusionProof {
 
 impl ConsistencyProof {
     /// Whether the tree of `new` begins with the tree of `old`.
-    ///
-    /// # Errors
-    /// [`ProofError::OtherSizes`] or [`ProofError::NotConsistent`].
     pub fn verify(&self, old: TreeHead, new: TreeHead) -> Result<(), ProofError> {
         let Self { old_size, new_size, .. } = *self;
         if (old.size, new.size) != (old_size, new_size) {
@@ -164,10 +138,7 @@ impl ConsistencyProof {
             && tlog_tiles::check_tree(&theirs(&self.hashes), new.size, new_root, old.size, old_root).is_ok()
     }
 
-    /// Reads the text form; only the canonical one is taken.
-    ///
-    /// # Errors
-    /// [`ProofError`] for anything that `to_string` does not write.
+    /// Reads the text form; only the canonical one is taken. Accepts only what `to_string` writes.
     pub fn parse_canonical(text: &str) -> Result<Self, ProofError> {
         let mut lines = Lines::new(text)?;
         lines.expect(CONSISTENCY_PROOF)?;
@@ -208,10 +179,7 @@ impl TlogProof {
         Ok(verified)
     }
 
-    /// Reads a `.tlog-proof` file; only the canonical text is taken.
-    ///
-    /// # Errors
-    /// [`ProofError`] for anything that `to_string` does not write.
+    /// Reads a `.tlog-proof` file; only the canonical text is taken. Accepts only what `to_string` writes.
     pub fn parse_canonical(text: &str) -> Result<Self, ProofError> {
         let (proof, checkpoint) = text.split_once("\n\n").ok_or(ProofError::NotCanonical)?;
         let mut lines = Lines::new(proof)?;

@@ -82,22 +82,18 @@ impl Cosignature {
         Self { name, key_id, time_s, signature }
     }
 
-    /// Reads one signature line with its newline, as a voter or a witness answers it.
-    ///
-    /// # Errors
-    /// [`NoteError`] for anything that `to_string` does not write.
+    /// Reads one signature line with its newline, as a voter or a witness answers it. Accepts only what `to_string`
+    /// writes.
     pub fn parse_canonical(line: &str) -> Result<Self, NoteError> {
         let cosignature = Self::of_line(line.strip_suffix('\n').ok_or(NoteError::NotANote)?, 0)?;
         if cosignature.to_string() == line { Ok(cosignature) } else { Err(NoteError::NotCanonical) }
     }
 
-    /// The cosigner's name.
     #[must_use]
     pub const fn name(&self) -> &KeyName {
         &self.name
     }
 
-    /// The id of the cosigner's key.
     #[must_use]
     pub const fn key_id(&self) -> u32 {
         self.key_id
@@ -152,10 +148,7 @@ impl SignedCheckpoint {
         Self { checkpoint, log_key_id, log_signature, cosignatures: Vec::new() }
     }
 
-    /// Reads a signed checkpoint; only the canonical bytes are taken.
-    ///
-    /// # Errors
-    /// [`NoteError`] for anything that `to_string` does not write.
+    /// Reads a signed checkpoint; only the canonical bytes are taken. Accepts only what `to_string` writes.
     pub fn parse_canonical(bytes: &[u8]) -> Result<Self, NoteError> {
         if bytes.len() > NOTE_BYTES_MAX {
             return Err(NoteError::TooLong(bytes.len()));
@@ -180,9 +173,6 @@ impl SignedCheckpoint {
     /// The same checkpoint with one more cosignature, in its place.
     ///
     /// Whether the signature is good is asked of [`crate::Policy::check_cosignature`].
-    ///
-    /// # Errors
-    /// [`NoteError::Duplicate`] or [`NoteError::TooMany`].
     pub fn with_cosignature(mut self, cosignature: Cosignature) -> Result<Self, NoteError> {
         self.insert(cosignature)?;
         Ok(self)

@@ -22,9 +22,6 @@ const _: () = assert!(1u64 << (TILE_HEIGHT * (TILE_LEVELS - 1)) >= crate::TREE_S
 
 /// The tile or bundle at a path such as `/tile/0/x001/234.p/5`; none where the tree of `size` leaves has none. Partial tiles of
 /// every earlier size stay there.
-///
-/// # Errors
-/// [`TreeError`] where the tree is smaller than `size` or rows cannot be read.
 pub fn at_path(rows: &dyn Rows, size: u64, path: &str) -> Result<Option<Vec<u8>>, TreeError> {
     match parse_path(path).filter(|(_, _, needed)| *needed <= size) {
         Some((Some(level), index, needed)) => hash_tile(rows, needed, level, index),
@@ -35,9 +32,6 @@ pub fn at_path(rows: &dyn Rows, size: u64, path: &str) -> Result<Option<Vec<u8>>
 
 /// The hash tile `tile/LEVEL/INDEX` of the tree of `size` leaves: 32 bytes a hash, fewer than 256 of them at the
 /// right edge; none where the tree has no such tile.
-///
-/// # Errors
-/// [`TreeError`] where the tree is smaller than `size` or rows cannot be read.
 pub fn hash_tile(rows: &dyn Rows, size: u64, level: u8, index: u64) -> Result<Option<Vec<u8>>, TreeError> {
     tree::check_size(rows, size)?;
     if level >= TILE_LEVELS {
@@ -51,9 +45,6 @@ pub fn hash_tile(rows: &dyn Rows, size: u64, level: u8, index: u64) -> Result<Op
 
 /// The entry bundle `tile/entries/INDEX` of the tree of `size` leaves: each leaf's bytes after their length as u16
 /// big-endian; none where the tree has no such bundle.
-///
-/// # Errors
-/// [`TreeError`] where the tree is smaller than `size` or rows cannot be read.
 pub fn entry_bundle(rows: &dyn Rows, size: u64, index: u64) -> Result<Option<Vec<u8>>, TreeError> {
     tree::check_size(rows, size)?;
     let Some(width) = width_at(size, index) else { return Ok(None) };

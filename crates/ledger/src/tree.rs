@@ -48,7 +48,6 @@ pub enum AppendError {
     /// The leaf names another position than the next one.
     #[error("leaf {found} cannot follow a tree of {size} leaves")]
     OutOfOrder {
-        /// The tree's size.
         size: u64,
         /// The leaf's sequence.
         found: RecordSeq,
@@ -56,7 +55,6 @@ pub enum AppendError {
     /// The tree has [`TREE_SIZE_MAX`] leaves.
     #[error("the ledger is full at {TREE_SIZE_MAX} leaves")]
     Full,
-    /// Rows could not be read.
     #[error("could not read the ledger's rows")]
     Rows(#[from] RowError),
 }
@@ -74,28 +72,16 @@ pub enum TreeError {
     },
     /// The record is not in a tree of that size.
     #[error("record {seq} is not in a tree of {size} leaves")]
-    NotInTree {
-        seq: RecordSeq,
-        /// The tree's size.
-        size: u64,
-    },
+    NotInTree { seq: RecordSeq, size: u64 },
     /// The older of two sizes is the larger.
     #[error("a tree of {old_size} leaves is not older than one of {new_size}")]
-    NotOlder {
-        /// The size taken as old.
-        old_size: u64,
-        /// The size taken as new.
-        new_size: u64,
-    },
-    /// Rows could not be read.
+    NotOlder { old_size: u64, new_size: u64 },
     #[error("could not read the ledger's rows")]
     Rows(#[from] RowError),
 }
 
-/// Appends a record: derives its salt from the command's `seed`, commits, and stores leaf, salt and record.
-///
-/// # Errors
-/// [`AppendError`]; nothing is written then.
+/// Appends a record: derives its salt from the command's `seed`, commits, and stores leaf, salt and record. An error
+/// writes nothing.
 pub fn append_record(
     rows: &mut dyn Rows,
     clock: UnixMillis,
@@ -110,10 +96,7 @@ pub fn append_record(
     Ok(leaf)
 }
 
-/// Appends a leaf and the hashes that it completes; answers its hash.
-///
-/// # Errors
-/// [`AppendError`]; nothing is written then.
+/// Appends a leaf and the hashes that it completes; answers its hash. An error writes nothing.
 pub fn append(rows: &mut dyn Rows, leaf: &Leaf) -> Result<TreeHash, AppendError> {
     let size = size(rows)?;
     if leaf.seq.0 != size {
@@ -126,9 +109,6 @@ pub fn append(rows: &mut dyn Rows, leaf: &Leaf) -> Result<TreeHash, AppendError>
 }
 
 /// The number of leaves.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read or is not a size.
 pub fn size(rows: &dyn Rows) -> Result<u64, RowError> {
     let size = SIZE.read(rows, &())?.unwrap_or(0);
     if size > TREE_SIZE_MAX {
@@ -152,9 +132,6 @@ pub fn root(rows: &dyn Rows, size: u64) -> Result<TreeHash, TreeError> {
 }
 
 /// The proof that record `seq` is in the tree of the first `size` leaves.
-///
-/// # Errors
-/// [`TreeError`] where it is not, the tree is smaller, or rows cannot be read.
 pub fn inclusion_proof(rows: &dyn Rows, seq: RecordSeq, size: u64) -> Result<InclusionProof, TreeError> {
     check_size(rows, size)?;
     if seq.0 >= size {
@@ -165,9 +142,6 @@ pub fn inclusion_proof(rows: &dyn Rows, seq: RecordSeq, size: u64) -> Result<Inc
 }
 
 /// The proof that the tree of `new_size` leaves begins with the tree of `old_size` leaves.
-///
-/// # Errors
-/// [`TreeError`] where the sizes are the wrong way round or too large, or rows cannot be read.
 pub fn consistency_proof(rows: &dyn Rows, old_size: u64, new_size: u64) -> Result<ConsistencyProof, TreeError> {
     check_size(rows, new_size)?;
     if old_size > new_size {
@@ -186,10 +160,7 @@ pub fn leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<Leaf>, RowError> {
     LEAVES.read(rows, &seq)
 }
 
-/// Record `seq` with its salt, if it is there and was not erased.
-///
-/// # Errors
-/// [`RowError`] where the row cannot be read or no longer opens the leaf's commitment.
+/// Record `seq` with its salt, if it is there and was not erased. Fails if it no longer opens the leaf's commitment.
 pub fn record(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<StoredRecord>, RowError> {
     let Some(stored) = RECORDS.read(rows, &seq)? else { return Ok(None) };
     let opens =

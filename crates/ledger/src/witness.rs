@@ -1,4 +1,4 @@
-//! What a witness 见证方 is asked, and how it decides (C2SP tlog-witness).
+//! The request to a witness 见证方, and how it decides (C2SP tlog-witness).
 //!
 //! ```text
 //!  old 5                 the size that the witness cosigned last
@@ -29,23 +29,25 @@ pub struct AddCheckpoint {
     pub checkpoint: SignedCheckpoint,
 }
 
-/// Why a witness does not cosign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Objection {
     /// Not the text form.
     Malformed,
-    /// A checkpoint of another log.
     OtherLog,
     /// Not signed by the log and most voters that the witness knows.
     NotSigned,
     /// The proof starts at another size than the witness has. The caller only has to ask again.
     OtherOldSize,
     /// The tree has fewer leaves than the witness has cosigned.
-    Shorter { size: u64 },
+    Shorter {
+        size: u64,
+    },
     /// The same size with another root. The two checkpoints prove a fork to anybody.
     OtherRoot,
     /// The tree is not shown to begin with the one that the witness has cosigned.
-    NotContinued { size: u64 },
+    NotContinued {
+        size: u64,
+    },
 }
 
 impl Objection {
@@ -71,9 +73,6 @@ impl fmt::Display for AddCheckpoint {
 }
 
 /// The checkpoint that a witness may cosign after `last`, with the signatures of log and voters. It must store it first.
-///
-/// # Errors
-/// The [`Objection`].
 pub fn decide(policy: &Policy, last: TreeHead, request: &[u8]) -> Result<SignedCheckpoint, Objection> {
     let (proof, checkpoint, signatures) = parse(request).ok_or(Objection::Malformed)?;
     if checkpoint.origin() != policy.origin() {

@@ -12,7 +12,7 @@ const STRAY_MS: i64 = 2 * 60 * 1000;
 /// A timecode that is further ahead for each chapter is taken to be no time of day.
 const CHAPTER_MS_MAX: i64 = 3600 * 1000;
 
-/// What the chapters before a file say.
+/// The facts from the chapters before a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EarlierChapters {
     /// The time in the first.

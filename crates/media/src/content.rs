@@ -1,4 +1,4 @@
-//! What the content of a file says, and which parser reads it.
+//! Facts from the content of a file, and the choice of its parser.
 
 use strongroom_types::MediaType;
 use strongroom_types::media_facts::{CODECS_MAX, Pause, Position};
@@ -19,7 +19,7 @@ const OTHERS: [(&[u8], &str, Option<MediaType>); 5] = [
     (b"\x30\x26\xb2\x75\x8e\x66\xcf\x11", "asf", None),
 ];
 
-/// What the content of a file says. Whatever is empty is unknown.
+/// Facts from the content of a file. Empty fields are unknown.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Content {
     pub media_type: Option<MediaType>,

@@ -31,7 +31,7 @@ pub struct Entry<'a> {
     pub earlier_chapters: Option<EarlierChapters>,
 }
 
-/// What the sender typed.
+/// The values that the sender typed.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Typed {
     pub start: Option<UnixMillis>,
@@ -39,7 +39,7 @@ pub struct Typed {
     pub media_type: Option<MediaType>,
 }
 
-/// What an original is sealed as. Where the length is unknown, it ends when it starts.
+/// The facts with which an original is sealed. Where the length is unknown, it ends when it starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Described {
     pub start: UnixMillis,
@@ -217,7 +217,7 @@ mod tests {
             start,
             ..Content::default()
         };
-        // What a phone writes at 08:30, and what a camera does.
+        // A phone writes UTC at 08:30, and a camera local time.
         let [utc, local] = ["08:30", "16:30"].map(|time| Some(Stamp::NominalUtc(at(time))));
         let (named, plain) = ("VID_20260105083000.mp4", "MOV0001.mp4");
         for (path, content, modified, expected) in [

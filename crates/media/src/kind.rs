@@ -27,7 +27,7 @@ const BINS: [&str; 10] = [
     "found.0",
 ];
 
-/// What a file on a card is.
+/// The kind of a file on a card.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Film, sound, a photo or a document, or what may be one.
@@ -44,7 +44,7 @@ pub fn is_bin(folder_name: &str) -> bool {
     BINS.iter().any(|bin| folder_name.to_lowercase().starts_with(bin))
 }
 
-/// What the file at this path of a card is.
+/// Classifies the file at this path of a card.
 #[must_use]
 pub fn kind(path: &str, size_bytes: u64, content: &Content) -> Kind {
     let name = path.rsplit('/').next().unwrap_or_default().to_lowercase();

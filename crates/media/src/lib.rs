@@ -1,4 +1,4 @@
-//! What a file is, how long it lasts and when it was recorded.
+//! Finds a file's type, length and time of recording.
 //!
 //! [`probe`] reads what the content says. [`describe`] weighs that against the name, the file system and what people
 //! typed, and keeps the source of each fact. Neither fails: what they cannot establish is unknown. Reading is bounded in

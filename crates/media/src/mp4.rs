@@ -17,7 +17,6 @@ use crate::content::codec_of;
 use crate::cover::Cover;
 use crate::reader::{Reader, big, ms, places};
 
-/// Most boxes inside another.
 const CHILDREN_MAX: usize = 1024;
 /// Where the middle is skipped, the last fragments are looked for in so much of the end of a file.
 const TAIL_BYTES: [u64; 2] = [1 << 20, 8 << 20];
@@ -32,7 +31,7 @@ struct Span {
     end: u64,
 }
 
-/// What the fragments of a track are measured with.
+/// The parameters that measure a track's fragments.
 #[derive(Clone, Copy, Default)]
 struct Track {
     units_per_second: u64,

@@ -26,18 +26,11 @@ use crate::tuning::{NetTuning, tune_endpoint, tune_socket};
 /// An address or name that cannot be called.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum AddressError {
-    /// Not `HOST:PORT`.
     #[message("connection-address-invalid", address = Message::quoted(address))]
-    NotAnAddress {
-        /// The text that came.
-        address: String,
-    },
+    NotAnAddress { address: String },
     /// Not a name that a certificate can carry.
     #[message("host-name-invalid", host = Message::quoted(name))]
-    NotAName {
-        /// The text that came.
-        name: String,
-    },
+    NotAName { name: String },
 }
 
 /// Makes channels to any node with one certificate, and keeps them: one per address and expected name.
@@ -59,7 +52,7 @@ struct Inner {
 /// By address and expected name.
 type Kept<T> = Mutex<HashMap<(String, String), T>>;
 
-/// What is kept for an address and a name, made when it is first asked for.
+/// The cached value for an address and a name, made on first use.
 fn kept<T: Clone>(
     all: &Kept<T>,
     address: &str,
@@ -77,7 +70,6 @@ fn kept<T: Clone>(
 }
 
 impl Channels {
-    /// No channels yet.
     #[must_use]
     pub fn new(tls: Arc<ClientConfig>, tuning: NetTuning) -> Self {
         let mut for_shards = ClientConfig::clone(&tls);
@@ -100,26 +92,17 @@ impl Channels {
     }
 
     /// The channel to `HOST:PORT`, whose certificate must carry that host.
-    ///
-    /// # Errors
-    /// [`AddressError`] where the text is no address.
     pub fn channel(&self, address: &str) -> Result<Channel, AddressError> {
         let host = split(address)?.0.to_owned();
         self.channel_named(address, &host)
     }
 
     /// The channel to a node's peer port: whatever answers at the address must be that very node.
-    ///
-    /// # Errors
-    /// [`AddressError`] where the text is no address.
     pub fn peer(&self, node: NodeId, address: &str) -> Result<Channel, AddressError> {
         self.channel_named(self.address_of(node, address), &peer_name(node))
     }
 
     /// The connections that carry shards to and from a node, which must prove itself as for [`Self::peer`].
-    ///
-    /// # Errors
-    /// [`AddressError`] where the text is no address.
     pub fn shards(&self, node: NodeId, address: &str) -> Result<ShardLinks, AddressError> {
         let (address, name) = (self.address_of(node, address), peer_name(node));
         kept(&self.inner.links, address, &name, || {
@@ -132,9 +115,6 @@ impl Channels {
     }
 
     /// The channel to `HOST:PORT`, whose certificate must carry `name`.
-    ///
-    /// # Errors
-    /// [`AddressError`] where the text is no address or the name is none.
     pub fn channel_named(&self, address: &str, name: &str) -> Result<Channel, AddressError> {
         kept(&self.inner.open, address, name, || self.connect_lazily(address, name))
     }
@@ -186,7 +166,7 @@ pub fn is_connection_failure(status: &Status) -> bool {
     std::error::Error::source(status).is_some() || status.code() == Code::Unavailable
 }
 
-/// What TLS had against the connection, where that is why a call failed: trying again will not mend a certificate.
+/// The TLS error, if it made the call fail: a retry will not fix a certificate.
 #[must_use]
 pub fn tls_fault(status: &Status) -> Option<String> {
     let mut cause = std::error::Error::source(status);
@@ -255,9 +235,6 @@ impl Connector {
 }
 
 /// Host and port of `HOST:PORT`; an IPv6 address stands in brackets there, and without them here.
-///
-/// # Errors
-/// [`AddressError::NotAnAddress`].
 pub fn split(address: &str) -> Result<(&str, u16), AddressError> {
     let parts = || {
         let (host, port) = address.rsplit_once(':')?;

@@ -31,13 +31,12 @@ use crate::tuning::{NetTuning, tune_server, tune_socket};
 
 /// Read ahead under TLS. rustls asks for 4 to 16 KiB at a time; this cuts the receive calls tenfold.
 pub(crate) const READ_AHEAD_BYTES: usize = 256 << 10;
-/// What a connection encrypts before it is sent: many records go out in one system call. With rustls' own limit of 64 KiB
-/// a GiB takes three times as many calls.
+/// Bytes that a connection encrypts before sending, so that many records go out in one system call. With rustls' own
+/// limit of 64 KiB a GiB takes three times as many calls.
 pub(crate) const SEND_BYTES_MAX: usize = 2 << 20;
 /// After `accept` failed for want of descriptors or memory.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Bounds of one listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AcceptLimits {
     /// A handshake must be done within this.
@@ -48,7 +47,7 @@ pub struct AcceptLimits {
     pub handshakes_per_source_max: usize,
     /// Connections at once, handshakes included.
     pub connections_max: usize,
-    /// What one connection may have encrypted and not yet sent. All connections may reach it at once, where nobody reads.
+    /// Encrypted bytes that one connection may buffer. All connections may reach it at once, where nobody reads.
     pub unsent_bytes_max: usize,
 }
 
@@ -75,15 +74,12 @@ impl Default for AcceptLimits {
 /// A caller who did not get in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RefusedHandshake {
-    /// Where from.
     pub source: IpAddr,
     pub why: HandshakeFault,
 }
 
-/// Why a handshake failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HandshakeFault {
-    /// No certificate was shown.
     NoCertificate,
     /// The certificate is no longer good, or not yet.
     Expired,
@@ -125,10 +121,7 @@ pub struct PeerIdentity {
     pub certificate_not_after: UnixMillis,
 }
 
-/// Whose request this is.
-///
-/// # Errors
-/// `UNAUTHENTICATED` where the request did not come through [`incoming`].
+/// Whose request this is. `UNAUTHENTICATED` if the request did not come through [`incoming`].
 pub fn identity_of(request: &Extensions) -> Result<PeerIdentity, Status> {
     request.get::<PeerIdentity>().cloned().ok_or_else(|| {
         status::from_refusal(&Refusal::new(

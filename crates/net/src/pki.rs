@@ -38,10 +38,8 @@ const BACKDATED_MS: i64 = 10 * 60 * 1000;
 /// The last second of the year 9999, the end of X.509's calendar.
 const CALENDAR_END: UnixMillis = UnixMillis(253_402_300_799_000);
 
-/// What can go wrong with keys and certificates.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum PkiError {
-    /// The bytes are no certificate.
     #[message("pki-certificate-unreadable", error = _0)]
     NotACertificate(Message),
     /// The bytes are no private key that we take.
@@ -55,10 +53,7 @@ pub enum PkiError {
     NotARequest(String),
     /// The certificate is not one of our authorities'.
     #[message("certificate-not-strongroom-authority", subject = Message::quoted(subject))]
-    NotAnAuthority {
-        /// Its common name.
-        subject: String,
-    },
+    NotAnAuthority { subject: String },
     /// The key belongs to another certificate.
     #[message("private-key-certificate-mismatch", subject = Message::quoted(subject))]
     KeyMismatch {
@@ -71,7 +66,7 @@ pub enum PkiError {
         /// The certificate's common name.
         subject: String,
     },
-    /// What was given in place of a certificate is for something else, or no longer good than that.
+    /// The offered certificate is for something else, or does not last longer than the old one.
     #[message("renewed-certificate-mismatch", subject = Message::quoted(subject))]
     NotRenewed {
         /// The certificate's common name.
@@ -82,7 +77,6 @@ pub enum PkiError {
     NotThisAuthority {
         /// Which authority was asked.
         kind: AuthorityKind,
-        /// What for.
         usage: CertificateUse,
     },
     /// Bounds of validity that make no sense.
@@ -92,7 +86,6 @@ pub enum PkiError {
         not_before: UnixMillis,
         /// Asked end.
         not_after: UnixMillis,
-        /// What is wrong with them.
         why: &'static str,
     },
     /// A subject alternative name that is neither a DNS name nor an IP address.
@@ -101,18 +94,14 @@ pub enum PkiError {
     /// The library could not sign or encode.
     #[message("certificate-generation-failed", error = _0)]
     Make(#[from] rcgen::Error),
-    /// A file could not be written.
     #[message("path-write-failed", path)]
     Write {
-        /// The file.
         path: std::path::PathBuf,
-        /// What the system said.
         #[source]
         source: std::io::Error,
     },
 }
 
-/// Which of the two authorities.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum AuthorityKind {
     /// Signs people's, stations' and services' certificates, and what nodes show on their client port.
@@ -199,9 +188,6 @@ pub struct Authority {
 
 impl Authority {
     /// A new authority of a cluster, good for [`AUTHORITY_DAYS`].
-    ///
-    /// # Errors
-    /// [`PkiError`] where `now` is outside the calendar or the key could not be made.
     pub fn create(kind: AuthorityKind, cluster: ClusterId, now: UnixMillis) -> Result<Self, PkiError> {
         let validity = Validity::days_from(now, AUTHORITY_DAYS).checked()?;
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
@@ -215,9 +201,6 @@ impl Authority {
     }
 
     /// An authority from its certificate and key.
-    ///
-    /// # Errors
-    /// [`PkiError`] where either does not parse, they do not belong together, or it is no authority of ours.
     pub fn load(certificate_pem: &str, key_pem: &str) -> Result<Self, PkiError> {
         let facts = inspect(certificate_pem.as_bytes())?;
         let not_an_authority = || PkiError::NotAnAuthority { subject: facts.subject.clone() };
@@ -240,13 +223,11 @@ impl Authority {
         })
     }
 
-    /// Which of the two it is.
     #[must_use]
     pub const fn kind(&self) -> AuthorityKind {
         self.kind
     }
 
-    /// The cluster it belongs to.
     #[must_use]
     pub const fn cluster(&self) -> ClusterId {
         self.cluster
@@ -271,34 +252,22 @@ impl Authority {
     }
 
     /// A certificate for a person, station or service; good for calling nodes, never for answering.
-    ///
-    /// # Errors
-    /// [`PkiError`] where the validity makes no sense or the library fails.
     pub fn issue_client(&self, name: &str, validity: Validity) -> Result<Issued, PkiError> {
         self.issue(name, CertificateUse::Client, &[], validity)
     }
 
     /// The certificate that a node shows on its client port; good for answering, never for calling.
-    ///
-    /// # Errors
-    /// [`PkiError`] where a name is no host name, the validity makes no sense or the library fails.
     pub fn issue_server(&self, name: &str, hosts: &[String], validity: Validity) -> Result<Issued, PkiError> {
         self.issue(name, CertificateUse::Server, hosts, validity)
     }
 
     /// The certificate that a node shows other nodes, calling and answering. It always carries [`peer_name`], which
     /// peers ask for whatever address they reach it at.
-    ///
-    /// # Errors
-    /// [`PkiError`] where a name is no host name, the validity makes no sense or the library fails.
     pub fn issue_peer(&self, node: NodeId, hosts: &[String], validity: Validity) -> Result<Issued, PkiError> {
         self.issue(&node.to_string(), CertificateUse::Peer, &peer_names(node, hosts), validity)
     }
 
     /// A certificate for a key that stays with its owner, by its public half in DER (SubjectPublicKeyInfo).
-    ///
-    /// # Errors
-    /// [`PkiError`] where the key or a name is none, this authority does not issue for that use, or the validity makes no sense.
     pub fn certify(
         &self,
         key: &[u8],
@@ -311,9 +280,6 @@ impl Authority {
     }
 
     /// As [`Self::issue_peer`], for a key that stays on the node.
-    ///
-    /// # Errors
-    /// As [`Self::certify`].
     pub fn certify_peer(
         &self,
         key: &[u8],
@@ -325,9 +291,6 @@ impl Authority {
     }
 
     /// A new certificate for the key, name, hosts and use of one that this authority issued.
-    ///
-    /// # Errors
-    /// [`PkiError::IssuedByAnother`] where it did not, and the errors of issuing.
     pub fn renew(&self, certificate_pem: &str, validity: Validity) -> Result<String, PkiError> {
         let old = certificate::parse(certificate_pem.as_bytes())?;
         if !certificate::is_proved_by(&old, certificate_pem, self.certificate_pem.as_bytes())? {
@@ -384,7 +347,7 @@ fn signed(
 }
 
 impl Authority {
-    /// What a certificate of this use may be shown for; each authority issues only its own uses.
+    /// The key usages for this use; each authority issues only its own uses.
     fn key_usages(&self, usage: CertificateUse) -> Result<Vec<ExtendedKeyUsagePurpose>, PkiError> {
         match (self.kind, usage) {
             (AuthorityKind::Client, CertificateUse::Client) => Ok(vec![ExtendedKeyUsagePurpose::ClientAuth]),

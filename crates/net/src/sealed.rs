@@ -28,7 +28,6 @@ pub enum SealError {
     NotForUs,
 }
 
-/// The key of a receiver.
 pub struct ReceiverKey {
     public: [u8; KEY_BYTES],
     private: HpkePrivateKey,
@@ -36,9 +35,6 @@ pub struct ReceiverKey {
 
 impl ReceiverKey {
     /// Draws one.
-    ///
-    /// # Errors
-    /// [`SealError::Key`] where the library below cannot.
     pub fn create() -> Result<Self, SealError> {
         let (public, private) = suite().generate_key_pair().map_err(SealError::Key)?;
         let public = public.0.try_into().expect("an X25519 key has 32 bytes");
@@ -61,16 +57,13 @@ impl ReceiverKey {
         Zeroizing::new(format!("{}{}", *private, hex::encode(self.public)))
     }
 
-    /// What others seal for.
+    /// The public key that senders seal to.
     #[must_use]
     pub const fn public(&self) -> &[u8; KEY_BYTES] {
         &self.public
     }
 
     /// Opens a letter that was sealed with the same open words.
-    ///
-    /// # Errors
-    /// [`SealError::NotForUs`].
     pub fn open(&self, letter: &[u8], open_words: &[u8]) -> Result<Zeroizing<Vec<u8>>, SealError> {
         let (secret, text) = letter.split_at_checked(KEY_BYTES).ok_or(SealError::NotForUs)?;
         let secret = EncapsulatedSecret(secret.to_vec());
@@ -80,9 +73,6 @@ impl ReceiverKey {
 }
 
 /// Seals a letter. The open words go beside it for all to read, and cannot be changed without its noticing.
-///
-/// # Errors
-/// [`SealError::Key`] where `receiver` is no key.
 pub fn seal(receiver: &[u8; KEY_BYTES], text: &[u8], open_words: &[u8]) -> Result<Vec<u8>, SealError> {
     let receiver = HpkePublicKey(receiver.to_vec());
     let (secret, text) = suite().seal(PURPOSE, open_words, text, &receiver).map_err(SealError::Key)?;

@@ -25,7 +25,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::channel::{Connector, PeerStream};
 
-/// What ALPN names connections that carry shards.
+/// The ALPN id of connections that carry shards.
 pub(crate) const ALPN_SHARDS: &[u8] = b"strongroom-shards/1";
 
 /// No message is longer: an address, two digests, or a sentence about a fault.

@@ -26,50 +26,36 @@ use crate::pki::{
 };
 use crate::shard_link::ALPN_SHARDS;
 
-/// What ALPN names HTTP/2.
+/// The ALPN id of HTTP/2.
 const ALPN_HTTP2: &[u8] = b"h2";
 
-/// Why TLS could not be set up.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum TlsError {
-    /// A file could not be read.
     #[message("path-unreadable", path)]
     Read {
-        /// The file.
         path: PathBuf,
-        /// What the system said.
         #[source]
         source: std::io::Error,
     },
-    /// A file holds no certificate.
     #[message("tls-certificate-not-found", path)]
     NoCertificate {
-        /// The file.
         path: PathBuf,
-        /// What the parser said.
         #[source]
         source: PkiError,
     },
-    /// A file holds no private key.
     #[message("tls-private-key-not-found", path)]
-    NoKey {
-        /// The file.
-        path: PathBuf,
-    },
+    NoKey { path: PathBuf },
     /// Certificate and key do not belong together, or are of a kind that rustls does not take.
     #[message("tls-key-pair-unusable", key_path = key, certificate_path = certificate, detail)]
     Pair {
-        /// The certificate file.
         certificate: PathBuf,
-        /// The key file.
         key: PathBuf,
-        /// What rustls said.
+        /// The error of rustls.
         detail: String,
     },
     /// A new certificate or key could not be written.
     #[message("tls-file-replace-failed", path)]
     Replace {
-        /// The certificate file.
         path: PathBuf,
         /// Which file, and why.
         #[source]
@@ -78,21 +64,20 @@ pub enum TlsError {
     /// A key that signs no assent.
     #[message("tls-key-signing-failed", path, detail)]
     Sign {
-        /// The key file.
         path: PathBuf,
-        /// What rustls said.
+        /// The error of rustls.
         detail: String,
     },
     /// An authority that rustls does not take.
     #[message("tls-authority-certificate-unusable", detail)]
     Authority {
-        /// What rustls said.
+        /// The error of rustls.
         detail: String,
     },
     /// A configuration that rustls does not take.
     #[message("tls-setup-failed", detail)]
     Setup {
-        /// What rustls said.
+        /// The error of rustls.
         detail: String,
     },
 }
@@ -143,9 +128,6 @@ pub struct TrustedAuthority(Arc<RootCertStore>);
 
 impl TrustedAuthority {
     /// From PEM. More than one certificate may be in it while an authority is being replaced.
-    ///
-    /// # Errors
-    /// [`TlsError::Authority`] where there is none, or one does not parse.
     pub fn from_pem(pem: &[u8]) -> Result<Self, TlsError> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_slice_iter(pem) {
@@ -159,9 +141,6 @@ impl TrustedAuthority {
     }
 
     /// From a PEM file.
-    ///
-    /// # Errors
-    /// [`TlsError`] where the file cannot be read or holds no certificate.
     pub fn from_file(path: &Path) -> Result<Self, TlsError> {
         Self::from_pem(&read(path)?)
     }
@@ -184,10 +163,9 @@ struct Current {
     signing: Arc<CertifiedKey>,
 }
 
-/// What a look at the files came to.
+/// The outcome of reloading the files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reloaded {
-    /// They are as they were.
     Unchanged,
     /// A new certificate is shown from now on.
     Renewed(CertificateFacts),
@@ -195,9 +173,6 @@ pub enum Reloaded {
 
 impl CertificateFiles {
     /// Reads a certificate (with its chain, if any) and its key.
-    ///
-    /// # Errors
-    /// [`TlsError`] where a file cannot be read, does not parse, or the two do not belong together.
     pub fn open(certificate: &Path, key: &Path) -> Result<Arc<Self>, TlsError> {
         let current = load(certificate, key)?;
         Ok(Arc::new(Self {
@@ -209,9 +184,6 @@ impl CertificateFiles {
     }
 
     /// Reads the files again. Where they cannot be used, or are half replaced, the old certificate goes on being shown.
-    ///
-    /// # Errors
-    /// [`TlsError`] as for [`open`](Self::open).
     pub fn reload(&self) -> Result<Reloaded, TlsError> {
         let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
         self.read_again()
@@ -254,11 +226,8 @@ impl CertificateFiles {
         String::from_utf8_lossy(&current.certificate_pem).into_owned()
     }
 
-    /// Puts a new certificate with a new key in place, and shows them from now on. Broken off in between, the next look at the files
-    /// goes on from there.
-    ///
-    /// # Errors
-    /// [`TlsError`] where a file cannot be written or used; the old pair is then shown as before.
+    /// Puts a new certificate with a new key in place, and shows them from now on. Broken off in between, the next look
+    /// at the files goes on from there. After an error the old pair stays in use.
     pub fn replace(&self, certificate_pem: &str, key: &PrivateKeyPem) -> Result<Reloaded, TlsError> {
         let unwritten = |source| TlsError::Replace { path: self.certificate.clone(), source };
         let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
@@ -267,16 +236,13 @@ impl CertificateFiles {
         self.read_again()
     }
 
-    /// What the certificate in use says.
+    /// The facts of the certificate in use.
     #[must_use]
     pub fn facts(&self) -> CertificateFacts {
         self.current.read().unwrap_or_else(PoisonError::into_inner).facts.clone()
     }
 
     /// Signs with the certificate's key: ECDSA as DER, or Ed25519.
-    ///
-    /// # Errors
-    /// [`TlsError`] where the key is of another kind, or does not sign.
     pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, TlsError> {
         const SCHEMES: [SignatureScheme; 3] =
             [SignatureScheme::ECDSA_NISTP256_SHA256, SignatureScheme::ECDSA_NISTP384_SHA384, SignatureScheme::ED25519];
@@ -315,9 +281,6 @@ impl ResolvesClientCert for CertificateFiles {
 }
 
 /// A server that shows `own` and asks every caller for a certificate of `callers`.
-///
-/// # Errors
-/// [`TlsError`] where rustls does not take the authority.
 pub fn server(
     own: Arc<CertificateFiles>,
     callers: &TrustedAuthority,
@@ -349,9 +312,6 @@ pub fn peer_server(
 }
 
 /// A client that shows `own` and takes only servers of `servers`.
-///
-/// # Errors
-/// [`TlsError`] where rustls does not take the authority.
 pub fn client(
     own: Arc<CertificateFiles>,
     servers: &TrustedAuthority,

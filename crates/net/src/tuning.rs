@@ -27,7 +27,6 @@ pub struct NetTuning {
     pub stream_window_bytes: u32,
     /// Bytes that one connection may have under way.
     pub connection_window_bytes: u32,
-    /// Largest HTTP/2 frame.
     pub frame_bytes_max: u32,
     /// Most streams that one caller may have open at one server.
     pub streams_max: u32,

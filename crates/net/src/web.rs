@@ -19,7 +19,6 @@ use tokio::{
 
 pub use client::{WebError, client_for, post};
 
-/// The content type of text.
 pub const TEXT: &str = "text/plain; charset=utf-8";
 
 const BODY_BYTES_MAX: usize = 64 << 10;
@@ -34,7 +33,6 @@ const CONNECTION_TIME_MAX: Duration = Duration::from_secs(300);
 /// The pause after a connection could not be taken, as when no more files can be opened.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// An answer.
 #[derive(Clone, Debug)]
 pub struct Reply {
     pub status: u16,
@@ -43,13 +41,12 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// An answer in plain text.
     pub fn text(status: u16, text: impl Into<Bytes>) -> Self {
         Self { status, content_type: TEXT.to_owned(), body: text.into() }
     }
 }
 
-/// What a server is asked, with its path.
+/// A request to a server, with its path.
 #[derive(Clone, Copy, Debug)]
 pub enum Asked<'a> {
     Get(&'a str),

@@ -73,13 +73,11 @@ pub fn json(form: &impl Serialize) -> Vec<u8> {
 /// Which file of a package is which item.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contents {
-    /// [`Self::FORMAT`].
     pub format: String,
     #[serde(with = "text")]
     pub cluster: ClusterId,
     #[serde(with = "text")]
     pub request: RequestId,
-    /// Whom it is for.
     pub receiver: String,
     pub cases: Vec<String>,
     /// Time of the first assembly.
@@ -92,11 +90,9 @@ pub struct Contents {
 }
 
 impl Contents {
-    /// The `format` of its files.
     pub const FORMAT: &str = "strongroom-contents/1";
 }
 
-/// One item of a package.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContentsItem {
     #[serde(with = "text")]
@@ -108,14 +104,13 @@ pub struct ContentsItem {
     pub sha256: Sha256Digest,
     #[serde(with = "text")]
     pub blake3: ItemDigest,
-    /// What travels with it, for people.
+    /// Descriptive fields, for people.
     pub about: BTreeMap<String, String>,
 }
 
 /// The records of one item.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct History {
-    /// [`Self::FORMAT`].
     pub format: String,
     #[serde(with = "text")]
     pub item: ItemId,
@@ -124,7 +119,6 @@ pub struct History {
 }
 
 impl History {
-    /// The `format` of its files.
     pub const FORMAT: &str = "strongroom-history/1";
 }
 
@@ -132,7 +126,7 @@ impl History {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryRecord {
     pub seq: u64,
-    /// What the record says, for people.
+    /// The record's contents, for people.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub says: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -168,7 +162,7 @@ impl HistoryRecord {
         self.record.as_ref().is_some_and(|record| record.len() > 2048)
     }
 
-    /// What stands in a history for a shared record.
+    /// The entry that stands for a shared record in a history.
     #[must_use]
     pub fn as_shared(self) -> Self {
         Self { says: BTreeMap::new(), record: None, salt: None, shared: true, ..self }
@@ -199,13 +193,9 @@ struct ProofForm {
 }
 
 impl BagProof {
-    /// The `format` of its files.
     pub const FORMAT: &str = "strongroom-package/1";
 
     /// Reads one; only canonical bytes are taken.
-    ///
-    /// # Errors
-    /// [`ReceiptError`] naming what does not read.
     pub fn parse_canonical(bytes: &[u8]) -> Result<Self, ReceiptError> {
         if bytes.len() > RECEIPT_BYTES_MAX {
             return Err(ReceiptError::TooLong(bytes.len()));
@@ -216,7 +206,6 @@ impl BagProof {
         if proof.to_bytes() == bytes { Ok(proof) } else { Err(ReceiptError::NotCanonical) }
     }
 
-    /// The file's bytes.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         json(&ProofForm {

@@ -40,7 +40,7 @@ pub struct CertifiedItem {
     pub disposed: bool,
 }
 
-/// What a record of a disposal says.
+/// The facts in a disposal's record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DisposalFacts {
     /// None for what was closed as lost, which can be of many batches.
@@ -83,7 +83,7 @@ pub struct Parts {
     pub replicas: u64,
 }
 
-/// What follows an execution: of a disposal or of a removal.
+/// A step after the execution of a disposal or a removal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ErasureStep {
     /// A disk has erased.
@@ -108,7 +108,7 @@ pub enum ErasureStep {
     Replaced { person: String, successor: String },
 }
 
-/// What stations and consoles had done about their copies when a supervisor signed. Names are joined by `; `.
+/// The state of the copies on stations and consoles when a supervisor signed. Names are joined by `; `.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Holders {
     pub erased: Option<String>,
@@ -126,7 +126,7 @@ impl Holders {
     }
 }
 
-/// What the off-site archives had done about the keys when a supervisor signed. Names are joined by `; `.
+/// The state of the keys in off-site archives when a supervisor signed. Names are joined by `; `.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Archives {
     pub erased: Option<String>,
@@ -136,7 +136,7 @@ pub struct Archives {
     pub behind: Option<String>,
 }
 
-/// What a node signed.
+/// A statement that a node signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedStatement {
     /// The exact bytes.
@@ -154,7 +154,7 @@ impl SignedStatement {
     }
 }
 
-/// What a certificate that holds shows.
+/// The facts that a valid certificate proves.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertificateVerdict {
     /// The items that were disposed of.
@@ -234,7 +234,7 @@ impl Provable for Disposal {
     }
 }
 
-/// What the records of a disposal or a removal tell, as far as both are alike.
+/// The steps that disposals and removals have in common.
 #[derive(Default)]
 pub(crate) struct Story {
     /// Everybody who proposed, approved or executed.

@@ -37,21 +37,17 @@ pub const TEXT_BYTES_MAX: u64 = 64 << 20;
 
 /// Reads the records in a package; `custody` owns them.
 pub trait BagRecords: RecordFacts {
-    /// What the record of a package says.
-    ///
-    /// # Errors
-    /// [`FactsError`] if it is another record.
+    /// Reads the record of a package.
     fn bag(&self, record: &[u8]) -> Result<BagFacts, FactsError>;
 
     /// The items of a record, and the words for it in their histories.
     fn says(&self, record: &[u8]) -> Option<(BTreeSet<ItemId>, BTreeMap<String, String>)>;
 }
 
-/// What the record of a package says.
+/// The facts in a package's record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BagFacts {
     pub cluster: ClusterId,
-    /// Whether it is a trial cluster.
     pub trial: bool,
     pub request: RequestId,
     pub receiver: String,
@@ -62,11 +58,10 @@ pub struct BagFacts {
     /// How many the set has.
     pub bags: u64,
     pub items: BTreeSet<ItemId>,
-    /// When it was recorded.
     pub at: UnixMillis,
 }
 
-/// What the reader got from elsewhere than the package.
+/// Inputs that the reader got from outside the package.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Given<'a> {
     pub policy: Option<PolicyFingerprint>,
@@ -74,7 +69,7 @@ pub struct Given<'a> {
     pub authority: Option<&'a Authority>,
 }
 
-/// What a package was found to prove. Only [`package`] makes one.
+/// The facts that a package proves. Only [`package`] makes one.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Report {
@@ -96,10 +91,10 @@ pub struct Report {
     pub trust: Trust,
 }
 
-/// What is wrong with a package, by path.
+/// The faults of a package, by path.
 pub type Faults = BTreeMap<String, Fault>;
 
-/// What is wrong with one file.
+/// A fault of one file.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum Fault {
     #[message("package-file-missing")]
@@ -128,10 +123,8 @@ pub enum Fault {
     NotStamped,
 }
 
-/// Verifies a package. `advance` is told of bytes as they are hashed.
-///
-/// # Errors
-/// Every file that is wrong. If the proof or a manifest is wrong, nothing is said of what it lists.
+/// Verifies a package. `advance` is told of bytes as they are hashed. The error lists every wrong file, but none that a
+/// wrong proof or manifest lists.
 pub fn package(
     folder: &Folder,
     given: Given<'_>,
@@ -158,7 +151,7 @@ pub fn stamp_path(reply: &[u8]) -> String {
 /// A check under way. A step that answers `None` has noted a fault.
 struct Check<'a> {
     folder: &'a Folder,
-    /// What the record and the manifests say.
+    /// The digests in the record and the manifests.
     listed: BTreeMap<String, Sha256Digest>,
     /// The files that are as listed.
     found: BTreeMap<String, FileDigests>,

@@ -11,19 +11,15 @@ const PIECE_BYTES: usize = 256 << 10;
 /// Length and digests of a file as it was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileDigests {
-    /// Length in bytes.
     pub size_bytes: u64,
-    /// What `b3sum` prints.
+    /// As `b3sum` prints it.
     pub blake3: ItemDigest,
-    /// What `sha256sum` prints.
+    /// As `sha256sum` prints it.
     pub sha256: Sha256Digest,
 }
 
 impl FileDigests {
-    /// Reads to the end, hashing as it goes.
-    ///
-    /// # Errors
-    /// What the reader answers; an interrupted read is tried again.
+    /// Reads to the end, hashing as it goes. An interrupted read is tried again.
     pub fn of(file: &mut dyn Read) -> io::Result<Self> {
         let mut piece = vec![0; PIECE_BYTES];
         let mut blake3 = blake3::Hasher::new();

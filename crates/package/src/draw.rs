@@ -33,7 +33,7 @@ pub struct Draw {
     pub items: Vec<ItemId>,
 }
 
-/// What a record of a draw says.
+/// The facts in a draw's record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DrawFacts {
     pub draw: DrawId,
@@ -89,19 +89,18 @@ pub struct RecordedDraw {
     pub reason: String,
 }
 
-/// What a proof that holds shows.
+/// The facts that a valid proof shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DrawVerdict {
     pub draw: DrawId,
     pub recorded: RecordedDraw,
-    /// When it was recorded.
     pub at: UnixMillis,
     /// Voters whose shares made the seed.
     pub shares: Vec<NodeId>,
     pub seed: DrawSeed,
     /// By rank.
     pub sample: Vec<ItemId>,
-    /// What happened when, by which record.
+    /// Each step with its time and record.
     pub steps: Vec<(Message, UnixMillis, RecordSeq)>,
     /// The newest checkpoint of its proofs.
     pub checkpoint: VerifiedCheckpoint,

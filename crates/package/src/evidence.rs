@@ -8,9 +8,7 @@ use strongroom_types::ToMessage;
 /// A record, what opens its commitment, its leaf, the way up to a checkpoint, and whom to believe about that.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Evidence {
-    /// The exact bytes of the record.
     pub record: Vec<u8>,
-    /// The salt of its commitment.
     pub salt: Salt,
     pub leaf: Leaf,
     /// From the leaf to a signed checkpoint.
@@ -19,7 +17,6 @@ pub struct Evidence {
     pub policy: Policy,
 }
 
-/// Why a record is not proved.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum EvidenceError {
     /// Record and salt do not open the leaf.

@@ -21,9 +21,6 @@ pub enum ForkError {
 }
 
 /// Compares two checkpoints. If their sizes differ, one of `proofs` must lead from the smaller to the larger.
-///
-/// # Errors
-/// [`ForkError`] saying what happened.
 pub fn compare(mut both: [&VerifiedCheckpoint; 2], proofs: &[ConsistencyProof]) -> Result<(), ForkError> {
     both.sort_by_key(|checkpoint| checkpoint.head().size);
     let [small, large] = both.map(|checkpoint| checkpoint.head().size);

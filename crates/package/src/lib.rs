@@ -1,4 +1,4 @@
-//! What leaves the cluster and is checked without it: receipts, and the offline verifier.
+//! Evidence that is checked without the cluster: receipts, and the offline verifier.
 //!
 //! What it promises:
 //! - A receipt is one file that proves, with the original and a policy and nothing else, that these bytes were

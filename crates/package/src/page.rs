@@ -1,9 +1,8 @@
-//! What travels in every package to check it: `核验.html`, a guide, and the script of the procedure by hand.
+//! The files in every package that check it: `核验.html`, a guide, and the script of the procedure by hand.
 //!
 //! The page is the same for every package, so a copy from a trusted source checks any of them
 //! (`docs/dev/design/applications.md`).
 
-/// The page's name.
 pub const PAGE: &str = "核验.html";
 
 const HTML: &str = concat!(

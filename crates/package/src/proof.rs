@@ -17,21 +17,17 @@ use strongroom_types::{Message, RecordSeq, ToMessage, msg};
 
 use crate::{Evidence, EvidenceError, FactsError, evidence::RecordForm};
 
-/// What a proof is about.
+/// The subject of a proof.
 pub trait Provable: Serialize + DeserializeOwned {
     /// The `format` of its files.
     const FORMAT: &'static str;
-    /// Largest file.
     const BYTES_MAX: usize;
-    /// What one record says.
+    /// The facts in one record.
     type Facts;
-    /// What all records show together.
+    /// The conclusion from all records.
     type Verdict;
 
     /// Whether the records add up. They are proved and in order; `checkpoint` is the newest one that proves them.
-    ///
-    /// # Errors
-    /// [`ProofError::Story`] naming the first thing that is wrong.
     fn conclude(
         &self,
         records: Vec<(&Evidence, Self::Facts)>,
@@ -41,10 +37,7 @@ pub trait Provable: Serialize + DeserializeOwned {
 
 /// Reads records; `custody` owns them.
 pub trait Records<T: Provable> {
-    /// What a record says.
-    ///
-    /// # Errors
-    /// [`FactsError`] if it is no step that was done, or binds something else than `about` lists.
+    /// Reads a record. Fails unless it is a step that was done and binds what `about` lists.
     fn facts(&self, about: &T, record: &[u8]) -> Result<T::Facts, FactsError>;
 }
 
@@ -81,9 +74,6 @@ pub enum ProofError {
 
 impl<T: Provable> Proof<T> {
     /// Writes a proof. It is verified before it is given out.
-    ///
-    /// # Errors
-    /// [`ProofError`] if the records do not prove it.
     pub fn issue(about: T, records: Vec<Evidence>, reader: &impl Records<T>) -> Result<Self, ProofError> {
         let policy = records.first().map(|first| first.policy.clone());
         let policy = policy.ok_or_else(|| ProofError::Story(msg!("proof-without-records")))?;
@@ -93,9 +83,6 @@ impl<T: Provable> Proof<T> {
     }
 
     /// Reads a proof; only canonical bytes are taken.
-    ///
-    /// # Errors
-    /// [`ProofError`] naming what does not read.
     pub fn parse_canonical(bytes: &[u8]) -> Result<Self, ProofError> {
         if bytes.len() > T::BYTES_MAX {
             return Err(ProofError::TooLong(bytes.len(), T::BYTES_MAX));

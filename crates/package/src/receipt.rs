@@ -59,7 +59,6 @@ pub enum ReceiptError {
     #[message("receipt-field-undecodable", field)]
     Field {
         field: &'static str,
-        /// Why.
         #[source]
         source: FieldError,
     },
@@ -96,7 +95,6 @@ pub enum ReceiptError {
     VoterChange {
         /// From 1.
         number: usize,
-        /// Why.
         #[source]
         source: VoterChangeError,
     },
@@ -110,13 +108,12 @@ pub enum ReceiptError {
         /// Fingerprint of the receipt's policy.
         receipt: PolicyFingerprint,
     },
-    /// The file could not be read.
     #[message("package-file-unreadable")]
     ReadFile(#[source] io::Error),
     /// The file has another length.
     #[message("receipt-file-size-mismatch", found, sealed)]
     FileSize {
-        /// What the record says.
+        /// As in the record.
         sealed: u64,
         /// Bytes that were read: at most one more than that.
         found: u64,
@@ -124,11 +121,10 @@ pub enum ReceiptError {
     /// The file has other content.
     #[message("receipt-file-digest-mismatch", algorithm = Message::term(digest), found, sealed)]
     FileDigest {
-        /// Which digest.
         digest: &'static str,
-        /// What the record says.
+        /// As in the record.
         sealed: String,
-        /// What the file gives.
+        /// Computed from the file.
         found: String,
     },
 }
@@ -136,19 +132,14 @@ pub enum ReceiptError {
 /// Why a field of the receipt does not decode.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum FieldError {
-    /// Not base64.
     #[message("receipt-field-not-base64")]
     Base64,
-    /// Not of the right length.
     #[message("commitment-bytes-wrong-length")]
     Length,
-    /// Not a leaf.
     #[error(transparent)]
     Leaf(#[from] LeafError),
-    /// Not a proof file.
     #[error(transparent)]
     Proof(#[from] ProofError),
-    /// Not a policy file.
     #[error(transparent)]
     Policy(#[from] PolicyError),
 }
@@ -165,9 +156,9 @@ pub enum VoterChangeError {
     /// It leads to another policy than the one that follows.
     #[message("voter-change-policy-mismatch", policy = says, next_policy = follows)]
     OtherNext {
-        /// What the record says.
+        /// As in the record.
         says: PolicyFingerprint,
-        /// What follows in the receipt.
+        /// The policy that follows in the receipt.
         follows: PolicyFingerprint,
     },
     /// It is of another log, or not later than the one before.
@@ -179,9 +170,6 @@ impl Receipt {
     /// Writes a receipt for a proved seal. It is verified before it is given out.
     ///
     /// `voter_changes` come oldest first, each under the policy before it; none where the voters never changed.
-    ///
-    /// # Errors
-    /// [`ReceiptError`] where the evidence does not prove the seal.
     pub fn issue(
         seal: Evidence,
         voter_changes: Vec<Evidence>,
@@ -194,9 +182,6 @@ impl Receipt {
     }
 
     /// Reads a receipt; only canonical bytes that agree with their record are taken.
-    ///
-    /// # Errors
-    /// [`ReceiptError`] naming what does not read or does not agree.
     pub fn parse_canonical(bytes: &[u8], reader: &impl RecordFacts) -> Result<Self, ReceiptError> {
         if bytes.len() > RECEIPT_BYTES_MAX {
             return Err(ReceiptError::TooLong(bytes.len()));
@@ -232,7 +217,7 @@ impl Receipt {
         Ok(checkpoint)
     }
 
-    /// What the record says.
+    /// The facts in the record.
     #[must_use]
     pub const fn facts(&self) -> &SealFacts {
         &self.facts

@@ -32,7 +32,7 @@ pub struct Removal {
 pub struct RemovedItem {
     #[serde(with = "text")]
     pub item: ItemId,
-    /// What kept it, and goes with it.
+    /// The obligations that kept the item and go with it.
     pub obligations: Vec<CertifiedObligation>,
 }
 
@@ -40,7 +40,7 @@ pub struct RemovedItem {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CertifiedObligation {
-    /// What it is, such as `hold 专案一`.
+    /// Its name, such as `hold 专案一`.
     pub by: String,
     /// Rule or article id.
     pub rule: String,
@@ -52,7 +52,7 @@ pub struct CertifiedObligation {
     pub record: u64,
 }
 
-/// What a record of a removal says.
+/// The facts in a removal's record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemovalFacts {
     /// None for what was closed as lost, which can be of many removals.
@@ -71,9 +71,8 @@ pub enum RemovalStep {
     Approved {
         role: String,
     },
-    /// What the receiver signed was filed.
+    /// The receiver's signed statement was filed.
     SignedFor {
-        /// The statement's bytes.
         statement: Vec<u8>,
     },
     /// The reader has verified the receiver's signature, and that this binds what the certificate lists for each item.
@@ -87,22 +86,19 @@ pub enum RemovalStep {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemovalExecution {
-    /// The statement's bytes.
     pub statement: Vec<u8>,
     pub receiver_key: Vec<u8>,
     pub carrier: String,
-    /// The receiving organ.
     pub organ: String,
-    /// The person who received it.
     pub receiver: String,
-    /// What went: exactly what was signed for and what disks erase.
+    /// The removed items: exactly those that were signed for and that disks erase.
     pub items: Vec<(ItemId, u64, Sha256Digest, ItemDigest)>,
     pub parts: Parts,
     /// Number of copies that it lists.
     pub copies: u64,
 }
 
-/// What a certificate that holds shows.
+/// The facts that a valid certificate proves.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemovalVerdict {
     pub removal: RemovalId,

@@ -20,10 +20,9 @@ use algorithms::ALGORITHMS;
 
 /// The content type of a request over HTTP.
 pub const QUERY_TYPE: &str = "application/timestamp-query";
-/// Largest reply in bytes.
 pub const REPLY_BYTES_MAX: usize = 64 << 10;
 
-/// What a time-stamp says.
+/// The contents of a time-stamp.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stamp {
     /// By the authority's clock.
@@ -75,9 +74,6 @@ impl StampError {
 
 impl Authority {
     /// Reads one or more certificates.
-    ///
-    /// # Errors
-    /// [`StampError::NoAuthority`] if there is none, or one does not read.
     pub fn from_pem(pem: &[u8]) -> Result<Self, StampError> {
         let all = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>().unwrap_or_default();
         let reads = all.iter().all(|certificate| x509_parser::parse_x509_certificate(certificate).is_ok());
@@ -280,7 +276,7 @@ impl<'a> Der<'a> {
         Ok(&before[..before.len() - self.0.len()])
     }
 
-    /// What a `ContentInfo` of this kind holds.
+    /// The content of a `ContentInfo` of this kind.
     fn content_of(&mut self, kind: &[u8]) -> Result<Self, StampError> {
         let mut info = self.open(SEQUENCE)?;
         require(info.open(OID)?.0 == kind, StampError::Malformed)?;

@@ -140,7 +140,7 @@ impl Cluster {
         Policy::new(self.log.verifier().clone(), voters, self.outside.clone(), OutsideRule::Optional).expect("a policy")
     }
 
-    /// What the record of a seal of [`FILE`] says.
+    /// The facts in the record of a seal of [`FILE`].
     pub(crate) fn facts(&self) -> SealFacts {
         let FileDigests { size_bytes, blake3, sha256 } = FileDigests::of(&mut { FILE }).expect("reads");
         SealFacts {

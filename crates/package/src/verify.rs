@@ -7,7 +7,7 @@ use strongroom_types::{RecordSeq, UnixMillis};
 
 use crate::{FileDigests, Receipt, ReceiptError, RecordFacts, SealFacts};
 
-/// What a receipt was found to prove. Only [`verify_receipt`] makes one.
+/// The facts that a receipt proves. Only [`verify_receipt`] makes one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ReceiptVerdict {

@@ -12,7 +12,6 @@ macro_rules! act_enum {
         }
 
         impl Act {
-            /// Every act.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// Its name in records, such as `item.seal`.

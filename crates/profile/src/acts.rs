@@ -21,16 +21,14 @@ named! {
     }
 }
 
-/// What one act needs, for one purpose.
+/// The requirements of one act, for one purpose.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ActRule {
-    /// Roles that may ask.
     #[n(0)]
     pub requesters: Vec<Role>,
     /// The approvals that it needs, each from another person.
     #[n(1)]
     pub approvers: Chain,
-    /// Roles that carry it out.
     #[n(2)]
     pub executors: Vec<Role>,
     /// Fields that the form must hold.
@@ -42,7 +40,6 @@ pub struct ActRule {
     /// Sessions that a grant allows.
     #[n(5)]
     pub uses: u32,
-    /// Where it says so.
     #[n(6)]
     pub source: Source,
     /// For which purpose; none where the text tells no purposes apart.
@@ -57,7 +54,7 @@ pub struct ActRule {
     /// To whom it may go; none named means anybody whom the approvers accept.
     #[n(10)]
     pub recipients: Vec<RecipientKind>,
-    /// What was handed out is put under a hold 复制留存.
+    /// Footage that was handed out is put under a hold 复制留存.
     #[n(11)]
     pub keep_copy: bool,
     /// An approver may have delegated the right 经授权的负责人.
@@ -115,16 +112,15 @@ named! {
 pub struct StandingView {
     #[n(0)]
     pub roles: Vec<Role>,
-    /// What they may view.
+    /// The recordings that they may view.
     #[n(1)]
     pub over: Over,
-    /// Where it says so.
     #[n(2)]
     pub source: Source,
 }
 
 named! {
-    /// What a standing view reaches.
+    /// The scope of a standing view.
     pub enum Over {
         /// Recordings of one's own activity.
         0 OwnActivity = "own-activity",
@@ -146,7 +142,7 @@ named! {
     pub enum Duty {
         /// One's own recording or upload, while it lacks a label.
         0 Labelling = "labelling",
-        /// What a request asks for, while it waits for this person's approval.
+        /// The items of a request that waits for this person's approval.
         1 Approving = "approving",
         /// The scan of a signed paper, while it waits to be attested.
         2 Attesting = "attesting",

@@ -13,10 +13,9 @@ use crate::{
 /// Most steps that a chain is nested: `all` of (`any` of (`all` of roles)).
 const DEPTH_MAX: usize = 3;
 
-/// What stands in place of a role where the text asks for no approval.
+/// Stands in place of a role where the text asks for no approval.
 const NOBODY: &str = "none";
 
-/// A chain of approvals.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Chain {
     /// One approval in this role.

@@ -55,7 +55,6 @@ pub struct Ratio {
     /// Each unit has at least so many.
     #[n(2)]
     pub each_unit: Option<u32>,
-    /// Where it says so.
     #[n(3)]
     pub source: Source,
 }

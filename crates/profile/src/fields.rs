@@ -17,8 +17,8 @@ pub const LETTER_NO: &str = "letter_no";
 /// The field of a form with the identity papers of the person who comes for the footage 经办人证件.
 pub const AGENT_ID: &str = "agent_id";
 
-/// What whoever asks says of footage that leaves the agency: to what kind of recipient, by which letter and by whose hand (G8),
-/// whether or not the profile asks for it too; another authority that only looks shows its letter.
+/// The fields that a requester gives for footage that leaves the agency: the kind of recipient, the letter and the
+/// carrier (G8), even if the profile does not ask for them. Another authority that only views shows its letter.
 #[must_use]
 pub fn asked_handed_on(act: RequestAct, rule: &ActRule) -> &'static [&'static str] {
     match act {

@@ -1,4 +1,4 @@
-//! What the figures of a month count.
+//! The figures of a monthly report.
 
 use strongroom_types::named;
 

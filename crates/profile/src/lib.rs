@@ -40,21 +40,18 @@ use crate::{
     topic::Topic,
 };
 
-/// Longest profile file in bytes.
 pub const TEXT_BYTES_MAX: usize = 64 << 10;
 
-/// A checked profile.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Profile {
     #[n(0)]
     pub name: ProfileName,
-    /// Agency that it binds.
     #[n(1)]
     pub agency: String,
     /// Least retention; none where the text gives no number.
     #[n(2)]
     pub floor: Option<Floor>,
-    /// What each act needs, one rule for each purpose that the text tells apart; an act that is not here is refused.
+    /// The rules of each act, one for each purpose that the text tells apart; an act that is not here is refused.
     #[n(3)]
     pub acts: BTreeMap<RequestAct, Vec<ActRule>>,
     /// Standing views: viewing that needs no request.
@@ -63,13 +60,12 @@ pub struct Profile {
     /// The text that it is made from.
     #[n(5)]
     pub regulation: Option<Regulation>,
-    /// What the agency itself calls the holders of roles.
+    /// The agency's names for the holders of roles.
     #[n(6)]
     pub roles: BTreeMap<Role, Office>,
     /// How long evidence of a case is kept.
     #[n(7)]
     pub evidence: Option<Evidence>,
-    /// Long-term keeping.
     #[n(8)]
     pub long_term: Option<LongTerm>,
     /// Until when recordings are brought in.
@@ -96,14 +92,12 @@ pub struct Profile {
     /// Registers and forms by name.
     #[n(16)]
     pub forms: BTreeMap<String, Form>,
-    /// Classes of confidentiality.
     #[n(17)]
     pub confidentiality: Vec<Confidentiality>,
-    /// Inspection by samples.
     #[n(18)]
     pub inspection: Option<Inspection>,
     // Fields 19 and 20, as others in the sections, held what nothing followed from. Their numbers must not be used again.
-    /// What the text leaves open, by place in the file: nothing is guessed for it.
+    /// Values that the text leaves open, by place in the file. They are never guessed.
     #[n(21)]
     pub open: BTreeMap<String, Source>,
     /// By which article it asks for what the cluster does for every agency.
@@ -124,7 +118,6 @@ pub struct Profile {
     pub duty_views: Option<acts::DutyViews>,
 }
 
-/// Where a rule comes from.
 #[derive(Clone, Debug, PartialEq, Eq, Default, minicbor::Encode, minicbor::Decode)]
 pub struct Source {
     /// Requirement id, such as `R-000-21a`.
@@ -136,7 +129,7 @@ pub struct Source {
     /// True where the text is silent and the stricter reading was taken.
     #[n(2)]
     pub interpreted: bool,
-    /// What a reader should know besides; may be empty.
+    /// A note for readers; may be empty.
     #[n(3)]
     pub note: String,
 }
@@ -158,7 +151,6 @@ impl From<Cite<'_>> for Source {
 pub struct Floor {
     #[n(0)]
     pub months: u32,
-    /// Where it says so.
     #[n(1)]
     pub source: Source,
     /// True where the agency knows that a lower floor leaves stored items as they are.
@@ -167,34 +159,22 @@ pub struct Floor {
 }
 
 impl Profile {
-    /// Reads and checks a profile file.
-    ///
-    /// # Errors
-    /// [`Mistakes`]: every one that was found, each with its line and what would be right.
+    /// Reads and checks a profile file. The error lists every mistake with its line.
     pub fn from_toml(text: &str) -> Result<Self, Mistakes> {
         read::profile(Diagnostics::new(text))
     }
 
     /// Reads a profile as rules before version 4 do, which know no `[duty-views]`.
-    ///
-    /// # Errors
-    /// As [`Self::from_toml`].
     pub fn from_toml_of_rules_3(text: &str) -> Result<Self, Mistakes> {
         read::profile(Diagnostics::of_rules_3(text))
     }
 
     /// Reads the text of a profile that a cluster holds. Keys that only earlier releases knew are passed over.
-    ///
-    /// # Errors
-    /// As [`Self::from_toml`].
     pub fn from_stored(text: &str) -> Result<Self, Mistakes> {
         read::profile(Diagnostics::of_stored(text))
     }
 
     /// The rule for an act and purpose. A purpose is named where the text tells several apart.
-    ///
-    /// # Errors
-    /// [`NoRule`] saying what is missing.
     pub fn rule(&self, act: RequestAct, purpose: Option<&str>) -> Result<&ActRule, NoRule> {
         let rules = self.acts.get(&act).map_or(&[][..], Vec::as_slice);
         let purposes = self.purposes(act);

@@ -18,7 +18,6 @@ pub struct Regulation {
     /// From when it holds, where that is known.
     #[n(3)]
     pub effective: Option<Day>,
-    /// Where it says so.
     #[n(4)]
     pub source: Source,
 }
@@ -42,13 +41,12 @@ impl fmt::Display for Day {
     }
 }
 
-/// What the agency calls the holders of a role.
+/// The agency's name for the holders of a role.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Office {
     /// Its name for them.
     #[n(0)]
     pub words: String,
-    /// Where it says so.
     #[n(1)]
     pub source: Source,
 }
@@ -78,7 +76,6 @@ pub struct Field {
 /// That evidence of a case is kept as long as its dossier 与案卷保存期限相同 (G6).
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Evidence {
-    /// Where it says so.
     #[n(3)]
     pub source: Source,
 }
@@ -92,7 +89,6 @@ pub struct LongTerm {
     /// On what it is kept; the cluster always keeps it.
     #[n(1)]
     pub media: Vec<Medium>,
-    /// Where it says so.
     #[n(2)]
     pub source: Source,
 }
@@ -109,7 +105,6 @@ pub struct Trigger {
     /// Words in labels that prompt for it.
     #[n(2)]
     pub prompts: Vec<String>,
-    /// Where it says so.
     #[n(3)]
     pub source: Source,
 }
@@ -136,7 +131,6 @@ pub struct Ingest {
     /// For activities that end late in the day.
     #[n(2)]
     pub evening: Option<Evening>,
-    /// Where it says so.
     #[n(5)]
     pub source: Source,
 }
@@ -144,13 +138,11 @@ pub struct Ingest {
 /// A deadline. What comes later is taken in all the same: lateness is a finding.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Deadline {
-    /// What it runs from.
     #[n(0)]
     pub start: Start,
-    /// When it is due.
     #[n(1)]
     pub due: Due,
-    /// What the warning runs from, where that is something else.
+    /// The start of the warning period, if it differs.
     #[n(2)]
     pub warn_start: Option<Start>,
     /// Hours after the start at which people are warned.
@@ -159,20 +151,16 @@ pub struct Deadline {
 }
 
 named! {
-    /// What a deadline runs from.
+    /// The event from which a deadline runs.
     pub enum Start {
-        /// The end of the activity.
         0 ActivityEnd = "activity-end",
-        /// The end of the working day.
         1 WorkDayEnd = "work-day-end",
         /// The end of the matter 行政执法事项结束.
         2 MatterEnd = "matter-end",
-        /// The return to the unit.
         3 ReturnedToUnit = "returned-to-unit",
     }
 }
 
-/// When something is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Due {
     /// At the end of the start's day in Beijing.
@@ -192,13 +180,11 @@ pub struct DeadlineException {
     /// In the words of the text.
     #[n(1)]
     pub words: String,
-    /// What it runs from.
     #[n(2)]
     pub start: Start,
     /// Hours after it.
     #[n(3)]
     pub hours: u32,
-    /// Where it says so.
     #[n(4)]
     pub source: Source,
 }
@@ -212,7 +198,6 @@ pub struct Evening {
     /// Due on the next day at this.
     #[n(1)]
     pub due_minute: u32,
-    /// Where it says so.
     #[n(2)]
     pub source: Source,
 }
@@ -223,10 +208,8 @@ pub struct Labels {
     /// Until when it should be.
     #[n(0)]
     pub deadline: Option<Deadline>,
-    /// Labels that must be there.
     #[n(1)]
     pub required: Vec<Field>,
-    /// Where it says so.
     #[n(3)]
     pub source: Source,
 }
@@ -237,7 +220,6 @@ pub struct Naming {
     /// Text with fields in braces.
     #[n(0)]
     pub format: String,
-    /// Where it says so.
     #[n(1)]
     pub source: Source,
 }
@@ -248,7 +230,6 @@ pub struct Layout {
     /// Folder names with `{year}`, `{month}`, `{day}` and `{case}`.
     #[n(0)]
     pub path: String,
-    /// Where it says so.
     #[n(1)]
     pub source: Source,
 }
@@ -258,7 +239,6 @@ pub struct Layout {
 pub struct Activities {
     #[n(0)]
     pub kinds: Vec<Code>,
-    /// Where it says so.
     #[n(1)]
     pub source: Source,
 }
@@ -268,7 +248,6 @@ pub struct Activities {
 pub struct Accountability {
     #[n(0)]
     pub sanctions: Vec<Code>,
-    /// Where it says so.
     #[n(1)]
     pub source: Source,
 }
@@ -285,10 +264,9 @@ pub struct Exemption {
     /// To whom it is reported.
     #[n(2)]
     pub report_to: Option<Person>,
-    /// What must be written down.
+    /// Fields that must be written down.
     #[n(3)]
     pub required: Vec<Field>,
-    /// Where it says so.
     #[n(4)]
     pub source: Source,
 }
@@ -313,7 +291,7 @@ pub struct Interruption {
     /// The cause is spoken on resuming 语音说明.
     #[n(2)]
     pub voice_note: bool,
-    /// What could not go on is explained in writing 书面说明.
+    /// An interruption must be explained in writing 书面说明.
     #[n(3)]
     pub statement: bool,
     /// To whom it is reported at once.
@@ -322,7 +300,6 @@ pub struct Interruption {
     /// Who keeps the written report.
     #[n(5)]
     pub kept_by: Option<Person>,
-    /// Where it says so.
     #[n(6)]
     pub source: Source,
 }
@@ -332,13 +309,12 @@ pub struct Interruption {
 pub struct Form {
     #[n(0)]
     pub title: String,
-    /// What must be filled in.
+    /// Fields that must be filled in.
     #[n(1)]
     pub fields: Vec<Field>,
     /// Who signs it.
     #[n(3)]
     pub signed_by: Vec<String>,
-    /// Where it says so.
     #[n(4)]
     pub source: Source,
 }
@@ -358,7 +334,6 @@ pub struct Confidentiality {
     /// Approvals that every act takes besides.
     #[n(3)]
     pub approvers: Option<Chain>,
-    /// Where it says so.
     #[n(4)]
     pub source: Source,
 }
@@ -372,16 +347,14 @@ pub struct Inspection {
     /// How much of the population; none where the text names no number.
     #[n(2)]
     pub ratio_percent: Option<u32>,
-    /// The heads of inspection.
     #[n(3)]
     pub heads: Vec<Code>,
-    /// Where it says so.
     #[n(5)]
     pub source: Source,
     /// Daily inspections by the heads of units, if the text asks for them.
     #[n(6)]
     pub daily: Option<DailyInspection>,
-    /// What other articles ask of a recording: an inspector may judge it, too.
+    /// Requirements of other articles, which an inspector may judge too.
     #[n(10)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub points: Vec<Point>,
@@ -396,7 +369,6 @@ pub struct Point {
     /// In the words of the text.
     #[n(1)]
     pub words: String,
-    /// Where it says so.
     #[n(2)]
     pub source: Source,
 }
@@ -407,7 +379,6 @@ pub struct DailyInspection {
     /// Roles that inspect.
     #[n(0)]
     pub by: Vec<Role>,
-    /// Where it says so.
     #[n(1)]
     pub source: Source,
 }

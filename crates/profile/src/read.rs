@@ -27,7 +27,7 @@ const NAMING_FIELDS: [&str; 2] = ["unit", "inspect_date"];
 
 const LAYOUT_FIELDS: [&str; 4] = ["year", "month", "day", "case"];
 
-/// What the text leaves open, by place.
+/// Values that the text leaves open, by place.
 type Open = BTreeMap<String, Source>;
 
 pub(crate) fn profile(book: Diagnostics<'_>) -> Result<Profile, Mistakes> {
@@ -547,7 +547,7 @@ fn act_rule(section: &Section<'_>, act: RequestAct, purpose: Option<Code>, forms
     }
 }
 
-/// What stands for a word that is not there, having noted that it is not.
+/// Notes that a word is missing, and returns a substitute.
 fn required<T>(section: &Section<'_>, key: &'static str, found: Option<T>, instead: T) -> T {
     found.unwrap_or_else(|| {
         if !section.has(key) {

@@ -29,7 +29,7 @@ pub struct ParseError {
     pub column: usize,
     /// Which value, such as `acts.copy.executors`; empty where the text is no TOML.
     pub place: String,
-    /// What is wrong and what would be right.
+    /// The mistake and its correction.
     pub what: Message,
 }
 

@@ -19,7 +19,7 @@ named! {
         2 DeviceCheck = "device-check",
         /// Custodians and their deputies.
         3 Custodian = "custodian",
-        /// What is written down of an activity: who, where, whom it concerned.
+        /// The written record of an activity: who, where, whom it concerned.
         4 Archive = "archive",
         /// Phases of an activity, and what belongs to them.
         5 Phases = "phases",

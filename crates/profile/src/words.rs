@@ -19,7 +19,7 @@ pub const DISOWNED: &str = "not_mine";
 pub const DISC: &str = "long_term_disc";
 
 named! {
-    /// What a word is said of.
+    /// The kind of thing that a word names.
     pub enum Of {
         /// Holders of a role.
         0 Role = "role",
@@ -41,25 +41,23 @@ named! {
         8 Purpose = "purpose",
         /// To whom it may go.
         9 Recipient = "recipient",
-        /// What inspections look at.
+        /// Heads of inspection.
         10 Head = "head",
         /// Reasons for which recordings may come in later.
         11 Delay = "delay",
-        /// What is imposed on whoever is at fault.
+        /// Sanctions for people who are at fault.
         12 Sanction = "sanction",
     }
 }
 
-/// A code with its words.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Word {
-    /// What it is said of.
     pub of: Of,
-    /// What rules, records and programs have.
+    /// Used by rules, records and programs.
     pub code: String,
-    /// What people read.
+    /// Shown to people.
     pub words: String,
-    /// What else they may type.
+    /// Other spellings that people may type.
     pub others: Vec<&'static str>,
 }
 
@@ -83,7 +81,7 @@ const LABELS: [(&str, &[&str]); 2] = [("officer", &["执法人员"]), ("content"
 /// Purposes that a text may name without saying what they take.
 const PURPOSES: [(&str, &[&str]); 2] = [("evidence", &["作为证据使用"]), ("other", &["其他"])];
 
-/// What a kind of recipient is called; what people read comes first.
+/// The names of a kind of recipient; the first is shown.
 #[must_use]
 pub const fn recipient(kind: RecipientKind) -> &'static [&'static str] {
     match kind {
@@ -140,7 +138,7 @@ pub fn of(profile: &Profile) -> Vec<Word> {
     }
     for trigger in profile.long_term.iter().flat_map(|long| &long.triggers) {
         add(Of::Trigger, &trigger.code, &trigger.words);
-        // What prompts for it names it too.
+        // Its prompts name it too.
         trigger.prompts.iter().for_each(|prompt| add(Of::Trigger, &trigger.code, prompt));
     }
     for exception in profile.ingest.iter().flat_map(|ingest| &ingest.exceptions) {
@@ -191,11 +189,8 @@ pub fn is_code(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'_' | b'-'))
 }
 
-/// The code that `said` names: by its words, or by a part of them that no other code has. What names none is given back as it
-/// is, for the rule to refuse with what there is.
-///
-/// # Errors
-/// [`Refusal`] with the choices, where several are named.
+/// The code that `said` names: by its words, or by a part of them that no other code has. What names none is given back
+/// as it is, for the rule to refuse with what there is. Refuses with the choices if several match.
 pub fn code(words: &[Word], of: Of, said: &str) -> Result<String, Refusal> {
     if let Some(code) = whole(words, of, said) {
         return Ok(code);
@@ -252,9 +247,6 @@ pub fn label(words: &[Word], said: &str) -> String {
 }
 
 /// Checks the name of a label.
-///
-/// # Errors
-/// [`Refusal`] where it is empty, too long or holds a control character.
 pub fn check_label_name(name: &str) -> Result<(), Refusal> {
     if name.is_empty() || name.len() > limits::NAME_BYTES_MAX || name.chars().any(char::is_control) {
         return Err(Refusal::invalid(msg!("profile-label-name-invalid", max = limits::NAME_BYTES_MAX)));

@@ -23,21 +23,17 @@ use generated::strongroom;
 
 /// Footage, under a grant.
 pub use strongroom::access::v1 as access;
-/// Activities.
 pub use strongroom::activity::v1 as activity;
 /// Principals, units, devices, profiles.
 pub use strongroom::admin::v1 as admin;
-/// Off-site archives.
 pub use strongroom::archive::v1 as archive;
 /// Backups and strays.
 pub use strongroom::backup::v1 as backup;
 pub use strongroom::case::v1 as case;
-/// The catalogue.
 pub use strongroom::catalog::v1 as catalog;
 /// The machines.
 pub use strongroom::cluster::v1 as cluster;
 pub use strongroom::correction::v1 as correction;
-/// The register of devices.
 pub use strongroom::device::v1 as device;
 pub use strongroom::disposal::v1 as disposal;
 pub use strongroom::hold::v1 as hold;
@@ -45,7 +41,7 @@ pub use strongroom::hold::v1 as hold;
 pub use strongroom::holder::v1 as holder;
 /// Consoles, passkeys and logins.
 pub use strongroom::identity::v1 as identity;
-/// What waits for somebody.
+/// Steps that wait for a person.
 pub use strongroom::inbox::v1 as inbox;
 /// Writing originals.
 pub use strongroom::ingest::v1 as ingest;
@@ -55,7 +51,7 @@ pub use strongroom::loss::v1 as loss;
 pub use strongroom::mandate::v1 as mandate;
 /// Ids and arguments of what people read.
 pub use strongroom::message::v1 as message;
-/// What becomes of units.
+/// Changes of units.
 pub use strongroom::organisation::v1 as organisation;
 /// Packages, and who received them.
 pub use strongroom::package::v1 as package;
@@ -65,13 +61,11 @@ pub use strongroom::peer::v1 as peer;
 pub use strongroom::profile::v1 as profile;
 /// Registers, figures and trails.
 pub use strongroom::report::v1 as report;
-/// Requests and approvals.
 pub use strongroom::request::v1 as request;
 /// Finding items.
 pub use strongroom::search::v1 as search;
-/// What may be a state secret.
+/// Suspected state secrets.
 pub use strongroom::secret::v1 as secret;
-/// Ingest stations.
 pub use strongroom::station::v1 as station;
 
 /// An enumeration on the wire.

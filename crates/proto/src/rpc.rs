@@ -34,7 +34,7 @@ use tonic_prost::ProstCodec;
 
 /// A request: it knows its method and its answer.
 pub trait Call: Message + Default + 'static {
-    /// What it is answered, once or in a stream.
+    /// The answer, sent once or as a stream.
     type Answer: Message + Default + 'static;
     /// Path of its method.
     const PATH: &'static str;
@@ -121,10 +121,7 @@ impl Decoder for Wire {
     }
 }
 
-/// A message from its bytes.
-///
-/// # Errors
-/// `INTERNAL` where the other side sent something else.
+/// A message from its bytes. `INTERNAL` if the other side sent something else.
 pub fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
     M::decode(bytes).map_err(|error| Status::internal(error.to_string()))
 }
@@ -346,7 +343,7 @@ mod tests {
         const PATH: &'static str = "/test";
     }
 
-    /// What comes of a request, and whether its client ended it.
+    /// The data of a request, and whether its client ended it.
     struct Sent {
         frames: VecDeque<Result<Frame<Bytes>, Status>>,
         is_ended: bool,

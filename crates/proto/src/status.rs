@@ -89,7 +89,6 @@ pub fn failure(code: Code, message: &Message) -> Status {
     detailed(code, None, &message.clone().shortened(100), &Message::none())
 }
 
-/// The gRPC code of a reason.
 #[must_use]
 pub const fn code(reason: Reason) -> Code {
     match reason {

@@ -1,4 +1,4 @@
-//! What one disk does with 1 MiB shards: MiB/s and CPU-seconds per GiB, by how many puts are under way at once.
+//! Measures one disk with 1 MiB shards: MiB/s and CPU-seconds per GiB, by the number of concurrent puts.
 //!
 //! `cargo bench -p strongroom-shardstore [-- FOLDER]`; the folder should be on the disk in question.
 

@@ -89,7 +89,6 @@ pub enum ReadTrustError {
     Trust(#[from] TrustError),
 }
 
-/// Why a disk was not opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// The marker is missing, invalid or locked, or belongs to another node or cluster.
@@ -97,18 +96,10 @@ pub enum OpenError {
     Marker(#[from] MarkerError),
     /// Two folders have markers with the same disk id.
     #[error("disk {disk} is configured twice")]
-    Twice {
-        /// The duplicated id.
-        disk: DiskId,
-    },
+    Twice { disk: DiskId },
     /// The disk's files could not be used.
     #[error("could not open disk {disk} at {}: {why}", path.display())]
-    Unusable {
-        disk: DiskId,
-        /// The disk's folder.
-        path: PathBuf,
-        why: String,
-    },
+    Unusable { disk: DiskId, path: PathBuf, why: String },
 }
 
 /// A disk that has begun to open.
@@ -120,7 +111,6 @@ pub(crate) struct Opening {
     pub(crate) outcome: mpsc::Receiver<Result<(), String>>,
 }
 
-/// An open disk.
 pub struct Disk {
     shared: Arc<Shared>,
     queue: Arc<Queue>,
@@ -136,18 +126,13 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Formats an empty folder as a disk, creating the folder if needed. A `lost+found` in it is ignored.
-    ///
-    /// # Errors
-    /// [`MarkerError`] if the folder is not empty, in particular if it has a marker.
+    /// Formats an empty folder as a disk, creating the folder if needed. A `lost+found` in it is ignored. The folder
+    /// must be empty.
     pub fn format(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError> {
         marker::format(path, marker)
     }
 
-    /// Reassigns a closed disk to another node. Its shards stay.
-    ///
-    /// # Errors
-    /// [`MarkerError`] if it is not the expected disk, or is in use.
+    /// Reassigns a closed disk to another node. Its shards stay. Fails if it is another disk, or is in use.
     pub fn reassign(path: &Path, expected: &ExpectedMarker, to: strongroom_types::NodeId) -> Result<(), MarkerError> {
         marker::reassign(path, expected, to)
     }
@@ -176,10 +161,7 @@ impl Disk {
     }
 
     /// Opens a disk and brings its index up to date with its segments. Blocks; a lost index is rebuilt first, which is
-    /// slow.
-    ///
-    /// # Errors
-    /// [`OpenError`] if the marker belongs to another node or cluster, another process has the disk, or its files fail.
+    /// slow. Fails if the marker is another node's or cluster's, or another process has the disk.
     pub fn open(config: &DiskConfig, expected: &ExpectedMarker, settings: &StoreSettings) -> Result<Self, OpenError> {
         Self::open_on(config, expected, settings, Arc::new(RealFiles), None)
     }
@@ -354,10 +336,7 @@ impl Disk {
     }
 
     /// Pins the cluster's voters, from the genesis file whose digest the marker holds; durable when it returns. Voters
-    /// that are already pinned stay.
-    ///
-    /// # Errors
-    /// [`TrustError`] if the trust file is damaged or cannot be written, or other voters are pinned.
+    /// that are already pinned stay. Fails if other voters are pinned.
     pub fn pin(&self, policy: &Policy) -> Result<(), TrustError> {
         let disk = self.shared.disk;
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
@@ -370,37 +349,26 @@ impl Disk {
     }
 
     /// The newest checkpoint that the disk has verified. A permit must prove that its checkpoint extends this one.
-    ///
-    /// # Errors
-    /// [`TrustError`] if the disk has no valid trust file.
     pub fn trusted(&self) -> Result<TreeHead, TrustError> {
         let trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
         trust.as_ref().map(|trust| trust.newest).map_err(Clone::clone)
     }
 
     /// The fingerprint of the policy that the disk trusts now.
-    ///
-    /// # Errors
-    /// [`TrustError`] if the disk has no valid trust file.
     pub fn policy(&self) -> Result<PolicyFingerprint, TrustError> {
         let trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
         trust.as_ref().map(|trust| trust.policy.fingerprint()).map_err(Clone::clone)
     }
 
     /// Verifies a change of voters against the previous voters, and stores the new policy; durable when it returns.
-    /// Blocks for an fsync.
-    ///
-    /// # Errors
-    /// After an error the disk's trust is unchanged.
+    /// Blocks for an fsync. An error leaves the disk's trust unchanged.
     pub fn succeed(&self, change: &VoterChangeProof) -> Result<(), PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(self.keep_trust(self.trust()?.succeeded(change)?)?)
     }
 
-    /// Verifies a permit and stores its checkpoint; durable when it returns. Blocks for an fsync.
-    ///
-    /// # Errors
-    /// After an error nothing may be erased.
+    /// Verifies a permit and stores its checkpoint; durable when it returns. Blocks for an fsync. After an error
+    /// nothing may be erased.
     pub fn admit(&self, proof: &PermitProof) -> Result<ErasePermit, PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
         let pinned = self.trust()?;
@@ -411,10 +379,8 @@ impl Disk {
         Ok(permit)
     }
 
-    /// Verifies and stores a newer checkpoint; durable when it returns. Blocks for an fsync.
-    ///
-    /// # Errors
-    /// After an error the disk's trust is unchanged.
+    /// Verifies and stores a newer checkpoint; durable when it returns. Blocks for an fsync. An error leaves the disk's
+    /// trust unchanged.
     pub fn follow(&self, proof: &CheckpointProof) -> Result<(), PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(self.keep_trust(self.trust()?.followed(proof)?)?)

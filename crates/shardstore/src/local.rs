@@ -48,11 +48,8 @@ impl Slot {
 impl LocalShards {
     /// Opens all disks in parallel. Blocks until each serves, has failed, or has started to rebuild its index; such a
     /// disk serves once the rebuild is done. A folder with an unreadable marker cannot be identified, so it is counted
-    /// as one of the `registered` disks that were not found elsewhere.
-    ///
-    /// # Errors
-    /// [`OpenError`] if a marker is wrong, two folders are the same disk, or a folder has no readable marker and no
-    /// registered disk is missing.
+    /// as one of the `registered` disks that were not found elsewhere. Fails if a marker is wrong, two folders are the
+    /// same disk, or a folder has no readable marker and no registered disk is missing.
     pub fn open(
         configs: &[DiskConfig],
         registered: &[DiskId],
@@ -91,10 +88,7 @@ impl LocalShards {
     }
 
     /// Opens a new or closed disk while the others serve. Blocks as [`Self::open`] does. The voters of `first` are
-    /// pinned before the disk takes requests.
-    ///
-    /// # Errors
-    /// [`OpenError`] if the folder is not a disk of this node, or has the id of a disk that is open.
+    /// pinned before the disk takes requests. Fails if it is another node's, or is open already.
     pub fn add(
         &self,
         config: &DiskConfig,
@@ -139,51 +133,34 @@ impl LocalShards {
         self.slots().into_iter().map(|(disk, slot)| (disk, slot.path().to_owned())).collect()
     }
 
-    /// Pins the voters of the cluster on every disk that is open; see [`Disk::pin`].
-    ///
-    /// # Errors
-    /// The first [`TrustError`]; the other disks are still pinned.
+    /// Pins the voters of the cluster on every disk that is open; see [`Disk::pin`]. Returns the first error, and still
+    /// pins the other disks.
     pub fn pin(&self, policy: &Policy) -> Result<(), TrustError> {
         let pinned: Vec<_> = self.open_disks().map(|disk| disk.pin(policy)).collect();
         pinned.into_iter().collect()
     }
 
     /// See [`Disk::trusted`].
-    ///
-    /// # Errors
-    /// Also if the disk is not on this node or is not open.
     pub fn trusted(&self, disk: DiskId) -> Result<TreeHead, PermitError> {
         Ok(self.open_disk(disk)?.trusted()?)
     }
 
     /// See [`Disk::policy`].
-    ///
-    /// # Errors
-    /// Also if the disk is not on this node or is not open.
     pub fn policy(&self, disk: DiskId) -> Result<PolicyFingerprint, PermitError> {
         Ok(self.open_disk(disk)?.policy()?)
     }
 
     /// See [`Disk::succeed`].
-    ///
-    /// # Errors
-    /// Also if the disk is not on this node or is not open.
     pub fn succeed(&self, disk: DiskId, change: &VoterChangeProof) -> Result<(), PermitError> {
         self.open_disk(disk)?.succeed(change)
     }
 
     /// See [`Disk::admit`].
-    ///
-    /// # Errors
-    /// Also if the disk is not on this node or is not open.
     pub fn admit(&self, disk: DiskId, proof: &PermitProof) -> Result<ErasePermit, PermitError> {
         self.open_disk(disk)?.admit(proof)
     }
 
     /// See [`Disk::follow`].
-    ///
-    /// # Errors
-    /// Also if the disk is not on this node or is not open.
     pub fn follow(&self, disk: DiskId, proof: &CheckpointProof) -> Result<(), PermitError> {
         self.open_disk(disk)?.follow(proof)
     }

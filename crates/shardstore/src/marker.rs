@@ -65,39 +65,19 @@ pub struct ExpectedMarker {
 pub enum MarkerError {
     /// There is no marker: the folder is not a Strongroom disk, or is not mounted.
     #[error("{} is not a formatted disk: it has no {FILE_NAME}", path.display())]
-    Missing {
-        /// The disk's folder.
-        path: PathBuf,
-    },
+    Missing { path: PathBuf },
     /// The marker does not decode, or fails its checksum.
     #[error("the marker of {} is damaged: {why}", path.display())]
-    Damaged {
-        /// The disk's folder.
-        path: PathBuf,
-        why: String,
-    },
+    Damaged { path: PathBuf, why: String },
     /// The disk has an unknown format version.
     #[error("{} has format version {found}, this program knows version {}", path.display(), DiskMarker::FORMAT_VERSION)]
-    UnknownVersion {
-        /// The disk's folder.
-        path: PathBuf,
-        found: u32,
-    },
+    UnknownVersion { path: PathBuf, found: u32 },
     /// The disk belongs to another cluster or node.
     #[error("{} belongs elsewhere: its {field} is {found}, expected {expected}", path.display())]
-    Mismatch {
-        path: PathBuf,
-        /// Which field differs.
-        field: &'static str,
-        found: String,
-        expected: String,
-    },
+    Mismatch { path: PathBuf, field: &'static str, found: String, expected: String },
     /// The folder to format is already a disk.
     #[error("{} is a formatted disk already", path.display())]
-    AlreadyFormatted {
-        /// The disk's folder.
-        path: PathBuf,
-    },
+    AlreadyFormatted { path: PathBuf },
     /// The folder to format holds files.
     #[error("{} is not empty: it holds {entry:?}", path.display())]
     NotEmpty {
@@ -107,11 +87,7 @@ pub enum MarkerError {
     },
     /// Another process has the disk open.
     #[error("{} is in use by another process", path.display())]
-    InUse {
-        /// The disk's folder.
-        path: PathBuf,
-    },
-    /// The file system failed.
+    InUse { path: PathBuf },
     #[error("could not {what} in {}", path.display())]
     Io {
         path: PathBuf,

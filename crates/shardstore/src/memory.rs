@@ -24,7 +24,6 @@ use crate::{
 pub enum MemoryFault {
     #[default]
     None,
-    /// Puts fail for lack of space.
     Full,
     /// Puts and erases fail; reads work.
     Failed,
@@ -59,7 +58,6 @@ struct MemoryState {
 }
 
 impl MemoryShards {
-    /// Empty disks.
     #[must_use]
     pub fn new(disks: impl IntoIterator<Item = DiskId>) -> Self {
         let empty = || MemoryDisk { state: Mutex::default(), fault: watch::Sender::new(MemoryFault::None) };

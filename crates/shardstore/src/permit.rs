@@ -80,11 +80,9 @@ impl EraseScope {
 pub struct PermitProof {
     /// The kind of the order. The permit's record must be of the same kind.
     pub kind: PermitKind,
-    /// The targets to erase.
     pub list: EraseList,
     /// The exact bytes of the record that commits to the list.
     pub record: Vec<u8>,
-    /// The salt of its commitment.
     pub salt: Salt,
     pub leaf: Leaf,
     /// From the leaf to a signed checkpoint.
@@ -107,7 +105,6 @@ pub struct CheckpointProof {
 pub struct VoterChangeProof {
     /// The exact bytes of the record, which names the next policy by its fingerprint.
     pub record: Vec<u8>,
-    /// The salt of its commitment.
     pub salt: Salt,
     pub leaf: Leaf,
     /// From the leaf to a checkpoint that the previous voters cosigned; after a restore, the new voters.
@@ -121,12 +118,8 @@ pub struct VoterChangeProof {
 /// Why a permit, a checkpoint or a change of voters was refused. Nothing was erased.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PermitError {
-    /// No such disk here.
     #[error("disk {disk} is not on this node")]
-    UnknownDisk {
-        /// The requested disk.
-        disk: DiskId,
-    },
+    UnknownDisk { disk: DiskId },
     /// The disk's trust could not be read or written.
     #[error(transparent)]
     Trust(#[from] TrustError),
@@ -179,14 +172,10 @@ pub enum PermitError {
     },
     /// The disk could not be opened, or was closed.
     #[error("could not reach the shard store: {why}")]
-    Unavailable {
-        /// The cause.
-        why: String,
-    },
+    Unavailable { why: String },
 }
 
 impl PermitError {
-    /// The stable reason.
     #[must_use]
     pub const fn reason(&self) -> Reason {
         match self {
@@ -204,7 +193,6 @@ impl PermitError {
         }
     }
 
-    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()

@@ -21,7 +21,6 @@ pub(crate) enum Source {
     Medium,
 }
 
-/// Why a record was not read.
 #[derive(Debug)]
 pub(crate) enum ReadFault {
     /// This record cannot be used; others may.

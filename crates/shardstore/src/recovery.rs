@@ -59,9 +59,7 @@ pub struct RecoveryReport {
     pub rebuilt: Option<String>,
     /// Segments that were scanned past their watermark.
     pub segments_scanned: u64,
-    /// Shards that were indexed.
     pub shards_indexed: u64,
-    /// Tombstones that were indexed.
     pub tombstones_indexed: u64,
     /// Bytes of writes that a crash interrupted; none of them was acknowledged.
     pub torn_bytes: u64,
@@ -85,7 +83,6 @@ impl RecoveryReport {
     }
 }
 
-/// Why recovery stopped.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RecoveryError {
     #[error(transparent)]

@@ -10,9 +10,6 @@ use strongroom_types::{Message, msg};
 
 /// Verifies a restore record and returns its plan; `None` for any other record. A verifier that trusts `before` may
 /// then trust the policy that the plan names.
-///
-/// # Errors
-/// A message that names the failed check.
 pub fn restored(record: &[u8], before: &Policy) -> Result<Option<RestorePlan>, Message> {
     let Some(order) = order_of(record)? else { return Ok(None) };
     check_order(&order, before)?;
@@ -20,9 +17,6 @@ pub fn restored(record: &[u8], before: &Policy) -> Result<Option<RestorePlan>, M
 }
 
 /// Checks that two people signed the order, and that records proved under `before` authorise them.
-///
-/// # Errors
-/// A message that names the failed check.
 pub fn check_order(order: &RestoreOrder, before: &Policy) -> Result<(), Message> {
     if order.plan.before != *before.fingerprint().as_bytes() {
         return Err(msg!("restore-order-policy-mismatch"));

@@ -43,16 +43,12 @@ pub struct ShardHeader {
     pub tag: [u8; 16],
     /// Length of the whole sealed chunk, without the padding of its last data shard.
     pub sealed_bytes: u64,
-    /// Length of the payload.
     pub payload_bytes: u32,
-    /// crc32c of the payload.
     pub payload_crc32c: u32,
 }
 
-/// A shard to be stored.
 #[derive(Clone, Debug)]
 pub struct PutShard {
-    /// The target disk.
     pub disk: DiskId,
     pub address: ShardAddress,
     /// Name of the sealed chunk.
@@ -72,10 +68,7 @@ pub struct PutShard {
 pub enum Corruption {
     /// A whole segment is gone.
     #[error("segment {segment} is missing")]
-    SegmentMissing {
-        /// The segment's number.
-        segment: u64,
-    },
+    SegmentMissing { segment: u64 },
     /// The medium returned a read error.
     #[error("the medium could not be read: {why}")]
     Unreadable {
@@ -96,7 +89,6 @@ pub enum Corruption {
         /// As computed.
         found: u32,
     },
-    /// A header of a later format.
     #[error("its record version {found} is unknown")]
     UnknownVersion {
         /// The version in the header.
@@ -112,10 +104,7 @@ pub enum Corruption {
     },
     /// A header field has an impossible value.
     #[error("its header has an impossible {field}")]
-    BadField {
-        /// The field's name.
-        field: &'static str,
-    },
+    BadField { field: &'static str },
     /// A valid header of another shard.
     #[error("its header is that of {found}")]
     OtherAddress {
@@ -127,7 +116,6 @@ pub enum Corruption {
     PayloadLength {
         /// As the header says.
         expected: u32,
-        /// The actual length.
         found: usize,
     },
     /// The payload's checksum does not match.

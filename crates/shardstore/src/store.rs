@@ -11,18 +11,13 @@ use crate::{Corruption, ErasePermit, Erasure, PutShard, ShardAddress, ShardHeade
 /// ([`crate::MemoryShards`]).
 #[async_trait]
 pub trait ShardStore: Send + Sync {
-    /// Stores a shard; durable when `Ok`. Repeating the same put succeeds.
+    /// Stores a shard; durable when `Ok`. Repeating the same put succeeds. After an error the shard is not
+    /// acknowledged, though parts of it may be on the disk.
     ///
     /// A put whose future is dropped may still be stored.
-    ///
-    /// # Errors
-    /// [`PutError`]; the shard is then not acknowledged, though parts of it may have reached the disk.
     async fn put(&self, shard: PutShard) -> Result<(), PutError>;
 
-    /// Reads a shard and verifies it.
-    ///
-    /// # Errors
-    /// [`GetError`]; never other bytes than those that were put.
+    /// Reads a shard and verifies it. Never returns other bytes than those that were put.
     async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError>;
 }
 
@@ -48,23 +43,15 @@ pub trait DiskKeeper: ShardStore {
     fn stat(&self) -> Vec<DiskStat>;
 
     /// Erases the permit's scopes from one disk and writes tombstones, so that they can never be put again. Durable
-    /// when `Ok`; idempotent.
-    ///
-    /// # Errors
-    /// [`EraseError`]; the erase may then be partly done, and must be retried. A restart completes an erase that had
-    /// begun.
+    /// when `Ok`; idempotent. After an error the erase may be partly done, and must be retried. A restart completes an
+    /// erase that had begun.
     async fn erase(&self, disk: DiskId, permit: &ErasePermit) -> Result<Erasure, EraseError>;
 }
 
-/// Why a shard was not stored.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PutError {
-    /// No such disk here.
     #[error("disk {disk} is not on this node")]
-    UnknownDisk {
-        /// The requested disk.
-        disk: DiskId,
-    },
+    UnknownDisk { disk: DiskId },
     /// Empty or larger than any shard.
     #[error("a shard has 1 to {max} bytes, this one has {found}")]
     PayloadSize {
@@ -105,14 +92,10 @@ pub enum PutError {
     },
     /// The store cannot be reached or is shutting down.
     #[error("could not reach the shard store: {why}")]
-    Unavailable {
-        /// The cause.
-        why: String,
-    },
+    Unavailable { why: String },
 }
 
 impl PutError {
-    /// The stable reason.
     #[must_use]
     pub const fn reason(&self) -> Reason {
         match self {
@@ -126,61 +109,34 @@ impl PutError {
         }
     }
 
-    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()
     }
 }
 
-/// Why a shard was not read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GetError {
-    /// No such disk here.
     #[error("disk {disk} is not on this node")]
-    UnknownDisk {
-        /// The requested disk.
-        disk: DiskId,
-    },
+    UnknownDisk { disk: DiskId },
     /// The disk does not hold the shard.
     #[error("{address} is not on disk {disk}")]
-    NotFound {
-        disk: DiskId,
-        /// The requested address.
-        address: ShardAddress,
-    },
+    NotFound { disk: DiskId, address: ShardAddress },
     /// The shard was erased for good: neither missing nor corrupt, and not to be repaired.
     #[error("{address} was erased from disk {disk}")]
-    Erased {
-        disk: DiskId,
-        /// The requested address.
-        address: ShardAddress,
-    },
+    Erased { disk: DiskId, address: ShardAddress },
     /// The stored shard is damaged, and must be repaired from the other shards.
     #[error("{address} on disk {disk} is corrupt: {what}")]
-    Corrupt {
-        disk: DiskId,
-        /// The requested address.
-        address: ShardAddress,
-        what: Corruption,
-    },
+    Corrupt { disk: DiskId, address: ShardAddress, what: Corruption },
     /// The disk cannot be read now.
     #[error("disk {disk} could not be read: {why}")]
-    DiskUnavailable {
-        disk: DiskId,
-        /// The cause.
-        why: String,
-    },
+    DiskUnavailable { disk: DiskId, why: String },
     /// The store cannot be reached or is shutting down.
     #[error("could not reach the shard store: {why}")]
-    Unavailable {
-        /// The cause.
-        why: String,
-    },
+    Unavailable { why: String },
 }
 
 impl GetError {
-    /// The stable reason.
     #[must_use]
     pub const fn reason(&self) -> Reason {
         match self {
@@ -192,39 +148,24 @@ impl GetError {
         }
     }
 
-    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()
     }
 }
 
-/// Why shards were not listed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ListError {
-    /// No such disk here.
     #[error("disk {disk} is not on this node")]
-    UnknownDisk {
-        /// The requested disk.
-        disk: DiskId,
-    },
-    /// The disk cannot be read now.
+    UnknownDisk { disk: DiskId },
     #[error("disk {disk} could not be listed: {why}")]
-    DiskUnavailable {
-        disk: DiskId,
-        /// The cause.
-        why: String,
-    },
+    DiskUnavailable { disk: DiskId, why: String },
     /// The store cannot be reached or is shutting down.
     #[error("could not reach the shard store: {why}")]
-    Unavailable {
-        /// The cause.
-        why: String,
-    },
+    Unavailable { why: String },
 }
 
 impl ListError {
-    /// The stable reason.
     #[must_use]
     pub const fn reason(&self) -> Reason {
         match self {
@@ -234,22 +175,16 @@ impl ListError {
         }
     }
 
-    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()
     }
 }
 
-/// Why an erase did not complete.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EraseError {
-    /// No such disk here.
     #[error("disk {disk} is not on this node")]
-    UnknownDisk {
-        /// The requested disk.
-        disk: DiskId,
-    },
+    UnknownDisk { disk: DiskId },
     /// The permit is for another disk.
     #[error("the permit is for disk {permitted}, not for {disk}")]
     OtherDisk {
@@ -269,14 +204,10 @@ pub enum EraseError {
     },
     /// The store cannot be reached or is shutting down.
     #[error("could not reach the shard store: {why}")]
-    Unavailable {
-        /// The cause.
-        why: String,
-    },
+    Unavailable { why: String },
 }
 
 impl EraseError {
-    /// The stable reason.
     #[must_use]
     pub const fn reason(&self) -> Reason {
         match self {
@@ -287,7 +218,6 @@ impl EraseError {
         }
     }
 
-    /// How the caller should react.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         self.reason().kind()

@@ -37,9 +37,6 @@ pub fn space(path: &Path) -> io::Result<Space> {
 }
 
 /// Allocates space for a new file of `length` bytes; they read as zeros.
-///
-/// # Errors
-/// The file system's error, such as `ENOSPC`.
 pub fn allocate(file: &File, length: u64) -> io::Result<()> {
     let length = file_offset(length)?;
     // SAFETY: the descriptor is open for as long as `file` is borrowed; no memory is passed.

@@ -51,15 +51,10 @@ pub enum TrustError {
     NotPinned { disk: DiskId },
     /// The trust file is invalid, or belongs to another disk.
     #[error("{} is damaged: {why}", path.display())]
-    Damaged {
-        /// The trust file.
-        path: PathBuf,
-        why: String,
-    },
+    Damaged { path: PathBuf, why: String },
     /// Another set of voters is pinned.
     #[error("disk {disk} has another policy pinned than the genesis file holds")]
     OtherPolicy { disk: DiskId },
-    /// The file system failed.
     #[error("could not {what} {}: {why}", path.display())]
     Io {
         path: PathBuf,

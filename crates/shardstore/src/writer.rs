@@ -97,7 +97,6 @@ enum Decision {
     Answer(Result<(), PutError>),
 }
 
-/// Why nothing was appended.
 enum AppendError {
     /// There was no space. The partial write is truncated, and the disk stays in service.
     NoSpace,

@@ -87,7 +87,7 @@ pub struct Told {
     pub detail: String,
 }
 
-/// What one docking, or the scan of a folder, says of itself.
+/// The progress of one docking, or of the scan of a folder.
 #[derive(Debug)]
 pub(crate) struct Progress {
     /// Whether it is the scan of a folder.

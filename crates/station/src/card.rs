@@ -22,7 +22,7 @@ pub(crate) const SOCKET: &str = ".socket";
 pub(crate) const DONE: &str = "ok";
 const MOUNTER_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// What the mounter knows of a card.
+/// The mounter's note about a card.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Note {
@@ -34,7 +34,7 @@ pub(crate) struct Note {
     /// The camera's clock minus the station's.
     pub(crate) offset_ms: Option<i64>,
     pub(crate) battery_percent: Option<u8>,
-    /// What is mounted.
+    /// The mounted volumes.
     pub(crate) volumes: Vec<Place>,
     /// Why nothing is.
     pub(crate) error: Option<String>,

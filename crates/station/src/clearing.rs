@@ -9,19 +9,19 @@ use strongroom_types::{ItemDigest, ItemId};
 
 use crate::link::Confirmed;
 
-/// What this docking has established of a file that was to be taken. The journal has no say.
+/// The facts that this docking has established about a file that was to be taken. The journal has no say.
 pub(crate) struct Witnessed<'a> {
     pub(crate) path: &'a Path,
     /// How it looked before it was read.
     pub(crate) state: Option<FileState>,
     /// Its digest, where it was read whole.
     pub(crate) read: Option<ItemDigest>,
-    /// What the cluster said after reading the item back.
+    /// The cluster's answer after it read the item back.
     pub(crate) confirmed: Option<&'a Confirmed>,
     pub(crate) is_clearable: bool,
 }
 
-/// What it has established of the whole.
+/// The facts that hold for the whole docking.
 #[derive(Clone, Copy)]
 pub(crate) struct Conditions {
     pub(crate) is_switched_on: bool,

@@ -21,7 +21,6 @@ pub const USUAL_PATH: &str = "/etc/strongroom/station.toml";
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const NAME_BYTES_MAX: usize = 64;
 
-/// A station's settings.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Config {
@@ -94,9 +93,6 @@ pub struct Parsed<T>(T);
 
 impl Config {
     /// Reads and checks the file.
-    ///
-    /// # Errors
-    /// What is wrong with it.
     pub fn load(path: &Path) -> Result<Self, Failure> {
         let text = text_file::read(path)
             .map_err(|error| Failure::file("read", path)(error).hint(msg!("hint-run-station-setup")))?;
@@ -104,9 +100,6 @@ impl Config {
     }
 
     /// Checks the text of the file at `path`.
-    ///
-    /// # Errors
-    /// What is wrong with it.
     pub fn parse(text: &str, path: &Path) -> Result<Self, Failure> {
         let invalid = |detail: Message| Failure::usage(msg!("station-config-invalid", path = path.display(), detail));
         if text.len() as u64 > FILE_BYTES_MAX {

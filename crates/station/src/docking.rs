@@ -64,7 +64,7 @@ pub(crate) struct Docking {
 struct Taking {
     planned: Planned,
     claims: Claims,
-    /// What a watched folder had under this path before.
+    /// The digest of the previous file under this path of a watched folder.
     earlier: Option<ItemDigest>,
     /// By what it is known again, and how it looked; none if it cannot be opened.
     look: Option<(Id, FileState)>,
@@ -391,7 +391,7 @@ impl Docking {
         (left.count() as u64).max(self.unlisted())
     }
 
-    /// What could not be listed counts as one recording.
+    /// A listing that failed counts as one recording.
     fn unlisted(&self) -> u64 {
         self.progress().troubles.contains_key(&Trouble::Unreadable).into()
     }

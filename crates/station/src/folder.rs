@@ -44,7 +44,7 @@ struct Seen {
     state: FileState,
     since: Instant,
     step: Step,
-    /// What was taken under this path last.
+    /// The digest of the last file taken under this path.
     taken: Option<ItemDigest>,
 }
 
@@ -178,7 +178,7 @@ impl Watch<'_> {
             .collect()
     }
 
-    /// What to take of these files, by camera.
+    /// Plans which of these files to take, by camera.
     fn plan(&mut self, ready: &HashSet<PathBuf>) -> BTreeMap<Option<String>, Vec<Planned>> {
         let mut cameras = BTreeMap::<_, Vec<_>>::new();
         if ready.is_empty() {
@@ -240,7 +240,7 @@ impl Watch<'_> {
         self.dockings.push((docking, paths));
     }
 
-    /// Whatever a docking leaves undone is tried again later.
+    /// Files that a docking leaves undone are tried again later.
     fn advance(&mut self) {
         let retry = self.folder.settle.duration().saturating_mul(PATIENCE);
         self.failed.retain(|(at, _)| at.elapsed() < retry);

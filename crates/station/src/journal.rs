@@ -1,4 +1,4 @@
-//! What a station keeps on its disk. Each row is one small file of CBOR, replaced whole. Numbers are never reused.
+//! The rows on a station's disk. Each row is one small file of CBOR, replaced whole. Numbers are never reused.
 //!
 //! ```text
 //!  spool/encrypted/
@@ -51,7 +51,7 @@ pub(crate) struct Entry {
     /// The recording that this companion belongs to.
     #[n(11)]
     pub(crate) film: Option<Id>,
-    /// What a watched folder had under the same path before.
+    /// The digest of the previous file under this path of a watched folder.
     #[n(12)]
     pub(crate) earlier: Option<ItemDigest>,
     #[n(13)]
@@ -67,7 +67,7 @@ pub(crate) struct Entry {
     pub(crate) sealings: Option<u64>,
 }
 
-/// What stays of an entry when its copy has gone.
+/// The part of an entry that stays when its copy has gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub(crate) struct Known {
     #[n(0)]

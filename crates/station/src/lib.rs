@@ -55,10 +55,8 @@ pub struct Cluster {
     pub version: String,
 }
 
-/// Runs a station. It can be ended at any moment, as a power cut would. It needs a runtime with several threads.
-///
-/// # Errors
-/// Where it cannot start. A cluster that does not answer is no error.
+/// Runs a station. It can be ended at any moment, as a power cut would. It needs a runtime with several threads. A
+/// cluster that does not answer is no error.
 pub async fn run(config: Config, cluster: Cluster) -> Result<Infallible, Failure> {
     let service = Arc::new(Service::open(config, cluster)?);
     let listener = wall::listen(&service.config).await?;

@@ -60,7 +60,7 @@ pub(crate) struct Contact {
     pub(crate) asked_at: Option<Instant>,
 }
 
-/// What the cluster says of an item that it gave a receipt for.
+/// The cluster's confirmation of an item that it gave a receipt for.
 #[derive(Debug)]
 pub(crate) enum Confirmed {
     /// It has it, by this receipt, which was verified.

@@ -34,7 +34,7 @@ pub struct Model {
 #[derive(Clone, Debug)]
 pub struct Pattern(Regex);
 
-/// What a model reads in a path.
+/// The fields that a model reads from a path.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Named {
     pub device: Option<String>,
@@ -100,7 +100,7 @@ impl Model {
         }
     }
 
-    /// Whatever stands between the digits is passed over.
+    /// Separators between the digits are ignored.
     fn instant(&self, date: &str, time: &str) -> Option<UnixMillis> {
         let [date, time] = [date, time].map(|text| text.replace(|letter: char| !letter.is_ascii_digit(), ""));
         let date = if date.len() == 6 { format!("20{date}") } else { date };

@@ -34,7 +34,7 @@ const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 /// In the folder of mounts: where the cards really are.
 const CARDS: &str = ".cards";
 
-/// What an unlock program prints.
+/// The output of an unlock program.
 #[derive(Deserialize)]
 struct Unlocked {
     serial: Option<String>,
@@ -51,7 +51,7 @@ struct Mounter {
     cards: Vec<Mutex<Option<Mounted>>>,
 }
 
-/// What the service is shown at a bay.
+/// The card that the service sees at a bay.
 struct Mounted {
     root: PathBuf,
     /// Each volume with its place and its file system.
@@ -59,9 +59,6 @@ struct Mounted {
 }
 
 /// Mounts and unmounts until the process is ended. The next one takes down what this one leaves.
-///
-/// # Errors
-/// Where it cannot start.
 pub fn run(config: Config, now: fn() -> UnixMillis) -> Result<Infallible, Failure> {
     if !rustix::process::geteuid().is_root() {
         return Err(Failure::usage(msg!("station-mount-needs-root")));
@@ -119,7 +116,7 @@ impl Mounter {
             };
             let model = device.as_ref().and_then(unlocks);
             away_polls = if device.is_none() { away_polls.saturating_add(1) } else { 0 };
-            // What one camera has said must not count for the next.
+            // One camera's answer must not count for the next.
             unlocked.take_if(|(name, _)| {
                 away_polls > AWAY_POLLS_MAX || (device.is_some() && model.is_none_or(|model| model.name != *name))
             });

@@ -1,4 +1,4 @@
-//! What would be taken from a card or a folder, and as what. It changes nothing and needs no cluster.
+//! Plans which files to take from a card or a folder, and as what. It changes nothing and needs no cluster.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ffi::OsString;
@@ -43,7 +43,7 @@ pub struct Planned {
     pub findings: Vec<Finding>,
 }
 
-/// What a card holds.
+/// The contents of a card.
 #[derive(Debug)]
 pub struct Plan<'a> {
     /// None where it fits no model. Then nothing is taken.
@@ -122,7 +122,8 @@ pub(crate) fn of_known_card<'a>(
     Plan { model, files, is_foreign, skipped: found.skipped, unread: found.unread }
 }
 
-/// What a model names is the camera's, however small and of whatever kind. Beside a recording of its name it is a companion.
+/// A file that a model names is the camera's, however small and of whatever kind. Beside a recording of its name it is
+/// a companion.
 pub(crate) fn take_named(found: &mut Found, root: &Path, models: &[Model]) {
     let Some(others) = found.skipped.get_mut(&Why::Other) else { return };
     let within = |path: &Path| path.strip_prefix(root).unwrap_or(path).to_string_lossy().into_owned();
@@ -167,7 +168,7 @@ pub(crate) fn of_files(found: Vec<FoundFile>, models: &[Model]) -> Vec<Planned> 
 }
 
 impl Planned {
-    /// What it would be sealed as, by its own `metadata` and the content of its `copy`.
+    /// The facts that it would be sealed with, from its own `metadata` and the content of its `copy`.
     #[must_use]
     pub fn describe(&self, copy: (&File, Option<&Key>), metadata: &Metadata) -> Described {
         let named = self.named.as_ref().and_then(|named| named.time);
@@ -178,7 +179,6 @@ impl Planned {
     }
 }
 
-/// What occurs most often.
 pub(crate) fn most_common<T: Ord>(values: impl Iterator<Item = T>) -> Option<T> {
     let mut counts = BTreeMap::<T, usize>::new();
     values.for_each(|value| *counts.entry(value).or_default() += 1);

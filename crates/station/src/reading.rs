@@ -22,7 +22,7 @@ pub(crate) enum Fault {
     Spool(io::Error),
 }
 
-/// Whoever fills a drop folder could put a link or a pipe in the place of a file that was listed.
+/// A writer to a drop folder could put a link or a pipe in the place of a file that was listed.
 pub(crate) fn open(path: &Path) -> io::Result<File> {
     let flags = OFlags::RDONLY | OFlags::CLOEXEC | OFlags::NOFOLLOW | OFlags::NONBLOCK;
     let file = File::from(rustix::fs::open(path, flags, Mode::empty())?);

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_types::DeviceId;
 
-/// What a camera and its files say of who it is. They are judged again when a file is sent, by the roster of that moment: a
-/// camera may have been registered during an outage.
+/// The identity that a camera and its files claim. They are judged again when a file is sent, by the roster of that
+/// moment: a camera may have been registered during an outage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode)]
 pub(crate) struct Claims {
     /// By the vendor's unlock program, or by the settings of a watched folder.

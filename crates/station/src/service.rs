@@ -1,4 +1,4 @@
-//! What the threads and tasks of a running station share, and its regular contact with the cluster.
+//! The state that a running station's threads and tasks share, and its regular contact with the cluster.
 
 use std::fs::{DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;

@@ -35,7 +35,7 @@ pub(crate) struct Spool {
     state: PathBuf,
     max_bytes: u64,
     slots: Mutex<Slots>,
-    /// Whoever writes an entry holds the one that its id picks, so that no older version overtakes a newer one.
+    /// A writer holds the lock that the entry's id picks, so that no older version overtakes a newer one.
     writing: [Mutex<()>; 64],
     /// Rings when something may be sent.
     pub(crate) bell: Notify,
@@ -74,7 +74,7 @@ enum Turn {
     Sending,
 }
 
-/// What waits for its receipt, and what more the spool can take.
+/// The backlog without receipts, and the spool's remaining room.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Load {
     pub(crate) backlog_files: u64,
@@ -84,7 +84,7 @@ pub(crate) struct Load {
     pub(crate) room_hours: Option<u64>,
 }
 
-/// What the spool can take now, what it has, and how much of that has receipts.
+/// The spool's free and used space, and how much of the latter has receipts.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Room {
     pub(crate) free_bytes: u64,
@@ -190,7 +190,7 @@ impl Spool {
         self.state.join(format!("suspect/{id}")).exists()
     }
 
-    /// What is remembered of a file. A copy that cannot be read counts as none, so that its card is copied again.
+    /// The remembered state of a file. A copy that cannot be read counts as none, so that its card is copied again.
     pub(crate) fn find(&self, id: &str) -> Option<Known> {
         if let Some(slot) = lock(&self.slots).by_id.get(id) {
             return Some(slot.entry.known).filter(|_| !slot.is_damaged());
@@ -238,7 +238,7 @@ impl Spool {
 
     /// Gives up a copy that was begun.
     pub(crate) fn abandon(&self, id: &str) {
-        // What stays has no entry, and goes at the next start.
+        // A copy that remains has no entry, and is removed at the next start.
         let _ = file::remove(&self.entry_of(id)).and_then(|()| self.remove_copy(id));
         let mut slots = lock(&self.slots);
         slots.stored_bytes -= slots.begun.remove(id).unwrap_or(0);

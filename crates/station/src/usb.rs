@@ -25,7 +25,7 @@ pub(crate) struct Place {
     inode: u64,
 }
 
-/// Whatever is plugged in now.
+/// The devices that are plugged in now.
 #[must_use]
 pub fn devices() -> Vec<Device> {
     let mut blocks = places("/sys/class/block");

@@ -36,9 +36,6 @@ pub fn address(config: &Config) -> SocketAddr {
 }
 
 /// Asks a station on this machine how it is. It blocks.
-///
-/// # Errors
-/// Where none answers.
 pub fn status(config: &Config, lang: Lang) -> Result<Status, Failure> {
     let address = address(config);
     let ask = || -> io::Result<Status> {

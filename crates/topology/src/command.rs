@@ -1,4 +1,4 @@
-//! What can be asked of the topology, what it answers, and what becomes a ledger record.
+//! The commands of the topology, and their answers.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,6 @@ pub enum Command {
     SetNodeState {
         #[n(0)]
         node: NodeId,
-        /// The state after it.
         #[n(1)]
         state: NodeState,
     },
@@ -84,7 +83,7 @@ pub enum Command {
     /// A shard was found bad and waits for repair. Saying it again changes nothing.
     #[n(9)]
     NoteShardFault(#[n(0)] ShardFault),
-    /// What came of repairing bad shards on one disk, by the node that has it. Saying it again changes nothing.
+    /// The results of repairing bad shards on one disk, reported by its node. Saying it again changes nothing.
     #[n(10)]
     SettleRepairs(#[n(0)] RepairReport),
     /// Shards of a chunk that counted without them: they wait for repair. Only what commits the chunk says so.
@@ -109,7 +108,7 @@ pub enum Command {
     /// A node or disk does not answer, or does again.
     #[n(15)]
     NoteReachability(#[n(0)] ReachabilityNote),
-    /// What a disk may be used for.
+    /// Sets the permitted use of a disk.
     #[n(16)]
     SetDiskState {
         #[n(0)]
@@ -225,7 +224,7 @@ pub struct PlanMoves {
     /// Disks that take no shards now.
     #[n(2)]
     pub avoid_disks: Vec<DiskId>,
-    /// What disks said of their room. One that is not listed is taken to have enough.
+    /// The space that disks reported. One that is not listed is taken to have enough.
     #[n(3)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub rooms: Vec<DiskSpace>,
@@ -235,7 +234,7 @@ pub struct PlanMoves {
     pub stalled: Vec<VolumeId>,
 }
 
-/// What a disk said of its room.
+/// The space that a disk reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct DiskSpace {
     #[n(0)]
@@ -258,7 +257,7 @@ pub struct NodeReturn {
     pub without: Vec<DiskId>,
 }
 
-/// What is wanted of the spreading of slots.
+/// A step in the spreading of slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum RebalanceStep {
     /// It begins, or goes on after a rest.
@@ -292,7 +291,7 @@ pub struct ReachabilityNote {
     pub at: UnixMillis,
 }
 
-/// What is said of a node or disk.
+/// The reported state of a node or disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Reachability {
     /// It does not answer. Said again when its time is over, it is lost.
@@ -338,7 +337,7 @@ pub struct Registration {
     pub clock_vkey: String,
 }
 
-/// What may change about a node while it lives. Each part replaces what was there.
+/// The parts of a node that may change during its life. Each part replaces what was there.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NodeUpdate {
     #[n(0)]
@@ -362,7 +361,6 @@ pub struct NodeUpdate {
 pub struct SlotMove {
     #[n(0)]
     pub volume: VolumeId,
-    /// Which slot.
     #[n(1)]
     pub slot: ShardIndex,
     /// The volume's epoch when the move was planned; the command is refused when it has changed since.
@@ -376,10 +374,8 @@ pub struct SlotMove {
 /// A shard that a node found bad.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ShardFault {
-    /// Whose chunk.
     #[n(0)]
     pub item: ItemId,
-    /// Which chunk.
     #[n(1)]
     pub chunk: ChunkIndex,
     /// The stream that wrote it.
@@ -395,13 +391,10 @@ pub struct ShardFault {
     /// The disk that was asked.
     #[n(6)]
     pub disk: DiskId,
-    /// The fault.
     #[n(7)]
     pub kind: FaultKind,
-    /// The node that reports it.
     #[n(8)]
     pub reporter: NodeId,
-    /// When it was seen.
     #[n(9)]
     pub seen_at: UnixMillis,
     /// How many repairs had ended before the disk was asked. Rules before version 5 ignore it.
@@ -409,10 +402,9 @@ pub struct ShardFault {
     pub repairs_before: Option<u64>,
 }
 
-/// What came of the repairs that a node tried on one of its disks.
+/// The results of the repairs that a node tried on one of its disks.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RepairReport {
-    /// The node that has the disk.
     #[n(0)]
     pub node: NodeId,
     #[n(1)]
@@ -433,12 +425,10 @@ pub struct TriedShard {
     pub item: ItemId,
     #[n(3)]
     pub chunk: ChunkIndex,
-    /// What came of it.
     #[n(4)]
     pub outcome: RepairOutcome,
 }
 
-/// What came of a repair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum RepairOutcome {
     /// The shard is on the medium, as it must be.
@@ -473,7 +463,6 @@ pub struct AbsentShards {
 /// How far a disk has been looked through.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ScrubReport {
-    /// The node that has the disk.
     #[n(0)]
     pub node: NodeId,
     #[n(1)]
@@ -481,10 +470,9 @@ pub struct ScrubReport {
     /// Where the pass is; none where a new one begins.
     #[n(2)]
     pub place: Option<ScrubPlace>,
-    /// What the pass has found.
+    /// The findings of the pass so far.
     #[n(3)]
     pub counts: ScrubCounts,
-    /// Shards on the disk.
     #[n(4)]
     pub shards_on_disk: u64,
     /// Whether somebody asked for the pass that begins.
@@ -498,7 +486,7 @@ pub struct ScrubReport {
     pub seen_at: UnixMillis,
 }
 
-/// What an accepted command comes to.
+/// The result of an accepted command.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Applied {
     /// For the caller.
@@ -556,7 +544,6 @@ pub enum Event {
     NodeUpdated {
         #[n(0)]
         node: NodeId,
-        /// Its disks now.
         #[n(1)]
         disks: Vec<DiskRow>,
     },
@@ -565,10 +552,8 @@ pub enum Event {
     NodeStateChanged {
         #[n(0)]
         node: NodeId,
-        /// Before.
         #[n(1)]
         from: NodeState,
-        /// After.
         #[n(2)]
         to: NodeState,
     },
@@ -602,7 +587,6 @@ pub enum Event {
         node: NodeId,
         #[n(1)]
         disk: DiskId,
-        /// How many.
         #[n(2)]
         shards: u64,
         /// Whose, each once.

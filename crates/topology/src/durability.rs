@@ -1,4 +1,4 @@
-//! What a class promises, and the one predicate that says whether durable shards keep it.
+//! The promise of a class, and the one predicate that says whether durable shards keep it.
 
 use std::{fmt, str::FromStr};
 

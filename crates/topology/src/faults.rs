@@ -186,7 +186,7 @@ pub fn index_queue(rows: &mut dyn Rows) -> Result<(), RowError> {
     Ok(())
 }
 
-/// What the keys of a slot's bad shards begin with.
+/// The key prefix of a slot's bad shards.
 struct InSlot {
     volume: VolumeId,
     slot: ShardIndex,

@@ -60,7 +60,6 @@ pub use row::{
 /// Nodes that a cluster may ever have registered, removed ones included.
 pub const NODES_MAX: usize = 1024;
 pub const DISKS_PER_NODE_MAX: usize = 64;
-/// Classes of a cluster.
 pub const CLASSES_MAX: usize = 64;
 /// Volumes of one class that stand open at once. Beyond it the oldest that the caller cannot use are closed.
 pub const OPEN_VOLUMES_MAX: usize = 64;
@@ -80,11 +79,8 @@ const _: () = assert!(REPAIRS_PER_VOLUME_AND_REPORTER_MAX < REPAIRS_PER_VOLUME_M
 const _: () = assert!(REPAIRS_PER_VOLUME_AND_REPORTER_MAX < REPAIRS_PER_REPORTER_MAX);
 const _: () = assert!(OPEN_VOLUMES_WANTED_MAX <= OPEN_VOLUMES_MAX);
 
-/// Applies one command: the only way that topology rows change.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read or contradict each other; the node that sees it must stop.
-/// A [`Refusal`] inside is an ordinary answer, and nothing was written.
+/// Applies one command: the only way that topology rows change. A node that gets a [`RowError`] must stop. A
+/// [`Refusal`] inside is an ordinary answer, and nothing was written.
 pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, Refusal>, RowError> {
     let outcome = match command {
         Command::RegisterNode(registration) => nodes::register(rows, registration),

@@ -1,5 +1,5 @@
-//! What follows when more is lost than a volume survives: its chunks leave the repair queue, the volume is abandoned, or a
-//! lost node's disk goes to another node.
+//! Losses that a volume does not survive: its chunks leave the repair queue, the volume is abandoned, or a lost node's
+//! disk goes to another node.
 //!
 //! An abandoned volume keeps its row and its shards. It only stops counting: no slot of it moves, no disk is kept for it,
 //! and it is no risk. It counts again as soon as anything in it can be read.
@@ -24,12 +24,10 @@ use crate::{
     volumes,
 };
 
-/// Whether a volume is abandoned.
 pub fn is_abandoned(rows: &dyn Rows, volume: VolumeId) -> Result<bool, RowError> {
     Ok(ABANDONED.read(rows, &volume)?.is_some())
 }
 
-/// Every abandoned volume.
 pub fn abandoned(rows: &dyn Rows) -> Result<Vec<VolumeId>, RowError> {
     read::all(&ABANDONED, rows, &())
 }

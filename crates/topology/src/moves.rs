@@ -51,7 +51,7 @@ impl Standing {
         &self.nodes
     }
 
-    /// What takes nothing: what is lost, and what the one who asks sees away, full or failed.
+    /// Nodes and disks that cannot be move targets: lost, or seen by the caller as unreachable, full or failed.
     pub(crate) fn avoided(&self, seen: &PlanMoves) -> Avoided {
         Avoided {
             nodes: seen.avoid.iter().chain(&self.lost.nodes).copied().collect(),
@@ -149,7 +149,7 @@ impl Standing {
     }
 }
 
-/// What takes nothing now.
+/// Nodes and disks that cannot be move targets now.
 pub(crate) struct Avoided {
     nodes: Vec<NodeId>,
     disks: Vec<DiskId>,
@@ -161,7 +161,7 @@ impl Avoided {
     }
 }
 
-/// What disks carry and can take, with what is on its way to them.
+/// The load and free space of disks, including moves under way.
 pub(crate) fn load(rows: &dyn Rows, seen: &PlanMoves) -> Result<Load, RowError> {
     let mut load = Load::new(&read::all(&DISK_USE, rows, &())?, &read::open_volumes_of_all_classes(rows)?);
     load = load.with_rooms(&seen.rooms);
@@ -195,7 +195,7 @@ pub(crate) fn plan(rows: &mut dyn Rows, asked: &PlanMoves) -> Outcome {
         if let Some(position) = under_way.iter().position(|row| row.volume == *id) {
             let row = under_way[position];
             let next = standing.next(&class, &volume, &candidates, &load);
-            // What only spread, and was lost on the way, is needed where it goes: much of it may be there.
+            // A rebalancing move whose source was lost is still needed: much of the slot may be at its target.
             let is_needed = row.cause != MoveCause::Rebalance || standing.cause(&row.from) == Some(MoveCause::Lost);
             let is_well = !row.moved && is_needed && candidates.hold(&row.to);
             if next.is_none() || is_well {
@@ -204,7 +204,7 @@ pub(crate) fn plan(rows: &mut dyn Rows, asked: &PlanMoves) -> Outcome {
             if row.moved {
                 keep_in_mind(rows, &row);
             } else {
-                // Whoever was to take the slot does not answer, or it only spread: what has to go goes first.
+                // The target does not answer, or the move only rebalanced: necessary moves go first.
                 volume = give_up(rows, &row)?;
             }
             under_way.remove(position);
@@ -259,7 +259,7 @@ pub(crate) fn keep_in_mind(rows: &mut dyn Rows, row: &MoveRow) {
     OLD_PLACES.write(rows, &row.old_place(), row);
 }
 
-/// What old places may have goes to where the slot is now.
+/// Points the moves from old places at the slot's current place.
 pub(crate) fn follow(rows: &mut dyn Rows, volume: &VolumeRow, slot: ShardIndex) -> Result<(), RowError> {
     let to = volume.slots[usize::from(slot.0)];
     for row in old_places(rows, volume.id)?.into_iter().filter(|row| row.slot == slot) {
@@ -301,7 +301,7 @@ pub(crate) fn end_needless(rows: &mut dyn Rows) -> Result<(), RowError> {
         let is_needed = match (row.cause, standing.cause(&row.from)) {
             (MoveCause::DurabilityPolicy, _) | (_, Some(MoveCause::Lost)) => true,
             (MoveCause::Rebalance, _) => REBALANCE.read(rows, &())?.is_some(),
-            // What was lost and is back can be copied with more care for the promise.
+            // A lost source that is back can be copied with more care for the promise.
             (cause, Some(MoveCause::Drained)) => cause == MoveCause::Drained,
             (MoveCause::Lost | MoveCause::Drained, None | Some(MoveCause::DurabilityPolicy | MoveCause::Rebalance)) => {
                 false
@@ -513,7 +513,7 @@ pub fn waiting(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<Waiting>, RowErr
     Ok(waiting)
 }
 
-/// What the volumes of each class survive once everything has gone that can, and how many volumes still have slots that cannot stay.
+/// The risks of each class after all possible moves, and how many volumes still have slots that cannot stay.
 pub fn afterwards(rows: &dyn Rows, seen: &PlanMoves) -> Result<(Vec<ClassRisk>, u64), RowError> {
     let standing = Standing::read(rows)?;
     let avoided = standing.avoided(seen);
@@ -538,7 +538,7 @@ pub fn afterwards(rows: &dyn Rows, seen: &PlanMoves) -> Result<(Vec<ClassRisk>, 
     Ok((risks, stuck))
 }
 
-/// What the volumes of a class survive.
+/// The losses that the volumes of a class survive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClassRisk {
     pub class: ClassRow,
@@ -554,7 +554,7 @@ pub struct ClassRisk {
     pub writes: Option<ErasureScheme>,
 }
 
-/// What the volumes of each class survive where these nodes and disks are away as well, and the `full` disks take nothing.
+/// The risks of each class if these nodes and disks are away as well, and the `full` disks take nothing.
 pub fn risks(rows: &dyn Rows, without: &[Part], full: &[DiskId]) -> Result<Vec<ClassRisk>, RowError> {
     let standing = Standing::read(rows)?;
     let gone = |slot: &Slot| without.iter().any(|part| part.has(slot));

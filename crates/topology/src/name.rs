@@ -9,7 +9,6 @@ use strongroom_types::{UnitId, id::IdError, rows::Key};
 pub struct ClassName(Box<str>);
 
 impl ClassName {
-    /// The text as it was given.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0

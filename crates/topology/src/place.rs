@@ -19,7 +19,7 @@ use crate::{
 /// Names in a refusal's remedy, beyond which the rest is counted.
 const NAMED_NODES_MAX: usize = 8;
 
-/// What the caller knows to take nothing now, whatever the rows say.
+/// Nodes and disks that the caller knows to take nothing now, whatever the rows say.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Avoid<'a> {
     pub(crate) nodes: &'a [NodeId],
@@ -144,7 +144,7 @@ pub(crate) struct Leaving<'a> {
     pub(crate) may_break: bool,
 }
 
-/// What a disk carries, in the order in which it matters: open volumes share its bandwidth now, bytes its space.
+/// A disk's load, in order of importance: open volumes share its bandwidth now, bytes its space.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct DiskLoad {
     open: u64,
@@ -156,7 +156,7 @@ struct DiskLoad {
 #[derive(Debug, Default)]
 pub(crate) struct Load {
     disks: BTreeMap<DiskId, DiskLoad>,
-    /// What disks can still take, as far as they said it.
+    /// The free bytes of the disks that reported them.
     free: BTreeMap<DiskId, u64>,
 }
 
@@ -221,7 +221,7 @@ impl Load {
     }
 }
 
-/// What a slot may take on a disk, with padding and headers.
+/// The most bytes that a slot needs on a disk, with padding and headers.
 pub(crate) const fn on_disk(bytes: u64) -> u64 {
     bytes.saturating_add(bytes / 8)
 }
@@ -283,7 +283,7 @@ pub(crate) fn promise_unmet(class: &ClassRow, nodes: &[NodeRow], avoid: Avoid<'_
     Refusal::new(Reason::PromiseUnmet, "", message, remedy(&known, avoid))
 }
 
-/// What the narrowest scheme of the class, 1+m, lacks.
+/// Names what the narrowest scheme of the class, 1+m, lacks.
 fn missing(class: &ClassRow, nodes: usize, districts: usize) -> Message {
     let nodes_short = (class.widest.parity() + 1).saturating_sub(nodes);
     let districts_short = match class.promise {

@@ -26,8 +26,9 @@ pub fn nodes(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
     all(&NODES, rows, &())
 }
 
-/// What plans are made for: a line for each node with its disks, for each class, and for what counts as lost. Where nodes are reached and
-/// what they are called does not matter, nor does what they hold: that changes all the time.
+/// The topology that plans are made for: a line for each node with its disks, for each class, and for the lost parts.
+/// Where nodes are reached and what they are called does not matter, nor does what they hold: that changes all the
+/// time.
 pub fn shape(rows: &dyn Rows) -> Result<Vec<String>, RowError> {
     let mut shape = Vec::new();
     for node in nodes(rows)?.iter().filter(|node| node.state != NodeState::Removed) {
@@ -54,7 +55,6 @@ pub fn voters(rows: &dyn Rows) -> Result<Vec<NodeId>, RowError> {
     Ok(nodes(rows)?.into_iter().filter(|node| node.voter).map(|node| node.id).collect())
 }
 
-/// One class.
 pub fn class(rows: &dyn Rows, name: &ClassName) -> Result<Option<ClassRow>, RowError> {
     CLASSES.read(rows, name)
 }
@@ -93,17 +93,11 @@ pub(crate) fn each_volume(
 }
 
 /// The open volumes of a class, by id.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read, or the index names a volume that is not there.
 pub fn open_volumes(rows: &dyn Rows, class: &ClassName) -> Result<Vec<VolumeRow>, RowError> {
     indexed(rows, all(&OPEN_VOLUMES, rows, class)?)
 }
 
 /// The open volumes of all classes, by class, then id.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read, or the index names a volume that is not there.
 pub fn open_volumes_of_all_classes(rows: &dyn Rows) -> Result<Vec<VolumeRow>, RowError> {
     indexed(rows, all(&OPEN_VOLUMES, rows, &())?)
 }
@@ -141,7 +135,7 @@ fn repairs_of(rows: &dyn Rows, volume: VolumeId, item: ItemId) -> Result<Vec<Rep
     Ok(repairs)
 }
 
-/// What the keys of an item's bad shards in a slot begin with.
+/// The key prefix of an item's bad shards in a slot.
 struct OfItem {
     volume: VolumeId,
     slot: ShardIndex,
@@ -157,9 +151,6 @@ impl Key for OfItem {
 }
 
 /// The node and district of each slot of a volume, in slot order: what [`crate::meets`] takes.
-///
-/// # Errors
-/// [`RowError`] where the rows cannot be read, or a slot's node is not there.
 pub fn slot_places(rows: &dyn Rows, volume: &VolumeRow) -> Result<Vec<(NodeId, DistrictName)>, RowError> {
     volume
         .slots

@@ -91,7 +91,7 @@ pub fn waits(rows: &dyn Rows, now: UnixMillis) -> Result<bool, RowError> {
     Ok(rests || moves::under_way(rows)?.iter().any(|row: &MoveRow| !row.moved && row.cause != MoveCause::Rebalance))
 }
 
-/// What spreading comes to.
+/// The forecast of spreading.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ahead {
     pub slots: u64,
@@ -102,7 +102,7 @@ pub struct Ahead {
     pub after: (u64, u64),
 }
 
-/// What is left to go until disks are about even; without anything on its way, all that spreading would move.
+/// The moves left until disks are about even; with no move under way, all that spreading would move.
 pub fn ahead(rows: &dyn Rows, seen: &PlanMoves) -> Result<Ahead, RowError> {
     let standing = Standing::read(rows)?;
     let avoided = standing.avoided(seen);
@@ -124,7 +124,7 @@ struct Disk {
     place: Slot,
     bytes: u64,
     total: u64,
-    /// What it can still take.
+    /// Free bytes.
     free: u64,
 }
 

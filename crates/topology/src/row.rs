@@ -12,15 +12,13 @@ use crate::{durability::DurabilityPolicy, name::ClassName};
 
 /// Every node that was ever registered.
 pub(crate) const NODES: Table<NodeId, NodeRow> = Table::new(100, "nodes");
-/// Every class.
 pub(crate) const CLASSES: Table<ClassName, ClassRow> = Table::new(101, "classes");
 /// Every volume that was ever opened.
 pub(crate) const VOLUMES: Table<VolumeId, VolumeRow> = Table::new(102, "volumes");
 /// The volumes that stand open, by class: an index over [`VOLUMES`].
 pub(crate) const OPEN_VOLUMES: Table<(ClassName, VolumeId), VolumeId> = Table::new(103, "open-volumes");
-/// What each disk carries: a sum over [`VOLUMES`], so that placement need not read them all.
+/// The load of each disk: a sum over [`VOLUMES`], so that placement need not read them all.
 pub(crate) const DISK_USE: Table<(NodeId, DiskId), DiskUseRow> = Table::new(104, "disk-use");
-/// Counters.
 pub(crate) const META: Table<(), MetaRow> = Table::new(105, "topology-meta");
 /// Bad shards that wait for repair.
 pub(crate) const REPAIRS: Table<RepairKey, RepairRow> = Table::new(106, "repairs");
@@ -90,7 +88,7 @@ impl fmt::Display for NodeState {
     }
 }
 
-/// What a disk may be used for.
+/// The permitted use of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
 #[cbor(index_only)]
 pub enum DiskState {
@@ -123,13 +121,11 @@ impl fmt::Display for DiskState {
     }
 }
 
-/// A disk of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct DiskRow {
     /// As in the disk's marker.
     #[n(0)]
     pub id: DiskId,
-    /// What it may be used for.
     #[n(1)]
     pub state: DiskState,
 }
@@ -157,7 +153,6 @@ pub struct NodeRow {
     /// Free facts for people: rack, machine, contract.
     #[n(6)]
     pub labels: BTreeMap<String, String>,
-    /// Its disks, by id.
     #[n(7)]
     pub disks: Vec<DiskRow>,
     /// Whether it is a voter of the metadata group.
@@ -174,7 +169,6 @@ pub struct NodeRow {
 /// A class: what it promises and the widest scheme to keep it by.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ClassRow {
-    /// What it is called.
     #[n(0)]
     pub name: ClassName,
     /// The loss that its chunks survive.
@@ -203,7 +197,6 @@ pub enum CloseReason {
     /// The node or disk of this slot takes no more shards.
     #[n(1)]
     DeadSlot {
-        /// Which one.
         #[n(0)]
         slot: ShardIndex,
     },
@@ -241,7 +234,6 @@ pub struct VolumeRow {
     /// k data slots, then m parity slots.
     #[n(3)]
     pub slots: Vec<Slot>,
-    /// Whether it takes new chunks.
     #[n(4)]
     pub state: VolumeState,
     /// Raised when a slot moves.
@@ -271,7 +263,6 @@ impl VolumeRow {
         self.since.get(usize::from(slot.0)).copied().unwrap_or(PlacementEpoch(0))
     }
 
-    /// Whether it takes new chunks.
     #[must_use]
     pub fn is_open(&self) -> bool {
         match self.state {
@@ -458,7 +449,7 @@ impl Key for LeftPlace {
     }
 }
 
-/// What a disk carries. The row is gone when it carries nothing.
+/// The load of a disk. The row is gone when it carries nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub(crate) struct DiskUseRow {
     #[n(0)]
@@ -471,10 +462,8 @@ pub(crate) struct DiskUseRow {
     pub closed_bytes: u64,
 }
 
-/// Counters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub(crate) struct MetaRow {
-    /// The next volume's id.
     #[n(0)]
     pub next_volume: VolumeId,
     /// Since the cluster began anew: places that volumes below this one leave are kept.
@@ -482,7 +471,6 @@ pub(crate) struct MetaRow {
     pub kept_below: Option<VolumeId>,
 }
 
-/// A fault of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
 #[cbor(index_only)]
 pub enum FaultKind {
@@ -555,10 +543,8 @@ pub struct RepairRow {
     pub volume: VolumeId,
     #[n(1)]
     pub slot: ShardIndex,
-    /// Whose chunk.
     #[n(2)]
     pub item: ItemId,
-    /// Which chunk.
     #[n(3)]
     pub chunk: ChunkIndex,
     /// The node that holds the slot.
@@ -572,10 +558,9 @@ pub struct RepairRow {
     /// The node that found it.
     #[n(7)]
     pub reporter: NodeId,
-    /// When.
     #[n(8)]
     pub first_seen: UnixMillis,
-    /// What kept its node from repairing it; none where it was not tried yet.
+    /// Why its node could not repair it; none if it was not tried yet.
     #[n(9)]
     pub hindrance: Option<Hindrance>,
 }
@@ -604,12 +589,11 @@ pub enum ScrubPlace {
         #[n(0)]
         after: Option<ItemId>,
     },
-    /// The pass is finished.
     #[n(2)]
     Done,
 }
 
-/// What a pass through a disk has found so far.
+/// The findings of a pass through a disk so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ScrubCounts {
     /// Shards that were read.
@@ -635,10 +619,8 @@ pub struct ScrubCounts {
 /// A pass through a disk that was finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct FinishedScrub {
-    /// When.
     #[n(0)]
     pub at: UnixMillis,
-    /// What it found.
     #[n(1)]
     pub counts: ScrubCounts,
 }
@@ -648,10 +630,8 @@ pub struct FinishedScrub {
 pub struct ScrubRow {
     #[n(0)]
     pub disk: DiskId,
-    /// The node that has it.
     #[n(1)]
     pub node: NodeId,
-    /// When the pass began.
     #[n(2)]
     pub began: UnixMillis,
     /// When this was said.
@@ -660,7 +640,6 @@ pub struct ScrubRow {
     /// How far it is.
     #[n(4)]
     pub place: ScrubPlace,
-    /// What it found.
     #[n(5)]
     pub counts: ScrubCounts,
     /// Shards on the disk, of which the pass has read some.

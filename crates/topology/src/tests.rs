@@ -147,7 +147,7 @@ fn set_state(node: u64, state: NodeState) -> Command {
     Command::SetNodeState { node: NodeId(node), state }
 }
 
-/// What every volume in hand must be: its slots on different nodes, and safe when all its shards are durable.
+/// Every volume must have its slots on different nodes, and be safe when all its shards are durable.
 fn check_volume(rows: &MemoryRows, promise: DurabilityPolicy, volume: &VolumeRow) {
     assert_eq!(volume.slots.len(), volume.scheme.total());
     assert_eq!(nodes_of(volume).len(), volume.slots.len(), "one slot for each node: {volume:?}");

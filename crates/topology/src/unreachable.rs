@@ -29,7 +29,7 @@ pub const LOST_AFTER_MS: i64 = 30 * 60 * 1000;
 /// The longest time that ops may give it.
 pub const LOST_AFTER_MS_MAX: i64 = 30 * 24 * 3600 * 1000;
 
-/// What counts as lost.
+/// The nodes and disks that count as lost.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Lost {
     pub(crate) nodes: BTreeSet<NodeId>,

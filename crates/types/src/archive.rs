@@ -49,7 +49,7 @@ impl ArchiveSettings {
         self.is_bucket() && self.place.contains('#')
     }
 
-    /// What people should know before they rely on it.
+    /// Warnings for people who rely on it.
     #[must_use]
     pub fn cautions(&self) -> Vec<crate::Message> {
         let plain = self.place.starts_with("http://").then(|| msg!("archive-without-tls"));
@@ -63,8 +63,7 @@ impl ArchiveSettings {
         self.nodes.is_empty() || self.nodes.contains(&node)
     }
 
-    /// # Errors
-    /// `INVALID_ARGUMENT` for a name that cannot stand in a metric's label.
+    /// The name must fit a metric's label.
     pub fn check_name(name: &str) -> Result<(), Refusal> {
         let is_plain = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-');
         require(
@@ -74,9 +73,6 @@ impl ArchiveSettings {
     }
 
     /// A trial cluster may have times of seconds.
-    ///
-    /// # Errors
-    /// `INVALID_ARGUMENT`, with what is wrong.
     pub fn check(&self, is_trial: bool) -> Result<(), Refusal> {
         let is_text = |text: &str| text.len() <= PLACE_BYTES_MAX && !text.contains(char::is_control);
         let is_path = |text: &str| is_text(text) && text.starts_with('/');

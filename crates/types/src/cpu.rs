@@ -1,4 +1,4 @@
-//! What this processor is good at, where that decides between libraries.
+//! Features of this processor that decide between libraries.
 
 /// Whether AES-GCM is faster with `ring` than with aws-lc: on processors whose wide AES instructions come without AVX-512,
 /// such as the third generation of AMD's EPYC. There ring has 5 to 7 GB/s and aws-lc 3; with AVX-512 aws-lc has 9 and ring 5.5

@@ -58,7 +58,7 @@ fixed_bytes!(NameDigest, 32);
 pub struct RecordingDigest([u8; 32]);
 fixed_bytes!(RecordingDigest, 32);
 
-/// What a voter commits to before a draw: BLAKE3 of its share, its id and the draw.
+/// A voter's commitment before a draw: BLAKE3 of its share, its id and the draw.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DrawCommitment([u8; 32]);
 fixed_bytes!(DrawCommitment, 32);
@@ -68,7 +68,7 @@ fixed_bytes!(DrawCommitment, 32);
 pub struct DrawShare([u8; 32]);
 fixed_bytes!(DrawShare, 32);
 
-/// What all shares of a draw come to, and what selects.
+/// The seed that all shares of a draw give. It selects the sample.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DrawSeed([u8; 32]);
 fixed_bytes!(DrawSeed, 32);

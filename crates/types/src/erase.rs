@@ -1,4 +1,4 @@
-//! What a committed decision lets disks erase, as the decision's record commits to it.
+//! The targets that a committed decision lets disks erase, as the decision's record commits to them.
 //!
 //! ```text
 //!  leaf   SHA-256(0x00 ‖ "strongroom erase target v1" ‖ CBOR of the target)      sorted, each once
@@ -24,10 +24,10 @@ pub enum EraseTarget {
     /// Every shard of an item: a disposal, or an upload that expired before its seal.
     #[n(0)]
     Item(#[n(0)] ItemId),
-    /// What a superseded stream of an upload left of an item, from a chunk on.
+    /// The shards that a superseded stream of an upload left of an item, from a chunk on.
     #[n(1)]
     Upload(#[n(0)] ItemId, #[n(1)] UploadEpoch, #[n(2)] ChunkIndex),
-    /// What a slot that went elsewhere left on one disk, as it was written up to a placement epoch.
+    /// The shards that a moved slot left on one disk, written up to a placement epoch.
     #[n(2)]
     Slot(#[n(0)] DiskId, #[n(1)] VolumeId, #[n(2)] ShardIndex, #[n(3)] PlacementEpoch),
 }
@@ -47,20 +47,12 @@ impl EraseTarget {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EraseList(Vec<EraseTarget>);
 
-/// Why targets are no list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum EraseListError {
-    /// There is none.
     #[message("erasure-list-empty")]
     Empty,
-    /// More than one decision takes.
     #[message("erasure-list-too-long", max, count = found)]
-    TooMany {
-        /// How many there are.
-        found: usize,
-        /// How many there may be.
-        max: usize,
-    },
+    TooMany { found: usize, max: usize },
     /// Not sorted, or one of them twice.
     #[message("erasure-list-unsorted-or-duplicate")]
     OutOfOrder,
@@ -68,9 +60,6 @@ pub enum EraseListError {
 
 impl EraseList {
     /// Sorts targets and leaves out what is there twice.
-    ///
-    /// # Errors
-    /// [`EraseListError`] where there is none, or too many.
     pub fn new(targets: impl IntoIterator<Item = EraseTarget>) -> Result<Self, EraseListError> {
         let mut targets: Vec<_> = targets.into_iter().collect();
         targets.sort_unstable();
@@ -79,19 +68,17 @@ impl EraseList {
         Ok(Self(targets))
     }
 
-    /// The targets in order.
     #[must_use]
     pub fn targets(&self) -> &[EraseTarget] {
         &self.0
     }
 
-    /// How many there are.
     #[must_use]
     pub const fn count(&self) -> u64 {
         self.0.len() as u64
     }
 
-    /// What the record commits to.
+    /// The root that the record commits to.
     #[must_use]
     pub fn root(&self) -> TreeHash {
         let leaves: Vec<_> = self.0.iter().map(leaf).collect();

@@ -14,7 +14,6 @@ pub enum IdError {
         what: &'static str,
         /// Its length in bytes.
         expected: usize,
-        /// What came.
         found: usize,
     },
     /// Text that is not hexadecimal of the right length.
@@ -80,7 +79,6 @@ macro_rules! named_id {
         pub struct $name(Box<str>);
 
         impl $name {
-            /// The text as it was given.
             #[must_use]
             pub fn as_str(&self) -> &str {
                 &self.0

@@ -30,7 +30,7 @@ pub const STATUS_BYTES_MAX: usize = 6 << 10;
 pub const LABELS_MAX: usize = 64;
 /// Most items in one request.
 pub const REQUEST_ITEMS_MAX: usize = 1000;
-/// What the first assembly of a package leaves for later ones.
+/// Bytes that the first assembly of a package leaves for later ones.
 pub const PACKAGE_PLAN_BYTES_MAX: usize = 1 << 20;
 /// Receipts that receivers sign for one package.
 pub const PACKAGE_RECEIPTS_MAX: usize = 16;

@@ -1,4 +1,4 @@
-//! What a sender has read of a file, and where each fact came from. The cluster stores it as the sender's word.
+//! The facts that a sender read from a file, and the source of each. The cluster stores it as the sender's word.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,13 +9,10 @@ use crate::{ItemId, named};
 pub const CODECS_MAX: usize = 16;
 /// Longest name of a container or a codec.
 pub const FORMAT_BYTES_MAX: usize = 32;
-/// Longest path on a card.
 pub const PATH_BYTES_MAX: usize = 4096;
-/// Most pauses of one file.
 pub const PAUSES_MAX: usize = 256;
 
 named! {
-    /// Where a fact came from.
     pub enum Source {
         0 Unknown = "unknown",
         /// The sender gave it.
@@ -33,7 +30,7 @@ named! {
 }
 
 named! {
-    /// What a sender found odd about a file.
+    /// An anomaly that a sender found in a file.
     pub enum Finding {
         /// It is empty, cut short, or lacks its index.
         0 Unfinished = "UNFINISHED",
@@ -72,7 +69,7 @@ impl Finding {
     }
 }
 
-/// Whatever is empty is unknown.
+/// Empty fields are unknown.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct MediaFacts {
     #[n(0)]

@@ -1,4 +1,4 @@
-//! What an original is made of. Every rule treats all of them alike (R-000-2).
+//! The kinds of material. Every rule treats all of them alike (R-000-2).
 
 use std::{fmt, str::FromStr};
 
@@ -23,11 +23,10 @@ pub enum MediaType {
 }
 
 impl MediaType {
-    /// Every one.
     pub const ALL: [Self; 4] = [Self::Video, Self::Audio, Self::Photo, Self::Document];
 
-    /// What the ending of a file's name says. The rules ask this of items that were sealed without a type, so a change
-    /// needs a new rules version.
+    /// Guesses the type from the ending of a file's name. The rules ask this of items that were sealed without a type,
+    /// so a change needs a new rules version.
     #[must_use]
     pub fn of_name(file_name: &str) -> Option<Self> {
         match file_name.rsplit_once('.')?.1.to_ascii_lowercase().as_str() {

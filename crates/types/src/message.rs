@@ -1,4 +1,4 @@
-//! What the program tells people, as data: an id with typed arguments. It becomes a sentence only where it is shown.
+//! Text for people, as data: an id with typed arguments. It becomes a sentence only where it is shown.
 //!
 //! The sentences are in `locales/`, one catalogue for each language. A [`Message`] has no `Display`, so that `format!`
 //! cannot turn it into English before the reader's language is known, or put its wording into a record.
@@ -57,7 +57,7 @@ pub struct Phrase {
 }
 
 named! {
-    /// What stands between the parts of a list.
+    /// The separator between the parts of a list.
     pub enum Joint {
         0 Nothing = "nothing",
         1 Space = "space",

@@ -19,7 +19,6 @@ macro_rules! named {
                 match self {$(Self::$variant => $name,)*}
             }
 
-            /// The one of this name.
             #[must_use]
             pub fn from_name(name: &str) -> Option<Self> {
                 Self::ALL.into_iter().find(|one| one.name() == name)

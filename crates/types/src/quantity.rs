@@ -12,7 +12,6 @@ pub struct Span(pub Duration);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ByteSize(pub u64);
 
-/// Text that is no quantity.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
 #[message("config-quantity-invalid", text = Message::quoted(text), kind = Message::term(what), examples = example)]
 pub struct QuantityError {

@@ -6,7 +6,7 @@ use minicbor::{Decoder, Encoder, decode, encode};
 
 use crate::{Message, message::version_1, msg};
 
-/// What a caller should do about an error.
+/// How a caller should react to an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorKind {
     /// The request itself is wrong: mend it.
@@ -29,7 +29,6 @@ macro_rules! reasons {
         }
 
         impl Reason {
-            /// Every reason.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// The upper-case name, such as `HOLD_ACTIVE`.
@@ -38,13 +37,11 @@ macro_rules! reasons {
                 match self { $(Self::$variant => $text,)* }
             }
 
-            /// What the caller should do.
             #[must_use]
             pub const fn kind(self) -> ErrorKind {
                 match self { $(Self::$variant => ErrorKind::$kind,)* }
             }
 
-            /// The reason of this name.
             #[must_use]
             pub fn from_name(name: &str) -> Option<Self> {
                 match name { $($text => Some(Self::$variant),)* _ => None }
@@ -179,13 +176,12 @@ impl fmt::Display for Reason {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}", message.english())]
 pub struct Refusal {
-    /// Stable reason.
     pub reason: Reason,
     /// Rule id (`R-…`, `G…`, `C…`), or empty where no rule but plain sense decides.
     pub rule: String,
-    /// What was wrong.
+    /// The cause.
     pub message: Message,
-    /// What or who can fix it; may be empty.
+    /// May be empty.
     pub remedy: Message,
     /// The very sentence of the agency's text that it rests on; empty where the rule is the product's own, or none.
     pub article: String,
@@ -247,8 +243,8 @@ impl<'b, C> minicbor::Decode<'b, C> for Refusal {
     }
 }
 
-/// What something rests on: the id of a rule, and the sentence of the agency's text where it is one of its rules. One id may
-/// stand for several sentences, so that the id alone does not say which.
+/// A citation: the id of a rule, and its sentence if it is a rule of the agency's text. One id may stand for several
+/// sentences, so that the id alone does not say which.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cite<'a> {
     pub rule: &'a str,

@@ -8,7 +8,7 @@ use std::ops::Bound;
 
 use crate::{Message, ToMessage};
 
-/// What reading or writing rows can come to. Any of these stops the node: state that cannot be read is not guessed.
+/// A failure to read or write rows. Any of these stops the node: state that cannot be read is not guessed.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum RowError {
     /// The store below failed.
@@ -17,9 +17,8 @@ pub enum RowError {
     /// Bytes that are not the row they should be.
     #[message("table-row-corrupt", table, detail)]
     Corrupt {
-        /// The table's name.
         table: &'static str,
-        /// What the decoder said.
+        /// The decoder's error.
         detail: String,
     },
 }
@@ -30,15 +29,9 @@ pub type StoredRow = (Vec<u8>, Vec<u8>);
 /// Ordered byte rows, by table.
 pub trait Rows {
     /// The value under `key`.
-    ///
-    /// # Errors
-    /// [`RowError::Store`] where the store below fails.
     fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError>;
 
     /// Up to `limit` rows with keys in `[from, to)` in key order.
-    ///
-    /// # Errors
-    /// [`RowError::Store`] where the store below fails.
     fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError>;
 
     /// Sets the value under `key`; seen by later reads of the same apply.
@@ -58,7 +51,6 @@ pub trait Key {
     /// Appends the byte form.
     fn write_to(&self, bytes: &mut Vec<u8>);
 
-    /// The byte form.
     fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(32);
         self.write_to(&mut bytes);
@@ -169,19 +161,14 @@ where
     }
 
     /// The row under `key`.
-    ///
-    /// # Errors
-    /// [`RowError`] where the store fails or the row does not decode.
     pub fn read(&self, rows: &(impl Rows + ?Sized), key: &K) -> Result<Option<V>, RowError> {
         rows.read(self.id, &key.to_bytes())?.map(|bytes| self.decode(&bytes)).transpose()
     }
 
-    /// Sets the row under `key`.
     pub fn write(&self, rows: &mut (impl Rows + ?Sized), key: &K, value: &V) {
         rows.write(self.id, &key.to_bytes(), encode(value));
     }
 
-    /// Removes the row under `key`.
     pub fn remove(&self, rows: &mut (impl Rows + ?Sized), key: &K) {
         rows.remove(self.id, &key.to_bytes());
     }
@@ -206,9 +193,6 @@ where
     }
 
     /// The row that these stored bytes are.
-    ///
-    /// # Errors
-    /// [`RowError::Corrupt`] where they are none.
     pub fn decode(&self, bytes: &[u8]) -> Result<V, RowError> {
         minicbor::decode(bytes).map_err(|error| RowError::Corrupt { table: self.name, detail: error.to_string() })
     }

@@ -1,5 +1,5 @@
-//! What the general rules say: those that follow from several texts together (`G…`) and those that no text settles (`B…`,
-//! `C…`). The words of an article are in the profile of its agency.
+//! The words of the general rules: those that follow from several texts together (`G…`) and those that no text settles
+//! (`B…`, `C…`). The words of an article are in the profile of its agency.
 
 use crate::{Message, msg};
 

@@ -18,9 +18,6 @@ pub struct SchemeError;
 
 impl ErasureScheme {
     /// `data` from 1 to 16, `parity` from 1 to 4.
-    ///
-    /// # Errors
-    /// [`SchemeError`] outside these bounds.
     pub const fn new(data: u8, parity: u8) -> Result<Self, SchemeError> {
         if data == 0 || data > limits::DATA_SHARDS_MAX || parity == 0 || parity > limits::PARITY_SHARDS_MAX {
             Err(SchemeError)

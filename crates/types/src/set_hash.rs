@@ -57,7 +57,7 @@ impl SetHash {
         Some(Self(Box::new(<[u16; LANES]>::try_from(lanes).ok()?)))
     }
 
-    /// What a record says of the set: BLAKE3 of the sum.
+    /// The digest of the set in records: BLAKE3 of the sum.
     #[must_use]
     pub fn digest(&self) -> [u8; 32] {
         blake3::derive_key("strongroom 2026 retention digest", &self.to_bytes())

@@ -31,7 +31,7 @@ const EVERY: &str = "*";
 /// First line of every assent.
 const DOMAIN: &str = "strongroom assent v1";
 
-/// What somebody assents to.
+/// The text that somebody assents to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecisionText {
     act: &'static str,
@@ -72,7 +72,7 @@ impl DecisionText {
         &self.lines
     }
 
-    /// What it is about, such as `DSP-7`: the value of the first line after the act.
+    /// Its subject, such as `DSP-7`: the value of the first line after the act.
     #[must_use]
     pub fn subject(&self) -> &str {
         self.lines.first().map_or("", |(_, value)| value)
@@ -417,14 +417,12 @@ pub struct RestoreTerms<'a> {
     pub reason: &'a str,
 }
 
-/// What a correction is about. Each kind of mistake has some of these.
+/// The subject of a correction. Each kind of mistake has some of these.
 #[derive(Clone, Debug, Default)]
 pub struct MistakeTerms {
     /// The kind, such as `extension`.
     pub name: &'static str,
-    /// The case.
     pub case: Option<CaseId>,
-    /// The item.
     pub item: Option<ItemId>,
     /// The record that was mistaken.
     pub record: Option<u64>,
@@ -434,7 +432,7 @@ pub struct MistakeTerms {
     pub outages: Vec<(Option<u64>, i64)>,
 }
 
-/// What a mandate says.
+/// The terms of a mandate.
 #[derive(Clone, Debug)]
 pub struct MandateTerms<'a> {
     /// An appointment, or else a delegation.
@@ -451,7 +449,6 @@ pub struct MandateTerms<'a> {
     pub profile: Option<&'a ProfileName>,
     /// From when; none for at once.
     pub from: Option<UnixMillis>,
-    /// Until when.
     pub until: UnixMillis,
     /// Number of the document.
     pub document: &'a str,

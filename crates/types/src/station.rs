@@ -1,4 +1,4 @@
-//! What ingest stations and the cluster both know: what can be wrong at a bay, and the limits of a report.
+//! Definitions that stations and the cluster share: the troubles of a bay, and the limits of a report.
 
 use crate::{Message, msg, named};
 

@@ -1,4 +1,4 @@
-//! What people see of a text: characters that they cannot see, and spellings that they cannot tell apart.
+//! Invisible characters, and spellings that people cannot tell apart.
 //!
 //! The rules compare names by [`folded`], so these tables are part of the rules. Unicode promises that the decompositions used here
 //! never change.

@@ -22,7 +22,6 @@ pub const DAY_MS: i64 = 24 * HOUR_MS;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct UnixMillis(pub i64);
 
-/// Text that is not an instant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}", self.to_message().english())]
 pub struct TimeError {

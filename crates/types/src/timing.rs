@@ -22,9 +22,6 @@ impl Timing {
     const SPEED_MAX: u32 = 10;
 
     /// The timers of a trial, by the value of [`Self::VARIABLE`]. Without a value they are those of production.
-    ///
-    /// # Errors
-    /// [`Refusal`] where the value is no speed.
     pub fn of_trial(value: Option<std::ffi::OsString>) -> Result<Self, Refusal> {
         let Some(value) = value.filter(|value| !value.is_empty()) else { return Ok(Self::PRODUCTION) };
         let (name, most) = (Self::VARIABLE, Self::SPEED_MAX);

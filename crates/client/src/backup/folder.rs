@@ -25,7 +25,7 @@ const DRAFT: &str = "unfinished";
 /// Kind and name.
 const HEADER_BYTES: usize = 40;
 
-/// What a file is.
+/// The kind of a file in the folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Head,
@@ -48,7 +48,7 @@ pub struct Stored {
     pub head: BackupHead,
 }
 
-/// What a folder holds.
+/// The backups in a folder.
 #[derive(Debug, Default)]
 pub struct Backups {
     heads: Vec<Stored>,
@@ -58,9 +58,6 @@ pub struct Backups {
 
 impl Backups {
     /// Reads the heads in a folder, and in those down to `depth` levels below it. Other files are passed over.
-    ///
-    /// # Errors
-    /// [`BackupError`] where the folder cannot be listed.
     pub fn read(folder: &Path, depth: usize) -> Result<Self, BackupError> {
         let mut found = Self::default();
         found.add(folder, depth).map_err(failed("read", folder))?;
@@ -81,17 +78,11 @@ impl Backups {
     }
 
     /// Reads a part and compares it with its digest.
-    ///
-    /// # Errors
-    /// [`BackupError`] where it is missing or damaged.
     pub fn verify_part(&self, name: &[u8]) -> Result<(), BackupError> {
         verify(self.path_of(name)?)
     }
 
     /// A part, at its first encrypted piece.
-    ///
-    /// # Errors
-    /// [`BackupError`] where it is missing or does not open.
     pub fn open_part(&self, name: &[u8]) -> Result<File, BackupError> {
         let path = self.path_of(name)?;
         let opened =
@@ -135,7 +126,7 @@ impl Backups {
                 continue;
             }
             let mut header = [0; HEADER_BYTES];
-            // What cannot be read is missed where it is needed.
+            // An unreadable file is reported where it is needed.
             let _ = File::open(&path).and_then(|mut file| file.read_exact(&mut header));
             if let Some(name) = header.strip_prefix(Kind::Part.magic()) {
                 self.parts.insert(Bytes::copy_from_slice(name), path);

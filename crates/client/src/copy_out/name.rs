@@ -13,7 +13,6 @@ use jiff::Timestamp;
 use strongroom_proto::access::GrantedItem;
 use strongroom_types::CHINA;
 
-/// Longest name in characters.
 const NAME_CHARS_MAX: usize = 60;
 /// genisoimage tells names apart by their first 103 bytes.
 const DISC_NAME_BYTES: usize = 100;
@@ -56,7 +55,7 @@ pub fn plan_for_package(items: &[GrantedItem]) -> Vec<String> {
     plan(&items.iter().map(worded).collect::<Vec<_>>()).iter().map(apart).collect()
 }
 
-/// What a name takes up, with the files beside it.
+/// The names that a file and its side files occupy.
 fn footprint(name: &str) -> [String; 3] {
     let name = ComposingNormalizer::new_nfc().normalize(&name.to_lowercase()).into_owned();
     [format!("{name}.receipt"), format!("{name}.part"), name]

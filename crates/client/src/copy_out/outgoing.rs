@@ -26,19 +26,13 @@ impl<'a> Outgoing<'a> {
         folder.join(super::STATE_FILE).exists()
     }
 
-    /// Takes the folder. No use is spent.
-    ///
-    /// # Errors
-    /// [`CopyOutError`] if the folder is another request's, or cannot be written.
+    /// Takes the folder. No use is spent. Fails if the folder is another request's.
     pub fn open(client: &'a Client, request: RequestId, folder: &Path) -> Result<Self, CopyOutError> {
         file::create_folder(folder).map_err(CopyOutError::file("create", folder))?;
         Ok(Self { client, request, state: State::begin(client, &request.to_string(), folder)? })
     }
 
     /// Begins the folder's session, which spends a use, or goes on with it.
-    ///
-    /// # Errors
-    /// [`CopyOutError`] if the cluster refuses.
     pub async fn begin(&self, registered: &BTreeMap<String, String>) -> Result<SessionId, CopyOutError> {
         let begun = self.client.begin_session(&self.state.key, GrantedBy::Request(self.request, registered)).await?;
         Ok(fixed("session_id", &begun.session_id).map_err(wrong_answer)?)
@@ -63,9 +57,6 @@ impl<'a> Outgoing<'a> {
     }
 
     /// Writes a small file, whole and durable.
-    ///
-    /// # Errors
-    /// [`CopyOutError::File`].
     pub fn put(path: &Path, bytes: &[u8]) -> Result<(), CopyOutError> {
         create_parent(path)?;
         file::replace(path, bytes).map_err(CopyOutError::file("write", path))

@@ -16,7 +16,7 @@ const READ_BYTES: usize = 1 << 20;
 /// Pieces that are written and not yet hashed.
 const UNHASHED_MAX: usize = 4;
 
-/// What the cluster granted.
+/// The item as the cluster granted it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Wanted {
     pub(super) item: ItemId,

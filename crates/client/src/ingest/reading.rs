@@ -23,7 +23,7 @@ use strongroom_files::file::{self, FileState};
 /// The first piece of a stream.
 const PIECE_BYTES_MIN: u64 = 64 << 10;
 
-/// What the whole file hashes to.
+/// The digests of the whole file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Digests {
     pub(super) size_bytes: u64,

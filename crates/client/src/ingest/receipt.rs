@@ -19,10 +19,8 @@ const DIGEST_DIGITS: usize = 24;
 /// Most bytes of the original's name in that of its receipt: a name has 255, and there is more in it.
 const NAME_BYTES_MAX: usize = 200;
 
-/// The receipt in `folder` of the original with this digest, whatever the original was called.
-///
-/// # Errors
-/// Where the folder cannot be read; one that is not there has no receipt.
+/// The receipt in `folder` of the original with this digest, whatever the original was called. A missing folder has no
+/// receipt.
 pub fn receipt_in(folder: &Path, blake3: &ItemDigest) -> io::Result<Option<PathBuf>> {
     Ok(receipts_in(folder, blake3)?.into_iter().next())
 }

@@ -25,11 +25,9 @@ use crate::error::ClientError;
 const SILENCE_MAX: Duration = Duration::from_secs(120);
 
 impl Client {
-    /// Sends `pieces`, which are the `rest` of an original up to its end. True when all of it is durable and can be sealed; false
-    /// where more or fewer bytes came, or the node needs earlier ones.
-    ///
-    /// # Errors
-    /// [`ClientError`]. The next call goes to another node where this one failed.
+    /// Sends `pieces`, which are the `rest` of an original up to its end. True when all of it is durable and can be
+    /// sealed; false where more or fewer bytes came, or the node needs earlier ones. After a node fails, the next call
+    /// goes to another.
     pub async fn relay(
         &self,
         item: ItemId,

@@ -1,5 +1,5 @@
-//! What a station remembers of originals, in a folder of its own: under which idempotency key an upload was begun, and
-//! what became of it. Nothing of it is ever written beside an original.
+//! A station's record of originals, in a folder of its own: each upload's idempotency key and outcome. Nothing of it is
+//! ever written beside an original.
 //!
 //! An original is known by what it is, not by where it lies. A card that was unplugged comes back under another path and
 //! with other inode numbers, and one recording may lie in two folders. So the name of an entry is a digest of the cluster,
@@ -28,7 +28,7 @@ use strongroom_files::file::{self, FileState};
 #[derive(Debug)]
 pub struct Station {
     folder: PathBuf,
-    /// What the caller remembers in place of the folder.
+    /// A seed that the caller keeps in place of the folder.
     seed: Option<[u8; 32]>,
     in_hand: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
 }
@@ -152,9 +152,7 @@ impl EntryName {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Entry {
-    /// Its upload was begun.
     Begun {
-        /// Idempotency key of the upload.
         key: String,
         /// SHA-256 of what was said of the original: another description is another upload.
         description: String,
@@ -188,7 +186,6 @@ impl SealedOriginal {
     }
 }
 
-/// An upload that was begun.
 pub(super) struct UploadState {
     pub(super) key: IdempotencyKey,
     /// The item, where an earlier run was told it.

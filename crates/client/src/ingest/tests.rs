@@ -232,7 +232,7 @@ async fn an_ingested_file_is_not_sent_again() {
     assert_eq!(fs::read(file::beside(&path, ".receipt")).expect("reads"), first.receipt);
 }
 
-/// What a run reads of a file for its digest.
+/// Counts the bytes that a run reads for the file's digest.
 async fn ingest_and_count(client: &Client, path: &Path, options: &IngestOptions) -> (IngestedItem, u64) {
     let mut hashed = 0;
     let note = |progress| {
@@ -382,7 +382,7 @@ async fn a_receipt_that_this_cluster_does_not_stand_by_keeps_nothing_from_being_
         assert_eq!(running.fake.state().uploads.len(), uploads);
     }
 
-    // What the station remembers and the cluster does not know is sent again too.
+    // An original that the station remembers and the cluster does not know is sent again too.
     fs::remove_file(file::beside(&path, ".receipt")).expect("removes");
     running.fake.state().uploads.clear();
     let again = ingest(&client, &path, &options(&running)).await.expect("ingested");

@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
-/// What goes into the stream.
+/// The sending side of the stream.
 #[derive(Debug)]
 pub(super) enum Outgoing {
     Message(UploadRequest),

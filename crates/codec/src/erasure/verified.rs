@@ -147,9 +147,6 @@ fn agreed(
 
 /// The sealed chunk of `sealed_bytes` (> 0) called `name`, from k or more of its shards (index, bytes, the tag in its
 /// header), at most [`COMBINATIONS_MAX`] combinations of which are tried.
-///
-/// # Errors
-/// [`DecodeError`] if the chunk cannot be had from these shards.
 pub fn decode_verified(
     scheme: ErasureScheme,
     shards: Vec<(ShardIndex, Bytes, GcmTag)>,
@@ -160,9 +157,6 @@ pub fn decode_verified(
 }
 
 /// The same with another limit: repair and restore may take the time for all 4845 combinations of 16+4.
-///
-/// # Errors
-/// [`DecodeError`] if the chunk cannot be had from these shards within this limit.
 pub fn decode_verified_within(
     scheme: ErasureScheme,
     shards: Vec<(ShardIndex, Bytes, GcmTag)>,

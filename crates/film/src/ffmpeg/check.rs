@@ -20,7 +20,6 @@ const TOLERANCE: Micros = Micros(300_000);
 const CLIP_TOLERANCE: Micros = Micros(2_000_000);
 const REORDERED_MAX: usize = 16;
 
-/// The outcome of the check.
 #[derive(Default)]
 pub(super) struct Checked {
     /// The part of the original that it shows; none for all of it.

@@ -26,9 +26,6 @@ const TRACKER: [&str; 4] = ["/usr/bin/python3", "-I", "-c", include_str!("track.
 
 impl Source<'_> {
     /// The second at which each picture around a position begins, in order.
-    ///
-    /// # Errors
-    /// Where ffprobe fails.
     pub async fn frames(&self, probed: &Probed, around_s: f64) -> Result<Vec<f64>, Failure> {
         let (tracks, at) = (&probed.tracks, probed.timestamp(around_s));
         let Some(picture) = tracks.picture() else { return Ok(Vec::new()) };
@@ -45,9 +42,6 @@ impl Source<'_> {
     }
 
     /// A byte for each moment from position 0 on: 128 is silence, and 255 the loudest. Quiet sound is made larger.
-    ///
-    /// # Errors
-    /// Where ffmpeg is missing.
     pub async fn loudness(&self, probed: &Probed) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, Failure> {
         let size =
             format!("aformat=channel_layouts=mono,aeval='sqrt(abs(val(0)))':mono,aresample={LOUDNESS_PER_SECOND}");
@@ -55,11 +49,9 @@ impl Source<'_> {
         Ok(self.start("ffmpeg", Options { input: probed.input(), output }).await?.pieces())
     }
 
-    /// Follows what a box holds at a position. Each line is a box as `LEFT,TOP,WIDTH,HEIGHT` in percent, and they end where
-    /// the target is lost or the film ends. `STRONGROOM_TRACKER` names another program that does what `track.py` does.
-    ///
-    /// # Errors
-    /// Where the tracker gives no box at all.
+    /// Follows what a box holds at a position. Each line is a box as `LEFT,TOP,WIDTH,HEIGHT` in percent, and they end
+    /// where the target is lost or the film ends. `STRONGROOM_TRACKER` names another program that does what `track.py`
+    /// does. Fails if the tracker gives no box at all.
     pub async fn follow(
         &self,
         probed: &Probed,

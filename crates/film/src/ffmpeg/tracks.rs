@@ -96,8 +96,7 @@ impl Tracks {
         tracks
     }
 
-    /// # Errors
-    /// For a number that no track has, or one that does not play.
+    /// Fails for a track that is missing or does not play.
     pub fn choose(&mut self, choice: Choice) -> Result<(), Failure> {
         for (number, (kind, all)) in [choice.picture, choice.sound].into_iter().zip(self.kinds()) {
             let Some(number) = number else { continue };

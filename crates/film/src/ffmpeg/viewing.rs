@@ -70,8 +70,6 @@ pub(super) struct Running {
 }
 
 impl Source<'_> {
-    /// # Errors
-    /// Where ffprobe is missing, or does not know the file.
     pub async fn probe(&self) -> Result<Probed, Failure> {
         // An item whose end is lost still plays up to there, so a failed read does not count here.
         let running = Running { log: Arc::default(), ..self.start("ffprobe", Probed::options()).await? };
@@ -87,9 +85,6 @@ impl Source<'_> {
     }
 
     /// H.264 and AAC in fragmented MP4, from this position on. It is made as fast as it is taken.
-    ///
-    /// # Errors
-    /// Where ffmpeg is missing.
     pub async fn film(
         &self,
         probed: &Probed,
@@ -100,17 +95,11 @@ impl Source<'_> {
     }
 
     /// The picture at this position as JPEG, at most so wide.
-    ///
-    /// # Errors
-    /// Where ffmpeg is missing or finds none.
     pub async fn picture(&self, probed: &Probed, at_s: f64, width: u32) -> Result<Vec<u8>, Failure> {
         self.ffmpeg(probed.picture(at_s, width, |options| self.ffmpeg(options)).await).await
     }
 
     /// How many pages a PDF has.
-    ///
-    /// # Errors
-    /// Where Poppler is missing, or does not read it.
     pub async fn page_count(&self) -> Result<u32, Failure> {
         let told = String::from_utf8_lossy(&self.poppler("pdfinfo", "-").await?).into_owned();
         // A title stands before it, and may hold any line.
@@ -118,9 +107,6 @@ impl Source<'_> {
     }
 
     /// A page of a PDF as JPEG, from 1.
-    ///
-    /// # Errors
-    /// As [`Self::page_count`].
     pub async fn page(&self, number: u32) -> Result<Vec<u8>, Failure> {
         self.poppler("pdftoppm", &format!("-jpeg -scale-to 2000 -singlefile -f {number} -l {number} -")).await
     }
@@ -248,9 +234,6 @@ impl Probed {
     }
 
     /// The same with other tracks shown.
-    ///
-    /// # Errors
-    /// As [`Tracks::choose`].
     pub fn with(&self, choice: Choice) -> Result<Self, Failure> {
         let mut probed = self.clone();
         probed.tracks.choose(choice).map(|()| probed)

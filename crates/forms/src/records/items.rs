@@ -87,13 +87,13 @@ pub(crate) fn is_recording(row: &Values) -> bool {
     first(row, &["device"]) != DeviceId::DESK
 }
 
-/// What items show, in one field.
+/// The contents of the items, in one field.
 pub(crate) fn summary(contents: &[&str], item_count: usize) -> String {
     let more = if contents.len() > CONTENTS_MAX { "等" } else { "" };
     format!("{}{more}（共 {item_count} 件）", contents[..contents.len().min(CONTENTS_MAX)].join("；"))
 }
 
-/// What an item shows, or else its file name, or else its id.
+/// An item's content, or else its file name, or else its id.
 pub(super) fn content(item: &Item) -> String {
     let made = nature::method_name(&item.derivation_method).map(|name| format!("（{name}）"));
     or(or(labelled(item), &item.file_name), &hex::encode(&item.item_id)).to_owned() + &made.unwrap_or_default()

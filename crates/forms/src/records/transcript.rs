@@ -14,9 +14,6 @@ use crate::{
 };
 
 /// The facts of a transcript that was just sealed as `item`.
-///
-/// # Errors
-/// [`FormError`] if the caller may not see its original.
 pub async fn of_transcript(client: &Client, item: ItemId, transcript: &Transcript) -> Result<Facts, FormError> {
     let reader = &mut Reader::new(client).await?;
     let item = reader.ask(ShowItemRequest { item_id: item.into() }).await?.item.unwrap_or_default();

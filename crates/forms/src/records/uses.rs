@@ -14,7 +14,7 @@ use crate::{
 
 /// The office that a request names, and so its approvers. It goes before what whoever hands out has typed.
 const APPROVED_ORG: &str = "approved_org";
-/// What profiles call the office that gets footage, and the person who views it.
+/// Field names in profiles for the office that gets footage, and the person who views it.
 pub(crate) const RECEIVING_ORG: [&str; 6] =
     [APPROVED_ORG, "receiving_org", "viewer_org", "viewer_dept", "applicant_unit", "recipient"];
 const VIEWER: [&str; 2] = ["viewer", "applicant"];

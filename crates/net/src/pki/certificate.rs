@@ -1,4 +1,4 @@
-//! What a certificate says, and who signed it.
+//! Reads a certificate's facts and its issuer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use x509_parser::x509::X509Name;
 
 use super::{AuthorityKind, PkiError, renewal};
 
-/// What a certificate may be shown for.
+/// The permitted use of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CertificateUse {
     /// To sign others.
@@ -35,44 +35,30 @@ pub enum CertificateUse {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IssuedBy {
     /// One of a cluster's two authorities.
-    Authority {
-        /// Which of the two.
-        kind: AuthorityKind,
-        cluster: ClusterId,
-    },
+    Authority { kind: AuthorityKind, cluster: ClusterId },
     /// Somebody else; the whole name as text.
     Other(String),
 }
 
-/// What a certificate says. Nothing here has been verified.
+/// The contents of a certificate. Nothing here has been verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertificateFacts {
-    /// Its common name.
     pub subject: String,
-    /// Good from here.
     pub not_before: UnixMillis,
-    /// Good until here.
     pub not_after: UnixMillis,
     /// The key that it speaks for: what a principal's row names.
     pub key_hash: KeyHash,
     /// The signer, by the name in the certificate.
     pub issuer: IssuedBy,
-    /// What it may be shown for.
     pub usage: CertificateUse,
 }
 
 /// Reads the first certificate of a PEM file, or one in DER.
-///
-/// # Errors
-/// [`PkiError::NotACertificate`] where there is none.
 pub fn inspect(pem_or_der: &[u8]) -> Result<CertificateFacts, PkiError> {
     parse(pem_or_der).map(|certificate| certificate.facts)
 }
 
 /// SHA-256 of the key in a certificate (its SubjectPublicKeyInfo in DER): the same for every certificate of that key.
-///
-/// # Errors
-/// [`PkiError::NotACertificate`] where the bytes are none.
 pub fn key_hash_of_certificate(pem_or_der: &[u8]) -> Result<KeyHash, PkiError> {
     inspect(pem_or_der).map(|facts| facts.key_hash)
 }
@@ -84,11 +70,8 @@ pub fn key_hash_without_certificate(principal: &str) -> KeyHash {
     KeyHash::new(Sha256::digest(text).into())
 }
 
-/// What whoever trusts the authorities in a PEM text trusts: the hash of the one key, or one of all keys where an authority is being
+/// Identifies the authorities in a PEM text: the hash of the one key, or of all keys while an authority is being
 /// replaced.
-///
-/// # Errors
-/// [`PkiError::NotACertificate`] where there is none, or something else is among them.
 pub fn keys_of_authorities(pem: &[u8]) -> Result<KeyHash, PkiError> {
     let keys = CertificateDer::pem_slice_iter(pem)
         .map(|der| key_hash_of_certificate(&der.map_err(not_a_certificate)?))
@@ -103,9 +86,6 @@ pub fn keys_of_authorities(pem: &[u8]) -> Result<KeyHash, PkiError> {
 }
 
 /// The key of each authority in a file, and whether that authority issued a certificate.
-///
-/// # Errors
-/// [`PkiError::NotACertificate`] where one of them is none.
 pub fn issuers_among(authorities_pem: &str, certificate_pem: &str) -> Result<Vec<(KeyHash, bool)>, PkiError> {
     const END: &str = "-----END CERTIFICATE-----";
     let certificate = parse(certificate_pem.as_bytes())?;
@@ -114,9 +94,6 @@ pub fn issuers_among(authorities_pem: &str, certificate_pem: &str) -> Result<Vec
 }
 
 /// The key in a certificate: its SubjectPublicKeyInfo in DER.
-///
-/// # Errors
-/// [`PkiError::NotACertificate`] where the bytes are none.
 pub fn public_key_of_certificate(pem_or_der: &[u8]) -> Result<Vec<u8>, PkiError> {
     parse(pem_or_der).map(|certificate| certificate.spki)
 }

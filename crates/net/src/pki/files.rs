@@ -8,10 +8,8 @@ use std::path::{Path, PathBuf};
 
 use super::{PkiError, PrivateKeyPem};
 
-/// Writes a private key so that only its owner can read it (mode 0600), replacing what was there.
-///
-/// # Errors
-/// [`PkiError::Write`] where the system refuses; the old file is then untouched.
+/// Writes a private key so that only its owner can read it (mode 0600), replacing what was there. An error leaves the
+/// old file.
 pub fn write_private(path: &Path, key: &PrivateKeyPem) -> Result<(), PkiError> {
     replace(path, key.expose().as_bytes(), 0o600).map_err(|source| PkiError::Write { path: path.to_owned(), source })
 }
@@ -21,10 +19,7 @@ pub fn write_secret(path: &Path, secret: &[u8]) -> Result<(), PkiError> {
     replace(path, secret, 0o600).map_err(|source| PkiError::Write { path: path.to_owned(), source })
 }
 
-/// Writes a certificate for all to read (mode 0644), replacing what was there.
-///
-/// # Errors
-/// [`PkiError::Write`] where the system refuses; the old file is then untouched.
+/// Writes a certificate for all to read (mode 0644), replacing what was there. An error leaves the old file.
 pub fn write_public(path: &Path, pem: &str) -> Result<(), PkiError> {
     replace(path, pem.as_bytes(), 0o644).map_err(|source| PkiError::Write { path: path.to_owned(), source })
 }

@@ -12,9 +12,6 @@ const ROUNDS: u32 = 600_000;
 
 impl PrivateKeyPem {
     /// The same key, which only the passphrase opens. The random bytes are used for this alone.
-    ///
-    /// # Errors
-    /// [`PkiError::NotAKey`] where it is locked already.
     pub fn locked(&self, passphrase: &str, random: [u8; 32]) -> Result<Self, PkiError> {
         let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::prose(error));
         let (_, plain) = SecretDocument::from_pem(self.expose()).map_err(|error| wrong(error.into()))?;
@@ -36,9 +33,6 @@ impl PrivateKeyPem {
     }
 
     /// Opens a key that was locked.
-    ///
-    /// # Errors
-    /// [`PkiError::WrongPassphrase`], or [`PkiError::NotAKey`] where it is none.
     pub fn unlock(pem: &str, passphrase: &str) -> Result<Self, PkiError> {
         let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::prose(error));
         let (_, locked) = SecretDocument::from_pem(pem).map_err(|error| wrong(error.into()))?;

@@ -16,20 +16,15 @@ use super::{PkiError, PrivateKeyPem};
 pub struct OwnKey(KeyPair);
 
 impl OwnKey {
-    /// Draws one.
     pub fn create() -> Result<Self, PkiError> {
         Ok(Self(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?))
     }
 
     /// Reads one in PEM.
-    ///
-    /// # Errors
-    /// [`PkiError::NotAKey`] where it is none.
     pub fn load(pem: &str) -> Result<Self, PkiError> {
         KeyPair::from_pem(pem).map(Self).map_err(|error| PkiError::NotAKey(Message::prose(error)))
     }
 
-    /// The private half in PEM.
     #[must_use]
     pub fn private_pem(&self) -> PrivateKeyPem {
         PrivateKeyPem(Zeroizing::new(self.0.serialize_pem()))
@@ -50,7 +45,7 @@ impl OwnKey {
     }
 }
 
-/// What somebody wants a certificate for.
+/// The contents of a request for a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Asked {
     /// The name that they gave themselves, where they did.
@@ -60,9 +55,6 @@ pub struct Asked {
 }
 
 /// Reads a request for a certificate, whose signature shows that the key is theirs, or a public key alone; both in PEM.
-///
-/// # Errors
-/// [`PkiError::NotARequest`] where it is neither.
 pub fn asked(pem: &[u8]) -> Result<Asked, PkiError> {
     let wrong = |error: String| PkiError::NotARequest(error);
     if let Ok(request) = CertificateSigningRequestDer::from_pem_slice(pem) {

@@ -22,7 +22,7 @@ pub const SERVER_DAYS: u32 = 90;
 /// It is renewed from this long before its end: a third of its life.
 pub const RENEWED_BEFORE_MS: i64 = 30 * super::DAY_MS;
 
-/// What voters renew with.
+/// The authority with which voters renew certificates.
 pub struct Renewal {
     /// Certificate and key.
     pem: Zeroizing<String>,
@@ -33,9 +33,6 @@ pub struct Renewal {
 
 impl Renewal {
     /// A new one, as long as the authority of clients is good that signs it.
-    ///
-    /// # Errors
-    /// [`PkiError`] where `clients` is the authority of nodes, or the library fails.
     pub fn create(clients: &Authority, now: UnixMillis) -> Result<Self, PkiError> {
         if clients.kind != AuthorityKind::Client {
             return Err(PkiError::NotThisAuthority { kind: clients.kind, usage: CertificateUse::Server });
@@ -54,9 +51,6 @@ impl Renewal {
     }
 
     /// Reads certificate and key.
-    ///
-    /// # Errors
-    /// [`PkiError`] where they are none, or do not belong together.
     pub fn load(pem: &str) -> Result<Self, PkiError> {
         let facts = certificate::inspect(pem.as_bytes())?;
         if facts.subject != COMMON_NAME || facts.usage != CertificateUse::Authority {
@@ -85,9 +79,6 @@ impl Renewal {
     /// The next certificate of a node: for a key that it has drawn anew (SubjectPublicKeyInfo in DER) and the names of the one that it
     /// shows clients, which the authority in `clients_pem` signed, or a voter for it. It comes with what proves it to clients.
     /// It is good at every instant that `now` may be, so that clocks which are ahead lock no client out.
-    ///
-    /// # Errors
-    /// [`PkiError::IssuedByAnother`] where it is not so, or is another node's.
     pub fn renew(
         &self,
         shown: &str,
@@ -127,9 +118,6 @@ pub fn is_misdated(shown: &str, now: UnixMillis) -> bool {
 
 /// Refuses what a voter gave in place of `shown`, unless it is for this key and the same names and use, clients of the authority in
 /// `clients_pem` take it, and it ends later or mends a wrong date.
-///
-/// # Errors
-/// [`PkiError::NotRenewed`].
 pub fn check_renewed(
     shown: &str,
     renewed: &str,

@@ -11,54 +11,40 @@ use super::{PkiError, PrivateKeyPem};
 /// The object identifier of Ed25519 (RFC 8410).
 const ED25519: &str = "1.3.101.112";
 
-/// A key that signs statements.
 pub struct StatementKey(KeyPair);
 
 impl StatementKey {
-    /// Draws one.
     pub fn create() -> Result<Self, PkiError> {
         Ok(Self(KeyPair::generate_for(&PKCS_ED25519)?))
     }
 
     /// Reads a private key in PEM, as `openssl genpkey -algorithm ed25519` writes it.
-    ///
-    /// # Errors
-    /// [`PkiError::NotAKey`] where it is none, or not of Ed25519.
     pub fn load(pem: &str) -> Result<Self, PkiError> {
         let key = KeyPair::from_pem(pem).map_err(|error| PkiError::NotAKey(Message::prose(error)))?;
         if key.algorithm() == &PKCS_ED25519 { Ok(Self(key)) } else { Err(not_ed25519()) }
     }
 
-    /// The private half in PEM.
     #[must_use]
     pub fn private_pem(&self) -> PrivateKeyPem {
         PrivateKeyPem(zeroize::Zeroizing::new(self.0.serialize_pem()))
     }
 
-    /// The public half in PEM.
     #[must_use]
     pub fn public_pem(&self) -> String {
         self.0.public_key_pem()
     }
 
     /// The public half.
-    ///
-    /// # Errors
-    /// [`PkiError::NotAKey`] where it has not 32 bytes.
     pub fn public(&self) -> Result<[u8; 32], PkiError> {
         self.0.der_bytes().try_into().map_err(|_| not_ed25519())
     }
 
-    /// Signs.
     pub fn sign(&self, statement: &[u8]) -> Result<Vec<u8>, PkiError> {
         Ok(self.0.sign(statement)?)
     }
 }
 
 /// The Ed25519 key of a public key or a certificate, in PEM.
-///
-/// # Errors
-/// [`PkiError::NotAKey`] where it is neither, or of another kind.
 pub fn statement_key_of(pem: &[u8]) -> Result<[u8; 32], PkiError> {
     let wrong = |error: &dyn std::fmt::Display| PkiError::NotAKey(Message::prose(error));
     if let Ok(der) = CertificateDer::from_pem_slice(pem) {

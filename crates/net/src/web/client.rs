@@ -14,7 +14,6 @@ use super::{AnyError, Reply, TIMEOUT, whole};
 
 const REDIRECTS_MAX: usize = 5;
 
-/// Why there is no answer.
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum WebError {
     #[message("http-url-invalid", url = _0)]
@@ -27,10 +26,8 @@ pub enum WebError {
     Redirect(String),
 }
 
-/// Posts `body`, and reads the answer. A redirect is posted to again, where browsers would make a GET of it.
-///
-/// # Errors
-/// [`WebError`] where no whole answer of at most 64 KiB comes within ten seconds.
+/// Posts `body`, and reads the answer. A redirect is posted to again, where browsers would make a GET of it. The answer
+/// must come within ten seconds and 64 KiB.
 pub async fn post(url: &str, content_type: &str, body: Vec<u8>) -> Result<Reply, WebError> {
     let asked = Url::parse(url).ok().filter(|asked| ["http", "https"].contains(&asked.scheme()));
     let mut asked = asked.ok_or_else(|| WebError::Address(url.to_owned()))?;
@@ -67,9 +64,6 @@ async fn exchange(url: &Url, content_type: &str, body: Vec<u8>) -> Result<(Reply
 }
 
 /// A client for this address that follows no redirect.
-///
-/// # Errors
-/// Where TLS cannot be set up.
 pub async fn client_for(url: &Url) -> Result<ClientBuilder, AnyError> {
     let host = url.host_str().unwrap_or_default();
     let mut roots = RootCertStore::empty();

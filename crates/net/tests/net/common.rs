@@ -23,7 +23,7 @@ use tonic::{service::Routes, transport::Channel};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient, health_server::HealthServer};
 use tonic_health::server::{HealthReporter, HealthService};
 
-/// What every clock here says.
+/// The time of every clock here.
 pub(crate) const NOW: UnixMillis = UnixMillis(1_780_000_000_000);
 /// No wait here takes longer than this unless something is broken.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);

@@ -31,10 +31,7 @@ impl Folder {
         [bag::DECLARATION, bag::TAG_MANIFEST, bag::PROOF, bag::CONTENTS].iter().any(|name| top.join(name).exists())
     }
 
-    /// Finds every file under `top`.
-    ///
-    /// # Errors
-    /// What the file system answers, or that there are far too many.
+    /// Finds every file under `top`. Fails if there are far too many files.
     pub fn walk(top: &Path) -> io::Result<Self> {
         let (mut found, mut waiting, mut count) = (Self::default(), vec![(top.to_owned(), String::new())], 0);
         while let Some((folder, start)) = waiting.pop() {

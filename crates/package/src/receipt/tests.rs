@@ -1,4 +1,4 @@
-//! What a receipt is made of, and what it refuses.
+//! The parts of a receipt, and the receipts that are refused.
 
 use proptest::prelude::*;
 use strongroom_types::{ItemId, UnixMillis};

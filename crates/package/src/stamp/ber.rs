@@ -14,7 +14,7 @@ pub(super) fn to_der(ber: &[u8]) -> Result<Vec<u8>, StampError> {
     Ok(written(tag, &content))
 }
 
-/// What follows the element, its tag, and its content.
+/// The bytes after the element, its tag, and its content.
 fn element(ber: &[u8], depth: u8) -> Result<(&[u8], u8, Vec<u8>), StampError> {
     let (rest, any) = Any::from_ber(ber).map_err(|_| StampError::Malformed)?;
     let tag = ber[0];

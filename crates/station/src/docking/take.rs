@@ -83,7 +83,7 @@ impl Docking {
             (file.taken, file.was_sealed) = (self.copy(file, None, Reads::Differ, None), false);
             file.taken.iter().for_each(|(id, _)| self.conclude(id, None));
         } else {
-            // What was taken before was never confirmed. It stays a version of its own.
+            // The earlier copy was never confirmed. It stays a version of its own.
             self.conclude(&id, Some(Reads::Differ));
             (file.taken, file.was_sealed) = (self.copy(file, None, Reads::Once, None), false);
             file.is_held = file.taken.is_some();

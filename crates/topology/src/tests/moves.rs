@@ -131,7 +131,7 @@ fn a_reboot_moves_nothing_and_who_comes_back_ends_the_moves_that_nobody_needs() 
     assert_eq!(plan(&mut rows), []);
     let now = stored(&rows, volume.id);
     assert_eq!(now.slots, volume.slots);
-    // What was copied goes, and a later move to that disk has another epoch.
+    // The copied shards go, and a later move to that disk has another epoch.
     let copied = LeftPlace { disk: row.to.disk, volume: volume.id, slot: row.slot, epoch: row.new_epoch() };
     assert_eq!(left(&rows), [copied]);
     lose(&mut rows, node);
@@ -250,7 +250,8 @@ fn risks_say_what_is_lost_with_a_district() {
     assert_eq!(risk(&rows, &[]).0, [0, 1, 0]);
 }
 
-/// What nobody could make at the new place is asked of the old one whenever that answers, also when other slots went meanwhile.
+/// Shards that could not be rebuilt at the new place are fetched from the old one whenever it answers, even if other
+/// slots moved meanwhile.
 #[test]
 fn an_old_place_that_may_have_the_last_shard_is_never_forgotten() {
     let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
@@ -304,7 +305,7 @@ fn volumes_that_have_no_place_now_do_not_stand_before_those_that_have_one() {
     let mut rows = cluster(&[7], DurabilityPolicy::SurviveNode, "4+2");
     let volumes: Vec<_> = (0..3 * moves::MOVES_MAX).map(|_| filled(&mut rows)).collect();
     lose(&mut rows, 1);
-    // Whoever could take a slot of the first ones does not answer, or is full.
+    // Every possible target for the first slots does not answer, or is full.
     let room = |node: u64| DiskSpace { disk: disk(node, 0), free_bytes: 1 << 40, total_bytes: 2 << 40 };
     let seen = PlanMoves {
         avoid: vec![NodeId(2)],
@@ -395,7 +396,7 @@ fn a_disk_that_was_removed_is_known_for_good() {
     assert!(is_removed(&rows, removed) && !is_removed(&rows, update.disks[0].id));
 }
 
-/// What may happen at any moment.
+/// An event that may happen at any moment.
 #[derive(Clone, Debug)]
 enum Step {
     Lose(Index),

@@ -9,7 +9,7 @@ use crate::{DiskSpace, MoveCause, MoveRow, PlanMoves, RebalanceStep, rebalance};
 
 const TOTAL: u64 = 1 << 40;
 
-/// What a leader sees of disks of one size.
+/// A leader's view of disks of one size.
 fn seen(rows: &MemoryRows) -> PlanMoves {
     let nodes = read::nodes(rows).expect("reads");
     let disks = nodes.iter().flat_map(|node| &node.disks).map(|disk| disk.id);

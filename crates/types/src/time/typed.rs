@@ -17,7 +17,7 @@ use crate::time::{CHINA_MS, DAY_MS, HOUR_MS};
 const CHARS_MAX: usize = 80;
 const NUMERALS: &str = "〇一二三四五六七八九";
 
-/// What was typed, by its first instant.
+/// A typed time, by its first instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TypedTime {
     Month(UnixMillis),
@@ -25,7 +25,6 @@ pub enum TypedTime {
     Instant(UnixMillis),
 }
 
-/// Why a text is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Flaw {
     Unknown,
@@ -38,9 +37,6 @@ pub(super) enum Flaw {
 
 impl TypedTime {
     /// Reads a time in Beijing, unless it names a zone. With `now`, the year or the whole date may be left out.
-    ///
-    /// # Errors
-    /// [`TimeError`] with the cause.
     pub fn parse(typed: &str, now: Option<UnixMillis>) -> Result<Self, TimeError> {
         // Windows puts marks of direction into the dates that it shows.
         let seen = typed.chars().filter(|letter| !text::is_invisible(*letter)).take(CHARS_MAX + 1);
