@@ -1,24 +1,25 @@
 //! Makes one call: chooses the node, sets deadlines, and tries again.
 
-use std::collections::BTreeSet;
+mod attempts;
+
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use strongroom_net::channel::{Channels, is_connection_failure, split, tls_fault};
+use strongroom_net::channel::{Channels, split};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::rpc::{self, Call, Paged};
 use strongroom_proto::{DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, TRIAL_HEADER, convert, status};
-use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Reason, Refusal, UnixMillis, limits, msg};
+use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Refusal, UnixMillis, limits, msg};
 use tokio::time::Instant;
 use tonic::codegen::BoxFuture;
 use tonic::metadata::{Binary, MetadataMap, MetadataValue};
 use tonic::transport::Channel;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 
 use crate::broken;
 use crate::context::Context;
@@ -26,6 +27,8 @@ use crate::decision::Decision;
 use crate::error::ClientError;
 use crate::gateways::Gateways;
 use crate::login::LoginToken;
+pub(crate) use attempts::{Attempts, PAUSE_LONGEST};
+use attempts::{PUT_OFF_HOLDS, Verdict};
 
 #[derive(Clone)]
 pub struct ClientSettings {
@@ -515,109 +518,6 @@ pub(crate) struct Endpoint {
     pub(crate) channel: Channel,
 }
 
-/// Whether and how to retry after a failed attempt.
-#[derive(Debug, PartialEq, Eq)]
-enum Verdict {
-    /// The answer will not change.
-    Final,
-    /// A certificate is not good.
-    NotTrusted(Message),
-    /// The node did not answer; another one may.
-    Elsewhere,
-    /// The cluster asks to try again.
-    Later,
-}
-
-impl Verdict {
-    fn of(status: &Status) -> Self {
-        if let Some(detail) = tls_fault(status) {
-            return Self::NotTrusted(Message::prose(detail));
-        }
-        // A node that answers `UNAVAILABLE` with a reason of ours is there.
-        let local = std::error::Error::source(status).is_some() || status.details().is_empty();
-        if status.code() == Code::DeadlineExceeded || (local && is_connection_failure(status)) {
-            Self::Elsewhere
-        } else if status::may_retry(status) && status::to_refusal(status).reason != Reason::QuotaExceeded {
-            Self::Later
-        } else {
-            Self::Final
-        }
-    }
-}
-
-/// Bounds the attempts of one operation: growing pauses with jitter, until patience ends. The first round over the
-/// nodes is not paused where they do not answer at all, and the last attempt begins when patience ends.
-pub(crate) struct Attempts {
-    started: Instant,
-    patience: Duration,
-    free: usize,
-    next_pause: Duration,
-    /// No pause is longer. It is set higher for attempts that cost the cluster something.
-    pub(crate) pause_longest: Duration,
-    /// Nodes whose certificate was not good, or that took ours for that.
-    distrusted: BTreeSet<String>,
-    /// The last answer that asked to try again, and when it came.
-    put_off: Option<(Instant, Status)>,
-}
-
-/// An older answer may be from a node that has stopped since.
-const PUT_OFF_HOLDS: Duration = Duration::from_secs(15);
-const PAUSE_FIRST: Duration = Duration::from_millis(50);
-pub(crate) const PAUSE_LONGEST: Duration = Duration::from_secs(2);
-/// The last attempt has this long.
-const LAST_ATTEMPT: Duration = Duration::from_secs(2);
-
-impl Attempts {
-    pub(crate) fn new(patience: Duration, nodes: usize) -> Self {
-        Self {
-            started: Instant::now(),
-            patience,
-            free: nodes.saturating_sub(1),
-            next_pause: PAUSE_FIRST,
-            pause_longest: PAUSE_LONGEST,
-            distrusted: BTreeSet::new(),
-            put_off: None,
-        }
-    }
-
-    /// Progress was made: patience begins anew.
-    pub(crate) fn refresh(&mut self) {
-        self.started = Instant::now();
-        self.next_pause = PAUSE_FIRST;
-        self.put_off = None;
-    }
-
-    pub(crate) fn waited(&self) -> Duration {
-        self.started.elapsed()
-    }
-
-    /// Until patience ends.
-    pub(crate) fn patience_left(&self) -> Duration {
-        self.patience.saturating_sub(self.waited())
-    }
-
-    /// How long an attempt that begins now may take.
-    pub(crate) fn time_left(&self) -> Duration {
-        self.patience.saturating_add(LAST_ATTEMPT).saturating_sub(self.waited())
-    }
-
-    /// False where patience has ended.
-    pub(crate) async fn pause(&mut self, unanswered: bool) -> bool {
-        if unanswered && self.free > 0 && !self.time_left().is_zero() {
-            self.free -= 1;
-            return true;
-        }
-        let left = self.patience_left();
-        if left.is_zero() {
-            return false;
-        }
-        let pause = self.next_pause.min(self.pause_longest);
-        self.next_pause = pause * 2;
-        tokio::time::sleep(pause.mul_f64(rand::random_range(0.5..=1.0)).min(left)).await;
-        true
-    }
-}
-
 /// The idempotency key of a request that changes something; it is drawn where there is none.
 fn give_key<Q: Call>(request: &mut Q) -> Option<&str> {
     let key = request.idempotency_key()?;
@@ -635,39 +535,6 @@ pub(crate) fn new_key() -> IdempotencyKey {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_answer_is_told_from_a_failed_connection() {
-        let refused = |reason| status::from_refusal(&Refusal::new(reason, "", Message::prose("x"), Message::none()));
-        for (status, expected) in [
-            (refused(Reason::HoldActive), Verdict::Final),
-            (refused(Reason::NotFound), Verdict::Final),
-            (refused(Reason::Internal), Verdict::Final),
-            (refused(Reason::QuotaExceeded), Verdict::Final),
-            (refused(Reason::NoLeader), Verdict::Later),
-            (refused(Reason::PromiseUnmet), Verdict::Later),
-            (refused(Reason::Overloaded), Verdict::Later),
-            (Status::unavailable("connection refused"), Verdict::Elsewhere),
-            (Status::deadline_exceeded("x"), Verdict::Elsewhere),
-            (broken::ended_early(), Verdict::Elsewhere),
-            (Status::unimplemented("x"), Verdict::Final),
-            (Status::from_error("broken pipe".into()), Verdict::Elsewhere),
-        ] {
-            assert_eq!(Verdict::of(&status), expected, "{status:?}");
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn attempts_end_with_patience_and_begin_anew_with_progress() {
-        let mut attempts = Attempts::new(Duration::from_secs(10), 3);
-        let begun = Instant::now();
-        assert!(attempts.pause(true).await && attempts.pause(true).await);
-        assert_eq!(begun.elapsed(), Duration::ZERO, "the other nodes are tried at once");
-        while attempts.pause(true).await {}
-        assert_eq!(begun.elapsed().as_secs(), 10, "the last one begins when patience ends");
-        attempts.refresh();
-        assert!(attempts.pause(false).await);
-    }
 
     #[test]
     fn keys_differ() {

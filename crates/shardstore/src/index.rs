@@ -26,6 +26,8 @@
 //!
 //! `o` rows are copies that no read uses: a torn record, or a bad one that a repair replaced. Erase punches them too.
 
+mod rows;
+
 use std::{
     collections::{BTreeMap, HashMap},
     fs, io,
@@ -37,11 +39,16 @@ use rocksdb::{
     BlockBasedOptions, Cache, DB, DBCompressionType, Direction, FlushOptions, IteratorMode, Options, WriteBatch,
     WriteOptions,
 };
-use strongroom_types::{ChunkIndex, DiskId, ItemId, PlacementEpoch, ShardIndex, UploadEpoch, VolumeId};
+use strongroom_types::DiskId;
 
 use crate::{
     EraseScope, ListedShard, ShardAddress,
-    layout::{self, ADDRESS_BYTES, take},
+    layout::{self},
+};
+use rows::{
+    copy_key, decode_copy, decode_erased, decode_location, decode_shard, decode_slot_key, decode_totals,
+    encode_content, encode_erased, encode_location, encode_totals, erased_key, erased_keys_of, segment_key, shard_key,
+    slot_key,
 };
 
 const META: u8 = b'm';
@@ -497,167 +504,6 @@ fn store(what: &'static str) -> impl FnOnce(rocksdb::Error) -> IndexError {
 
 fn encode<T: minicbor::Encode<()>>(value: &T) -> Vec<u8> {
     minicbor::to_vec(value).expect("encoding into memory cannot fail")
-}
-
-fn segment_key(number: u64) -> Vec<u8> {
-    [&[SEGMENT], number.to_be_bytes().as_slice()].concat()
-}
-
-fn shard_key(address: &ShardAddress) -> Vec<u8> {
-    let mut key = Vec::with_capacity(1 + ADDRESS_BYTES);
-    key.push(SHARD);
-    layout::write_address(address, &mut key);
-    key
-}
-
-fn decode_shard((key, value): Row) -> Result<(ShardAddress, Location), IndexError> {
-    layout::read_address(&mut &key[1..]).zip(decode_location(&value)).ok_or(IndexError::Row { kind: 's' })
-}
-
-fn slot_key(address: &ShardAddress) -> Vec<u8> {
-    let mut key = Vec::with_capacity(1 + ADDRESS_BYTES);
-    key.push(BY_SLOT);
-    key.extend_from_slice(&address.volume.0.to_be_bytes());
-    key.push(address.slot.0);
-    key.extend_from_slice(&address.placement_epoch.0.to_be_bytes());
-    key.extend_from_slice(address.item.as_bytes());
-    key.extend_from_slice(&address.index.0.to_be_bytes());
-    key.extend_from_slice(&address.upload_epoch.0.to_be_bytes());
-    key
-}
-
-fn decode_slot_key(key: &[u8]) -> Option<ShardAddress> {
-    let bytes = &mut &key[1..];
-    let volume = VolumeId(u64::from_be_bytes(take(bytes)?));
-    let slot = ShardIndex(u8::from_be_bytes(take(bytes)?));
-    let placement_epoch = PlacementEpoch(u32::from_be_bytes(take(bytes)?));
-    let item = ItemId::new(take(bytes)?);
-    let index = ChunkIndex(u64::from_be_bytes(take(bytes)?));
-    let upload_epoch = UploadEpoch(u32::from_be_bytes(take(bytes)?));
-    Some(ShardAddress { item, index, upload_epoch, volume, placement_epoch, slot })
-}
-
-fn copy_key(address: &ShardAddress, location: &Location) -> Vec<u8> {
-    let mut key = Vec::with_capacity(1 + ADDRESS_BYTES + 16);
-    key.push(COPY);
-    layout::write_address(address, &mut key);
-    key.extend_from_slice(&location.segment.to_be_bytes());
-    key.extend_from_slice(&location.offset.to_be_bytes());
-    key
-}
-
-fn decode_copy(key: &[u8], value: &[u8]) -> Option<(ShardAddress, Location)> {
-    let (key, value) = (&mut &key[1..], &mut &value[..]);
-    let address = layout::read_address(key)?;
-    let location = Location {
-        segment: u64::from_be_bytes(take(key)?),
-        offset: u64::from_be_bytes(take(key)?),
-        payload_bytes: u32::from_be_bytes(take(value)?),
-        payload_crc32c: u32::from_be_bytes(take(value)?),
-    };
-    Some((address, location))
-}
-
-fn encode_content(location: &Location) -> Vec<u8> {
-    [location.payload_bytes.to_be_bytes(), location.payload_crc32c.to_be_bytes()].concat()
-}
-
-fn encode_location(location: &Location) -> Vec<u8> {
-    let mut bytes = [location.segment.to_be_bytes(), location.offset.to_be_bytes()].concat();
-    bytes.extend(encode_content(location));
-    bytes
-}
-
-fn decode_location(mut bytes: &[u8]) -> Option<Location> {
-    let bytes = &mut bytes;
-    Some(Location {
-        segment: u64::from_be_bytes(take(bytes)?),
-        offset: u64::from_be_bytes(take(bytes)?),
-        payload_bytes: u32::from_be_bytes(take(bytes)?),
-        payload_crc32c: u32::from_be_bytes(take(bytes)?),
-    })
-}
-
-fn encode_totals(totals: &Totals) -> Vec<u8> {
-    [totals.shards.to_be_bytes(), totals.payload_bytes.to_be_bytes()].concat()
-}
-
-fn decode_totals(mut bytes: &[u8]) -> Result<Totals, IndexError> {
-    take(&mut bytes)
-        .zip(take(&mut bytes))
-        .map(|(shards, payload)| Totals {
-            shards: u64::from_be_bytes(shards),
-            payload_bytes: u64::from_be_bytes(payload),
-        })
-        .ok_or(IndexError::Row { kind: 't' })
-}
-
-fn erased_key(scope: &EraseScope) -> Vec<u8> {
-    let mut key = vec![ERASED];
-    match scope {
-        EraseScope::Item(item) => {
-            key.push(1);
-            key.extend_from_slice(item.as_bytes());
-        }
-        EraseScope::Upload { item, upload_epoch, .. } => {
-            key.push(2);
-            key.extend_from_slice(item.as_bytes());
-            key.extend_from_slice(&upload_epoch.0.to_be_bytes());
-        }
-        EraseScope::Slot { volume, slot, .. } => {
-            key.push(3);
-            key.extend_from_slice(&volume.0.to_be_bytes());
-            key.push(slot.0);
-        }
-        EraseScope::Shard(address) => {
-            key.push(4);
-            layout::write_address(address, &mut key);
-        }
-    }
-    key
-}
-
-/// The rows that may cover a shard.
-fn erased_keys_of(address: &ShardAddress) -> [Vec<u8>; 4] {
-    let ShardAddress { item, index, upload_epoch, volume, placement_epoch, slot } = *address;
-    [
-        erased_key(&EraseScope::Item(item)),
-        erased_key(&EraseScope::Upload { item, upload_epoch, chunks_from: index }),
-        erased_key(&EraseScope::Slot { volume, slot, placement_epoch }),
-        erased_key(&EraseScope::Shard(*address)),
-    ]
-}
-
-fn encode_erased(scope: &EraseScope, phase: u8) -> Vec<u8> {
-    let mut value = vec![phase];
-    match scope {
-        EraseScope::Item(_) | EraseScope::Shard(_) => {}
-        EraseScope::Upload { chunks_from, .. } => value.extend_from_slice(&chunks_from.0.to_be_bytes()),
-        EraseScope::Slot { placement_epoch, .. } => value.extend_from_slice(&placement_epoch.0.to_be_bytes()),
-    }
-    value
-}
-
-fn decode_erased(key: &[u8], value: &[u8]) -> Option<(EraseScope, u8)> {
-    let (key, value) = (&mut &key[1..], &mut &value[..]);
-    let [kind] = take(key)?;
-    let [phase] = take(value)?;
-    let scope = match kind {
-        1 => EraseScope::Item(ItemId::new(take(key)?)),
-        2 => EraseScope::Upload {
-            item: ItemId::new(take(key)?),
-            upload_epoch: UploadEpoch(u32::from_be_bytes(take(key)?)),
-            chunks_from: ChunkIndex(u64::from_be_bytes(take(value)?)),
-        },
-        3 => EraseScope::Slot {
-            volume: VolumeId(u64::from_be_bytes(take(key)?)),
-            slot: ShardIndex(u8::from_be_bytes(take(key)?)),
-            placement_epoch: PlacementEpoch(u32::from_be_bytes(take(value)?)),
-        },
-        4 => EraseScope::Shard(layout::read_address(key)?),
-        _ => return None,
-    };
-    (phase == PENDING || phase == DONE).then_some((scope, phase))
 }
 
 /// Whether `scope` covers more than a row under the same key.
