@@ -2,31 +2,16 @@
 
 use std::{fmt, str::FromStr};
 
-use strongroom_types::{DistrictName, ErasureScheme, Joint, Message, NodeId, ToMessage};
+use strongroom_types::{DistrictName, ErasureScheme, Joint, Message, NodeId, ToMessage, named};
 
-/// The loss that a class's chunks survive. The loss of any one node is survived in every class.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum DurabilityPolicy {
-    /// Any one node.
-    #[n(0)]
-    SurviveNode,
-    /// Any one whole district and, separately, any one node.
-    #[n(1)]
-    SurviveDistrict,
-}
-
-impl DurabilityPolicy {
-    /// Every promise, the weakest first.
-    pub const ALL: [Self; 2] = [Self::SurviveNode, Self::SurviveDistrict];
-
-    /// The name used in configuration and on the command line.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::SurviveNode => "survive-node",
-            Self::SurviveDistrict => "survive-district",
-        }
+named! {
+    /// The loss that a class's chunks survive. The loss of any one node is survived in every class.
+    /// The weakest promise comes first.
+    pub enum DurabilityPolicy {
+        /// Any one node.
+        0 SurviveNode = "survive-node",
+        /// Any one whole district and, separately, any one node.
+        1 SurviveDistrict = "survive-district",
     }
 }
 
@@ -45,10 +30,7 @@ impl FromStr for DurabilityPolicy {
     type Err = DurabilityPolicyError;
 
     fn from_str(text: &str) -> Result<Self, DurabilityPolicyError> {
-        Self::ALL
-            .into_iter()
-            .find(|promise| promise.name() == text)
-            .ok_or_else(|| DurabilityPolicyError(text.to_owned()))
+        Self::from_name(text).ok_or_else(|| DurabilityPolicyError(text.to_owned()))
     }
 }
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt};
 
 use strongroom_types::{
     ChunkIndex, DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, Message, NodeId, PlacementEpoch, RecordSeq,
-    ShardIndex, ToMessage, UnixMillis, VolumeId, msg,
+    ShardIndex, ToMessage, UnixMillis, VolumeId, msg, named,
     rows::{Key, Table},
 };
 
@@ -51,34 +51,17 @@ pub(crate) const REPAIRING_SINCE: Table<(), UnixMillis> = Table::new(182, "repai
 /// How far each disk has been looked through.
 pub(crate) const SCRUBS: Table<DiskId, ScrubRow> = Table::new(183, "scrubs");
 
-/// A node's life: in service → draining → drained → removed, reversible until removed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum NodeState {
-    /// Takes new volumes.
-    #[n(0)]
-    InService,
-    /// Takes no new volume; its slots are being moved elsewhere.
-    #[n(1)]
-    Draining,
-    /// Holds no slot of any volume.
-    #[n(2)]
-    Drained,
-    /// Gone for good; the row stays so that the id is never reused.
-    #[n(3)]
-    Removed,
-}
-
-impl NodeState {
-    /// The name used on the wire, in messages and on the command line.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::InService => "in-service",
-            Self::Draining => "draining",
-            Self::Drained => "drained",
-            Self::Removed => "removed",
-        }
+named! {
+    /// A node's life: in service → draining → drained → removed, reversible until removed.
+    pub enum NodeState {
+        /// Takes new volumes.
+        0 InService = "in-service",
+        /// Takes no new volume; its slots are being moved elsewhere.
+        1 Draining = "draining",
+        /// Holds no slot of any volume.
+        2 Drained = "drained",
+        /// Gone for good; the row stays so that the id is never reused.
+        3 Removed = "removed",
     }
 }
 
@@ -88,30 +71,15 @@ impl fmt::Display for NodeState {
     }
 }
 
-/// The permitted use of a disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum DiskState {
-    /// Takes new volumes.
-    #[n(0)]
-    InService,
-    /// Takes no new volume; its slots are being moved elsewhere.
-    #[n(1)]
-    Draining,
-    /// Stopped by a fault: it takes nothing, and what it held is repaired elsewhere.
-    #[n(2)]
-    Failed,
-}
-
-impl DiskState {
-    /// The name used on the wire and in messages.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::InService => "in-service",
-            Self::Draining => "draining",
-            Self::Failed => "failed",
-        }
+named! {
+    /// The permitted use of a disk.
+    pub enum DiskState {
+        /// Takes new volumes.
+        0 InService = "in-service",
+        /// Takes no new volume; its slots are being moved elsewhere.
+        1 Draining = "draining",
+        /// Stopped by a fault: it takes nothing, and what it held is repaired elsewhere.
+        2 Failed = "failed",
     }
 }
 
@@ -338,34 +306,17 @@ pub struct UnreachableRow {
     pub lost: bool,
 }
 
-/// Why a slot goes elsewhere.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum MoveCause {
-    /// Its node or disk is lost or failed.
-    #[n(0)]
-    Lost,
-    /// Its node or disk is drained.
-    #[n(1)]
-    Drained,
-    /// The volume does not keep its class's promise as it lies.
-    #[n(2)]
-    DurabilityPolicy,
-    /// Its disk is fuller than others.
-    #[n(3)]
-    Rebalance,
-}
-
-impl MoveCause {
-    /// The word that people and scripts see.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Lost => "lost",
-            Self::Drained => "drained",
-            Self::DurabilityPolicy => "promise",
-            Self::Rebalance => "spread",
-        }
+named! {
+    /// Why a slot goes elsewhere.
+    pub enum MoveCause {
+        /// Its node or disk is lost or failed.
+        0 Lost = "lost",
+        /// Its node or disk is drained.
+        1 Drained = "drained",
+        /// The volume does not keep its class's promise as it lies.
+        2 DurabilityPolicy = "promise",
+        /// Its disk is fuller than others.
+        3 Rebalance = "spread",
     }
 }
 
@@ -471,68 +422,32 @@ pub(crate) struct MetaRow {
     pub kept_below: Option<VolumeId>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum FaultKind {
-    /// The node answers that it has no such shard.
-    #[n(0)]
-    Missing,
-    /// Its checksum or header does not fit.
-    #[n(1)]
-    Corrupt,
-    /// Its checksum fits, but it is not the shard of the chunk.
-    #[n(2)]
-    Lying,
-    /// It was not durable when its chunk counted: nothing went wrong with it since.
-    #[n(3)]
-    Absent,
-}
-
-impl FaultKind {
-    /// The word that people and scripts see.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Missing => "missing",
-            Self::Corrupt => "corrupt",
-            Self::Lying => "lying",
-            Self::Absent => "absent",
-        }
+named! {
+    pub enum FaultKind {
+        /// The node answers that it has no such shard.
+        0 Missing = "missing",
+        /// Its checksum or header does not fit.
+        1 Corrupt = "corrupt",
+        /// Its checksum fits, but it is not the shard of the chunk.
+        2 Lying = "lying",
+        /// It was not durable when its chunk counted: nothing went wrong with it since.
+        3 Absent = "absent",
     }
 }
 
-/// Why a shard could not be made good when it was tried last.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum Hindrance {
-    /// Fewer good shards of its chunk answer than are needed.
-    #[n(0)]
-    TooFewShards,
-    /// Its disk has no room for it.
-    #[n(1)]
-    DiskFull,
-    /// Its disk takes no writes, or does not answer.
-    #[n(2)]
-    DiskUnavailable,
-    /// It was written, and the medium does not give it back.
-    #[n(3)]
-    NotReadBack,
-    /// Its disk was once told to erase it, and takes it no more.
-    #[n(4)]
-    Erased,
-}
-
-impl Hindrance {
-    /// The word that people and scripts see.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::TooFewShards => "too few good shards answer",
-            Self::DiskFull => "the disk is full",
-            Self::DiskUnavailable => "the disk takes no writes",
-            Self::NotReadBack => "the disk does not give back what was written",
-            Self::Erased => "the disk was told to erase it",
-        }
+named! {
+    /// Why a shard could not be made good when it was tried last.
+    pub enum Hindrance {
+        /// Fewer good shards of its chunk answer than are needed.
+        0 TooFewShards = "too few good shards answer",
+        /// Its disk has no room for it.
+        1 DiskFull = "the disk is full",
+        /// Its disk takes no writes, or does not answer.
+        2 DiskUnavailable = "the disk takes no writes",
+        /// It was written, and the medium does not give it back.
+        3 NotReadBack = "the disk does not give back what was written",
+        /// Its disk was once told to erase it, and takes it no more.
+        4 Erased = "the disk was told to erase it",
     }
 }
 

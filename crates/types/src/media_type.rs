@@ -2,29 +2,23 @@
 
 use std::{fmt, str::FromStr};
 
-use crate::{Joint, Message, ToMessage};
+use crate::{Joint, Message, ToMessage, named};
 
-/// The kind of material that an original is 资料种类, as the sender says.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum MediaType {
-    /// 录像.
-    #[n(0)]
-    Video,
-    /// 录音.
-    #[n(1)]
-    Audio,
-    /// 照片.
-    #[n(2)]
-    Photo,
-    /// 文书: a signed form, a statement, a letter. It is no recording.
-    #[n(3)]
-    Document,
+named! {
+    /// The kind of material that an original is 资料种类, as the sender says.
+    pub enum MediaType {
+        /// 录像.
+        0 Video = "video",
+        /// 录音.
+        1 Audio = "audio",
+        /// 照片.
+        2 Photo = "photo",
+        /// 文书: a signed form, a statement, a letter. It is no recording.
+        3 Document = "document",
+    }
 }
 
 impl MediaType {
-    pub const ALL: [Self; 4] = [Self::Video, Self::Audio, Self::Photo, Self::Document];
-
     /// Guesses the type from the ending of a file's name. The rules ask this of items that were sealed without a type,
     /// so a change needs a new rules version.
     #[must_use]
@@ -44,17 +38,6 @@ impl MediaType {
     pub const fn has_length(self) -> bool {
         matches!(self, Self::Video | Self::Audio)
     }
-
-    /// The name on the wire and on the command line.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Video => "video",
-            Self::Audio => "audio",
-            Self::Photo => "photo",
-            Self::Document => "document",
-        }
-    }
 }
 
 /// A word that names none.
@@ -72,9 +55,6 @@ impl FromStr for MediaType {
     type Err = MediaTypeError;
 
     fn from_str(text: &str) -> Result<Self, MediaTypeError> {
-        Self::ALL
-            .into_iter()
-            .find(|media_type| media_type.name() == text)
-            .ok_or_else(|| MediaTypeError(text.to_owned()))
+        Self::from_name(text).ok_or_else(|| MediaTypeError(text.to_owned()))
     }
 }

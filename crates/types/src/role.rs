@@ -2,75 +2,43 @@
 
 use std::{fmt, str::FromStr};
 
-use crate::{Joint, Message, ToMessage};
+use crate::{Joint, Message, ToMessage, named};
 
-/// A role of a principal. One person may hold several, but takes only one step of a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum Role {
-    /// Officer who records 执法人员.
-    #[n(0)]
-    Recorder,
-    /// Ingest station: may only write.
-    #[n(1)]
-    Station,
-    /// Keeper of devices and registers 保管人.
-    #[n(2)]
-    Custodian,
-    /// Head of a unit 部门负责人.
-    #[n(3)]
-    UnitHead,
-    /// Legal office 法制科.
-    #[n(4)]
-    Legal,
-    /// Hands out copies 档案管理员.
-    #[n(5)]
-    Archivist,
-    /// Approves requests 主管领导.
-    #[n(6)]
-    Approver,
-    /// Head of the agency 局主要领导.
-    #[n(7)]
-    Head,
-    /// Inspects by drawn samples 督察.
-    #[n(8)]
-    Inspector,
-    /// Runs the machines; sees no footage 系统管理员.
-    #[n(9)]
-    Ops,
-    /// Registers principals and profiles; sees no footage 安全管理员.
-    #[n(10)]
-    Security,
-    /// Reads the ledger; sees no footage 审计员.
-    #[n(11)]
-    Auditor,
-    /// Secrecy office 保密办: decides on what may be a state secret; sees no footage.
-    #[n(12)]
-    Secrecy,
-    /// Web console 控制台: passes on the logins of people, and may do nothing itself.
-    #[n(13)]
-    Console,
+named! {
+    /// A role of a principal. One person may hold several, but takes only one step of a request.
+    pub enum Role {
+        /// Officer who records 执法人员.
+        0 Recorder = "recorder",
+        /// Ingest station: may only write.
+        1 Station = "station",
+        /// Keeper of devices and registers 保管人.
+        2 Custodian = "custodian",
+        /// Head of a unit 部门负责人.
+        3 UnitHead = "unit-head",
+        /// Legal office 法制科.
+        4 Legal = "legal",
+        /// Hands out copies 档案管理员.
+        5 Archivist = "archivist",
+        /// Approves requests 主管领导.
+        6 Approver = "approver",
+        /// Head of the agency 局主要领导.
+        7 Head = "head",
+        /// Inspects by drawn samples 督察.
+        8 Inspector = "inspector",
+        /// Runs the machines; sees no footage 系统管理员.
+        9 Ops = "ops",
+        /// Registers principals and profiles; sees no footage 安全管理员.
+        10 Security = "security",
+        /// Reads the ledger; sees no footage 审计员.
+        11 Auditor = "auditor",
+        /// Secrecy office 保密办: decides on what may be a state secret; sees no footage.
+        12 Secrecy = "secrecy",
+        /// Web console 控制台: passes on the logins of people, and may do nothing itself.
+        13 Console = "console",
+    }
 }
 
 impl Role {
-    /// Every role, in stored order.
-    pub const ALL: [Self; 14] = [
-        Self::Recorder,
-        Self::Station,
-        Self::Custodian,
-        Self::UnitHead,
-        Self::Legal,
-        Self::Archivist,
-        Self::Approver,
-        Self::Head,
-        Self::Inspector,
-        Self::Ops,
-        Self::Security,
-        Self::Auditor,
-        Self::Secrecy,
-        Self::Console,
-    ];
-
     /// Whether people have this role, and not machines.
     #[must_use]
     pub const fn is_person(self) -> bool {
@@ -81,27 +49,6 @@ impl Role {
     #[must_use]
     pub const fn is_guarded(self) -> bool {
         matches!(self, Self::Legal | Self::Head | Self::Secrecy | Self::Security | Self::Console)
-    }
-
-    /// The name used in profiles, on the wire and on the command line.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Recorder => "recorder",
-            Self::Station => "station",
-            Self::Custodian => "custodian",
-            Self::UnitHead => "unit-head",
-            Self::Legal => "legal",
-            Self::Archivist => "archivist",
-            Self::Approver => "approver",
-            Self::Head => "head",
-            Self::Inspector => "inspector",
-            Self::Ops => "ops",
-            Self::Security => "security",
-            Self::Auditor => "auditor",
-            Self::Secrecy => "secrecy",
-            Self::Console => "console",
-        }
     }
 }
 
@@ -120,6 +67,6 @@ impl FromStr for Role {
     type Err = RoleError;
 
     fn from_str(text: &str) -> Result<Self, RoleError> {
-        Self::ALL.into_iter().find(|role| role.name() == text).ok_or_else(|| RoleError(text.to_owned()))
+        Self::from_name(text).ok_or_else(|| RoleError(text.to_owned()))
     }
 }
