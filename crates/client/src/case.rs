@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use strongroom_proto::case::ListCaseItemsRequest;
 use strongroom_proto::catalog::ShowItemRequest;
+use strongroom_proto::request;
 use strongroom_types::{Refusal, msg};
 
 use crate::{Client, ClientError};
@@ -13,8 +14,7 @@ impl Client {
     /// The items that are evidence of a case now: not those bound by mistake, and not those that are gone. Fails if
     /// there is none.
     pub async fn evidence_of(&self, case: &str) -> Result<Vec<Bytes>, ClientError> {
-        let bound =
-            self.list(ListCaseItemsRequest { case_id: case.to_owned(), ..Default::default() }, usize::MAX).await?.rows;
+        let bound = self.list(request!(ListCaseItemsRequest { case_id: case }), usize::MAX).await?.rows;
         let items: Vec<_> = bound
             .into_iter()
             .filter(|one| one.correction_id.is_empty() && one.gone.is_empty())
@@ -31,8 +31,7 @@ impl Client {
     /// derived items that nobody should get unasked: those that are withdrawn, lost or in quarantine, were taken out of the case, or have a
     /// restriction or class that their original lacks.
     pub async fn whole_case(&self, case: &str) -> Result<(Vec<Bytes>, Vec<Bytes>), ClientError> {
-        let (bound, asked) =
-            (self.evidence_of(case).await?, ListCaseItemsRequest { case_id: case.to_owned(), ..Default::default() });
+        let (bound, asked) = (self.evidence_of(case).await?, request!(ListCaseItemsRequest { case_id: case }));
         let ever: BTreeSet<_> = self.list(asked, usize::MAX).await?.rows.into_iter().map(|one| one.item_id).collect();
         let show = async |item_id| {
             Box::pin(self.ask(ShowItemRequest { item_id })).await.map(|shown| shown.item.unwrap_or_default())

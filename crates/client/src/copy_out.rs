@@ -26,6 +26,7 @@ use futures::{FutureExt, StreamExt};
 use serde::{Deserialize, Serialize};
 use strongroom_proto::access::{BeginCopyOutRequest, BeginCopyOutResponse, EndSessionRequest, GrantedItem};
 use strongroom_proto::convert::fixed;
+use strongroom_proto::request;
 use strongroom_proto::secret::ShowRemovalRequest;
 use strongroom_types::{
     IdempotencyKey, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId,
@@ -244,8 +245,7 @@ impl Client {
         key: &IdempotencyKey,
         by: GrantedBy<'_>,
     ) -> Result<BeginCopyOutResponse, ClientError> {
-        let mut begin =
-            BeginCopyOutRequest { idempotency_key: key.to_string(), without_receipts: true, ..Default::default() };
+        let mut begin = request!(BeginCopyOutRequest { idempotency_key: key.to_string(), without_receipts: true });
         match by {
             GrantedBy::Request(request, registered) => {
                 begin.request_id = request.to_string();

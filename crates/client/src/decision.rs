@@ -268,7 +268,7 @@ fn mandate_terms(
 impl Client {
     /// Approves a request for footage, as one of the roles that its chain still asks for.
     pub async fn approve_request(&self, request: RequestId) -> Result<request::ApproveRequestResponse, ClientError> {
-        let approve = request::ApproveRequestRequest { request_id: request.to_string(), ..Default::default() };
+        let approve = request!(request::ApproveRequestRequest { request_id: request });
         self.agree(&approve.assent_by(self).await?, approve).await
     }
 
@@ -284,13 +284,13 @@ impl Client {
 
     /// Approves a batch of disposals: the items that it shows now, each with its basis. Another list is not what was approved.
     pub async fn approve_disposal(&self, batch: BatchId) -> Result<disposal::ApproveDisposalResponse, ClientError> {
-        let approve = disposal::ApproveDisposalRequest { disposal_id: batch.to_string(), ..Default::default() };
+        let approve = request!(disposal::ApproveDisposalRequest { disposal_id: batch });
         self.agree(&approve.assent_by(self).await?, approve).await
     }
 
     /// Approves a removal: the statement of what goes, and the key of who receives it.
     pub async fn approve_removal(&self, removal: RemovalId) -> Result<secret::ApproveRemovalResponse, ClientError> {
-        let approve = secret::ApproveRemovalRequest { removal_id: removal.to_string(), ..Default::default() };
+        let approve = request!(secret::ApproveRemovalRequest { removal_id: removal });
         self.agree(&approve.assent_by(self).await?, approve).await
     }
 
@@ -300,11 +300,7 @@ impl Client {
         removal: RemovalId,
         supervisors: &[PrincipalId],
     ) -> Result<secret::ExecuteRemovalResponse, ClientError> {
-        let execute = secret::ExecuteRemovalRequest {
-            removal_id: removal.to_string(),
-            supervisors: supervisors.iter().map(ToString::to_string).collect(),
-            ..Default::default()
-        };
+        let execute = request!(secret::ExecuteRemovalRequest { removal_id: removal, supervisors });
         self.agree(&execute.assent_by(self).await?, execute).await
     }
 
@@ -322,7 +318,7 @@ impl Client {
             .ok_or_else(|| ClientError::Refused(Refusal::not_found(msg!("the-proposed-node", record = proposal))))?;
         let node = parsed("node", &found.node).map_err(ClientError::Refused)?;
         let assent = DecisionText::approve_node(proposal, node, &found.request);
-        let approve = cluster::ApproveNodeRequest { proposal_record_seq: proposal.0, ..Default::default() };
+        let approve = request!(cluster::ApproveNodeRequest { proposal_record_seq: proposal });
         self.agree(&assent, approve).await
     }
 
@@ -332,7 +328,7 @@ impl Client {
         proposal: RecordSeq,
         fingerprint: &str,
     ) -> Result<cluster::ApproveKeysResponse, ClientError> {
-        let approve = cluster::ApproveKeysRequest { proposal_record_seq: proposal.0, ..Default::default() };
+        let approve = request!(cluster::ApproveKeysRequest { proposal_record_seq: proposal });
         self.agree(&DecisionText::approve_keys(proposal, fingerprint), approve).await
     }
 
@@ -347,7 +343,7 @@ impl Client {
             true => DecisionText::approve_voter(proposal, NodeId(change.old_node_id), NodeId(change.new_node_id)),
             false => DecisionText::approve_voters(proposal, &wanted),
         };
-        let approve = cluster::ApproveVoterRequest { proposal_record_seq: proposal.0, ..Default::default() };
+        let approve = request!(cluster::ApproveVoterRequest { proposal_record_seq: proposal });
         self.agree(&assent, approve).await
     }
 }

@@ -3,6 +3,7 @@
 use strongroom_proto::disposal::{
     Disposal, DueItems, PlanDisposalRequest, PlannedItem, ProposeDisposalRequest, ProposedItem,
 };
+use strongroom_proto::request;
 use strongroom_types::{Joint, Refusal, limits, msg};
 
 use crate::{Client, ClientError};
@@ -11,8 +12,7 @@ impl Client {
     /// Every item of the selection whose retention has ended, with what the rules say to its disposal. `found` is told their number so far.
     pub async fn plan_due(&self, due: DueItems, found: impl Fn(usize) + Send) -> Result<Vec<PlannedItem>, ClientError> {
         let page_size = u32::try_from(limits::DISPOSAL_ITEMS_MAX).expect("small");
-        let (mut planned, mut request) =
-            (Vec::new(), PlanDisposalRequest { due: Some(due), page_size, ..Default::default() });
+        let (mut planned, mut request) = (Vec::new(), request!(PlanDisposalRequest { due, page_size }));
         loop {
             let page = self.ask(request.clone()).await?;
             planned.extend(page.items);
@@ -44,13 +44,8 @@ impl Client {
         let mut series = Disposal { disposal_id: asked.series_id, ..Disposal::default() };
         for (index, items) in asked.items.chunks(BATCH).enumerate() {
             let (items, basis, series_id) = (items.to_vec(), asked.basis.clone(), series.disposal_id.clone());
-            let request = ProposeDisposalRequest {
-                items,
-                basis,
-                opens_series: series_id.is_empty(),
-                series_id,
-                ..Default::default()
-            };
+            let request =
+                request!(ProposeDisposalRequest { items, basis, opens_series: series_id.is_empty(), series_id });
             series = match self.ask(request).await {
                 Err(ClientError::Refused(refusal)) if index > 0 => {
                     let remedy = Joint::Space

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use strongroom_proto::holder::{HeldCopy, ListOwnCopiesRequest, RegisteredCopy, ReportCopiesRequest};
+use strongroom_proto::request;
 use strongroom_types::{Reason, limits};
 
 use crate::{Client, ClientError};
@@ -95,12 +96,12 @@ impl Register {
     }
 
     async fn list(&self, client: &Client, ordered_only: bool) -> Result<Vec<RegisteredCopy>, ClientError> {
-        let request = ListOwnCopiesRequest { store: self.store.clone(), ordered_only, ..Default::default() };
+        let request = request!(ListOwnCopiesRequest { store: &self.store, ordered_only });
         Ok(client.list(request, usize::MAX).await?.rows)
     }
 
     fn report(&self) -> ReportCopiesRequest {
-        ReportCopiesRequest { store: self.store.clone(), ..Default::default() }
+        request!(ReportCopiesRequest { store: &self.store })
     }
 }
 

@@ -14,6 +14,7 @@ use strongroom_files::file;
 use strongroom_proto::device::DockDeviceRequest;
 use strongroom_proto::holder::LookUpBytesRequest;
 use strongroom_proto::ingest::FetchReceiptRequest;
+use strongroom_proto::request;
 use strongroom_proto::station::{ClearDeviceRequest, FinishDockingRequest, ListRosterRequest};
 use strongroom_types::station::CLOCK_OFFSET_MS_MAX;
 use strongroom_types::{DeviceId, ItemDigest, ItemId, Message, Reason, UnitId, UnixMillis, limits, msg};
@@ -311,9 +312,8 @@ impl Link {
     pub(crate) async fn permit(&self, docking: &str, device: &DeviceId, items: &[ItemId]) -> Result<(), Missed> {
         self.enter_dockings().await?;
         for items in items.chunks(limits::BATCH_ITEMS_MAX) {
-            let (device_id, docking_id) = (device.to_string(), docking.to_owned());
-            let item_ids = items.iter().copied().map(Into::into).collect();
-            self.client().ask(ClearDeviceRequest { device_id, docking_id, item_ids, ..Default::default() }).await?;
+            let clear = request!(ClearDeviceRequest { device_id: device, docking_id: docking, item_ids: items });
+            self.client().ask(clear).await?;
         }
         Ok(())
     }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use strongroom_client::Failure;
 use strongroom_files::file;
 use strongroom_i18n::Lang;
+use strongroom_proto::request;
 use strongroom_proto::station::{BayTrouble, ReportStationRequest, StationReport};
 use strongroom_types::msg;
 use tokio::runtime::Handle;
@@ -118,8 +119,7 @@ impl Service {
         if !reported.as_ref().is_none_or(is_due) {
             return true;
         }
-        let answer =
-            self.link.client().ask(ReportStationRequest { report: Some(report.clone()), ..Default::default() }).await;
+        let answer = self.link.client().ask(request!(ReportStationRequest { report: report.clone() })).await;
         if let Err(error) = &answer {
             tracing::warn!(%error, "the report was not taken");
         }
