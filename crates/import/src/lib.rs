@@ -15,7 +15,7 @@ use strongroom_proto::device::IssueDeviceRequest;
 use strongroom_types::{Joint, Message, Reason, limits, msg, text::folded};
 use tokio::sync::Semaphore;
 
-use register::{Headings, Known};
+use register::{Existing, Headings};
 pub use register::{Meanings, Register, Unknown};
 
 const LOOKUPS_AT_ONCE: usize = 16;
@@ -62,7 +62,7 @@ pub async fn plan(
     file: Vec<u8>,
     (unit, meanings): (&str, &Meanings),
 ) -> Result<Plan, Failure> {
-    let known = Known::read(client, register, unit, meanings).await?;
+    let known = Existing::read(client, register, unit, meanings).await?;
     let turn = READING.acquire().await.expect("it is never closed");
     let reading = tokio::task::spawn_blocking(move || (read(&known, &file), known, drop(turn)));
     let (plan, known, ()) =
@@ -96,7 +96,7 @@ pub async fn enter_lists(client: &Client, rows: &mut [Row]) -> Result<(), Client
 }
 
 /// The plan as if the register were empty.
-fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
+fn read(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
     let unread = |sheet::Unread(cause, remedy)| remedy.into_iter().fold(Failure::failed(cause), Failure::hint);
     let (sheets, mut rows, mut first) = (sheet::read(file).map_err(unread)?, Vec::new(), BTreeMap::new());
     let (mut unknown, mut cards) = (Unknown::new(), BTreeMap::new());
@@ -219,7 +219,7 @@ impl State {
     }
 }
 
-async fn compared(client: &Client, known: &Known, mut row: Row) -> Result<Row, ClientError> {
+async fn compared(client: &Client, known: &Existing, mut row: Row) -> Result<Row, ClientError> {
     let State::New(entry) = &row.state else { return Ok(row) };
     match known.has_same(client, entry).await {
         Ok(None) => {}

@@ -135,7 +135,7 @@ impl Headings {
 }
 
 /// The cluster's current entries, by folded names. Cases are too many, and are looked up one by one.
-pub(crate) struct Known {
+pub(crate) struct Existing {
     pub(crate) register: Register,
     pub(crate) usual_unit: String,
     meanings: Meanings,
@@ -149,7 +149,7 @@ pub type Meanings = BTreeMap<String, String>;
 /// Words that mean nothing yet, each with the codes that it could mean and their names.
 pub type Unknown = BTreeMap<String, Vec<(String, String)>>;
 
-impl Known {
+impl Existing {
     pub(crate) async fn read(
         client: &Client,
         register: Register,
@@ -308,7 +308,10 @@ mod tests {
         let (devices, people) = Default::default();
         let meanings =
             [("二中队", "U2"), ("协管", "recorder")].map(|(word, code)| (word.to_owned(), code.to_owned())).into();
-        crate::read(&Known { register, usual_unit: "U1".to_owned(), meanings, units, devices, people }, file.as_bytes())
+        crate::read(
+            &Existing { register, usual_unit: "U1".to_owned(), meanings, units, devices, people },
+            file.as_bytes(),
+        )
     }
 
     #[test]

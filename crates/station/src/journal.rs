@@ -47,7 +47,7 @@ pub(crate) struct Entry {
     #[n(9)]
     pub(crate) size_bytes: u64,
     #[n(10)]
-    pub(crate) known: Known,
+    pub(crate) known: Remembered,
     /// The recording that this companion belongs to.
     #[n(11)]
     pub(crate) film: Option<Id>,
@@ -69,7 +69,7 @@ pub(crate) struct Entry {
 
 /// The part of an entry that stays when its copy has gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub(crate) struct Known {
+pub(crate) struct Remembered {
     #[n(0)]
     pub(crate) blake3: ItemDigest,
     #[n(1)]

@@ -19,7 +19,7 @@ use tokio::sync::Notify;
 
 use crate::config::Config;
 use crate::dropping::Droppable;
-use crate::journal::{self, Entry, Id, Known, Reads};
+use crate::journal::{self, Entry, Id, Reads, Remembered};
 use crate::roster::Claims;
 use crate::{lock, reading};
 
@@ -140,7 +140,7 @@ impl Spool {
         }
         entries.sort_by_key(|entry| entry.taken_at);
         for entry in entries {
-            let (id, Known { reads, item, .. }) = (entry.id.clone(), entry.known);
+            let (id, Remembered { reads, item, .. }) = (entry.id.clone(), entry.known);
             let has_copy = spool.has_copy(&id)?;
             lock(&spool.slots).insert(entry, None);
             match (has_copy, item, reads) {
@@ -191,7 +191,7 @@ impl Spool {
     }
 
     /// The remembered state of a file. A copy that cannot be read counts as none, so that its card is copied again.
-    pub(crate) fn find(&self, id: &str) -> Option<Known> {
+    pub(crate) fn find(&self, id: &str) -> Option<Remembered> {
         if let Some(slot) = lock(&self.slots).by_id.get(id) {
             return Some(slot.entry.known).filter(|_| !slot.is_damaged());
         }
@@ -372,7 +372,7 @@ impl Spool {
         let known = match lock(&self.slots).by_id.get_mut(id).filter(|slot| slot.turn != Turn::Sending) {
             Some(slot) => {
                 slot.turn = Turn::Held;
-                Known { item: slot.entry.known.item.or(item), is_removed, ..slot.entry.known }
+                Remembered { item: slot.entry.known.item.or(item), is_removed, ..slot.entry.known }
             }
             None => return Ok(()),
         };

@@ -15,7 +15,7 @@ use strongroom_types::{ItemDigest, ItemId, Message};
 
 use super::{Docking, Taking};
 use crate::dropping;
-use crate::journal::{Entry, Id, Known, Reads};
+use crate::journal::{Entry, Id, Reads, Remembered};
 use crate::link::logged;
 use crate::reading::{self, Fault};
 
@@ -143,7 +143,7 @@ impl Docking {
     ) -> Option<(Id, ItemDigest)> {
         let (spool, size_bytes) = (&self.service.spool, file.look.as_ref()?.1.size_bytes);
         let store = |id: &Id, copy: Option<&(File, Key)>| {
-            let known = Known { blake3: self.read_into(file, copy)?, reads, item: None, is_removed: false };
+            let known = Remembered { blake3: self.read_into(file, copy)?, reads, item: None, is_removed: false };
             let entry = Entry { recovers, ..self.entry(file, id, copy, known).map_err(Fault::Source)? };
             spool.add(entry, copy.is_none().then(|| file.planned.found.path.clone())).map_err(Fault::Spool)?;
             Ok((id.clone(), known.blake3))
@@ -198,7 +198,7 @@ impl Docking {
         }
     }
 
-    fn entry(&self, file: &Taking, id: &Id, copy: Option<&(File, Key)>, known: Known) -> io::Result<Entry> {
+    fn entry(&self, file: &Taking, id: &Id, copy: Option<&(File, Key)>, known: Remembered) -> io::Result<Entry> {
         let source = reading::open(&file.planned.found.path)?;
         let metadata = source.metadata()?;
         let mut read = file.planned.describe(copy.map_or((&source, None), |(copy, key)| (copy, Some(key))), &metadata);
