@@ -3310,6 +3310,92 @@ doctor-decoders-can-read = this kernel has no Landlock, so ffmpeg can read and w
 derivation-was-withdrawn = the very same file was withdrawn by record { $record }
 hint-change-derived-item = correct what was wrong with it, and make it again
 
+## The explanation of a profile, and the station's wall screen
+
+# A profile has a code and its own Chinese words for each thing. English shows the code.
+explain-code-or-words = { $words ->
+       *[any] { $code }
+    }
+explain-built-in-placeholder = { $name }
+explain-regulation = { $title }, effective { $day }
+explain-regulation-undated = { $title }, effective unknown
+explain-floor = kept for at least { $months } months
+explain-sm3 = each item gets an SM3 digest after its seal
+explain-evidence = evidence is kept as long as the dossier of its case
+explain-long-term = kept without an end: { $trigger }
+explain-long-term-on-disc = long-term footage is burnt to disc too, and never disposed of for it
+explain-long-term-in-cluster = long-term footage is kept here
+explain-labels = labelled takes { $labels }
+explain-labels-deadline = labelled { $due }
+explain-naming = named { $pattern }
+explain-layout = folders { $pattern }
+explain-placeholder = { $before }<{ $field }>
+explain-activities = must be recorded: { $kinds }
+explain-ingest = brought in { $due }
+explain-ingest-evening = what ends after { $after } is due at { $due } of the next day
+explain-due-same-day = on the day of { $start }
+explain-due-within = within { $hours } hours of { $start }
+explain-start-activity-end = the end of the activity
+explain-start-work-day-end = the end of the working day
+explain-start-matter-end = the end of the matter
+explain-start-returned-to-unit = the return to the unit
+explain-exemption-reported = recording may be left out and is reported afterwards
+explain-exemption-by-consent = recording may be left out by consent of { $people }
+explain-interruption = may be interrupted for { $causes }
+explain-act = asked by { $requesters }, approved by { $approvers }, carried out by { $executors }
+explain-no-approver = nobody
+explain-act-after-register = { $steps }, after { $register } is filled in
+explain-act-delegation = the right to approve may be delegated
+explain-act-no-deputy = an appointed deputy does not count
+explain-act-paper = an attested paper form counts as approval
+explain-act-urgent-oral = urgent approval may be oral at first
+explain-act-owning-unit = the unit that owns the footage hands it out
+explain-act-keep-copy = what is handed out is put under a hold
+explain-no-view-for-labelling = nobody may view for labelling
+explain-no-view-for-approving = nobody may view for approving
+explain-no-view-for-attesting = nobody may view for attesting
+explain-standing-view = { $roles } may view without a request: { $scope }
+explain-scope-own-activity = own-activity
+explain-scope-own-case = own-case
+explain-scope-unit = unit
+explain-scope-draw = draw
+explain-scope-handed-over = handed-over
+explain-scope-agency = agency
+explain-class = class: { $class }
+explain-class-refuses = refuses { $acts }
+explain-class-refuses-nothing = refuses no act
+explain-class-approvers = besides approved by { $approvers }
+explain-inspection = inspected by samples under { $heads } heads
+explain-inspection-point = may be judged, too: { $point }
+explain-inspection-daily = heads of units inspect their own unit every day
+explain-equipment = equipment
+explain-equipment-per-officers = one for { $officers } officers
+explain-equipment-per-unit = at least { $least } in each unit
+explain-accountability = held to account by { $sanctions }
+explain-role = { $role } is { $office }
+explain-open-floor = everything is kept; every disposal is refused, FLOOR_UNSPECIFIED
+explain-open-evidence = an open case still holds its items; archiving takes a term all the same
+explain-open-long-term = no circumstance asks for keeping without an end; holds and extensions work
+explain-open-ingest = nothing is late; ingest always works
+explain-open-labels = nothing counts as labelled; labelling always works
+explain-open-confidentiality = there are no classes
+explain-open-inspection = no draws
+explain-open-inspection-ratio = each draw says its ratio
+explain-open-standing-view = nobody views without a request, APPROVAL_MISSING
+explain-open-exemption = no recording is left out lawfully
+explain-open-interruption = a gap takes a written statement, whatever its cause
+explain-open-act = refused, ACT_UNSPECIFIED, because no approver is named; ingest, labels and holds work
+explain-open-other = nothing is guessed
+explain-topic-device-custody = who has which device
+explain-topic-device-fault = faults of devices and their repair
+explain-topic-device-check = checks of devices
+explain-topic-custodian = custodians and deputies
+explain-topic-archive = what is written down of an activity
+explain-topic-phases = phases of an activity
+explain-topic-documents = documents whose times are those of the recording
+explain-topic-certificates = certificate numbers of officers
+wall-cause-and-remedy = { $cause }; { $remedy }
+
 ## The sentences that a signer reads, by act. Their arguments are the lines of the signed text, and `$NAME-count` counts
 ## the lines of one name. The reason is shown after the first, and before the entry `…-follows`.
 

@@ -3286,6 +3286,100 @@ doctor-decoders-can-read = 本机内核没有 Landlock，`ffmpeg` 可以读写�
 derivation-was-withdrawn = 完全相同的文件已经作废（存证条目 { $record }）
 hint-change-derived-item = 请改正其中的问题后重新制作
 
+## The explanation of a profile, and the station's wall screen
+
+# A profile has a code and its own Chinese words for each thing. Chinese shows the words.
+explain-code-or-words = { $code ->
+       *[any] { $words }
+    }
+explain-built-in-placeholder = { $name ->
+        [unit] 单位名称
+        [inspect_date] 检查日期
+        [year] 年
+        [month] 月
+        [day] 日
+        [case] 案号
+       *[other] { $name }
+    }
+explain-regulation = 《{ $title }》，施行 { $day }
+explain-regulation-undated = 《{ $title }》，施行 不详
+explain-floor = 保存不少于{ $months }个月
+explain-sm3 = 入库后另算 SM3 杂凑值
+explain-evidence = 证据与案卷保存期限相同
+explain-long-term = 长期保存：{ $trigger }
+explain-long-term-on-disc = 长期留存另刻光盘，不因此删除
+explain-long-term-in-cluster = 长期留存于集群
+explain-labels = 标注完成须有：{ $labels }
+explain-labels-deadline = 标注期限：{ $due }
+explain-naming = 文件命名：{ $pattern }
+explain-layout = 目录：{ $pattern }
+explain-placeholder = { $before }〈{ $field }〉
+explain-activities = 应当记录：{ $kinds }
+explain-ingest = 入库期限：{ $due }
+explain-ingest-evening = { $after } 以后结束的，次日 { $due } 前
+explain-due-same-day = { $start }的当天
+explain-due-within = { $start }后{ $hours }小时内
+explain-start-activity-end = 执法活动结束
+explain-start-work-day-end = 工作日结束
+explain-start-matter-end = 行政执法事项结束
+explain-start-returned-to-unit = 返回单位
+explain-exemption-reported = 可以免录，事后报告
+explain-exemption-by-consent = 经{ $people }同意可以免录
+explain-interruption = 可以中断的原因：{ $causes }
+explain-act = { $requesters }申请，{ $approvers }批准，{ $executors }执行
+explain-no-approver = 无须
+explain-act-after-register = { $steps }，先登记《{ $register }》
+explain-act-delegation = 可由经授权的人代为批准
+explain-act-no-deputy = 主持工作的副职不能代为批准
+explain-act-paper = 签字件经核验后视为批准
+explain-act-urgent-oral = 紧急时可先口头批准
+explain-act-owning-unit = 由使用部门提供
+explain-act-keep-copy = 提供的资料暂缓销毁
+explain-no-view-for-labelling = 不得因标注而查阅
+explain-no-view-for-approving = 不得因审批而查阅
+explain-no-view-for-attesting = 不得因证明签字件而查阅
+explain-standing-view = { $roles }常设查阅：{ $scope }
+explain-scope-own-activity = 本人执法活动
+explain-scope-own-case = 本人承办案件
+explain-scope-unit = 本单位
+explain-scope-draw = 抽查样本和指名投诉
+explain-scope-handed-over = 移送审查的清单
+explain-scope-agency = 全局
+explain-class = 密级：{ $class }
+explain-class-refuses = 禁止{ $acts }
+explain-class-refuses-nothing = 不禁止任何使用方式
+explain-class-approvers = 另须{ $approvers }批准
+explain-inspection = 抽查：{ $heads }
+explain-inspection-point = 检查要点：{ $point }
+explain-inspection-daily = 各单位负责人对本单位日常检查
+explain-equipment = 配备比例
+explain-equipment-per-officers = 每{ $officers }名执法人员一台
+explain-equipment-per-unit = 每个单位不少于{ $least }台
+explain-accountability = 责任追究方式：{ $sanctions }
+explain-role = { $role } 即{ $office }
+explain-open-floor = 全部保存；任何销毁批次一律拒绝（FLOOR_UNSPECIFIED）
+explain-open-evidence = 案件所涉资料在案件未结时不得销毁；结案后须写明期限
+explain-open-long-term = 无长期保存情形；可以暂缓销毁或延长保存
+explain-open-ingest = 不计算入库是否逾期；随时可以入库
+explain-open-labels = 不判定标注是否完成；随时可以标注
+explain-open-confidentiality = 不设密级
+explain-open-inspection = 不设抽查
+explain-open-inspection-ratio = 每次抽查须写明比例
+explain-open-standing-view = 不设常设查阅：一律申请（APPROVAL_MISSING）
+explain-open-exemption = 不认可免录
+explain-open-interruption = 中断原因不作限定，一律书面说明
+explain-open-act = 未规定审批人，一律拒绝（ACT_UNSPECIFIED）；入库、标注、暂缓销毁不受影响
+explain-open-other = 未规定：系统不作推定
+explain-topic-device-custody = 设备领用、交接与清退
+explain-topic-device-fault = 设备故障与维修
+explain-topic-device-check = 设备使用前检查
+explain-topic-custodian = 设备管理员
+explain-topic-archive = 音像资料管理档案
+explain-topic-phases = 执法环节
+explain-topic-documents = 文书起止时间
+explain-topic-certificates = 执法人员证件号
+wall-cause-and-remedy = { $cause }。{ $remedy }
+
 ## The sentences that a signer reads
 
 signs-request-attest-paper = 您将证明已见到申请 { $request } 的签字件 { $record }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::io;
 use std::path::Path;
 
-use strongroom_i18n::Lang;
+use strongroom_i18n::{Lang, cell};
 use strongroom_net::pki::PkiError;
 use strongroom_types::{ErrorKind, Joint, Message, Reason, Refusal, msg, rule, with_causes};
 
@@ -176,7 +176,7 @@ impl Failure {
 
     /// The reason's meaning, then its name and the rule. In English the name says what it means.
     fn why(&self, lang: Lang, reason: Reason) -> String {
-        let meaning = lang.value("result", reason.name());
+        let meaning = cell::code("result", reason.name()).render(lang);
         let name = (meaning != reason.name()).then(|| reason.name().to_owned());
         let cited = match self.rule.as_str() {
             "" => None,

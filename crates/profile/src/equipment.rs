@@ -59,21 +59,6 @@ pub struct Ratio {
     pub source: Source,
 }
 
-impl Ratio {
-    /// In Chinese and in English.
-    pub(super) fn words(&self) -> (String, String) {
-        let kinds: Vec<_> = self.kinds.iter().copied().map(DeviceType::name).collect();
-        let (zh, en) = match (self.officers, self.each_unit) {
-            (Some(officers), _) => (format!("每{officers}名执法人员一台"), format!("one for {officers} officers")),
-            (None, least) => {
-                let least = least.unwrap_or_default();
-                (format!("每个单位不少于{least}台"), format!("at least {least} in each unit"))
-            }
-        };
-        (format!("配备比例：{zh}"), format!("{}: {en}", kinds.join(" or ")))
-    }
-}
-
 pub(super) fn read(root: &Section<'_>) -> Vec<Ratio> {
     let ratio = |section: Section<'_>| {
         let ratio = Ratio {

@@ -1,4 +1,5 @@
 use strongroom_types::ToMessage;
+use strongroom_types::message::{self, Catalogue};
 
 use super::*;
 use crate::{chain::Chain, explain::left_open};
@@ -221,9 +222,9 @@ fn all_mistakes_are_told_at_once_in_the_order_of_the_text() {
 fn what_is_left_open_is_told_with_what_follows() {
     let left = left_open(&read(PURPOSES));
     let of = |place: &str| left.iter().find(|left| left.place == place).unwrap_or_else(|| panic!("{place}: {left:?}"));
-    assert!(of("floor").en.contains("FLOOR_UNSPECIFIED") && of("floor").source.is_some());
+    assert!(of("floor").text.english().contains("FLOOR_UNSPECIFIED") && of("floor").source.is_some());
     assert_eq!(of("acts.view.other").source.as_ref().map(|source| source.rule.as_str()), Some("R-X"));
-    assert!(of("acts.copy").en.contains("ACT_UNSPECIFIED") && of("acts.copy").source.is_none());
+    assert!(of("acts.copy").text.english().contains("ACT_UNSPECIFIED") && of("acts.copy").source.is_none());
     assert!(left.iter().all(|left| left.place != "acts.view"), "one purpose is stated");
 }
 
@@ -247,9 +248,15 @@ fn a_file_that_is_too_long_is_refused() {
 #[test]
 fn an_explanation_tells_where_approval_may_be_delegated() {
     let text = include_str!("../../../profiles/qidong-chengguan.toml");
+    let chinese = Catalogue::new("zh", &[&message::source("zh.ftl")]);
+    let tells_in_chinese = |part: &message::Message| {
+        part.id().and_then(|id| chinese.text(id, None)).is_some_and(|text| text.contains("经授权的人"))
+    };
     let tells = |text: &str| {
         let lines = explain::explained(&Profile::from_toml(text).expect("a profile"));
-        lines.iter().any(|line| line.en.contains("delegated") && line.zh.contains("经授权的人"))
+        lines.iter().any(|line| {
+            line.text.english().contains("delegated") && line.text.parts().into_iter().any(tells_in_chinese)
+        })
     };
     assert!(tells(text) && !tells(&text.replace("delegation = true", "")));
 }

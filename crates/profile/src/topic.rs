@@ -3,8 +3,7 @@
 //! A refusal, record or finding never names an article of another agency's text. If a text says nothing about a topic,
 //! a general rule is named instead: how people and offices work together, or the semantics of the cluster.
 
-use strongroom_types::Cite;
-use strongroom_types::named;
+use strongroom_types::{Cite, Message, ToMessage, msg, named};
 
 use crate::{Profile, Source};
 
@@ -30,22 +29,22 @@ named! {
     }
 }
 
-impl Topic {
-    /// In both languages: Chinese, English.
-    #[must_use]
-    pub const fn words(self) -> (&'static str, &'static str) {
+impl ToMessage for Topic {
+    fn to_message(&self) -> Message {
         match self {
-            Self::DeviceCustody => ("设备领用、交接与清退", "who has which device"),
-            Self::DeviceFault => ("设备故障与维修", "faults of devices and their repair"),
-            Self::DeviceCheck => ("设备使用前检查", "checks of devices"),
-            Self::Custodian => ("设备管理员", "custodians and deputies"),
-            Self::Archive => ("音像资料管理档案", "what is written down of an activity"),
-            Self::Phases => ("执法环节", "phases of an activity"),
-            Self::Documents => ("文书起止时间", "documents whose times are those of the recording"),
-            Self::Certificates => ("执法人员证件号", "certificate numbers of officers"),
+            Self::DeviceCustody => msg!("explain-topic-device-custody"),
+            Self::DeviceFault => msg!("explain-topic-device-fault"),
+            Self::DeviceCheck => msg!("explain-topic-device-check"),
+            Self::Custodian => msg!("explain-topic-custodian"),
+            Self::Archive => msg!("explain-topic-archive"),
+            Self::Phases => msg!("explain-topic-phases"),
+            Self::Documents => msg!("explain-topic-documents"),
+            Self::Certificates => msg!("explain-topic-certificates"),
         }
     }
+}
 
+impl Topic {
     /// The rule where the agency's own text says nothing of it.
     #[must_use]
     pub const fn general(self) -> &'static str {

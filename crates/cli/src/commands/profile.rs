@@ -8,6 +8,7 @@ use clap::Subcommand;
 use serde_json::{Value, json};
 use strongroom_client::Failure;
 use strongroom_i18n::{cell, columns, fields, json};
+use strongroom_i18n::Lang;
 use strongroom_profile as profile;
 use strongroom_profile::acts::{self, RequestAct};
 use strongroom_profile::explain::{self, Explained, Left};
@@ -177,14 +178,14 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
     output.show(&json, |page| {
         page.fields(fields![profile; profile: profile.name, agency]);
         page.line("");
-        for Explained { place, zh, en, source } in &explained {
-            page.line(output.lang.pair(place, output.lang.pick(en, zh)));
+        for Explained { place, text, source } in &explained {
+            page.line(output.lang.pair(place, output.lang.render(text)));
             page.line(format!("    {}", cited(output, source)));
         }
         page.line("");
         page.print(msg!("label-profile-left-open"));
-        for Left { place, zh, en, source } in &left {
-            page.line(output.lang.pair(place, output.lang.pick(en, zh)));
+        for Left { place, text, source } in &left {
+            page.line(output.lang.pair(place, output.lang.render(text)));
             match source.as_ref().filter(|source| !source.rule.is_empty() || !source.note.is_empty()) {
                 Some(source) => page.line(format!("    {}", cited(output, source))),
                 None => page.line(format!("    {}", output.lang.render(&msg!("profile-topic-not-mentioned")))),
@@ -230,8 +231,8 @@ fn checked_json(profile: &profile::Profile, explained: &[Explained], left: &[Lef
         })
     };
     let said =
-        |line: &Explained| json!({ "place": line.place, "zh": line.zh, "en": line.en, "source": source(&line.source) });
-    let open = |left: &Left| json!({ "place": left.place, "zh": left.zh, "en": left.en, "source": left.source.as_ref().map(source) });
+        |line: &Explained| json!({ "place": line.place, "zh": Lang::Zh.render(&line.text), "en": line.text.english(), "source": source(&line.source) });
+    let open = |left: &Left| json!({ "place": left.place, "zh": Lang::Zh.render(&left.text), "en": left.text.english(), "source": left.source.as_ref().map(source) });
     json!({
         "name": profile.name.as_str(),
         "agency": profile.agency,

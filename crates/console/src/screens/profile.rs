@@ -80,7 +80,7 @@ async fn show(v: &Visit) -> Answer {
         .show(html! {
             .box { (stated(v, &explain::explained(&profile))) }
             @if !open.is_empty() {
-                (parts::section(v.t("profile-what-text-leaves-open"), html! { ul { @for left in &open { li { (use_of(v, &left.place)) (v.lang.pick(&left.en, &left.zh)) } } } (parts::main_button(v, &to(v, "settle"), v.t("profile-let-agency-choose"))) }))
+                (parts::section(v.t("profile-what-text-leaves-open"), html! { ul { @for left in &open { li { (use_of(v, &left.place)) (v.lang.render(&left.text)) } } } (parts::main_button(v, &to(v, "settle"), v.t("profile-let-agency-choose"))) }))
             }
         })
 }
@@ -193,7 +193,7 @@ fn sections_only_in(one: &str, other: &str) -> String {
 
 fn stated(v: &Visit, values: &[Explained]) -> Markup {
     let rows = values.iter().map(|one| {
-        let what = html! { (use_of(v, &one.place)) (v.lang.pick(&one.en, &one.zh)) " " @if one.source.interpreted { (parts::tag(Tone::Blue, v.t("profile-interpreted"))) } };
+        let what = html! { (use_of(v, &one.place)) (v.lang.render(&one.text)) " " @if one.source.interpreted { (parts::tag(Tone::Blue, v.t("profile-interpreted"))) } };
         cells![what, parts::law(v, &one.source.rule, &one.source.article)]
     });
     table(v, "profile-rule-heads").rows(rows).show(v.t("profile-nothing"))

@@ -12,6 +12,7 @@ use strongroom_profile::{
     quotations,
 };
 use strongroom_types::Role;
+use strongroom_types::message::{self, Catalogue};
 
 const DEV: &str = include_str!("../../../../profiles/dev.toml");
 /// Regulation number and profile file.
@@ -501,11 +502,12 @@ fn what_is_left_open_is_told_with_what_is_refused_for_it() {
     let left = |number: &str| left_open(&profile(number));
     let has = |left: &[Left], place: &str| left.iter().any(|left| left.place == place);
     assert!(has(&left("004"), "floor") && has(&left("002"), "acts.provide") && has(&left("004"), "acts.provide"));
-    let all = left("001");
+    let (all, chinese) = (left("001"), Catalogue::new("zh", &[&message::source("zh.ftl")]));
     for act in RequestAct::ALL {
         let place = format!("acts.{}", act.name());
         let found = all.iter().find(|left| left.place == place).expect("every act is open");
-        assert!(found.en.contains("ACT_UNSPECIFIED") && found.zh.contains("拒绝"), "{found:?}");
+        let zh = found.text.id().and_then(|id| chinese.text(id, None)).expect("a sentence");
+        assert!(found.text.english().contains("ACT_UNSPECIFIED") && zh.contains("拒绝"), "{found:?}");
     }
 }
 
