@@ -24,7 +24,7 @@ pub struct Found {
     /// Their bytes together.
     pub size_bytes: u64,
     pub skipped: BTreeMap<Why, Vec<PathBuf>>,
-    /// Folders that could not be read to the end. What was seen of them is among the files.
+    /// Folders that could not be read to the end. Their files that were seen are listed.
     pub unread: Vec<(PathBuf, Message)>,
 }
 

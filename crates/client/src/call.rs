@@ -425,7 +425,7 @@ impl Client {
         }
     }
 
-    /// Takes in nodes that the cluster names. What is no address is passed over.
+    /// Takes in nodes that the cluster names. Invalid addresses are skipped.
     fn learn(&self, met: &Mutex<MetNodes>, told: &str) {
         let told = told.split(',').take(limits::NODES_TOLD_MAX).filter(|address| split(address).is_ok());
         let told: Vec<_> = told.map(str::to_owned).collect();

@@ -142,7 +142,7 @@ impl Context {
         Ok(context)
     }
 
-    /// Adds an identity to a context file. What stands in it stays as it is.
+    /// Adds an identity to a context file. Its other content is unchanged.
     pub fn add(path: &Path, name: &str, files: IdentityFiles) -> Result<(), ContextError> {
         #[derive(Serialize)]
         struct Added {

@@ -25,7 +25,7 @@ pub fn shown(path: &Path) -> String {
     path.components().map(part).collect::<PathBuf>().display().to_string()
 }
 
-/// Chinese systems wrote GBK, of which GB18030 is the whole. What is not that either has its odd bytes as numbers.
+/// Chinese systems wrote GBK, of which GB18030 is the whole. Any other name has its odd bytes as numbers.
 fn readable(name: &[u8]) -> String {
     if let Some(text) = GB18030.decode_without_bom_handling_and_without_replacement(name) {
         return text.into_owned();

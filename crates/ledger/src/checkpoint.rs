@@ -55,7 +55,7 @@ impl Checkpoint {
         Ok(Self { origin, head })
     }
 
-    /// Reads the text form; only the canonical one is taken. Accepts only what `to_string` writes.
+    /// Reads the text form; only the canonical one is taken.
     pub fn parse_canonical(text: &str) -> Result<Self, CheckpointError> {
         let lines: Vec<&str> = text.split('\n').take(5).collect();
         let &[origin, size, root, ""] = lines.as_slice() else { return Err(CheckpointError::Malformed) };

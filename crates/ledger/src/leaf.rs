@@ -35,7 +35,7 @@ impl Leaf {
         strongroom_types::rows::encode(self)
     }
 
-    /// Reads leaf data; only the canonical bytes are taken. Accepts only what [`Leaf::to_bytes`] writes.
+    /// Reads leaf data; only the canonical bytes are taken.
     pub fn parse_canonical(bytes: &[u8]) -> Result<Self, LeafError> {
         let leaf: Self = minicbor::decode(bytes).map_err(|error| LeafError(error.to_string()))?;
         if leaf.to_bytes() == bytes { Ok(leaf) } else { Err(LeafError("not in canonical form".to_owned())) }

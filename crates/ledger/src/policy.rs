@@ -192,7 +192,7 @@ impl Policy {
         Self::new(self.log.clone(), self.voters.clone(), outside, self.rule)
     }
 
-    /// Reads a policy file; only the canonical bytes are taken. Accepts only what `to_string` writes.
+    /// Reads a policy file; only the canonical bytes are taken.
     pub fn parse_canonical(text: &str) -> Result<Self, PolicyError> {
         if text.len() > POLICY_BYTES_MAX {
             return Err(PolicyError::NotCanonical);

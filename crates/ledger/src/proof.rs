@@ -138,7 +138,7 @@ impl ConsistencyProof {
             && tlog_tiles::check_tree(&theirs(&self.hashes), new.size, new_root, old.size, old_root).is_ok()
     }
 
-    /// Reads the text form; only the canonical one is taken. Accepts only what `to_string` writes.
+    /// Reads the text form; only the canonical one is taken.
     pub fn parse_canonical(text: &str) -> Result<Self, ProofError> {
         let mut lines = Lines::new(text)?;
         lines.expect(CONSISTENCY_PROOF)?;
@@ -179,7 +179,7 @@ impl TlogProof {
         Ok(verified)
     }
 
-    /// Reads a `.tlog-proof` file; only the canonical text is taken. Accepts only what `to_string` writes.
+    /// Reads a `.tlog-proof` file; only the canonical text is taken.
     pub fn parse_canonical(text: &str) -> Result<Self, ProofError> {
         let (proof, checkpoint) = text.split_once("\n\n").ok_or(ProofError::NotCanonical)?;
         let mut lines = Lines::new(proof)?;

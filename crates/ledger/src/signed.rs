@@ -82,8 +82,7 @@ impl Cosignature {
         Self { name, key_id, time_s, signature }
     }
 
-    /// Reads one signature line with its newline, as a voter or a witness answers it. Accepts only what `to_string`
-    /// writes.
+    /// Reads one signature line with its newline, as a voter or a witness answers it. It must be canonical.
     pub fn parse_canonical(line: &str) -> Result<Self, NoteError> {
         let cosignature = Self::of_line(line.strip_suffix('\n').ok_or(NoteError::NotANote)?, 0)?;
         if cosignature.to_string() == line { Ok(cosignature) } else { Err(NoteError::NotCanonical) }
@@ -148,7 +147,7 @@ impl SignedCheckpoint {
         Self { checkpoint, log_key_id, log_signature, cosignatures: Vec::new() }
     }
 
-    /// Reads a signed checkpoint; only the canonical bytes are taken. Accepts only what `to_string` writes.
+    /// Reads a signed checkpoint; only the canonical bytes are taken.
     pub fn parse_canonical(bytes: &[u8]) -> Result<Self, NoteError> {
         if bytes.len() > NOTE_BYTES_MAX {
             return Err(NoteError::TooLong(bytes.len()));

@@ -53,7 +53,7 @@ impl Cover {
         lead
     }
 
-    /// States the pauses of a file that begins at `origin`. What lies behind the last span is a pause only if all was read.
+    /// States the pauses of a file that begins at `origin`. Time after the last span is a pause only if all was read.
     pub(crate) fn state(mut self, content: &mut Content, origin: u64, is_all_read: bool) {
         let Some(length) = content.length_ms.and_then(|ms| u32::try_from(ms).ok()) else { return };
         content.may_hide_pauses = !is_all_read || self.spans.is_empty();

@@ -111,7 +111,7 @@ pub fn request(digest: &Sha256Digest, nonce: u64) -> Vec<u8> {
     element(SEQUENCE, &[&[INTEGER, 1, 1], &imprint, &element(INTEGER, &[&integer(nonce)]), &[BOOLEAN, 1, 0xff]])
 }
 
-/// Verifies a `TimeStampResp` for `digest`. Whoever made the request gives its `nonce`.
+/// Verifies a `TimeStampResp` for `digest`. The requester gives its `nonce`.
 pub fn verify(
     reply: &[u8],
     digest: &Sha256Digest,

@@ -36,7 +36,7 @@ impl DeviceType {
     /// Every node reads a profile, so it names only the kinds that the first release knew.
     const IN_PROFILES: [Self; 9] = *Self::ALL.first_chunk().expect("there are more");
 
-    /// Whether it records. What only collects or stores is equipment as well, and no original is of it.
+    /// Whether it records. A device that only collects or stores is equipment too, but makes no original.
     #[must_use]
     pub const fn records(self) -> bool {
         !matches!(self, Self::CollectionStation | Self::StorageNode)

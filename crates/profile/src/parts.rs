@@ -135,7 +135,7 @@ pub struct Ingest {
     pub source: Source,
 }
 
-/// A deadline. What comes later is taken in all the same: lateness is a finding.
+/// A deadline. Late footage is taken in all the same: lateness is a finding.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Deadline {
     #[n(0)]

@@ -183,13 +183,13 @@ pub fn of_papers(profile: &Profile, act: RequestAct) -> Vec<Word> {
     of(&profile)
 }
 
-/// Whether it can be a code at all. What can be one is taken for one.
+/// Whether it can be a code at all. Such a text is taken for one.
 #[must_use]
 pub fn is_code(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'_' | b'-'))
 }
 
-/// The code that `said` names: by its words, or by a part of them that no other code has. What names none is given back
+/// The code that `said` names: by its words, or by a part of them that no other code has. Other text is given back
 /// as it is, for the rule to refuse with what there is. Refuses with the choices if several match.
 pub fn code(words: &[Word], of: Of, said: &str) -> Result<String, Refusal> {
     if let Some(code) = whole(words, of, said) {

@@ -21,7 +21,7 @@ impl Droppable<'_> {
     }
 }
 
-/// Asks the cluster about a sealed copy. What that has lost is sent again, and what it has disposed of or removed is dropped.
+/// Asks the cluster about a sealed copy. A lost item is sent again, and a disposed or removed one is dropped.
 /// With `is_spare` it is dropped too where the cluster has read these very bytes back.
 pub(crate) async fn review(service: &Service, id: &str, is_spare: bool) -> Result<(), Missed> {
     if is_stored(service, id, is_spare).await? && is_spare {

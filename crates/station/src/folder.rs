@@ -23,7 +23,7 @@ use crate::{bay, lock, reading, spawn};
 const TEMPORARY: [&str; 11] =
     ["!sync", "crdownload", "downloading", "ffs_tmp", "filepart", "part", "partial", "rsls", "temp", "tmp", "xltd"];
 /// A writer may only have paused. So a file stands still so many times as long before it is deleted, and a film without an
-/// index before it is taken. What met trouble is tried again after the same time. With the usual settings that is an hour.
+/// index before it is taken. A failed file is retried after the same time. With the usual settings that is an hour.
 const PATIENCE: u32 = 30;
 const SCAN_MIN: Duration = Duration::from_millis(100);
 const SETTLE_MAX: Duration = Duration::from_secs(24 * 3600);

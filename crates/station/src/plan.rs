@@ -14,7 +14,7 @@ use strongroom_types::media_facts::Finding;
 
 use crate::model::{Model, Named};
 
-/// No card has more files. What has is no camera, or its directories are damaged.
+/// No card has more files. A medium with more is no camera, or its directories are damaged.
 const FILES_MAX: usize = 200_000;
 
 /// After so many files in a row that nobody has seen, the rest of a disk is not read.

@@ -18,7 +18,7 @@ pub struct Device {
     pub(crate) volumes: Vec<Place>,
 }
 
-/// A folder of sysfs. What is plugged in later may get the same path, but not the same inode.
+/// A folder of sysfs. A device plugged in later may get the same path, but not the same inode.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Place {
     pub(crate) path: PathBuf,

@@ -9,7 +9,7 @@
 //! A reporter names the shard and the fault. The node at fault is taken from the volume's own row, so that a reporter
 //! cannot blame a node that does not hold the slot. A fault that is queued already changes nothing, and what one
 //! reporter can queue is bounded for each volume and in all: a node of bad will fills neither the queue nor the ledger.
-//! What a chunk counted without is bounded by what is stored, leaves no record, and is always queued.
+//! A shard that was never written is bounded by what is stored, leaves no record, and is always queued.
 
 use std::collections::{BTreeMap, BTreeSet};
 

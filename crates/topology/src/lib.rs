@@ -66,7 +66,7 @@ pub const OPEN_VOLUMES_MAX: usize = 64;
 /// Volumes that one `EnsureVolume` keeps open to spread the load of a large cluster.
 pub const OPEN_VOLUMES_WANTED_MAX: usize = 32;
 
-/// Shards of one volume that were found bad and wait for repair at once. What a chunk counted without is not among them.
+/// Shards of one volume that were found bad and wait for repair at once. Shards that were never written do not count.
 pub const REPAIRS_PER_VOLUME_MAX: u64 = 1024;
 /// Those of them that one node may have reported, so that no node alone can fill the queue.
 pub const REPAIRS_PER_VOLUME_AND_REPORTER_MAX: u64 = 256;

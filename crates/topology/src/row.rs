@@ -338,7 +338,7 @@ pub struct MoveRow {
     /// The volume's placement epoch when the move was planned.
     #[n(5)]
     pub planned_epoch: PlacementEpoch,
-    /// Whether the volume names the new place. What was added to it while shards were copied is looked for once more.
+    /// Whether the volume names the new place. Chunks that were added during the copy are looked for once more.
     #[n(6)]
     pub moved: bool,
     /// Since which placement epoch it was at the old place.

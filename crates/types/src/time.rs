@@ -44,7 +44,7 @@ impl ToMessage for TimeError {
 }
 
 impl UnixMillis {
-    /// Reads an instant as programs write it, with its offset. What people type goes through [`TypedTime`].
+    /// Reads an instant as programs write it, with its offset. Typed input goes through [`TypedTime`].
     #[must_use]
     pub fn from_rfc_3339(text: &str) -> Option<Self> {
         Some(Self(text.parse::<Timestamp>().ok()?.as_millisecond()))

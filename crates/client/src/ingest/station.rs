@@ -24,7 +24,7 @@ use super::{IngestError, Original};
 use crate::call::new_key;
 use strongroom_files::file::{self, FileState};
 
-/// A station's folder, and which originals it has in hand. What reads and writes the folder blocks.
+/// A station's folder, and which originals it has in hand. Methods that use the folder block.
 #[derive(Debug)]
 pub struct Station {
     folder: PathBuf,

@@ -63,7 +63,7 @@ pub fn key_hash_of_certificate(pem_or_der: &[u8]) -> Result<KeyHash, PkiError> {
     inspect(pem_or_der).map(|facts| facts.key_hash)
 }
 
-/// Stands for the key of a person without a certificate. What it is the hash of is no public key, so no certificate has it.
+/// Stands for the key of a person without a certificate. It is not the hash of a public key, so no certificate has it.
 #[must_use]
 pub fn key_hash_without_certificate(principal: &str) -> KeyHash {
     let text = format!("strongroom: no certificate\n{principal}");
