@@ -5,6 +5,7 @@
 ## Parts of many messages
 
 as-given = { $message }
+label-period = { $from } – { $to }
 label-example = Example: { $command }
 list-rest = and { $count } more
 not-recorded = (details are not recorded)
@@ -3447,6 +3448,7 @@ head-draw_missing = missing
 head-fields_to = to
 head-holder_name = name
 head-holders_pending_last_report = holders pending (last report)
+head-kind_of_mandate = kind
 head-late_state = state
 head-left_to_re_encode = left to re-encode
 head-long_term_keeping = long-term keeping

@@ -248,12 +248,12 @@ async fn of_request(reader: &Reader<'_>, request: &Request, act: RequestAct) -> 
         known.insert(name.to_owned(), if name.ends_with("_at") { at.clone() } else { by.to_owned() });
     }
     let state = request.state().as_str_name().trim_start_matches("REQUEST_STATE_").to_lowercase();
-    let state = if state == "spent" { "已批准并使用".to_owned() } else { chinese::value("state", &state) };
+    let state = if state == "spent" { "已批准并使用".to_owned() } else { chinese::of_code("state", &state) };
     let approvals: Vec<_> = request.approvals.iter().map(|one| approval(reader, one)).collect();
     known.extend([uses::approved_org(&request.fields)]);
     name_receivers(&mut known);
     let steps = values! {
-        act: chinese::value("covers", act.name()),
+        act: chinese::of_code("covers", act.name()),
         state: state,
         requester: request.requester,
         submitted_at: time(request.submitted_at_unix_ms),

@@ -165,7 +165,7 @@ impl<'a> Reader<'a> {
     /// The agency's word for a code, or else the glossary's.
     pub(crate) fn word(&self, of: Of, code: &str) -> String {
         let word = self.words.iter().find(|word| word.of == of && word.code == code);
-        word.map_or_else(|| chinese::value(of.name(), code), |word| word.words.clone())
+        word.map_or_else(|| chinese::of_code(of.name(), code), |word| word.words.clone())
     }
 }
 

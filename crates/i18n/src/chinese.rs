@@ -16,30 +16,8 @@ use super::{agency, version_1};
 /// `locales/zh.ftl`.
 pub static CHINESE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new("zh", &[&source("zh.ftl")]));
 
-/// Heads of ends: at midnight a day ends, and none begins.
-const ENDS: [&str; 9] = [
-    "confirm by",
-    "corrected end",
-    "deadline",
-    "due",
-    "good until",
-    "kept until",
-    "labels due",
-    "until",
-    "valid until",
-];
-
-/// Heads of lengths of time.
-const LENGTHS: [&str; 8] = [
-    "clock behind wall",
-    "corrected by",
-    "counted length",
-    "explained by outages",
-    "recorded length",
-    "recorded outages",
-    "set ahead",
-    "unexplained",
-];
+/// Facts that are the end of a period.
+const ENDS: [&str; 6] = ["confirm by", "deadline", "due", "kept until", "until", "valid until"];
 
 /// A message in Chinese.
 pub(crate) fn render(message: &Message) -> String {
@@ -142,20 +120,18 @@ pub(crate) fn term(code: &str) -> Option<&str> {
     ours.or_else(|| agency::named(code)).or_else(|| choice(code))
 }
 
-/// A cell under `head`, which may be named `table.head`. Only what is expected there is said: a person may be called `legal`.
-pub fn value(head: &str, text: &str) -> String {
-    let name = head.rsplit_once('.').map_or(head, |(_, name)| name);
-    if LENGTHS.contains(&name) {
-        return span(text);
+/// The text of a record's fact: a time, a flag, or a code of the set that has the fact's name.
+pub(crate) fn fact(name: &str, text: &str) -> String {
+    match instant(text) {
+        Some(time) if ENDS.contains(&name) => end_date(time),
+        Some(time) => date(time),
+        None => code_of(name, text).unwrap_or_else(|| plain(text)),
     }
-    // The person, then what they typed.
-    if name == "rejection" {
-        return text.replacen(": ", "：", 1);
-    }
-    let plain = if ENDS.contains(&name) { end(text) } else { cell(text) };
-    // The set of a table's own head comes before the set of every head of that name.
-    let set = if CodeSet::named(head).is_empty() { name } else { head };
-    if plain == text || text == YES { code_of(set, text).unwrap_or(plain) } else { plain }
+}
+
+/// The word for a code of a set, or else the code.
+pub fn of_code(set: &str, code: &str) -> String {
+    code_of(set, code).unwrap_or_else(|| code.to_owned())
 }
 
 /// The word for a code of the set `set`, or for several in a row. A word of another set does not count: a person may be
@@ -205,10 +181,6 @@ fn list(text: &str, one: impl Fn(&str) -> Option<String>) -> Option<String> {
         .find_map(|(english, chinese)| Some(text.split(english).map(&one).collect::<Option<Vec<_>>>()?.join(chinese)))
 }
 
-fn end(text: &str) -> String {
-    instant(text).map_or_else(|| cell(text), end_date)
-}
-
 /// An end in a table: midnight is the end of the day before.
 pub(crate) fn end_date(time: UnixMillis) -> String {
     if parts(time).1 == "00:00:00" { format!("{} 24时", parts(time.plus_ms(-1)).0) } else { date(time) }
@@ -220,25 +192,9 @@ pub(crate) fn date(time: UnixMillis) -> String {
     format!("{date} {}", clock.strip_suffix(":00").unwrap_or(&clock))
 }
 
-/// The value for something that is so, without details.
-const YES: &str = "yes";
-
-/// A value in a table: dates of one width, in a form that options take too.
-fn cell(text: &str) -> String {
-    if [YES, "true"].contains(&text) {
-        return "是".to_owned();
-    }
-    if let Some((from, to)) = text.split_once(" – ").and_then(|(from, to)| Some((instant(from)?, instant(to)?))) {
-        return format!("{} 至 {}", date(from), date(to));
-    }
-    if let Some(bytes) = text.strip_suffix(" B").filter(|bytes| bytes.parse::<u64>().is_ok()) {
-        return format!("{bytes} 字节");
-    }
-    let exact = text.strip_suffix(" B)").and_then(|text| text.split_once(" ("));
-    if let Some((size, bytes)) = exact.filter(|(_, bytes)| bytes.parse::<u64>().is_ok()) {
-        return format!("{size}（{bytes} 字节）");
-    }
-    instant(text).map_or_else(|| text.to_owned(), date)
+/// A stored value that may be a flag or a time.
+fn plain(text: &str) -> String {
+    if ["yes", "true"].contains(&text) { "是".to_owned() } else { instant(text).map_or_else(|| text.to_owned(), date) }
 }
 
 /// The instant that `text` is, in the one form in which the code writes them.

@@ -87,8 +87,8 @@ impl Facts {
         let is_judged = text.trim_start_matches("not ").split(':').next() == Some("met");
         let theirs = |of: &[Of]| word(of, name).filter(|_| is_judged || ours == english);
         match theirs(&[Of::Head]) {
-            Some(head) => format!("{head}={}", Lang::Zh.value("found", text)),
-            None => format!("{}={}", theirs(&[Of::Field, Of::Label]).unwrap_or(&ours), Lang::Zh.value(&english, text)),
+            Some(head) => format!("{head}={}", Lang::Zh.fact("found", text)),
+            None => format!("{}={}", theirs(&[Of::Field, Of::Label]).unwrap_or(&ours), Lang::Zh.fact(&english, text)),
         }
     }
 }

@@ -2,8 +2,6 @@
 //! scripts read it. The name on the wire says what a field holds: `_unix_ms` is a time, `_id` names something. Bytes
 //! are hex digits, and an empty field is `null`.
 
-mod typed;
-
 use std::sync::LazyLock;
 
 use prost::{Message, Name};
@@ -11,11 +9,7 @@ use prost_reflect::{
     DescriptorPool, DynamicMessage, EnumValueDescriptor, FieldDescriptor, Kind, MapKey, ReflectMessage, Value as Field,
 };
 use serde_json::{Map, Value};
-use strongroom_profile::words::Of;
-use strongroom_types::{NodeId, UnixMillis, msg};
-
-use crate::units::{length_text, short_size, size};
-use crate::{Lang, agency};
+use strongroom_types::{NodeId, UnixMillis};
 
 static DESCRIPTORS: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(strongroom_proto::DESCRIPTORS).expect("the build wrote them"));
@@ -121,180 +115,6 @@ const NAMES: &[(&str, &str)] = &[
     ("secret.v1.ShowRemovalResponse.removal", ""),
     ("station.v1.Station.report", ""),
 ];
-
-/// What a column of a list, or a line of facts, shows of `thing`: its head, and the text under it. `placed at` shows the field
-/// `placed_at`, `letter=document` another one, and `carrier=form.carrier` one of a part.
-/// `items=items.count` says how many there are, `size=size_bytes.exact` a size to the byte.
-pub fn shown(lang: Lang, thing: &Value, column: &'static str) -> (&'static str, String) {
-    let (head, path) = column.split_once('=').unwrap_or_else(|| (column, column.rsplit('.').next().unwrap_or(column)));
-    let path = path.replace(' ', "_");
-    let field = |path: &str| path.split('.').fold(thing, |part, name| &part[name]);
-    if let Some(list) = path.strip_suffix(".count") {
-        return (head, field(list).as_array().map_or(0, Vec::len).to_string());
-    }
-    if let Some(bytes) = path.strip_suffix(".exact") {
-        return (head, field(bytes).as_u64().map(size).unwrap_or_default());
-    }
-    let (part, name) = path.rsplit_once('.').map_or((thing, path.as_str()), |(part, name)| (field(part), name));
-    let value = &*typed::field(lang, part, name);
-    let profile = thing["retention"]["profile"].as_str().or_else(|| thing["profile"].as_str()).unwrap_or_default();
-    let whose = [profile.split('@').next().unwrap_or_default(), thing["unit"].as_str().unwrap_or_default()];
-    let teller = Renderer { lang, whose };
-    let text = match value {
-        Value::Null if head == "kept until" => "never".to_owned(),
-        value if head == "explained by" => teller.text("record", value),
-        value => teller.text(if ["record", "number"].contains(&head) { head } else { name }, value),
-    };
-    (head, text)
-}
-
-/// Fields whose parts have names of their own, with what the agency's words for these names are said of.
-const MAPS: [(&str, &[Of]); 5] = [
-    ("labels", &[Of::Label]),
-    ("known_labels", &[Of::Label]),
-    ("fields", &[Of::Field]),
-    ("facts", &[]),
-    ("details", &[]),
-];
-
-/// Fields whose values are codes of the agency.
-const CODES: [(&str, &[Of]); 13] = [
-    ("activity_kind", &[Of::Activity]),
-    ("after", &[Of::Activity]),
-    ("before", &[Of::Activity]),
-    ("cause", &[Of::Cause, Of::Exemption, Of::Delay]),
-    ("delay", &[Of::Delay]),
-    ("detail", &[Of::Head]),
-    ("kind", &[Of::Activity]),
-    ("label", &[Of::Label]),
-    ("labels_missing", &[Of::Label]),
-    ("purpose", &[Of::Purpose]),
-    ("recipient_kind", &[Of::Recipient]),
-    ("trigger", &[Of::Trigger]),
-    ("triggers", &[Of::Trigger]),
-];
-
-/// Tells values in a language, and in the words of the agency that they are of: its profile or its unit.
-#[derive(Clone, Copy)]
-struct Renderer<'a> {
-    lang: Lang,
-    whose: [&'a str; 2],
-}
-
-impl Renderer<'_> {
-    /// The agency's word for a code of the field `name`; the code where there is none.
-    fn word(self, words: &[(&str, &[Of])], name: &str, code: &str) -> String {
-        let of = words.iter().find(|(known, _)| self.lang == Lang::Zh && *known == name).map(|(_, of)| *of);
-        of.and_then(|of| agency::word(of, code, &self.whose)).unwrap_or(code).to_owned()
-    }
-
-    /// The value of the field `name` on one line.
-    fn text(self, name: &str, value: &Value) -> String {
-        match value {
-            Value::Null | Value::Bool(false) => String::new(),
-            Value::Bool(true) => "yes".to_owned(),
-            Value::Number(number) => {
-                let whole = number.as_i64().unwrap_or_default();
-                match name.rsplit('_').next().unwrap_or_default() {
-                    "record" | "records" | "seq" => format!("#{whole}"),
-                    "percent" | "months" if whole == 0 => String::new(),
-                    "percent" => format!("{whole} %"),
-                    "bytes" => short_size(whole.unsigned_abs()),
-                    "ms" if whole % 1000 != 0 && whole.unsigned_abs() < 60_000 => format!("{whole} ms"),
-                    "ms" => length_text(whole),
-                    _ => number.to_string(),
-                }
-            }
-            // Whether the bytes are good is looked at for one activity only.
-            Value::String(text) if name == "preservation" && text == "fixity_unknown" => "no open gap".to_owned(),
-            Value::String(text) => self.word(&CODES, name, text),
-            Value::Array(acts) if name == "acts" && acts.is_empty() => "every act".to_owned(),
-            Value::Array(values) => {
-                let texts: Vec<_> = values.iter().map(|value| self.text(name, value)).collect();
-                texts.join(if texts.iter().any(|text| text.contains(' ')) { "; " } else { self.between(name) })
-            }
-            // A case has `archives` too: the times at which its file was archived.
-            Value::Object(copy) if name == "archives" && copy.contains_key("archive") => {
-                let archive = copy["archive"].as_str().unwrap_or_default();
-                self.lang.render(&match copy["locked_until"].as_str() {
-                    Some(time) => msg!("archive-has-item", archive, time),
-                    None if copy["state"] == "withheld" => msg!("archive-withheld-item", archive),
-                    None => msg!("archive-lacks-item", archive),
-                })
-            }
-            Value::Object(offer) if name == "offer" => {
-                let part = |name: &str| Self { lang: Lang::En, ..self }.text(name, &offer[name]);
-                let to = Some(part("to")).filter(|to| !to.is_empty());
-                let to = to.map_or_else(|| msg!("device-offer-to-store"), strongroom_types::Message::text);
-                self.lang.render(&msg!(
-                    "device-offer",
-                    way = self.lang.value("way", &part("way")),
-                    from = part("by"),
-                    to
-                ))
-            }
-            // What people or records have named: the names are to be used again as they are.
-            Value::Object(named) if MAPS.iter().any(|(map, _)| *map == name) => {
-                let pair = |(key, value): (&String, &Value)| {
-                    let (word, value) = (self.word(&MAPS, name, key), self.text(key, value));
-                    // Names in records are ours and have their Chinese. Names that people gave stay as they are.
-                    let is_ours = self.lang == Lang::Zh && ["facts", "details"].contains(&name);
-                    let english = key.replace('_', " ");
-                    let ours = self.lang.name(name, key);
-                    // What an inspection looks at, and the fields of forms, are named by the agency.
-                    // A head may be called like a fact, such as `devices`: what it says tells them apart.
-                    let is_judged = value.trim_start_matches("not ").split(':').next() == Some("met");
-                    let theirs = |of: &[Of]| {
-                        agency::word(of, key, &self.whose).filter(|_| is_ours && (is_judged || ours == english))
-                    };
-                    if let Some(head) = theirs(&[Of::Head]) {
-                        format!("{head}={}", self.lang.value("found", &value))
-                    } else if is_ours {
-                        let ours = theirs(&[Of::Field, Of::Label]).unwrap_or(&ours);
-                        format!("{ours}={}", self.lang.value(&english, &value))
-                    } else {
-                        format!("{word}={value}")
-                    }
-                };
-                named.iter().map(pair).collect::<Vec<_>>().join(self.between(name))
-            }
-            Value::Object(fields) => self.parts(name, value, fields),
-        }
-    }
-
-    /// What stands between several values of the field `name`.
-    fn between(self, name: &str) -> &'static str {
-        match self.lang {
-            Lang::Zh if MAPS.iter().any(|(map, _)| *map == name) => "；",
-            Lang::Zh if CODES.iter().any(|(known, _)| *known == name) => "、",
-            Lang::Zh | Lang::En => " ",
-        }
-    }
-
-    /// The parts of a thing. The person, their role, the time and the record come first, in the order in which people
-    /// write them.
-    fn parts(self, of: &str, thing: &Value, fields: &Map<String, Value>) -> String {
-        const FIRST: [&[&str]; 4] =
-            [&["by", "principal", "approver", "name"], &["role", "certificate"], &["at", "approved_at"], &["record"]];
-        let said = |name: &str| {
-            let text = self.text(name, &typed::field(self.lang, thing, name));
-            Some(self.lang.value(name, &text)).filter(|text| !text.is_empty())
-        };
-        let first = FIRST.map(|names| names.iter().copied().find(|name| fields.contains_key(*name)));
-        let mut told = Vec::new();
-        for name in first.into_iter().flatten() {
-            let in_brackets = |text| match self.lang {
-                _ if !FIRST[1].contains(&name) => text,
-                Lang::En => format!("({text})"),
-                Lang::Zh => format!("（{text}）"),
-            };
-            told.extend(said(name).map(in_brackets));
-        }
-        let rest = fields.keys().filter(|name| !first.contains(&Some(name.as_str())) && !name.ends_with(typed::SUFFIX));
-        told.extend(rest.filter_map(|name| Some(format!("{}={}", self.lang.name(of, name), said(name)?))));
-        told.join(" ").replace(" （", "（")
-    }
-}
 
 /// A message as JSON.
 pub fn of<M: Message + Name>(message: &M) -> Value {

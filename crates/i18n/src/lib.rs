@@ -77,13 +77,8 @@ impl Lang {
     pub fn fact(self, name: &str, english: &str) -> String {
         match self {
             Self::En => english.to_owned(),
-            Self::Zh => chinese::value(name, english),
+            Self::Zh => chinese::fact(name, english),
         }
-    }
-
-    /// A text under a head. New code uses [`cell`] or [`Self::fact`].
-    pub fn value(self, head: &str, english: &str) -> String {
-        self.fact(head, english)
     }
 
     /// A subject and a statement about it.
@@ -119,16 +114,6 @@ impl Lang {
         let known = words::head(self, name).or_else(|| words::head(Self::En, name));
         known.map_or_else(|| name.replace('_', " "), str::to_owned)
     }
-
-    /// A word of the glossary, as tables and lists head it. A word that is not in the table is shown as it is. A head
-    /// may name its table, as `volume.state` does: the values under it are then words of their own.
-    pub fn word(self, head: &'static str) -> &'static str {
-        let english = head.rsplit_once('.').map_or(head, |(_, name)| name);
-        match self {
-            Self::En => english,
-            Self::Zh => words::head(self, head).or_else(|| words::head(self, english)).unwrap_or(english),
-        }
-    }
 }
 
 /// Whether a character is not seen itself, and can hide text or turn it round.
@@ -137,7 +122,7 @@ pub fn is_unseen(letter: char) -> bool {
     is_mark || (letter.is_control() && !letter.is_ascii_whitespace())
 }
 
-/// A text for a terminal. What could steer the terminal, hide text or turn it round is written out, as `\u{1b}`. Lines stay.
+/// A text for a terminal. Characters that could steer it, hide text or turn it round are written out, as `\u{1b}`. Lines stay.
 pub fn visible(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for letter in text.chars() {

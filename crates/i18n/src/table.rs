@@ -1,10 +1,9 @@
 //! Lists for people and spreadsheets: aligned tables, names with their values, and CSV.
 
-use serde_json::Value;
-use strongroom_types::{Message, UnixMillis, msg};
+use strongroom_types::{Message, msg};
 
 use crate::cell::{Columns, Fields};
-use crate::{Lang, json, visible, visible_line};
+use crate::{Lang, visible, visible_line};
 
 /// Text for people, in the making.
 pub struct Page {
@@ -36,35 +35,15 @@ impl Page {
         self.line(self.lang.render(&message));
     }
 
-    /// Fields of a thing with their values, as [`json::shown`] reads them.
-    pub fn thing(&mut self, thing: &Value, facts: &[&'static str]) {
-        self.facts(&facts.iter().map(|fact| json::shown(self.lang, thing, fact)).collect::<Vec<_>>());
-    }
-
-    /// A table of things that belong to what was shown before, where there are any.
-    pub fn things(&mut self, things: &Value, columns: &[&'static str]) {
-        if let Some(things) = things.as_array().filter(|things| !things.is_empty()) {
-            let (heads, rows) = cells(self.lang, things, columns);
-            if !self.text.is_empty() {
-                self.line("");
-            }
-            self.table(&heads, &rows);
-        }
-    }
-
-    /// Names with their values, aligned. What has no value is left out.
-    pub fn facts(&mut self, facts: &[(&'static str, String)]) {
-        let shown: Vec<_> = facts
-            .iter()
-            .filter(|(_, value)| !value.is_empty())
-            .map(|(name, value)| (self.lang.word(name).to_owned(), self.lang.value(name, value)))
-            .collect();
-        self.align_facts(shown);
-    }
-
     /// Heads with their values, aligned. A field without a value is left out.
     pub fn fields(&mut self, fields: Fields) {
-        self.align_facts(fields.render(self.lang));
+        let shown = fields.render(self.lang);
+        let width = shown.iter().map(|(name, _)| columns(name)).max().unwrap_or(0);
+        for (name, value) in shown {
+            // A further line of a value must not look like another fact.
+            let value = value.replace('\n', &format!("\n{}", " ".repeat(width + 2)));
+            self.line(format!("{name}{} {value}", " ".repeat(width - columns(&name) + 1)));
+        }
     }
 
     /// A table. One without rows says so, and a column without any value is left out.
@@ -86,25 +65,6 @@ impl Page {
             }
             self.list(rows, columns);
         }
-    }
-
-    fn align_facts(&mut self, shown: Vec<(String, String)>) {
-        let width = shown.iter().map(|(name, _)| columns(name)).max().unwrap_or(0);
-        for (name, value) in shown {
-            // A further line of a value must not look like another fact.
-            let value = value.replace('\n', &format!("\n{}", " ".repeat(width + 2)));
-            self.line(format!("{name}{} {value}", " ".repeat(width - columns(&name) + 1)));
-        }
-    }
-
-    /// A table under heads; no rows is said in words, and a column without any value is left out.
-    pub fn table(&mut self, heads: &[&'static str], rows: &[Vec<String>]) {
-        let said = |row: &Vec<String>| {
-            heads.iter().zip(row).map(|(head, cell)| visible_line(&self.lang.value(head, cell))).collect()
-        };
-        let rows: Vec<Vec<String>> = rows.iter().map(said).collect();
-        let heads: Vec<String> = heads.iter().map(|head| self.lang.word(head).to_owned()).collect();
-        self.align_table(heads, rows);
     }
 
     fn align_table(&mut self, heads: Vec<String>, rows: Vec<Vec<String>>) {
@@ -132,13 +92,6 @@ impl Page {
     }
 }
 
-/// Heads and cells of a table of things.
-pub fn cells(lang: Lang, things: &[Value], columns: &[&'static str]) -> (Vec<&'static str>, Vec<Vec<String>>) {
-    let cells = |thing: &Value| columns.iter().map(|column| json::shown(lang, thing, column).1).collect();
-    let heads = columns.iter().map(|column| json::shown(lang, &Value::Null, column).0).collect();
-    (heads, things.iter().map(cells).collect())
-}
-
 /// Terminal columns of a text: wide characters (CJK and full-width forms) take two.
 pub fn columns(text: &str) -> usize {
     text.chars()
@@ -156,20 +109,8 @@ pub fn columns(text: &str) -> usize {
         .sum()
 }
 
-/// A list as CSV under these heads: UTF-8 with a byte-order mark.
-pub fn csv(lang: Lang, heads: &[&'static str], rows: &[Vec<String>]) -> String {
-    // What people read, but that a spreadsheet takes every time for one.
-    let cell = |head: &str, cell: &str| {
-        lang.value(if UnixMillis::from_rfc_3339(cell).is_some() { "when" } else { head }, cell)
-    };
-    let said = |row: &Vec<String>| heads.iter().zip(row).map(|(head, text)| cell(head, text)).collect();
-    let rows: Vec<Vec<String>> = rows.iter().map(said).collect();
-    let heads = heads.iter().map(|head| lang.word(head).to_owned()).collect();
-    crate::csv::write([heads].into_iter().chain(rows))
-}
-
 /// A list as CSV: UTF-8 with a byte-order mark.
-pub fn csv_of<Row>(lang: Lang, rows: &[Row], columns: &Columns<'_, Row>) -> String {
+pub fn csv<Row>(lang: Lang, rows: &[Row], columns: &Columns<'_, Row>) -> String {
     let heads: Vec<_> = columns.heads.iter().map(|head| lang.head(head)).collect();
     let cells = |row| columns.of(row).0.iter().map(|(_, cell)| cell.render_for_csv(lang)).collect();
     crate::csv::write([heads].into_iter().chain(rows.iter().map(cells)))
@@ -178,57 +119,43 @@ pub fn csv_of<Row>(lang: Lang, rows: &[Row], columns: &Columns<'_, Row>) -> Stri
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{columns, fields};
 
-    fn page(lang: Lang) -> Page {
-        Page { lang, text: String::new() }
+    fn table(lang: Lang, rows: &[[&str; 3]]) -> String {
+        Page::render(lang, |page| page.list(rows, &columns![it: [&str; 3]; node: it[0], state: it[1], term: it[2]]))
     }
 
     #[test]
     fn tables_align_in_both_languages() {
-        let rows = vec![
-            vec!["n1".to_owned(), "健康".to_owned(), "a".to_owned()],
-            vec!["node-2".to_owned(), "ok".to_owned(), "b".to_owned()],
-        ];
-        let mut english = page(Lang::En);
-        english.table(&["node", "state", "term"], &rows);
-        assert_eq!(english.text, "node    state  term\nn1      健康   a\nnode-2  ok     b\n");
-        let mut chinese = page(Lang::Zh);
-        chinese.table(&["node", "state", "term"], &rows);
-        assert_eq!(chinese.text, "节点    状态  任期\nn1      健康  a\nnode-2  ok    b\n");
+        let rows = [["n1", "健康", "a"], ["node-2", "ok", "b"]];
+        assert_eq!(table(Lang::En, &rows), "node    state  term\nn1      健康   a\nnode-2  ok     b\n");
+        assert_eq!(table(Lang::Zh, &rows), "节点    状态  任期\nn1      健康  a\nnode-2  ok    b\n");
     }
 
     #[test]
     fn facts_without_a_value_are_left_out() {
-        let mut shown = page(Lang::En);
-        shown.facts(&[("item", "ab".to_owned()), ("findings", String::new()), ("size", "1 B".to_owned())]);
-        assert_eq!(shown.text, "item  ab\nsize  1 B\n");
+        let shown = Page::render(Lang::En, |page| page.fields(fields![item: "ab", findings: "", size: "1 B"]));
+        assert_eq!(shown, "item  ab\nsize  1 B\n");
     }
 
     #[test]
     fn a_column_without_values_is_left_out() {
-        let mut shown = page(Lang::En);
-        let row = |cells: [&str; 3]| cells.map(str::to_owned).to_vec();
-        shown.table(&["node", "state", "term"], &[row(["n1", "", "1"]), row(["n2", "", ""])]);
-        assert_eq!(shown.text, "node  term\nn1    1\nn2\n");
+        assert_eq!(table(Lang::En, &[["n1", "", "1"], ["n2", "", ""]]), "node  term\nn1    1\nn2\n");
     }
 
     #[test]
     fn a_table_without_rows_says_so() {
-        let mut shown = page(Lang::En);
-        shown.table(&["item"], &[]);
-        assert_eq!(shown.text, "(none)\n");
+        assert_eq!(table(Lang::En, &[]), "(none)\n");
     }
 
     #[test]
     fn what_people_typed_neither_steers_the_terminal_nor_passes_for_another_line() {
-        let typed = "a\u{1b}[2K\r\u{9b}\u{202e}\nstate  approved".to_owned();
-        let mut shown = page(Lang::En);
-        shown.facts(&[("title", typed.clone())]);
-        shown.table(&["title"], &[vec![typed]]);
+        let title = "a\u{1b}[2K\r\u{9b}\u{202e}\nstate  approved";
+        let shown = Page::render(Lang::En, |page| {
+            page.fields(fields![title]);
+            page.list(&[title], &columns![it: &str; title: it]);
+        });
         let escaped = r"a\u{1b}[2K\r\u{9b}\u{202e}";
-        assert_eq!(
-            shown.text,
-            format!("title  {escaped}\n       state  approved\ntitle\n{escaped}\\nstate  approved\n")
-        );
+        assert_eq!(shown, format!("title  {escaped}\n       state  approved\ntitle\n{escaped}\\nstate  approved\n"));
     }
 }

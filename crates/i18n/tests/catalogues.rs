@@ -8,6 +8,7 @@ use std::{
 
 use fluent_syntax::ast::{Entry, Expression, InlineExpression, Pattern, PatternElement};
 use proc_macro2::{TokenStream, TokenTree};
+use strongroom_i18n::{Lang, words};
 use strongroom_types::message::{REPEATS_MAX, version_1::WORDINGS};
 
 type Names = BTreeSet<String>;
@@ -220,4 +221,56 @@ fn what_version_1_can_say_keeps_its_ids_and_arguments() {
         let frozen: Names = wording.arguments.iter().map(|name| name.trim_end_matches(['*', '?']).to_owned()).collect();
         assert_eq!(english.get(*id), Some(&frozen), "{id}");
     }
+}
+
+/// The heads in `fields!` and `columns!`, and the sets of codes in `cell::code` and its like.
+fn heads_and_sets(tokens: TokenStream, found: &mut [Names; 2]) {
+    let tokens: Vec<_> = tokens.into_iter().collect();
+    let is = |token: &TokenTree, mark: char| matches!(token, TokenTree::Punct(it) if it.as_char() == mark);
+    for (index, token) in tokens.iter().enumerate() {
+        let TokenTree::Group(group) = token else { continue };
+        let inner: Vec<_> = group.stream().into_iter().collect();
+        match &tokens[..index] {
+            [.., TokenTree::Ident(name), mark] if is(mark, '!') && (name == "fields" || name == "columns") => {
+                let listed = inner.rsplit(|token| is(token, ';')).next().expect("one part at least");
+                // A comma between the parameters of a closure or a type begins no field.
+                let heads = listed.split(|token| is(token, ',')).filter_map(|field| match field {
+                    [TokenTree::Ident(head)] => Some(head.to_string()),
+                    [TokenTree::Ident(head), mark, next, ..] if is(mark, ':') && !is(next, ':') => Some(head.to_string()),
+                    _ => None,
+                });
+                let is_json = matches!(&tokens[index + 1..], [_, TokenTree::Ident(method), ..] if method == "json");
+                found[0].extend(heads.filter(|_| !is_json));
+            }
+            [.., TokenTree::Ident(module), _, _, TokenTree::Ident(name)]
+                if module == "cell" && ["code", "codes", "variant"].iter().any(|known| name == known) =>
+            {
+                if let Some(TokenTree::Literal(set)) = inner.first() {
+                    found[1].insert(set.to_string().trim_matches('"').to_owned());
+                }
+            }
+            _ => {}
+        }
+        heads_and_sets(group.stream(), found);
+    }
+}
+
+#[test]
+fn every_head_and_every_set_of_codes_has_its_chinese() {
+    fn walk(path: &Path, found: &mut [Names; 2]) {
+        if path.is_dir() {
+            fs::read_dir(path).expect("a folder").for_each(|entry| walk(&entry.expect("an entry").path(), found));
+        } else if path.extension().is_some_and(|ending| ending == "rs") {
+            heads_and_sets(fs::read_to_string(path).expect("a source").parse().expect("Rust"), found);
+        }
+    }
+    let mut found = Default::default();
+    for name in ["admin", "cli", "client", "terminal"] {
+        walk(&root().join("crates").join(name).join("src"), &mut found);
+    }
+    let [heads, sets] = found;
+    assert!(heads.len() > 300 && sets.len() > 40, "the sources are read wrongly: {} heads", heads.len());
+    let heads = heads.iter().filter(|head| words::head(Lang::Zh, head).is_none());
+    let sets = sets.iter().filter(|set| words::CodeSet::named(set).is_empty());
+    assert_eq!(heads.chain(sets).collect::<Vec<_>>(), Vec::<&String>::new());
 }

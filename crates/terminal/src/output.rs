@@ -47,25 +47,6 @@ impl Output {
         }
     }
 
-    /// Prints a thing: as JSON, or the named of its fields as [`strongroom_i18n::json::shown`] reads them.
-    pub fn thing(self, thing: &Value, facts: &[&'static str]) -> Result<(), Failure> {
-        self.show(thing, |page| page.thing(thing, facts))
-    }
-
-    /// Prints things as a list: as JSON, as a table with these columns, or as CSV.
-    pub fn things(self, things: &[Value], columns: &[&'static str]) -> Result<(), Failure> {
-        let (heads, rows) = table::cells(self.data_lang(), things, columns);
-        self.list(&Value::from(things), &heads, &rows)
-    }
-
-    /// Prints a list: as JSON, as a table under heads, or as CSV under the same heads.
-    pub fn list(self, json: &Value, heads: &[&'static str], rows: &[Vec<String>]) -> Result<(), Failure> {
-        match self.format {
-            Format::Json | Format::Text => self.show(json, |page| page.table(heads, rows)),
-            Format::Csv => self.print(&table::csv(self.lang, heads, rows)),
-        }
-    }
-
     /// Prints values: as a JSON object with their names as keys, or under their heads.
     pub fn fields(self, fields: Fields) -> Result<(), Failure> {
         self.show(&fields.json(), |page| page.fields(fields))
@@ -85,7 +66,7 @@ impl Output {
     pub fn rows_as<Row>(self, json: &Value, rows: &[Row], columns: &Columns<'_, Row>) -> Result<(), Failure> {
         match self.format {
             Format::Json | Format::Text => self.show(json, |page| page.list(rows, columns)),
-            Format::Csv => self.print(&table::csv_of(self.lang, rows, columns)),
+            Format::Csv => self.print(&table::csv(self.lang, rows, columns)),
         }
     }
 
@@ -108,11 +89,6 @@ impl Output {
     /// Writes facts and tables to stderr, such as a plan that is about to be carried out.
     pub fn warn_page(self, text: impl FnOnce(&mut Page)) {
         self.warn(Page::render(self.lang, text));
-    }
-
-    /// A message in this command's language.
-    pub fn render(self, message: &Message) -> String {
-        self.lang.render(message)
     }
 
     /// A bar over bytes, on stderr; invisible where that is no terminal.

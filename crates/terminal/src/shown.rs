@@ -28,34 +28,6 @@ pub fn done(globals: &Globals, what: &'static str, name: impl ToString, record_s
     globals.output().show(&json!({ key: name, "record": record_seq }), |page| page.fields(fields))
 }
 
-/// The first `limit` rows of a list with these columns. If there are more, a message says so.
-pub async fn list<Q>(
-    globals: &Globals,
-    client: &Client,
-    request: Q,
-    limit: usize,
-    columns: &[&'static str],
-) -> Result<(), Failure>
-where
-    Q: Paged<Row: Name>,
-{
-    list_as(globals, client, request, limit, columns, json::of).await
-}
-
-/// Like [`list`], with `told` as the JSON of a row.
-pub async fn list_as<Q: Paged>(
-    globals: &Globals,
-    client: &Client,
-    request: Q,
-    limit: usize,
-    columns: &[&'static str],
-    told: impl Fn(&Q::Row) -> Value,
-) -> Result<(), Failure> {
-    let listed = client.list(request, limit).await?;
-    tell_of_more(globals, listed.is_cut);
-    globals.output().things(&listed.rows.iter().map(told).collect::<Vec<_>>(), columns)
-}
-
 /// The first `limit` rows of a list, fetched page by page. If there are more, a message says so.
 pub async fn pages<Q: Paged<Row: Name>>(
     globals: &Globals,

@@ -68,7 +68,7 @@ fn exemption(entry: &Exemption) -> Values {
         exemption_reason: distinct([entry.cause_zh.as_str(), &entry.text].into_iter()).join("："),
         legal_basis: entry.legal_basis,
         consented_by: entry.consented_by,
-        consent_office: chinese::value("consented by", &entry.consent_office),
+        consent_office: chinese::of_code("consented by", &entry.consent_office),
         consented_at: time_if((!entry.consented_by.is_empty()).then_some(entry.consented_unix_ms)),
         reported_to: reported_to(&entry.reported_to, &entry.filed),
         by: entry.by,

@@ -39,7 +39,7 @@ pub(super) async fn facts(reader: &mut Reader<'_>, kind: Kind, about: &About) ->
         department: reader.unit_name(&device.unit_id),
         custodian: or(&device.custodian, keeper),
         user_identity: if device.place == "person" { device.holder.as_str() } else { "" },
-        state: chinese::value("device.place", &device.place),
+        state: chinese::of_code("device.place", &device.place),
         issued_at: last("issue"),
         returned_at: last("return"),
         collected_at: time_if(device.collected_unix_ms),
@@ -70,7 +70,7 @@ fn line(entry: &DeviceEntry, user: &str) -> Values {
         // Corrections name an entry by this number.
         seq: entry.number,
         handover_at: time(entry.at_unix_ms),
-        used_at: chinese::value("what", &entry.kind),
+        used_at: chinese::of_code("what", &entry.kind),
         user: user,
         by: entry.by,
         content: first(&entry.details, &["content"]),
@@ -85,7 +85,7 @@ fn details(entry: &DeviceEntry) -> String {
         .iter()
         .filter(|(name, text)| !["content", "docking"].contains(&name.as_str()) && !text.is_empty());
     let details = details.map(|(name, text)| {
-        let own = chinese::value("facts", &format!("{name}={text}"));
+        let own = chinese::of_code("facts", &format!("{name}={text}"));
         let (words, text) = own.split_once('=').unwrap_or((name, text));
         let words = if words == name { Lang::Zh.name("facts", name) } else { words.to_owned() };
         format!(
@@ -97,7 +97,7 @@ fn details(entry: &DeviceEntry) -> String {
         )
     });
     details
-        .chain(entry.findings.iter().map(|finding| chinese::value("finding", finding)))
+        .chain(entry.findings.iter().map(|finding| chinese::of_code("finding", finding)))
         .collect::<Vec<_>>()
         .join("；")
 }
@@ -107,7 +107,7 @@ fn fault(entry: &DeviceEntry, later: &[DeviceEntry]) -> Values {
     let steps = |kinds: &[&str]| {
         let steps = until_repaired.iter().filter(|step| kinds.contains(&step.kind.as_str()));
         let steps = steps
-            .map(|step| format!("{} {}（{}）", time(step.at_unix_ms), chinese::value("what", &step.kind), step.by));
+            .map(|step| format!("{} {}（{}）", time(step.at_unix_ms), chinese::of_code("what", &step.kind), step.by));
         steps.collect::<Vec<_>>().join("\n")
     };
     let number = entry.number.to_string();

@@ -129,7 +129,7 @@ pub(super) fn source_mark(item: &Item) -> &'static str {
 
 /// 记录保存情况. An interruption is told although it is explained.
 fn preserved(report: &ActivityReport) -> String {
-    let state = chinese::value("preserved", or(&report.preservation_detail, &report.preservation));
+    let state = chinese::of_code("preserved", or(&report.preservation_detail, &report.preservation));
     let gaps_ms: i64 = report.gaps.iter().map(|gap| gap.to_unix_ms.saturating_sub(gap.from_unix_ms)).sum();
     match report.gaps.len() {
         0 => state,
@@ -142,7 +142,7 @@ fn gone_row(id: &[u8]) -> Values {
     let cells = "file_name format size device_no sha256 sealed_at rec_start rec_end start end duration officers recorder \
                  place brand_model category matter record_item department class review_complete review_standard";
     let mut row: Values = cells.split_whitespace().map(|name| (name.to_owned(), "—".to_owned())).collect();
-    let fate = chinese::value("preserved", "gone");
+    let fate = chinese::of_code("preserved", "gone");
     row.extend(values! { item: hex::encode(id), gone: "yes", nature: fate, content: fate, preservation_status: fate });
     row
 }
@@ -272,7 +272,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
         size: item.size_bytes,
         sha256: hex::encode(&item.sha256),
         sealed_at: time(item.sealed_at_unix_ms),
-        class: chinese::value("class", &item.class),
+        class: chinese::of_code("class", &item.class),
         department: reader.unit_name(&item.unit_id),
         device: item.device_id,
         device_no: if is_desk { "—" } else { item.device_id.as_str() },

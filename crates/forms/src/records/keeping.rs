@@ -51,7 +51,7 @@ pub(super) async fn of_disposal(reader: &mut Reader<'_>, id: &str) -> Result<Fac
             item: hex::encode(&listed.item_id),
             department: reader.unit_name(&listed.unit_id),
             basis: listed.basis,
-            fate: chinese::value("fate", &listed.fate),
+            fate: chinese::of_code("fate", &listed.fate),
             device_no: listed.device_id,
             sha256: hex::encode(&listed.sha256),
             due: listed.floor_until_unix_ms.map(|end| format!("最低保存至 {}", time(end))).unwrap_or_default(),
@@ -106,7 +106,7 @@ fn of_batch(batch: &Disposal, parts: &[DisposalPart]) -> Values {
     let state = batch.state().as_str_name().trim_start_matches("DISPOSAL_STATE_").to_lowercase().replace('_', "-");
     let mut values = values! {
         batch: batch.disposal_id,
-        state: chinese::value("state", &state),
+        state: chinese::of_code("state", &state),
         amount: format!("下列资料 {} 件", batch.item_count),
         basis: batch.basis,
         proposed: taken(batch.proposal.as_ref()),

@@ -3,7 +3,7 @@
 
 use strongroom_types::{Message, Role, msg};
 
-use super::{cell, instant, render};
+use super::{plain, instant, render};
 use crate::{Lang, version_1, words};
 
 /// `text` in Chinese, if it has a form of the section that begins with `head`.
@@ -64,21 +64,21 @@ fn condition(text: &str) -> Option<Message> {
     let (name, value) = text.split_once('=')?;
     let is_ours = ["unit", "device", "activity", "from", "to"].contains(&name);
     let name = words::head(Lang::Zh, name).filter(|_| is_ours).unwrap_or(name);
-    Some(Message::text(format!("{name}={}", cell(value))))
+    Some(Message::text(format!("{name}={}", plain(value))))
 }
 
 /// `17 as head until TIME`.
 fn mandate(text: &str) -> Option<Message> {
     let (record, rest) = text.split_once(" as ")?;
     let (role, until) = rest.split_once(" until ").filter(|(_, until)| instant(until).is_some())?;
-    Some(msg!("stored-mandate", record, role = Message::term(role), until = cell(until)))
+    Some(msg!("stored-mandate", record, role = Message::term(role), until = plain(until)))
 }
 
 /// `way=issue`.
 fn detail(text: &str) -> Option<Message> {
     // A name in Chinese was translated already, and what follows it may be typed text.
     let (name, value) = text.split_once('=').filter(|(name, _)| name.is_ascii())?;
-    let value = if ["way", "shows_time"].contains(&name) { render(&Message::term(value)) } else { cell(value) };
+    let value = if ["way", "shows_time"].contains(&name) { render(&Message::term(value)) } else { plain(value) };
     Some(Message::text(format!("{}={value}", words::detail(name).unwrap_or(name))))
 }
 
@@ -90,5 +90,5 @@ fn floor(text: &str) -> Option<Message> {
 /// `not met: NOTE`.
 fn found(text: &str) -> Option<Message> {
     let (result, note) = text.split_once(": ").filter(|(result, _)| ["met", "not met"].contains(result))?;
-    Some(Message::text(Lang::Zh.pair(super::value("found", result), note)))
+    Some(Message::text(Lang::Zh.pair(super::fact("found", result), note)))
 }

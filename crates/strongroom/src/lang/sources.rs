@@ -7,19 +7,10 @@ use std::path::{Path, PathBuf};
 pub(super) struct Literal {
     /// Where it stands, as an editor takes it.
     pub(super) place: String,
-    /// The calls, macros and blocks that it stands in, the outermost first.
-    pub(super) within: Vec<String>,
     /// What stands before it on its line.
     pub(super) before: String,
     /// The text, with `{}` for every value.
     pub(super) text: String,
-}
-
-/// Every string of a crate, without those of its tests.
-pub(super) fn literals(name: &str) -> Vec<Literal> {
-    let mut files = files(&folder_of(name));
-    files.sort();
-    files.iter().flat_map(|file| literals_of(file)).collect()
 }
 
 /// The folder with a crate's sources.
@@ -27,23 +18,11 @@ pub(super) fn folder_of(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name).join("src")
 }
 
-fn files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).expect("a folder of sources");
-    let paths = entries.map(|entry| entry.expect("an entry").path());
-    let is_test = |path: &Path| path.file_stem().is_some_and(|name| name == "tests" || name == "testing");
-    let inside = |path: PathBuf| match path.is_dir() {
-        _ if is_test(&path) => Vec::new(),
-        true => files(&path),
-        false => Vec::from_iter(path.extension().is_some_and(|ending| ending == "rs").then_some(path)),
-    };
-    paths.flat_map(inside).collect()
-}
-
 /// Every string of one file, without those of its tests.
 pub(super) fn literals_of(file: &Path) -> Vec<Literal> {
     let code = fs::read_to_string(file).expect("a source");
     let code = code.split("\n#[cfg(test)]\nmod ").next().unwrap_or_default();
-    let (mut found, mut within, mut at, mut line) = (Vec::new(), Vec::new(), 0, 1);
+    let (mut found, mut at, mut line) = (Vec::new(), 0, 1);
     while let Some(letter) = code[at..].chars().next() {
         let rest = &code[at..];
         let long = match letter {
@@ -53,16 +32,8 @@ pub(super) fn literals_of(file: &Path) -> Vec<Literal> {
                 let (text, long) = text_of(rest);
                 let place = format!("{}:{line}", file.display());
                 let before = code[..at].trim_end().lines().next_back().unwrap_or_default().to_owned();
-                found.push(Literal { place, within: within.clone(), before, text: template(&text) });
+                found.push(Literal { place, before, text: template(&text) });
                 long
-            }
-            '(' | '[' | '{' => {
-                within.push(name_before(&code[..at]).to_owned());
-                1
-            }
-            ')' | ']' | '}' => {
-                within.pop();
-                1
             }
             _ => letter.len_utf8(),
         };
@@ -116,16 +87,4 @@ fn template(text: &str) -> String {
         }
     }
     template
-}
-
-/// The name of the function or variable before a bracket.
-fn name_before(code: &str) -> &str {
-    let code = code.trim_end_matches([' ', '\n', '&']);
-    let statement = &code[code.rfind("\n\n").unwrap_or(0).max(code.rfind("let ").unwrap_or(0))..];
-    let is_table = ["let heads", "let columns", "let facts"].iter().any(|start| statement.starts_with(start));
-    if code.ends_with('=') && (is_table || statement.contains(": [&str; ")) {
-        return "heads";
-    }
-    let is_name = |letter: char| letter.is_alphanumeric() || matches!(letter, '_' | ':' | '!');
-    &code[code.trim_end_matches(is_name).len()..]
 }

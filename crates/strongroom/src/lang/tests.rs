@@ -37,7 +37,7 @@ fn every_reason_has_a_meaning_of_its_own() {
 
 #[test]
 fn english_shows_a_head_as_it_is() {
-    assert_eq!((Lang::Zh.word("receipt"), Lang::En.word("receipt")), ("入库回执", "receipt"));
+    assert_eq!([Lang::Zh, Lang::En].map(|lang| lang.head("receipt")), ["入库回执", "receipt"]);
 }
 
 #[test]
@@ -101,37 +101,6 @@ fn every_command_and_option_has_its_help_in_both_languages_and_no_help_is_unused
     assert_eq!(english.symmetric_difference(&chinese).collect::<Vec<_>>(), Vec::<&String>::new());
 }
 
-/// Crates that show things under heads.
-const WITH_HEADS: &[&str] =
-    &["i18n", "client", "cli", "verify", "export", "bootstrap", "devcluster", "terminal", "admin", "strongroom"];
-
-/// Whether it heads a column, or names a fact.
-fn is_head(literal: &Literal) -> bool {
-    let [.., before, within] = literal.within.as_slice() else { return false };
-    let is_first = literal.before.ends_with(['(', '[']);
-    match within.as_str() {
-        "heads" => true,
-        "" if ["table", "list", "thing", "things"].contains(&before.as_str()) => true,
-        "" => {
-            is_first
-                && literal.within.iter().rev().skip(1).find(|name| !name.is_empty()).is_some_and(|name| name == "facts")
-        }
-        _ => false,
-    }
-}
-
-#[test]
-fn all_heads_have_their_chinese() {
-    let mut heads: Vec<_> = WITH_HEADS.iter().flat_map(|name| sources::literals(name)).filter(is_head).collect();
-    heads.iter_mut().for_each(|head| head.text = head.text.split('=').next().unwrap_or_default().to_owned());
-    assert!(heads.len() > 400, "the sources are read wrongly: {} heads", heads.len());
-    let known = |head: &str| catalogue::head(Lang::Zh, head).is_some();
-    let is_known = |head: &str| known(head) || head.rsplit_once('.').is_some_and(|(_, name)| known(name));
-    let missing =
-        heads.iter().filter(|head| !is_known(&head.text)).map(|head| format!("{}\t{}", head.place, head.text));
-    assert_eq!(missing.collect::<Vec<_>>(), Vec::<String>::new());
-}
-
 /// Where the words stand that commands print of states and kinds.
 const ENUMS: &[(&str, &str)] = &[
     ("types", "role.rs"),
@@ -143,7 +112,7 @@ const ENUMS: &[(&str, &str)] = &[
     ("custody", "audit/figures.rs"),
     ("custody", "keeping/case.rs"),
     ("custody", "field/deadline.rs"),
-    ("custody", "disposal.rs"),
+    ("custody", "disposal/row.rs"),
     ("custody", "field/device/row.rs"),
     ("custody", "inspection/draw/row.rs"),
     ("custody", "field/exemption.rs"),
@@ -151,9 +120,9 @@ const ENUMS: &[(&str, &str)] = &[
     ("custody", "inspection.rs"),
     ("custody", "keeping.rs"),
     ("custody", "request/mandate.rs"),
-    ("custody", "disposal/removal.rs"),
+    ("custody", "disposal/removal/row.rs"),
     ("custody", "field/report.rs"),
-    ("custody", "request.rs"),
+    ("custody", "request/progress.rs"),
     ("custody", "registers/equipment.rs"),
     ("custody", "keeping/transfer.rs"),
     ("custody", "organisation/unit_change.rs"),
@@ -196,7 +165,6 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
         ("recorded start", "2026-03-01T09:30:05.000+08:00", "2026-03-01 09:30:05"),
         ("due", "2026-12-17T00:00:00.000+08:00", "2026-12-16 24时"),
         ("kept until", "never", "长期保存（不设期限）"),
-        ("size", "4.00 MiB (4194304 B)", "4.00 MiB（4194304 字节）"),
         ("file", "approved", "approved"),
         ("reason", "the state: of things", "the state: of things"),
         ("covers", "unit=U1 from=2026-03-01T00:00:00.000+08:00", "单位=U1、起=2026-03-01 00:00"),
@@ -207,17 +175,14 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
         ("follows it", "hold H1", "暂缓销毁 H1"),
         ("facts", "way=issue", "方式=领用"),
         ("facts", "7 as head until 2026-03-01T09:30:00.000+08:00", "7（局主要负责人），至 2026-03-01 09:30"),
-        ("rejection", "head: legal", "head：legal"),
-        ("rejection", "head: 材料不全; 见附件: 第3页", "head：材料不全; 见附件: 第3页"),
         ("why", "暂缓销毁 H2（legal; head: x）", "暂缓销毁 H2（legal; head: x）"),
         ("facts", "事由=甲; 乙=丙", "事由=甲; 乙=丙"),
         ("state", "rules 1 to 2", "规则版本由 1 升至 2"),
         ("state", "data version 1 to 3", "数据版本由 1 迁移至 3"),
-        ("clock behind wall", "1d2h", "1天2小时"),
         ("result", "APPROVAL_MISSING", "尚缺审批"),
     ] {
-        assert_eq!(Lang::Zh.value(head, english), expected, "{head}");
-        assert_eq!(Lang::En.value(head, english), english);
+        assert_eq!(Lang::Zh.fact(head, english), expected, "{head}");
+        assert_eq!(Lang::En.fact(head, english), english);
     }
     for (english, expected) in [
         (format!("there is no item {item}"), format!("没有资料 {item}")),
@@ -292,14 +257,14 @@ const NAMES_OF_SUMS: [&str; 3] = ["blake3", "sha256", "sm3"];
 #[test]
 fn a_trail_is_told_without_codes() {
     agency::learn_by(agencies);
-    let facts = serde_json::json!({ "facts": {
+    let facts = serde_json::from_value(serde_json::json!({
         "activity": "A-1", "activity_kind": "patrol_inspection", "basis": "activity A-1", "call": "item.seal",
         "cause": "device_fault", "complete": "true", "field": "activity_ended", "finding": "LATE_INGEST",
         "label": "inspect_content", "management": "met", "devices": "not met", "notice": "met: 已告知", "message": "recorder (recorder) may not item.seal",
         "request_act": "view", "role": "recorder", "since": "2026-03-01T09:30:00.000+08:00", "state": "taken",
         "use": "not met: 未报身份",
-    } });
-    let (_, told) = json::shown(Lang::Zh, &facts, "facts");
+    })).expect("texts by name");
+    let told = strongroom_i18n::facts::of_record(&facts, &BTreeMap::new()).render(Lang::Zh);
     assert_eq!(strongroom_testkit::chinese::english_in(&told, NAMES), None, "{told}");
     assert!(told.contains("执法记录仪的使用=不符合：未报身份") && told.contains("执法活动=A-1"), "{told}");
     for (head, code, expected) in [
@@ -310,6 +275,6 @@ fn a_trail_is_told_without_codes() {
         ("detail", "FIELD_MISSING", "必填项为空"),
         ("floor", "P12M", "12 个月"),
     ] {
-        assert_eq!(Lang::Zh.value(head, code), expected, "{head}");
+        assert_eq!(Lang::Zh.fact(head, code), expected, "{head}");
     }
 }
