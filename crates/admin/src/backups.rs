@@ -38,7 +38,7 @@ pub(crate) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> R
     bar.finish_and_clear();
     let json = keys(&stored.head).and(fields![config; node, records: records]).json();
     let fields =
-        fields![config; node, taken_at: UnixMillis(stored.head.taken_at_unix_ms), records: Cell::Record(records)];
+        fields![config; node, taken_at: UnixMillis(stored.head.taken_at_unix_ms), records: records];
     show::noted(output, &json, fields, [msg!("hint-survey-after-backup-staged")])
 }
 

@@ -10,7 +10,7 @@ pub(crate) fn keys(survey: &Survey) -> Fields {
 
 pub(crate) fn columns() -> Columns<'static, Survey> {
     columns![it: Survey;
-        node, records: it.metadata.map(|held| Cell::Record(held.records)), log_position: entry(it),
+        node, records: it.metadata.map(|held| held.records), log_position: entry(it),
         trouble: cell::code("trouble", &it.trouble),
     ]
 }

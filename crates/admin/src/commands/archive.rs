@@ -199,7 +199,7 @@ async fn status(globals: &Globals, queue_of: String) -> Result<(), Failure> {
             page.sublist(
                 &it.forks,
                 &columns![fork: Fork;
-                    other_history: fork.history, records: Cell::Record(fork.records),
+                    other_history: fork.history, records: fork.records,
                     written_at: cell::time(fork.written_at_unix_ms), given_up_by,
                 ],
             );

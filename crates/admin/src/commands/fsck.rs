@@ -59,7 +59,7 @@ impl Fsck {
             written_off_items: cell::list(&report.written_off, cell::text),
         ];
         output.show(&json.json(), |page| {
-            page.fields(fields![records: report.records.map(Cell::Record)]);
+            page.fields(fields![records: report.records]);
             page.sublist(disks.iter().map(|(_, counts)| *counts), &columns);
             for (folder, what) in &report.troubles {
                 page.line(format!("{}: {}", folder.display(), output.lang.render(what)));

@@ -216,7 +216,7 @@ impl States {
             &self.all,
             &columns![it: State;
                 stored_at: it.place, history: cell::text(&it.position.history), written_at: it.position.at,
-                records: Cell::Record(it.position.records), items,
+                records: it.position.records, items,
             ],
         );
     }

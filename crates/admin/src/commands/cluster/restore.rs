@@ -100,7 +100,7 @@ impl Plan {
         output.show(&json.json(), |page| {
             page.sublist(&planned.surveys, &survey::columns());
             page.fields(fields![
-                restored_from: plan.node, records: Cell::Record(plan.size), records_missing: plan.missing(), voters,
+                restored_from: plan.node, records: plan.size, records_missing: plan.missing(), voters,
                 file,
             ]);
             if let Some(by) = &planned.missed_by {
