@@ -7,7 +7,7 @@ use minicbor::bytes::ByteVec;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::organisation::rotation::NewKeys;
-use strongroom_engine::{Genesis, NodeRequest, key_ring};
+use strongroom_machine::{Genesis, NodeRequest, key_ring};
 use strongroom_net::pki::{self, Authority, CertificateUse, SERVER_DAYS, Validity};
 use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_topology::Registration;

@@ -4,9 +4,9 @@
 use std::path::{Path, PathBuf};
 
 use strongroom_client::{Context, ContextFile, Failure, IdentityFiles};
-use strongroom_engine::Genesis;
-use strongroom_engine::genesis::Trusted;
 use strongroom_ledger::Policy;
+use strongroom_machine::Genesis;
+use strongroom_machine::genesis::Trusted;
 use strongroom_net::pki::{self, OwnKey};
 use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, KeyHash, msg, spoken, with_causes};

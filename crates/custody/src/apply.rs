@@ -84,7 +84,7 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
     }
 }
 
-/// The record of a refusal that the caller of this crate (`engine::machine`) decided before it asked custody. None if
+/// The record of a refusal that the caller of this crate (`strongroom_machine`) decided before it asked custody. None if
 /// the refusal only says to try again.
 pub fn refused(
     rows: &dyn Rows,

@@ -25,7 +25,7 @@ use crate::{
     search::filing,
 };
 
-/// Advances the compliance clock. `engine::machine` has verified the signatures and counted the voters.
+/// Advances the compliance clock. `strongroom_machine` has verified the signatures and counted the voters.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Tick {
     /// Verified readings, one of each voter at most.

@@ -183,8 +183,8 @@ pub fn default_profiles() -> Vec<(Profile, String)> {
 mod tests {
     use strongroom_client::Context;
     use strongroom_codec::shares;
-    use strongroom_engine::Genesis;
     use strongroom_ledger::Policy;
+    use strongroom_machine::Genesis;
     use strongroom_node::Config;
     use strongroom_shardstore::Disk;
     use strongroom_types::NodeId;

@@ -100,7 +100,7 @@ fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
     // After an upgrade the rules rise when all nodes have said which they know.
     let is_this_build = |node: &NodeStatus| node.commit == strongroom_node::version::commit();
     let known = status.nodes.iter().filter_map(|node| node.rules_version);
-    let (version, needed) = (known.fold(status.rules_version?, u32::min), strongroom_engine::rules::NEWEST);
+    let (version, needed) = (known.fold(status.rules_version?, u32::min), strongroom_machine::rules::NEWEST);
     (version < needed && status.nodes.iter().all(is_this_build))
         .then(|| msg!("command-needs-newer-rules", needed, version))
 }

@@ -40,9 +40,3 @@ mod turns;
 pub use catalog::{Asked, Catalog, Snapshot};
 pub use shards::Shards;
 pub use system::{Engine, System};
-
-// Re-exported for crates that do not depend on `strongroom_machine` themselves.
-pub use strongroom_machine::{
-    Envelope, Genesis, Idempotency, NodeRequest, Outcome, confined, genesis, key_ring, machine, node_request, restore,
-    rules,
-};

@@ -52,7 +52,7 @@ fn abort_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         report(panic);
-        if !strongroom_engine::confined::is_confined() {
+        if !strongroom_machine::confined::is_confined() {
             std::process::abort();
         }
     }));

@@ -48,7 +48,7 @@ pub struct ExecuteDisposal {
     /// The two who supervise it.
     #[n(1)]
     pub supervisors: Vec<PrincipalId>,
-    /// Every disk of the cluster. Filled in by `engine::machine`; a value from the proposer is ignored.
+    /// Every disk of the cluster. Filled in by `strongroom_machine`; a value from the proposer is ignored.
     #[n(2)]
     pub disks: Vec<DiskOfNode>,
     /// Every replica of the metadata. Filled in likewise.

@@ -54,7 +54,7 @@ pub struct ProposeSeries {
 pub struct CarryOutSeries {
     #[n(0)]
     pub series: BatchId,
-    /// Filled in by `engine::machine`, as for [`ExecuteDisposal`].
+    /// Filled in by `strongroom_machine`, as for [`ExecuteDisposal`].
     #[n(1)]
     pub disks: Vec<DiskOfNode>,
     #[n(2)]

@@ -91,7 +91,7 @@ pub struct RecordDraw {
     /// Why; a repetition gives a reason.
     #[n(2)]
     pub reason: String,
-    /// The voters. Filled in by `engine::machine`; a value from the proposer is ignored.
+    /// The voters. Filled in by `strongroom_machine`; a value from the proposer is ignored.
     #[n(3)]
     pub voters: Vec<NodeId>,
     /// The count of its items that this goes on with ([`Recording::Counting`]); none begins one.
@@ -110,7 +110,7 @@ pub struct CommitDraw {
     /// Ed25519 of the node over [`commit_message`].
     #[n(2)]
     pub signature: ByteVec,
-    /// The node's registered key. `engine::machine` fills it in and verifies the signature.
+    /// The node's registered key. `strongroom_machine` fills it in and verifies the signature.
     #[n(3)]
     pub vkey: String,
 }

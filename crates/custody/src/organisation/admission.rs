@@ -5,7 +5,7 @@
 //!  propose(ops: request) ──▶ waits ──approve(security)──▶ the node is registered
 //!                              └──withdraw──▶ its number is never used again
 //! ```
-//! `engine::machine` reads the request, and fills in [`Candidate`].
+//! `strongroom_machine` reads the request, and fills in [`Candidate`].
 //!
 //! A node that drew new keys takes the same way once more, under the number that it has.
 

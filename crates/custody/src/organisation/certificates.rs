@@ -1,4 +1,4 @@
-//! Voters renew the certificates that nodes show clients, each time with a record (rule C3). `engine::machine` refuses
+//! Voters renew the certificates that nodes show clients, each time with a record (rule C3). `strongroom_machine` refuses
 //! it for a node that is not registered, or was removed.
 
 use strongroom_profile::act::Act;

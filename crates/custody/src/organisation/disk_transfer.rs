@@ -18,7 +18,7 @@ pub struct TransferDisk {
     pub to: NodeId,
     #[n(2)]
     pub reason: String,
-    /// Why the topology refuses it. `engine::machine` fills it in.
+    /// Why the topology refuses it. `strongroom_machine` fills it in.
     #[n(3)]
     pub impossible: Option<Refusal>,
 }

@@ -2,7 +2,7 @@
 //! them.
 //!
 //! Nobody loses footage by any of it: a slot goes elsewhere first, and a place that it left is released by a record of its own.
-//! A change that the topology refuses is refused here, with a record; `engine::machine` asks it and applies the others.
+//! A change that the topology refuses is refused here, with a record; `strongroom_machine` asks it and applies the others.
 
 use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};
@@ -28,7 +28,7 @@ pub struct ChangeMachine {
     pub change: MachineChange,
     #[n(3)]
     pub reason: String,
-    /// Why it cannot be: the node that took the call knows what answers, and `engine::machine` what the topology refuses.
+    /// Why it cannot be: the node that took the call knows what answers, and `strongroom_machine` what the topology refuses.
     #[n(4)]
     pub impossible: Option<Refusal>,
 }

@@ -45,7 +45,7 @@ pub struct AnnounceMaintenance {
     pub length_ms: Option<i64>,
     #[n(3)]
     pub reason: String,
-    /// One of the nodes that the cluster does not have; `engine::machine` fills it in.
+    /// One of the nodes that the cluster does not have; `strongroom_machine` fills it in.
     #[n(4)]
     pub unknown: Option<NodeId>,
 }

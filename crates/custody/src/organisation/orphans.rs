@@ -56,7 +56,7 @@ pub struct AdoptOrphans {
     pub slots: Vec<OrphanSlot>,
     #[n(1)]
     pub reason: String,
-    /// Why the topology refuses it. `engine::machine` fills it in.
+    /// Why the topology refuses it. `strongroom_machine` fills it in.
     #[n(2)]
     pub impossible: Option<Refusal>,
 }

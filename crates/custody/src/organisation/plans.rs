@@ -5,7 +5,7 @@
 //!  plan (writes nothing): what it moves, how long, what survives ──▶ somebody reads it ──▶ apply: still the same cluster? ──▶ done
 //!                                                                                            └─ no: says what is different, does nothing
 //! ```
-//! `engine::machine` compares and tries the changes; custody says who may, and records them.
+//! `strongroom_machine` compares and tries the changes; custody says who may, and records them.
 
 use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};

@@ -155,7 +155,7 @@ pub struct RestoreOrder {
     pub people: Vec<ShownRecord>,
 }
 
-/// Facts that custody cannot read: `engine::machine` fills it in.
+/// Facts that custody cannot read: `strongroom_machine` fills it in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RestoreNow {
     /// Why it cannot be, where it cannot.

@@ -6,7 +6,7 @@
 //!                    └────────── withdraw ───────┴─▶ withdrawn
 //! ```
 //! No rule can look into a wrapped key. So each step after the approval is signed by a majority of the voters, who can;
-//! `engine::rotation` verifies that. No secret is in these rows in the open.
+//! `strongroom_machine::rotation` verifies that. No secret is in these rows in the open.
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
@@ -222,7 +222,7 @@ pub struct Rewrap {
     pub damaged_count: u64,
 }
 
-/// Values that custody cannot work out: `engine::machine` fills them in.
+/// Values that custody cannot work out: `strongroom_machine` fills them in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct KeysNow {
     /// Text of the policy with the new key of the log.

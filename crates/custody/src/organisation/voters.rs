@@ -7,7 +7,7 @@
 //! ```
 //! The record of the approval holds the fingerprint of the next policy 验证策略. So disks, receipts and auditors that trust
 //! the old voters can learn to trust the new ones. The replacement counts once a majority of the old voters has
-//! cosigned that record; `engine::machine` sees to this, because it can read the rows of nodes. Neither of the two
+//! cosigned that record; `strongroom_machine` sees to this, because it can read the rows of nodes. Neither of the two
 //! people sees footage or decides about it: ops run the machines, and security says whom the cluster trusts.
 
 use strongroom_profile::act::Act;
@@ -107,7 +107,7 @@ pub fn after((old, new): (NodeId, NodeId), wanted: &[NodeId], voters: &[NodeId])
     after
 }
 
-/// Facts about the cluster that custody cannot read: `engine::machine` fills them in.
+/// Facts about the cluster that custody cannot read: `strongroom_machine` fills them in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct VotersNow {
     /// Sorted by id.

@@ -9,7 +9,7 @@ use strongroom_types::{KeyHash, Message, NodeId, Reason, RecordSeq, Refusal};
 
 use crate::fixture::Cluster;
 
-/// What `engine::machine` makes of a request.
+/// What `strongroom_machine` makes of a request.
 fn candidate(node: u64) -> Candidate {
     Candidate {
         node,

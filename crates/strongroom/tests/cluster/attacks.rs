@@ -14,7 +14,7 @@ use std::sync::Arc;
 use minicbor::bytes::ByteVec;
 use serde_json::Value;
 use strongroom_custody::{Actor, base::context::Signature, keeping::hold::ReleaseHold};
-use strongroom_engine::{Envelope, Genesis, Idempotency, Outcome};
+use strongroom_machine::{Envelope, Genesis, Idempotency, Outcome};
 use strongroom_net::channel::Channels;
 use strongroom_net::pki::{key_hash_of_certificate, public_key_of_certificate};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};

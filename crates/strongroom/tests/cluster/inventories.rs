@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::{Value, json};
-use strongroom_engine::rules;
+use strongroom_machine::rules;
 use strongroom_testkit::dock::put;
 use strongroom_testkit::{Cluster, Shape};
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::json;
-use strongroom_engine::rules;
+use strongroom_machine::rules;
 use strongroom_node::version;
 use strongroom_proto::cluster::NodeStatus;
 use strongroom_testkit::{Cluster, Shape, wait_for};

@@ -13,8 +13,8 @@ use strongroom_bootstrap::home::{make_folder, read_request};
 use strongroom_bootstrap::shares::{key_of, share_page, split};
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
-use strongroom_engine::key_ring;
 use strongroom_i18n::{cell, columns, fields, json};
+use strongroom_machine::key_ring;
 use strongroom_net::pki;
 use strongroom_proto::cluster::{
     KeyRotation, PeerAuthorities, ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest,

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use strongroom_bootstrap::{clock, home};
 use strongroom_client::Failure;
-use strongroom_engine::Genesis;
 use strongroom_i18n::{fields, text_file};
+use strongroom_machine::Genesis;
 use strongroom_node::config::RawDisk;
 use strongroom_node::{Config, RawConfig};
 

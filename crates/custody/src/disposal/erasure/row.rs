@@ -22,7 +22,7 @@ pub struct NoteErasure {
     /// Ed25519 of the node over [`super::receipt_message`].
     #[n(4)]
     pub signature: ByteVec,
-    /// The node's registered key. `engine::machine` fills it in and verifies the signature.
+    /// The node's registered key. `strongroom_machine` fills it in and verifies the signature.
     #[n(5)]
     pub vkey: String,
 }
@@ -49,7 +49,7 @@ pub struct AttestKeys {
     /// Ed25519 of the node over [`super::keys_message`].
     #[n(2)]
     pub signature: ByteVec,
-    /// The node's registered key. `engine::machine` fills it in and verifies the signature.
+    /// The node's registered key. `strongroom_machine` fills it in and verifies the signature.
     #[n(3)]
     pub vkey: String,
 }
@@ -68,7 +68,7 @@ pub struct CloseLost {
 /// Releases places that slots have left. Proposed by a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ReleaseSlots {
-    /// The places. `engine::machine` fills them in, whatever was proposed.
+    /// The places. `strongroom_machine` fills them in, whatever was proposed.
     #[n(0)]
     pub list: Option<EraseList>,
 }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use strongroom_engine::Genesis;
+use strongroom_machine::Genesis;
 use strongroom_net::channel::Channels;
 use strongroom_net::pki::{Authority, Issued, Validity, write_private, write_public};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};

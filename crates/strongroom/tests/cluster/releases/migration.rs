@@ -10,7 +10,7 @@ use serde_json::json;
 use strongroom_custody::audit::retained::{ACTIVITIES_BY_ITEM, ACTIVITIES_BY_PAPER, ITEMS_BY_PAPER};
 use strongroom_custody::inspection::draw::DRAWS_BY_ITEM;
 use strongroom_custody::item::{manifest::VOLUME_ITEMS, recording::RECORDINGS};
-use strongroom_engine::rules;
+use strongroom_machine::rules;
 use strongroom_metastore::offline::LogEnd;
 use strongroom_node::Config;
 use strongroom_node::offline::migration::is_due;

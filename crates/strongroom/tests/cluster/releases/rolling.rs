@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::{self, ScopedJoinHandle};
 
 use serde_json::Value;
-use strongroom_engine::rules;
+use strongroom_machine::rules;
 use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 use strongroom_types::Reason;
 
