@@ -121,6 +121,12 @@ impl Failure {
         self
     }
 
+    /// The same, with each part of its message and its remedy changed as by [`Message::map`].
+    #[must_use]
+    pub fn map(self, change: &impl Fn(Message) -> Message) -> Self {
+        Self { message: self.message.map(change), hint: self.hint.map(change), ..self }
+    }
+
     /// The reason that the cluster gave.
     pub const fn reason(&self) -> Option<Reason> {
         self.reason

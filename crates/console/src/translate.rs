@@ -52,7 +52,13 @@ impl Visit {
 
     /// The words of a failure. A page does not show where the console's files lie.
     pub(crate) fn failure(&self, failure: &Failure) -> String {
-        without_folders(&failure.render(self.lang))
+        let hidden = failure.clone().map(&|part| match part {
+            Message::Text(text) => Message::text(without_folders(&text)),
+            Message::Quoted(text) => Message::quoted(without_folders(&text)),
+            Message::Prose(text) => Message::prose(without_folders(&text)),
+            other => other,
+        });
+        hidden.render(self.lang)
     }
 
     /// A code of a set in `zh.ftl`: `value("state", "pending")`, `value("act", "item.seal")`.
