@@ -558,6 +558,16 @@ def months_pass(world):
 
 
 @world_event
+def the_idle_timeout_is_set(world):
+    minutes = 30 + next(world.serial) % 90
+    for who, asked in (("head", minutes), ("security", 4), ("security", 121)):
+        refused = world.run(who, f"passkey set-idle-timeout {asked} --reason 等保")
+        require(not refused, "only security sets the idle timeout, and within its limits", refused.out)
+    done = world.must("security", f"passkey set-idle-timeout {minutes} --reason 等保").json
+    require(done["idle_minutes"] == minutes and done["record"], "the idle timeout is set, with a record", done)
+
+
+@world_event
 def the_archive_goes_or_returns(world):
     names = [world.archive.name, "archive.away"][:: -1 if world.archive_moves % 2 else 1]
     world.tell(None, f"mv {' '.join(names)}")

@@ -110,6 +110,10 @@ declare! {
     312 ConsoleSet "console.set" [Head Security]
         => 300 registers::console::{SetConsoles, set} since 1
            about {set => []; RpId = first(&set.rp_id, limits::NAME_BYTES_MAX)} signed by own_text;
+    /// Sets how long a login at a console may be idle.
+    493 ConsoleIdleTimeout "console.idle-timeout" [Security]
+        => 475 registers::console::{SetIdleTimeout, set_idle_timeout} since 5 about {set => []; After = set.minutes}
+           signed_call identity::SetIdleTimeoutRequest { minutes: u64, reason: String };
     /// Reads where consoles are.
     313 ConsoleShow "console.show" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy Console];
     /// Passes on a login that a person's passkey has signed.

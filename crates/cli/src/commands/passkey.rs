@@ -49,6 +49,12 @@ pub(crate) enum Passkey {
         #[arg(long = "console", value_name = "NAME=ORIGIN")]
         consoles: Vec<String>,
     },
+    SetIdleTimeout {
+        #[arg(value_name = "MINUTES")]
+        minutes: u64,
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
 }
 
 impl Passkey {
@@ -85,6 +91,10 @@ impl Passkey {
                     finding: cell::code("key_finding", &it.finding), record: cell::record(it.record_seq),
                 ];
                 rows(globals, &listed, &columns, |it| cells::json_with(it, "check_code", check_code(it)))
+            }
+            Self::SetIdleTimeout { minutes, reason } => {
+                let set = client.decide(request!(wire::SetIdleTimeoutRequest { minutes, reason })).await?;
+                globals.output().fields(fields![idle_minutes: minutes, record: Cell::Record(set.record_seq)])
             }
             Self::Consoles => show_consoles(globals, &client).await,
             Self::SetConsoles { rp_id, consoles } => {

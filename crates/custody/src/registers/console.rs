@@ -1,7 +1,7 @@
 //! Where the web consoles are: the host name that passkeys are made for, and the console behind each origin
 //! (`docs/dev/design/identity.md`).
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -11,6 +11,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
+        check::check_reason,
         cluster::CLUSTER,
         step::{RoleStepRow, Stop},
     },
@@ -25,6 +26,12 @@ pub const PROPOSED_CONSOLES: Table<(), (RoleStepRow, SetConsoles)> = Table::new(
 
 /// The console through which a step was taken, by the step's record. Steps with a certificate have no row.
 pub const STEPS_THROUGH: Table<RecordSeq, Console> = Table::new(124, "steps_through");
+
+/// The idle timeout in minutes, if one was set.
+const IDLE_TIMEOUT: Table<(), u64> = Table::new(137, "idle_timeout");
+
+const IDLE_MINUTES_DEFAULT: u64 = 30;
+const IDLE_MINUTES: RangeInclusive<u64> = 5..=120;
 
 /// The host name of trial clusters, until another is set.
 pub const TRIAL_RP_ID: &str = "localhost";
@@ -41,6 +48,15 @@ pub struct SetConsoles {
     /// Each origin once.
     #[n(1)]
     pub consoles: Vec<Console>,
+}
+
+/// Sets after how many minutes without a request a console ends a login.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct SetIdleTimeout {
+    #[n(0)]
+    pub minutes: u64,
+    #[n(1)]
+    pub reason: String,
 }
 
 /// An address of a console.
@@ -112,6 +128,24 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<
         State = if is_second { "approved" } else { "proposed" }
     );
     Ok(decision.record(Act::ConsoleSet, "C5", Vec::new(), facts))
+}
+
+/// The minutes without a request after which a console ends a login.
+pub fn idle_minutes(rows: &(impl Rows + ?Sized)) -> Result<u64, RowError> {
+    Ok(IDLE_TIMEOUT.read(rows, &())?.unwrap_or(IDLE_MINUTES_DEFAULT))
+}
+
+pub(crate) fn set_idle_timeout(decision: &mut Decision<'_>, command: &SetIdleTimeout) -> Result<RecordSeq, Stop> {
+    decision.authorize_agency_wide(Act::ConsoleIdleTimeout)?;
+    if !IDLE_MINUTES.contains(&command.minutes) {
+        let (min, max) = IDLE_MINUTES.into_inner();
+        return Err(Refusal::invalid(msg!("idle-timeout-out-of-range", min, max)).into());
+    }
+    check_reason(&command.reason)?;
+    let before = idle_minutes(decision.rows)?;
+    IDLE_TIMEOUT.write(decision.rows, &(), &command.minutes);
+    let facts = facts!(Before = before, After = command.minutes, ReasonGiven = command.reason.as_str());
+    Ok(decision.record(Act::ConsoleIdleTimeout, "C5", Vec::new(), facts))
 }
 
 /// Takes a console off the list when it gets another certificate. Two people listed the machine, so one cannot put another in its place.
