@@ -565,6 +565,8 @@ def the_idle_timeout_is_set(world):
         require(not refused, "only security sets the idle timeout, and within its limits", refused.out)
     done = world.must("security", f"passkey set-idle-timeout {minutes} --reason 等保").json
     require(done["idle_minutes"] == minutes and done["record"], "the idle timeout is set, with a record", done)
+    shown = world.look("security", "passkey consoles")
+    require(shown["idle_minutes"] == minutes, "consoles are told the idle timeout", shown)
 
 
 @world_event

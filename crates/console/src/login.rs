@@ -21,7 +21,7 @@ pub(crate) async fn identify(v: &mut Visit) -> Result<(), Stop> {
         told => told?,
     };
     let sender = if v.has("unattended") { Sender::Page } else { Sender::Person };
-    if !token.map_or(told.trial, |token| v.console.sessions.hear(&token, sender)) {
+    if !token.map_or(told.trial, |token| v.console.sessions.hear(&token, sender, told.idle_minutes)) {
         return Err(log_in(v));
     }
     v.known = v.console.sessions.known(&client).await?;
@@ -44,7 +44,7 @@ pub(crate) async fn identify(v: &mut Visit) -> Result<(), Stop> {
 impl Visit {
     /// From the next request on, the browser is the person's whose login the cluster has just opened.
     pub(crate) fn begin_login(&self, token: &LoginToken) {
-        self.console.sessions.hear(token, Sender::Person);
+        self.console.sessions.hear(token, Sender::Person, 0);
         self.set_cookie(guard::SESSION, &hex::encode(token.as_bytes()));
     }
 

@@ -11,8 +11,8 @@ use strongroom_proto::identity::{CloseLoginRequest, Person};
 use strongroom_types::{ErrorKind, Role, UnixMillis};
 use tokio::time::Instant;
 
-/// A login ends after so long without a request.
-const SILENCE_MAX: Duration = Duration::from_secs(30 * 60);
+/// The idle timeout until the cluster has named one.
+const IDLE_MINUTES_DEFAULT: u32 = 30;
 /// How long the agencies' words and the menu's count are shown before they are asked again.
 const KEPT_FOR: Duration = Duration::from_secs(30);
 
@@ -63,13 +63,16 @@ impl Sessions {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes a request. False if the login has ended here.
-    pub(crate) fn hear(&self, token: &LoginToken, sender: Sender) -> bool {
+    /// Notes a request, after which the login may be idle for so many minutes; 0 if that is not known. False if the login
+    /// has ended here.
+    pub(crate) fn hear(&self, token: &LoginToken, sender: Sender, idle_minutes: u64) -> bool {
+        let minutes = u32::try_from(idle_minutes).ok().filter(|minutes| *minutes > 0);
+        let idle = Duration::from_secs(60) * minutes.unwrap_or(IDLE_MINUTES_DEFAULT);
         let (mut remembered, now) = (self.lock(), Instant::now());
-        let end = remembered.logins.entry(token.clone()).or_insert(now + SILENCE_MAX);
+        let end = remembered.logins.entry(token.clone()).or_insert(now + idle);
         let is_open = now < *end;
         if is_open && sender == Sender::Person {
-            *end = now + SILENCE_MAX;
+            *end = now + idle;
         }
         is_open
     }
@@ -147,14 +150,19 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_login_ends_after_half_an_hour_of_silence_and_stays_ended() {
-        let (sessions, token) = (Sessions::default(), LoginToken::draw());
-        for (silent_minutes, is_open) in [(0, true), (29, true), (29, true), (30, false), (0, false)] {
-            for _ in 0..silent_minutes {
-                sessions.hear(&token, Sender::Page);
-                tokio::time::advance(Duration::from_secs(60)).await;
+    async fn a_login_ends_after_the_idle_timeout_and_stays_ended() {
+        for (setting, limit) in [(0, 30), (5, 5), (120, 120)] {
+            let (sessions, token) = (Sessions::default(), LoginToken::draw());
+            for (silent_minutes, is_open) in
+                [(0, true), (limit - 1, true), (limit - 1, true), (limit, false), (0, false)]
+            {
+                for _ in 0..silent_minutes {
+                    sessions.hear(&token, Sender::Page, setting);
+                    tokio::time::advance(Duration::from_secs(60)).await;
+                }
+                let is_heard = sessions.hear(&token, Sender::Person, setting);
+                assert_eq!((is_heard, sessions.ended().is_empty()), (is_open, is_open), "{setting} minutes");
             }
-            assert_eq!((sessions.hear(&token, Sender::Person), sessions.ended().is_empty()), (is_open, is_open));
         }
     }
 }

@@ -130,7 +130,7 @@ async fn show_consoles(globals: &Globals, client: &Client) -> Result<(), Failure
     let shown = client.ask(ShowConsolesRequest {}).await?;
     let columns = columns![it: Console; console: it.principal_id, address: it.origin];
     globals.output().show(&json::of(&shown), |page| {
-        page.fields(fields![shown; rp_id]);
+        page.fields(fields![shown; rp_id, idle_minutes: Some(shown.idle_minutes).filter(|minutes| *minutes > 0)]);
         page.sublist(&shown.consoles, &columns);
         if !shown.proposed_by.is_empty() {
             page.line("");

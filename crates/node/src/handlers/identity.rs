@@ -82,6 +82,7 @@ fn who(look: &ReadContext<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {
         consoles: set.consoles.iter().map(console_message).collect(),
         rp_id: set.rp_id,
         credential_ids: credentials(rows, &me.id)?,
+        idle_minutes: console::idle_minutes(rows)?,
         node: look.node.id.to_string(),
         district: text(nodes.iter().find(|row| row.id == look.node.id).map(|row| &row.district)),
     })
@@ -107,6 +108,7 @@ fn shown_consoles(look: &ReadContext<'_>, _: ShowConsolesRequest) -> Result<Show
     Ok(ShowConsolesResponse {
         consoles: set.consoles.iter().map(console_message).collect(),
         rp_id: set.rp_id,
+        idle_minutes: console::idle_minutes(look.rows)?,
         proposed_by: text(first.map(|step| step.by)),
         proposed_consoles: proposed.iter().flat_map(|set| &set.consoles).map(console_message).collect(),
         proposed_rp_id: text(proposed.map(|set| set.rp_id)),
