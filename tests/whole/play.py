@@ -166,7 +166,8 @@ def commands_below(binary, *words):
 
 def check_commands(binary):
     released = (CHECKOUT / f"tests/releases/{RELEASE}/commands.txt").read_text()
-    source = "".join(path.read_text() for path in Path(__file__).parent.glob("*.py"))
+    played = [path for path in Path(__file__).parent.glob("*.py") if path.stem not in ("readings", "states")]
+    source = "".join(path.read_text() for path in played)
     unplayed = [it for it in commands_below(binary) if not re.search(f'"{it}[ "{{]', source)]
     lacking = [it for it in unplayed if not re.search(f"^strongroom {it}(:|$)", released, re.M)]
     print(f"{len(unplayed)} commands have no event, and these of them are new: {lacking}")

@@ -12,7 +12,7 @@ use strongroom_client::report::{Progress, Reporter};
 use strongroom_i18n::cell::{Columns, Fields};
 use strongroom_i18n::table::{self, Page};
 use strongroom_i18n::{Lang, is_unseen, json, visible, visible_line};
-use strongroom_types::{Message, ToMessage, msg};
+use strongroom_types::{ToMessage, msg};
 
 /// The form of data on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]

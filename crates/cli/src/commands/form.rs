@@ -139,7 +139,7 @@ fn list(output: Output) -> Result<(), Failure> {
     let json =
         |kind: &Kind| json!({ "kind": kind, "title": kind.title(), "about": kind.source(), "rule": kind.rule() });
     let columns = columns![it: Kind; code: it.name(), name: it.title(), about: source(*it), rule: it.rule()];
-    output.rows_as(&Kind::ALL.iter().map(json).collect(), &Kind::ALL[..], &columns)
+    output.rows_as(&Kind::ALL.iter().map(json).collect(), Kind::ALL, &columns)
 }
 
 /// Replaces no file: the one that is there may have been signed, or changed by the agency.
