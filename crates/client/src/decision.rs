@@ -139,6 +139,9 @@ decisions! {
         &Sha256Digest::new(Sha256::digest(&asked.certificate).into()),
         &asked.reason,
     );
+    strongroom_proto::loss::ResumeDisposalRequest: |asked| {
+        DecisionText::resume_disposal(RecordSeq(asked.restore_record_seq), &asked.reason)
+    };
     backup::AdoptStraysRequest: |asked| DecisionText::adopt_strays(&stray_slots(&asked.slots)?, &asked.reason);
     case::ArchiveCaseRequest: |asked| DecisionText::archive_case(
         &parsed("case_id", &asked.case_id)?,

@@ -150,6 +150,7 @@ texts! {
         let matter = removal.map_or_else(|| said.matter.to_string(), |row| row.id.to_string());
         DecisionText::replace_person(&matter, &said.person, &said.successor, &said.reason)
     };
+    ResumeDisposal: |resume| DecisionText::resume_disposal(resume.restore, &resume.reason);
     AdoptOrphans: |adopt| DecisionText::adopt_strays(&adopt.slots, &adopt.reason);
     ApproveArchive: |approve, rows| {
         let Ok(found) = crate::archive::Register::read(rows)?.take_proposal(approve.proposal) else {

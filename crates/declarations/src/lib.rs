@@ -2,10 +2,10 @@
 //! its own to [`acts!`], [`commands!`], [`calls!`] or [`signed_calls!`], and gets the columns that it needs.
 //!
 //! ```text
-//! /// Confirms that holds are entered again after a restore.
-//! 415 DisposalResume "disposal.resume" [Legal Head]
-//!     => 415 organisation::after_restore::{ResumeDisposal, resume} since 3 about [Entry restore]
-//!        signed_call loss::ResumeDisposalRequest { restore: RecordSeq = restore_record_seq, reason: String };
+//! /// Sets how long a login at a console may be idle.
+//! 493 ConsoleIdleTimeout "console.idle-timeout" [Security]
+//!     => 475 registers::console::{SetIdleTimeout, set_idle_timeout} since 5 about {set => []; After = set.minutes}
+//!        signed_call identity::SetIdleTimeoutRequest { minutes: u64, reason: String };
 //! ```
 //!
 //! The first line is the act: its number, its name in code and in records, and the roles that may ask for it. Without

@@ -694,7 +694,7 @@ declare! {
     /// Signs that disposal may go on after a restore.
     415 DisposalResume "disposal.resume" [Legal Head]
         => 415 organisation::after_restore::{ResumeDisposal, resume} since 3 about [Entry restore]
-           signed_call loss::ResumeDisposalRequest { restore: RecordSeq = restore_record_seq, reason: String };
+           signed by own_text call loss::ResumeDisposalRequest { restore = restore_record_seq, reason };
     /// Takes one of the two steps that replace a person whom a disposal or a removal waits for.
     460 DisposalReplace "disposal.replace" [Legal Head]
         => 463 disposal::replacement::{ReplacePerson, replace} since 5 about [Before person, After successor]

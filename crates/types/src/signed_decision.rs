@@ -301,6 +301,13 @@ impl DecisionText {
         Self::of("stray.adopt").about_all("slot", slots).about("reason", reason)
     }
 
+    /// Confirms that holds, cases and revocations are entered again after this restore. Unlike other texts, it writes its
+    /// record as `#7`.
+    #[must_use]
+    pub fn resume_disposal(restore: RecordSeq, reason: &str) -> Self {
+        Self::of("disposal.resume").about("restore", restore).about("reason", reason)
+    }
+
     /// Has a holder send or erase copies. `act` is `holder.release` or `holder.erase`.
     #[must_use]
     pub fn order_copies(act: &'static str, holder: &str, copies: &[crate::ItemDigest], reason: &str) -> Self {
