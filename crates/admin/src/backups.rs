@@ -9,7 +9,7 @@ use strongroom_client::Failure;
 use strongroom_client::backup::{BackupError, Backups, Stored, size_bytes};
 use strongroom_codec::backup::BackupKey;
 use strongroom_codec::wrap::KeyEncryptionKey;
-use strongroom_i18n::cell::{Cell, Fields};
+use strongroom_i18n::cell::Fields;
 use strongroom_i18n::fields;
 use strongroom_node::offline::backup::Source;
 use strongroom_proto::backup::BackupHead;
@@ -37,8 +37,7 @@ pub(crate) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> R
     let records = source(&backups, stored, key, &bar)?.load(&config).map_err(of_node)?;
     bar.finish_and_clear();
     let json = keys(&stored.head).and(fields![config; node, records: records]).json();
-    let fields =
-        fields![config; node, taken_at: UnixMillis(stored.head.taken_at_unix_ms), records: records];
+    let fields = fields![config; node, taken_at: UnixMillis(stored.head.taken_at_unix_ms), records: records];
     show::noted(output, &json, fields, [msg!("hint-survey-after-backup-staged")])
 }
 

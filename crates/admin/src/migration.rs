@@ -6,7 +6,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use strongroom_bootstrap::home::{Home, of_node};
 use strongroom_client::Failure;
-use strongroom_i18n::{cell, fields};
+use strongroom_i18n::{cell, keys};
 use strongroom_node::Config;
 use strongroom_node::offline::migration::{self, Plan};
 use strongroom_terminal::output::Output;
@@ -70,8 +70,8 @@ fn tell(plan: &Plan, output: Output) {
 }
 
 fn shown(plan: &Plan) -> Value {
-    let nodes: Vec<_> = plan.steps().map(|step| fields![step; node, log_index, kept]).collect();
-    let fields = fields![plan;
+    let nodes: Vec<_> = plan.steps().map(|step| keys![step; node, log_index, kept]).collect();
+    let fields = keys![plan;
         source, log_index, record_seq: plan.migrated.record, dropped, recomputes: plan.migrated.recomputes,
         nodes: nodes, unnamed: cell::list(&plan.unnamed, cell::text),
     ];

@@ -1,6 +1,6 @@
 //! The survey of a stopped node, as JSON and as columns.
 
-use strongroom_i18n::cell::{self, Cell, Columns, Fields};
+use strongroom_i18n::cell::{self, Columns, Fields};
 use strongroom_i18n::{columns, fields};
 use strongroom_node::offline::Survey;
 

@@ -3,7 +3,7 @@
 use indicatif::ProgressBar;
 use strongroom_client::{CopiedItem, CopyOutProgress};
 use strongroom_i18n::cell::{self, Cell, Columns};
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, keys};
 use strongroom_terminal::output::Output;
 
 pub(crate) fn columns() -> Columns<'static, CopiedItem> {
@@ -45,5 +45,5 @@ impl Bars {
 
 /// The files that were written, for JSON.
 pub(crate) fn files(items: &[CopiedItem]) -> Cell {
-    cell::list(items, |it| Cell::Named(fields![it; item, path, size_bytes, blake3, sha256, receipt]))
+    cell::list(items, |it| Cell::Named(keys![it; item, path, size_bytes, blake3, sha256, receipt]))
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell, Fields};
-use strongroom_i18n::fields;
+use strongroom_i18n::{fields, keys};
 use strongroom_ledger::VerifiedCheckpoint;
 use strongroom_package::Trust;
 use strongroom_package::stamp::Stamp;
@@ -23,7 +23,7 @@ pub(crate) fn policy(globals: &Globals, file: Option<&Path>) -> Result<Option<St
 /// The keys that JSON has for every verified proof.
 pub(crate) fn verified(path: &str, kind: &str, trust: Trust, checkpoint: &VerifiedCheckpoint) -> Fields {
     let (trust, policy) = (receipts::trust_name(trust), cell::text(checkpoint.policy()));
-    fields![path, verified: true, kind, trust, policy, checkpoint_size: checkpoint.head().size]
+    keys![path, verified: true, kind, trust, policy, checkpoint_size: checkpoint.head().size]
 }
 
 pub(crate) fn cosigners(checkpoint: &VerifiedCheckpoint) -> Cell {
@@ -33,5 +33,5 @@ pub(crate) fn cosigners(checkpoint: &VerifiedCheckpoint) -> Cell {
 }
 
 pub(crate) fn stamp(stamp: &Stamp) -> Cell {
-    Cell::Named(fields![stamp; time, signer, trusted: stamp.is_trusted])
+    Cell::Named(keys![stamp; time, signer, trusted: stamp.is_trusted])
 }

@@ -38,6 +38,12 @@ macro_rules! fields {
     (@first $value:expr $(, $other:expr)?) => { $value };
 }
 
+/// Like [`fields!`](crate::fields), of values that only JSON shows. Their names are keys, and need no heads.
+#[macro_export]
+macro_rules! keys {
+    ($($fields:tt)*) => { $crate::fields![$($fields)*] };
+}
+
 /// The [`fields!`](crate::fields) of each row of a list: `columns![hold: Hold; authority, reason]`.
 #[macro_export]
 macro_rules! columns {

@@ -236,11 +236,12 @@ fn heads_and_sets(tokens: TokenStream, found: &mut [Names; 2]) {
                 // A comma between the parameters of a closure or a type begins no field.
                 let heads = listed.split(|token| is(token, ',')).filter_map(|field| match field {
                     [TokenTree::Ident(head)] => Some(head.to_string()),
-                    [TokenTree::Ident(head), mark, next, ..] if is(mark, ':') && !is(next, ':') => Some(head.to_string()),
+                    [TokenTree::Ident(head), mark, next, ..] if is(mark, ':') && !is(next, ':') => {
+                        Some(head.to_string())
+                    }
                     _ => None,
                 });
-                let is_json = matches!(&tokens[index + 1..], [_, TokenTree::Ident(method), ..] if method == "json");
-                found[0].extend(heads.filter(|_| !is_json));
+                found[0].extend(heads);
             }
             [.., TokenTree::Ident(module), _, _, TokenTree::Ident(name)]
                 if module == "cell" && ["code", "codes", "variant"].iter().any(|known| name == known) =>

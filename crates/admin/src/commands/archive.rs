@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::cell;
 use strongroom_i18n::units::length;
 use strongroom_i18n::{columns, fields, json};
 use strongroom_proto::archive::{

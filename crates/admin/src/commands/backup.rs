@@ -11,7 +11,7 @@ use strongroom_bootstrap::home::of_node;
 use strongroom_client::Failure;
 use strongroom_client::backup::{BackupError, size_bytes};
 use strongroom_i18n::units::length;
-use strongroom_i18n::{cell, columns, fields, json};
+use strongroom_i18n::{cell, columns, fields, json, keys};
 use strongroom_proto::backup::{BackupFolder, BackupHead, ForgetFolderRequest, ListFoldersRequest};
 use strongroom_proto::{request, typed};
 use strongroom_terminal::session::{Globals, Usual};
@@ -86,7 +86,7 @@ async fn write(globals: &Globals, folder: &Path, keep_ms: i64) -> Result<(), Fai
     bar.finish_and_clear();
     let written = written?;
     let (head, backups_deleted) = (&written.head, written.deleted);
-    let json = keys(head).and(fields![fetched_bytes: written.fetched_bytes, backups_deleted]).json();
+    let json = keys(head).and(keys![fetched_bytes: written.fetched_bytes, backups_deleted]).json();
     let fields = fields![
         taken_at: UnixMillis(head.taken_at_unix_ms), record: RecordSeq(head.record_seq), key: head.key_id,
         size: cell::size(size_bytes(head)), fetched: cell::size(written.fetched_bytes), backups_deleted,

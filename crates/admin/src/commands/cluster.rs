@@ -24,7 +24,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::units::{length, length_text, short_size};
-use strongroom_i18n::{Lang, columns, fields, json};
+use strongroom_i18n::{Lang, columns, fields, json, keys};
 use strongroom_proto::cluster::{
     AdvanceClockRequest, BadShard, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse,
     ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest, Sample,
@@ -179,7 +179,7 @@ impl Cluster {
             Self::AdvanceClock { days, reason } => {
                 let request = request!(AdvanceClockRequest { advance_ms: i64::from(days) * DAY_MS, reason });
                 let record = RecordSeq(ops()?.ask(request).await?.record_seq);
-                show::noted(globals.output(), &fields![days, record].json(), fields![record], [])
+                show::noted(globals.output(), &keys![days, record].json(), fields![record], [])
             }
         }
     }

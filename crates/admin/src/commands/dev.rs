@@ -15,7 +15,7 @@ use strongroom_devcluster::station::StationFolder;
 use strongroom_devcluster::{console, health, node, samples};
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, fields, keys};
 use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_terminal::output::Output;
@@ -244,7 +244,7 @@ async fn show_status(cluster: &DevFolder, output: Output) -> Result<(), Failure>
 
 /// The keys of JSON that `up` and `status` share.
 fn places(cluster: &DevFolder, nodes: &[Seen<'_>]) -> Fields {
-    fields![
+    keys![
         dir: cluster.root(), cluster: cluster.file.cluster, context: cluster.context_file(),
         consoles: console::origins(cluster), wall: StationFolder::of(cluster).wall(),
         nodes: nodes.iter().map(Seen::keys).collect::<Vec<_>>(),
@@ -269,8 +269,8 @@ impl<'a> Seen<'a> {
 
     fn keys(&self) -> Fields {
         let (Self { folder, pid, state, raft_role }, node) = (self, self.folder.node);
-        fields![node; name, district, voter, client, peer, metrics]
-            .and(fields![running: pid.is_some(), pid, state, raft_role, log: folder.log()])
+        keys![node; name, district, voter, client, peer, metrics]
+            .and(keys![running: pid.is_some(), pid, state, raft_role, log: folder.log()])
     }
 }
 

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use clap::Args;
 use strongroom_bootstrap::home::{Home, of_node};
 use strongroom_client::Failure;
-use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::cell;
+use strongroom_i18n::{columns, fields, keys};
 use strongroom_node::offline::fsck::{self, Counts};
 use strongroom_terminal::session::Globals;
 use strongroom_types::{Message, msg, with_causes};
@@ -51,7 +51,7 @@ impl Fsck {
             shards_extra: it.extra,
         ];
         let trouble = |(folder, trouble): &(PathBuf, Message)| fields![folder, trouble];
-        let json = fields![report;
+        let json = keys![report;
             records, disks: disks.iter().map(|(disk, it)| fields![disk].and(columns.of(it))).collect::<Vec<_>>(),
             unchecked_disks: cell::list(&report.unchecked, cell::text),
             troubles: report.troubles.iter().map(trouble).collect::<Vec<_>>(),

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
-use strongroom_i18n::fields;
+use strongroom_i18n::{fields, keys};
 use strongroom_terminal::session::{Globals, own_folder};
 use strongroom_types::{Message, PrincipalId, msg};
 
@@ -52,7 +52,7 @@ impl Identity {
                 let drawn = welcome::begin(&at.folder()?, name.as_str())?;
                 let (request, fingerprint) = (drawn.request, drawn.fingerprint);
                 let (json, fields) = (
-                    fields![name, request, fingerprint].json(),
+                    keys![name, request, fingerprint].json(),
                     fields![person: name, key_request: request, fingerprint],
                 );
                 show::with_steps(output, &json, fields, [msg!("hint-send-identity-request")])
@@ -72,7 +72,7 @@ impl Identity {
                     Message::text(pasted::export_context(&context))
                 };
                 let fields = fields![person: name, context, cluster_fingerprint: fingerprint];
-                show::with_steps(output, &fields![name, context, fingerprint].json(), fields, [next])
+                show::with_steps(output, &keys![name, context, fingerprint].json(), fields, [next])
             }
         }
     }

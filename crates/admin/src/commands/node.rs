@@ -18,7 +18,7 @@ use strongroom_bootstrap::letter::Letter;
 use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_client::Failure;
 use strongroom_custody::organisation::restore::{RestoreOrder, RestorePlan};
-use strongroom_i18n::{cell, fields};
+use strongroom_i18n::{cell, fields, keys};
 use strongroom_machine::Genesis;
 use strongroom_machine::restore::log_seed;
 use strongroom_net::pki;
@@ -256,7 +256,7 @@ pub(super) fn on_one_device(disks: &[PathBuf]) -> Vec<(&Path, &Path)> {
 fn new_keys(globals: &Globals, home: &Home) -> Result<(), Failure> {
     let (file, request) = home.draw_new_keys(&clock::system()?)?;
     let fingerprint = request.fingerprint();
-    let (json, fields) = (fields![request: file, fingerprint].json(), fields![node_request: file, fingerprint]);
+    let (json, fields) = (keys![request: file, fingerprint].json(), fields![node_request: file, fingerprint]);
     show::with_steps(globals.output(), &json, fields, [msg!("hint-readmit-with-new-keys")])
 }
 
@@ -376,7 +376,7 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
         offline::backup::take_up(&config).map_err(of_node)?;
     }
     offline::backup::discard(&config).map_err(of_node)?;
-    show::noted(globals.output(), &fields![node, done].json(), fields![node], [done, msg!("hint-start-node-now")])
+    show::noted(globals.output(), &keys![node, done].json(), fields![node], [done, msg!("hint-start-node-now")])
 }
 
 async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compared: &Compared) -> Result<(), Failure> {
@@ -417,7 +417,7 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
     }
     let state = cell::code("state", if no_start { "not started" } else { "in service" });
     let node = fields![node: name, state, cluster: genesis.create.cluster.cluster];
-    let json = node.clone().and(fields![fingerprint, config]).json();
+    let json = node.clone().and(keys![fingerprint, config]).json();
     show::noted(output, &json, node.and(fields![cluster_fingerprint: fingerprint, configuration: config]), [])
 }
 
@@ -437,7 +437,7 @@ fn run(file: &Path, log: LogFormat) -> Result<(), Failure> {
 fn check(globals: &Globals, file: &Path) -> Result<(), Failure> {
     let Checked { problems, warnings } =
         strongroom_node::check(file).map_err(|error| Failure::failed(argument!(error)))?;
-    let json = fields![file, good: problems.is_empty(), problems, warnings].json();
+    let json = keys![file, good: problems.is_empty(), problems, warnings].json();
     let output = globals.output();
     output.show(&json, |page| {
         for problem in &problems {

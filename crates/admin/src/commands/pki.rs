@@ -11,7 +11,7 @@ use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
 use strongroom_files::file_name::check_name;
 use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::{fields, text_file};
+use strongroom_i18n::{fields, keys, text_file};
 use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, Renewal, SERVER_DAYS, Validity,
 };
@@ -134,7 +134,7 @@ impl Pki {
                     let key = authority.key_pem().locked(passphrase, system.draw())?;
                     write_new(&to, file_stem(kind), authority.certificate_pem(), &key)?;
                 }
-                show::noted(globals.output(), &fields![cluster, folder: to].json(), fields![cluster, data: to], [])
+                show::noted(globals.output(), &keys![cluster, folder: to].json(), fields![cluster, data: to], [])
             }
             Self::NewPeerAuthority(new) => new.run(globals),
             Self::IssueClient { name, issue } => {
@@ -250,7 +250,7 @@ fn show(globals: &Globals, file: &Path, facts: &CertificateFacts) -> Result<(), 
         IssuedBy::Other(name) => Message::text(name),
     };
     let CertificateFacts { subject, not_before, not_after, key_hash, .. } = facts;
-    let mut json = fields![file, subject, issuer, not_before, not_after, key_hash].json();
+    let mut json = keys![file, subject, issuer, not_before, not_after, key_hash].json();
     json["use"] = usage(facts.usage).into();
     let fields = fields![
         file, subject, kind: cell::code("certificate_kind", usage(facts.usage)), issuer, good_from: not_before,

@@ -8,7 +8,7 @@ use strongroom_bootstrap::home::read_genesis;
 use strongroom_bootstrap::shares::key_of;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
-use strongroom_i18n::{cell, fields};
+use strongroom_i18n::{cell, fields, keys};
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
 use zeroize::Zeroizing;
@@ -53,7 +53,7 @@ impl Recovery {
             write(&key, to)?;
         }
         let fields = fields![key: cell::text(key.id()), file: to];
-        let json = fields.clone().and(fields![belongs: belongs.is_some() || shares.key.is_some()]).json();
+        let json = fields.clone().and(keys![belongs: belongs.is_some() || shares.key.is_some()]).json();
         let verdict = match belongs {
             Some(()) => msg!("shares-match-genesis-key"),
             None if shares.key.is_some() => msg!("shares-match-cluster"),

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use clap::Subcommand;
 use strongroom_bootstrap::clock;
 use strongroom_client::Failure;
-use strongroom_i18n::{cell, fields};
+use strongroom_i18n::{cell, fields, keys};
 use strongroom_ledger::KeyName;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
@@ -71,7 +71,7 @@ fn show(output: Output, folder: &Folder) -> Result<(), Failure> {
         cosigned_size: last.head.size, cosigned_at: last.at,
     ];
     let evidence: Vec<_> = refused.iter().map(|(file, why)| fields![file, why]).collect();
-    output.show(&fields.clone().and(fields![refused: evidence]).json(), |page| {
+    output.show(&fields.clone().and(keys![refused: evidence]).json(), |page| {
         page.fields(fields);
         for (file, why) in &refused {
             page.line(format!("\n{file}"));

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use strongroom_client::{CopyOutError, Failure};
-use strongroom_i18n::{cell, fields};
+use strongroom_i18n::{cell, keys};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{Reason, RequestId, msg};
@@ -32,7 +32,7 @@ impl CopyOut {
             output.warn(msg!("copy-out-others-copied", request = self.request));
         }
         let copied = copied?;
-        let json = fields![copied;
+        let json = keys![copied;
             request, session: cell::text(copied.session), begun, ended, items: files(&copied.items),
         ];
         output.show(&json.json(), |page| page.sublist(&copied.items, &columns()))

@@ -7,7 +7,7 @@ use serde_json::Value;
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::units;
-use strongroom_i18n::{Lang, columns, fields};
+use strongroom_i18n::{Lang, columns, fields, keys};
 use strongroom_proto::correction::mistake::Kind;
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, Archive, Binding, Correction as WireCorrection, ListCorrectionsRequest, Mark, Mistake,
@@ -210,8 +210,8 @@ fn wire_outages(outages: &[(u64, i64)], unrecorded: Option<i64>) -> Outages {
 fn show_plan(globals: &Globals, planned: &PlanOutagesResponse) -> Result<(), Failure> {
     let left_ms = |explained_ms: i64| planned.apart_ms.saturating_sub(explained_ms);
     let (before_ms, after_ms) = (planned.explained_before_ms, planned.explained_after_ms);
-    let state = |explained_ms: i64| fields![explained_ms, unexplained_ms: left_ms(explained_ms)];
-    let json = fields![
+    let state = |explained_ms: i64| keys![explained_ms, unexplained_ms: left_ms(explained_ms)];
+    let json = keys![
         behind_ms: planned.apart_ms, before: state(before_ms), after: state(after_ms), fits: planned.reason.is_empty(),
         reason: shown::some(&planned.reason), rule: shown::some(&planned.rule), message: shown::some(&planned.message),
         remedy: shown::some(&planned.remedy),

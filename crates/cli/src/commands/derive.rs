@@ -13,7 +13,7 @@ use clap::{Args, Subcommand};
 use strongroom_client::{Client, Failure, IngestOptions, IngestProgress};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_film::ffmpeg::{Choice, Film, Made, Mask, MovingBox, Offset, Stretch, Work, digest_of};
-use strongroom_i18n::{cell, columns, fields};
+use strongroom_i18n::{cell, columns, keys};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::request::ShowRequestRequest;
@@ -232,7 +232,7 @@ fn show(globals: &Globals, items: &[Derived]) -> Result<(), Failure> {
         file,
     ];
     shown::rows(globals, items, &columns, |it| {
-        fields![it;
+        keys![it;
             item, derived_from: it.original, method, start: start(it), end: end(it), size_bytes, file,
         ]
         .json()

@@ -10,7 +10,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::{columns, facts, fields, json, text_file};
+use strongroom_i18n::{columns, facts, fields, json, keys, text_file};
 use strongroom_package::{DrawVerdict, Trust};
 use strongroom_profile::words::Of;
 use strongroom_proto::hold::Query;
@@ -195,8 +195,8 @@ async fn verify(globals: &Globals, what: Verified, policy: Option<&Path>) -> Res
 
 fn verdict_json(name: &str, verdict: &DrawVerdict, trust: Trust) -> Value {
     let recorded = &verdict.recorded;
-    let step = |(step, at, record): &(Message, UnixMillis, RecordSeq)| Cell::Named(fields![step, at, record]);
-    let drawn = fields![recorded;
+    let step = |(step, at, record): &(Message, UnixMillis, RecordSeq)| Cell::Named(keys![step, at, record]);
+    let drawn = keys![recorded;
         draw: verdict.draw, cluster, inspector, rule, query, ratio_percent, items, repeats, voters,
         shares: verdict.shares, seed: cell::text(verdict.seed), sample: verdict.sample,
         steps: cell::list(&verdict.steps, step),

@@ -10,7 +10,7 @@ use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::{columns, facts, fields, text_file};
+use strongroom_i18n::{columns, facts, fields, keys, text_file};
 use strongroom_ledger::SignedCheckpoint;
 use strongroom_proto::ledger::{FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveConsistencyRequest};
 use strongroom_proto::request;
@@ -112,7 +112,7 @@ async fn checkpoint(
     }
     let text = String::from_utf8_lossy(&note);
 
-    let json = fields![
+    let json = keys![
         origin: verified.origin().as_str(), size: head.size, root: cell::text(head.root),
         cosigned_by: crate::proofs::cosigners(&verified), policy: cell::text(verified.policy()), trust: auditor.trust(),
         consistent_since: since_size, note: *text,

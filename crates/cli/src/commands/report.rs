@@ -7,7 +7,7 @@ use clap::builder::PossibleValuesParser;
 use serde_json::Value;
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::{Lang, columns, fields};
+use strongroom_i18n::{Lang, columns, keys};
 use strongroom_profile::figures::Figure;
 use strongroom_profile::words::Of;
 use strongroom_proto::report::{Counted, ListFiguresRequest};
@@ -64,7 +64,7 @@ impl Report {
         } else {
             columns![it: Sum<'_>; unit, figure: figure(it), detail: detail(lang, it.detail, it.unit), count]
         };
-        let json: Value = sums.iter().map(|it| fields![it; unit, person, figure, detail, count].json()).collect();
+        let json: Value = sums.iter().map(|it| keys![it; unit, person, figure, detail, count].json()).collect();
         globals.output().rows_as(&json, &sums, &columns)
     }
 }

@@ -10,7 +10,7 @@ use strongroom_client::{Client, CopyOutProgress, Failure};
 use strongroom_custody::disposal::removal::statement::{Statement, is_signed};
 use strongroom_i18n::cell::{self, Cell, Columns, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::{columns, fields, text_file};
+use strongroom_i18n::{columns, fields, keys, text_file};
 use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::FileDigests;
 use strongroom_proto::holder::HolderPart;
@@ -272,7 +272,7 @@ fn draw_key(globals: &Globals, name: &str, to: &Path) -> Result<(), Failure> {
     }
     pki::write_private(&private, &key.private_pem())?;
     pki::write_public(&public, &key.public_pem())?;
-    let json = fields![key: private, public].json();
+    let json = keys![key: private, public].json();
     globals.output().show(&json, |page| page.fields(fields![key: private, public_key: public]))
 }
 
@@ -310,7 +310,7 @@ fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), 
     let items = cell::list(&found, |(item, file, size_bytes, sha256, blake3)| {
         Cell::Named(fields![item, file, size_bytes, sha256, blake3])
     });
-    let json = fields![statement; removal, carrier, organ, receiver, items: items, signature: to].json();
+    let json = keys![statement; removal, carrier, organ, receiver, items: items, signature: to].json();
     let columns = columns![it: (ItemId, PathBuf, u64, Sha256Digest, ItemDigest);
         item: it.0, size: cell::size(it.2), file: it.1, sha256: it.3,
     ];
@@ -343,7 +343,7 @@ async fn hand_over(globals: &Globals, client: &Client, removal: RemovalId, to: &
     bars.finish();
     let handed = handed?;
     let (session, items) = (cell::text(handed.session), copied::files(&handed.items));
-    let json = fields![handed; removal, begun, ended, statement].and(fields![session, items]).json();
+    let json = keys![handed; removal, begun, ended, statement].and(fields![session, items]).json();
     globals.output().show(&json, |page| {
         page.fields(fields![handed; removal, statement, record: handed.ended]);
         page.sublist(&handed.items, &copied::columns());

@@ -12,7 +12,7 @@ use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::{fields, visible_line};
+use strongroom_i18n::{fields, keys, visible_line};
 use strongroom_net::tls::TlsTime;
 use strongroom_package::certificate::{Archives, Holders};
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};
@@ -216,7 +216,7 @@ fn print_steps(page: &mut Page, steps: &[Step]) {
 }
 
 fn step((step, by, at, record): &Step) -> Cell {
-    Cell::Named(fields![step, by, at, record])
+    Cell::Named(keys![step, by, at, record])
 }
 
 fn removal_facts(page: &mut Page, output: Output, verdict: &RemovalVerdict) {
@@ -253,13 +253,13 @@ fn outside_json(archives: &Archives, holders: &Holders) -> Fields {
 
 fn removal_json(path: &str, Certified { verdict, trust, .. }: &Certified<RemovalVerdict>) -> Value {
     let execution = &verdict.execution;
-    let removed = fields![verdict;
+    let removed = keys![verdict;
         removal, cluster: execution.parts.cluster, carrier: execution.carrier, organ: execution.organ,
         receiver: execution.receiver, copies: execution.copies, disks_erased, replicas_clean, lost,
         steps: cell::list(&verdict.steps, step),
     ];
     let item = |(item, size_bytes, sha256, blake3): &(ItemId, u64, Sha256Digest, ItemDigest)| {
-        let mut json = fields![item, size_bytes, sha256, blake3].json();
+        let mut json = keys![item, size_bytes, sha256, blake3].json();
         json["obligations"] = json!(verdict.items.iter().find(|of| of.item == *item).map(|of| &of.obligations));
         json
     };
@@ -283,7 +283,7 @@ fn json(checked: &Checked) -> Value {
         }
         Ok(Found::Certificate(certified)) => {
             let verdict = &certified.verdict;
-            let disposed = fields![verdict;
+            let disposed = keys![verdict;
                 batch, cluster, disposed, dropped, disks_erased, replicas_clean, lost, backups,
                 steps: cell::list(&verdict.steps, step),
             ];
@@ -292,12 +292,12 @@ fn json(checked: &Checked) -> Value {
         }
         Ok(Found::Removal(certified)) => return removal_json(&path, certified),
         Ok(Found::Package(report)) => package::json_fields(&path, report),
-        Ok(Found::Inclusion(record, checkpoint)) => fields![
+        Ok(Found::Inclusion(record, checkpoint)) => keys![
             path, verified: true, kind: "tlog-proof", trust: "trusted", record, checkpoint_size: checkpoint.head().size,
             cosigned_by: proofs::cosigners(checkpoint),
         ],
-        Ok(Found::Sums(files)) => fields![path, verified: true, kind: "sums", files],
-        Err(failure) => fields![path, verified: false, error: failure.message()],
+        Ok(Found::Sums(files)) => keys![path, verified: true, kind: "sums", files],
+        Err(failure) => keys![path, verified: false, error: failure.message()],
     };
     fields.json()
 }

@@ -20,7 +20,7 @@ use strongroom_custody::archive::ArchiveRow;
 use strongroom_custody::organisation::restore::RestorePlan;
 use strongroom_engine::System;
 use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, fields, keys};
 use strongroom_machine::{Genesis, NodeRequest, restore};
 use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
 use strongroom_node::offline::archive::{self as offline, Planned, Wanted};
@@ -126,10 +126,10 @@ impl Restore {
             node: it.0, district: it.1.district, address: it.1.client_address, votes: plan.voters.contains(&it.0),
             fingerprint: it.1.fingerprint(),
         ];
-        let archive = |row: &ArchiveRow| fields![row; name, items: row.counts.copied, compared: is_given(row.id)];
+        let archive = |row: &ArchiveRow| keys![row; name, items: row.counts.copied, compared: is_given(row.id)];
         let history = state.position.history.to_string();
         let taken_at = state.head.as_ref().map_or(state.position.at, |head| UnixMillis(head.at_unix_ms));
-        let mut json = fields![
+        let mut json = keys![
             head: state.name, history, states: states.keys(), leaves_behind, taken_at, records: plan.size, items,
             archives: archives.iter().map(archive).collect::<Vec<_>>(),
             nodes: cell::list(&nodes, |node| Cell::Named(node_columns.of(node))), fingerprint, folder: to,

@@ -20,7 +20,7 @@ use strongroom_custody::archive::Register;
 use strongroom_custody::base::cluster::COUNTERS;
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, keys};
 use strongroom_machine::Genesis;
 use strongroom_node::offline::{Held, archive as offline};
 use strongroom_terminal::output::Output;
@@ -207,7 +207,7 @@ impl States {
         cell::list(&self.all, |it| {
             let Position { history, records, at } = &it.position;
             let (place, head, items) = (&it.place, &it.name, it.items);
-            Cell::Named(fields![place, head, history: cell::text(history), written_at: at, records, items])
+            Cell::Named(keys![place, head, history: cell::text(history), written_at: at, records, items])
         })
     }
 

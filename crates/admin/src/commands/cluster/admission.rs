@@ -10,7 +10,7 @@ use strongroom_bootstrap::authority::load_authority;
 use strongroom_bootstrap::clock::now;
 use strongroom_bootstrap::home::{read_genesis, read_request};
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::{cell, columns, fields, json};
+use strongroom_i18n::{cell, columns, fields, json, keys};
 use strongroom_machine::node_request::Hosts;
 use strongroom_machine::{Genesis, NodeRequest};
 use strongroom_net::pki::AuthorityKind;
@@ -62,7 +62,7 @@ pub(super) async fn propose(
     let listed = client.ask(ListAdmissionsRequest {}).await?.admissions;
     let node = listed.into_iter().find(|admission| admission.record_seq == record).map(|admission| admission.node);
     let (hosts, district, fingerprint) = (request.hosts().0, &request.district, request.fingerprint());
-    let json = fields![proposal: record, node, address: request.client_address, hosts, district, fingerprint].json();
+    let json = keys![proposal: record, node, address: request.client_address, hosts, district, fingerprint].json();
     let fields = fields![proposal: record, node, names_for_clients: hosts, district, fingerprint];
     show::with_steps(globals.output(), &json, fields, [msg!("hint-approve-and-write-admission")])
 }
@@ -123,7 +123,7 @@ impl Write {
         let admission = admitting.admit(&asked, node, None)?;
         admission.write(&to, &asked, &[format!("{node} {}", asked.client_address)])?;
         let cluster_fingerprint = admission.fingerprint(&genesis)?;
-        let json = fields![node, file: to, fingerprint: asked.fingerprint(), cluster_fingerprint].json();
+        let json = keys![node, file: to, fingerprint: asked.fingerprint(), cluster_fingerprint].json();
         show::noted(output, &json, fields![node, file: to, cluster_fingerprint], [])
     }
 }

@@ -17,7 +17,7 @@ use strongroom_client::Failure;
 use strongroom_custody::organisation::register::{AddDevice, RegisterPrincipal};
 use strongroom_custody::registers::signature;
 use strongroom_engine::System;
-use strongroom_i18n::{cell, columns, fields, text_file};
+use strongroom_i18n::{cell, columns, fields, keys, text_file};
 use strongroom_machine::NodeRequest;
 use strongroom_net::pki::{self, Authority, CertificateUse};
 use strongroom_profile::Profile;
@@ -97,7 +97,7 @@ impl Create {
         let founding =
             Founding { requests, profiles: &profiles, people, devices: Vec::new(), scheme, voters, name: &name };
         let [cluster, fingerprint, policy_fingerprint] = founding.make(globals, &to, &passphrase)?;
-        let json = fields![cluster, fingerprint, folder: to, policy_fingerprint].json();
+        let json = keys![cluster, fingerprint, folder: to, policy_fingerprint].json();
         let fields = fields![cluster, cluster_fingerprint: fingerprint, policy_fingerprint, data: to];
         show::with_steps(globals.output(), &json, fields, next_steps())
     }

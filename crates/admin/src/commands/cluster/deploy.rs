@@ -22,7 +22,7 @@ use strongroom_bootstrap::home::{make_folder, read_genesis, read_request, read_t
 use strongroom_bootstrap::{clock, welcome};
 use strongroom_client::{Client, Context, Failure};
 use strongroom_i18n::cell::{Columns, Fields};
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, fields, keys};
 use strongroom_machine::{Genesis, NodeRequest};
 use strongroom_net::pki::{self, Authority, AuthorityKind};
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest};
@@ -347,7 +347,7 @@ impl<'a> Run<'a> {
         let (cluster, fingerprint, folder) = (self.place.cluster, &self.fingerprint, &self.deploy.to);
         let consoles: Vec<_> = inventory.consoles.iter().map(|console| &console.origin).collect();
         let differences: Vec<_> = self.differences.iter().map(|one| difference_columns().of(one)).collect();
-        let json = fields![cluster, fingerprint, folder, consoles, differences, next_steps: self.next_steps].json();
+        let json = keys![cluster, fingerprint, folder, consoles, differences, next_steps: self.next_steps].json();
         self.globals.output().show(&json, |page| {
             page.fields(fields![cluster, cluster_fingerprint: fingerprint, data: folder, console: consoles]);
             page.sublist(&self.differences, &difference_columns());
@@ -371,7 +371,7 @@ fn next_step(one: &Found<'_>) -> Message {
 }
 
 fn planned(one: &Found<'_>) -> Fields {
-    fields![
+    keys![
         name: one.part.name(), machine: one.host.as_ref().map(Host::name),
         district: one.node().map(|node| &node.district.0), disks: one.node().map(|node| &node.disks),
         step: next_step(one),

@@ -13,7 +13,7 @@ use strongroom_bootstrap::home::{make_folder, read_request};
 use strongroom_bootstrap::shares::{key_of, share_page, split};
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
-use strongroom_i18n::{cell, columns, fields, json};
+use strongroom_i18n::{cell, columns, fields, json, keys};
 use strongroom_machine::key_ring;
 use strongroom_net::pki;
 use strongroom_proto::cluster::{
@@ -107,7 +107,7 @@ fn draw(globals: &Globals, to: &Path) -> Result<(), Failure> {
 fn show(globals: &Globals, kek: &KeyEncryptionKey, next: Message) -> Result<(), Failure> {
     let (key, fingerprint) = (kek.id().to_string(), key_ring::public(kek).fingerprint());
     let fields = fields![key, fingerprint_of_the_keys: fingerprint];
-    show::noted(globals.output(), &fields![key, fingerprint].json(), fields, [next])
+    show::noted(globals.output(), &keys![key, fingerprint].json(), fields, [next])
 }
 
 async fn approve(globals: &Globals, proposal: RecordSeq, compared: &Compared) -> Result<(), Failure> {

@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use strongroom_client::Failure;
 use strongroom_i18n::cell::Cell;
-use strongroom_i18n::{columns, fields, json};
+use strongroom_i18n::{columns, fields, json, keys};
 use strongroom_proto::backup::{
     AdoptStraysRequest, DisposeStraysRequest, ListStraysRequest, ListStraysResponse, StraySlot,
 };
@@ -46,7 +46,7 @@ pub(super) async fn run(globals: &Globals, step: Option<Orphans>) -> Result<(), 
         _ => return show(output, &listed),
     };
     let note = if waits { msg!("orphans-second-person-pending") } else { msg!("orphans-decision-complete") };
-    show::noted(output, &fields![record, decided: !waits].json(), fields![record: Cell::Record(record)], [note])
+    show::noted(output, &keys![record, decided: !waits].json(), fields![record: Cell::Record(record)], [note])
 }
 
 fn show(output: Output, listed: &ListStraysResponse) -> Result<(), Failure> {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::{columns, fields, text_file};
+use strongroom_i18n::{columns, fields, keys, text_file};
 use strongroom_proto::ledger::{
     ListTimeStampsRequest, ListWitnessesRequest, SetTimeAuthorityRequest, SetWitnessRequest, TimeStamp,
 };
@@ -124,7 +124,7 @@ async fn show_stamps(globals: &Globals, limit: usize, to: Option<&Path>) -> Resu
         at: UnixMillis(it.at_unix_ms), stamped_size: it.size, record: Cell::Record(it.record_seq),
     ];
     let stamps: Vec<_> = listed.stamps.iter().map(|stamp| columns.of(stamp)).collect();
-    globals.output().show(&fields![address: listed.address, stamps].json(), |page| {
+    globals.output().show(&keys![address: listed.address, stamps].json(), |page| {
         if listed.address.is_empty() {
             page.print(msg!("time-authority-not-set"));
         }

@@ -11,7 +11,7 @@ use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::context::Signature;
-use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::cell;
 use strongroom_i18n::signing;
 use strongroom_i18n::{fields, text_file};
 use strongroom_net::pki::OwnKey;

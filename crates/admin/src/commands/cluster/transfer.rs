@@ -3,7 +3,7 @@
 use clap::Args;
 use strongroom_client::failure::Failure;
 use strongroom_i18n::cell::Cell;
-use strongroom_i18n::fields;
+use strongroom_i18n::{fields, keys};
 use strongroom_proto::loss::TransferDiskRequest;
 use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
@@ -27,6 +27,6 @@ impl TransferDisk {
         let signed = globals.client(Usual::Ops)?.decide(request).await?;
         let (record, decided) = (Cell::Record(signed.record_seq), signed.transferred);
         let note = if decided { msg!("disk-transferred", node = to) } else { msg!("orphans-second-person-pending") };
-        show::noted(globals.output(), &fields![record, decided].json(), fields![record], [note])
+        show::noted(globals.output(), &keys![record, decided].json(), fields![record], [note])
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use strongroom_client::{Client, ClientError, Failure};
-use strongroom_i18n::{cell, columns, fields, json};
+use strongroom_i18n::{cell, columns, fields, json, keys};
 use strongroom_proto::cluster::{ShowStatusResponse, ShowViewRequest, ShowViewResponse};
 use strongroom_terminal::output::Output;
 use strongroom_types::{Joint, Message, Reason, Refusal, msg, with_causes};
@@ -66,7 +66,7 @@ impl Views {
         let silent = self.0.iter().filter_map(|(address, view)| Some((address, view.as_ref().err()?)));
         let silent: Vec<_> = silent.map(|(address, error)| (address.clone(), with_causes!(*error))).collect();
         let without_view: Vec<_> = silent.iter().map(|(address, why)| fields![address, why]).collect();
-        let mut json = fields![healthy: false, without_view, next_step: self.next_step()].json();
+        let mut json = keys![healthy: false, without_view, next_step: self.next_step()].json();
         json["own_views"] = self.given().map(json::of).collect();
         output.show(&json, |page| {
             page.print(msg!("status-own-views"));

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use strongroom_bootstrap::{clock, home};
 use strongroom_client::Failure;
-use strongroom_i18n::{fields, text_file};
+use strongroom_i18n::{fields, keys, text_file};
 use strongroom_machine::Genesis;
 use strongroom_node::config::RawDisk;
 use strongroom_node::{Config, RawConfig};
@@ -92,7 +92,7 @@ pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path, has_failed: 
     if !is_closed_within(folder, CLOSED) {
         return Err(in_use().hint(msg!("hint-check-hung-disk")));
     }
-    let json = fields![folder, file].json();
+    let json = keys![folder, file].json();
     globals.output().show(&json, |page| page.print(msg!("disk-safe-to-unmount", path = folder.display())))
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use strongroom_card::Why;
 use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell, Fields};
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, fields, keys};
 use strongroom_station::config::{Config, USUAL_PATH};
 use strongroom_station::model;
 use strongroom_station::plan::{self, Planned};
@@ -52,7 +52,7 @@ pub(super) fn run(card: &Path, config: Option<PathBuf>, output: Output) -> Resul
     let skipped = plan.skipped.iter().flat_map(|(kind, paths)| paths.iter().map(move |path| (within(path), why(kind))));
     let (skipped, model): (Vec<_>, _) = (skipped.collect(), plan.model.map(|model| &model.name));
     let unread: Vec<_> = unread.iter().map(|why| why.message().clone()).collect();
-    let json = fields![
+    let json = keys![
         model, clears: model.is_some_and(|model| clear.contains(model)),
         files: files.iter().map(Taken::keys).collect::<Vec<_>>(),
         skipped: skipped.iter().map(|(file, why)| fields![file, why]).collect::<Vec<_>>(), unread,

@@ -9,7 +9,7 @@ use std::{fs, io};
 use clap::Args;
 use strongroom_client::Failure;
 use strongroom_files::file;
-use strongroom_i18n::{fields, text_file};
+use strongroom_i18n::{fields, keys, text_file};
 use strongroom_station::config::Config;
 use strongroom_station::{usb, wall};
 use strongroom_terminal::output::Output;
@@ -72,7 +72,7 @@ impl Setup {
         let names: Vec<_> = config.names().collect();
         let wall = format!("http://{}", wall::address(&config));
         let fields = fields![file: path, unit: config.unit.as_str(), bays: names];
-        show::noted(output, &fields.clone().and(fields![wall]).json(), fields.and(fields![wall_screen: wall]), [])?;
+        show::noted(output, &fields.clone().and(keys![wall]).json(), fields.and(fields![wall_screen: wall]), [])?;
         let services = if config.bays.is_empty() { "strongroom-station" } else { "strongroom-bays strongroom-station" };
         output.warn(msg!("hint-start-station-services", services));
         Ok(())

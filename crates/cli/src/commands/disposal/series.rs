@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::json;
 use strongroom_client::{Client, Failure};
 use strongroom_files::file;
-use strongroom_i18n::fields;
+use strongroom_i18n::{fields, keys};
 use strongroom_proto::convert;
 use strongroom_proto::disposal::{Disposal, DisposalState, FetchCertificateRequest, ShowDisposalRequest};
 use strongroom_terminal::session::Globals;
@@ -39,7 +39,7 @@ pub(super) async fn write_items(globals: &Globals, client: &Client, id: BatchId,
     }
     file::replace(to, text.as_bytes()).map_err(Failure::file("write", to))?;
     let items = text.lines().count();
-    let json = fields![batch: id, items, sha256: digest, file: to].json();
+    let json = keys![batch: id, items, sha256: digest, file: to].json();
     globals.output().show(&json, |page| page.fields(fields![batch: id, items, list_digest: digest, file: to]))
 }
 

@@ -8,7 +8,7 @@ use strongroom_card::{FoundFile, Why};
 use strongroom_client::{Failure, IngestedItem, SealedAs};
 use strongroom_files::file_name;
 use strongroom_i18n::cell::{self, Cell, Fields};
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, keys};
 use strongroom_terminal::output::Output;
 use strongroom_types::msg;
 
@@ -153,12 +153,12 @@ fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
     let item = match &outcome.ended {
         Ok(item) => item,
         Err(failure) => {
-            return fields![file, error: failure.message(), reason: failure.reason().map(cell::text)].json();
+            return keys![file, error: failure.message(), reason: failure.reason().map(cell::text)].json();
         }
     };
     let differences = differences(asked, &item.sealed_as).into_iter().filter(|_| item.already_ingested);
-    let otherwise = differences.map(|it| (it.what, Cell::Named(fields![it; sealed, given])));
-    let fields = fields![item;
+    let otherwise = differences.map(|it| (it.what, Cell::Named(keys![it; sealed, given])));
+    let fields = keys![item;
         file: file, item, size_bytes, blake3, sha256, sealed_at, record, receipt: receipt_path(item), already_ingested,
         quarantined: item.sealed_as.quarantined, findings: item.sealed_as.findings, copy_of, lost_as,
         gone: item.is_gone, recovered, read_whole: item.is_read_whole, sealed_otherwise: Fields(otherwise.collect()),

@@ -14,7 +14,7 @@ use std::path::Path;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use strongroom_client::Failure;
-use strongroom_i18n::fields;
+use strongroom_i18n::{fields, keys};
 use strongroom_proto::ledger::{ListRecordsRequest, ListRetainedRequest};
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
@@ -118,7 +118,7 @@ pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> 
     if next < size {
         return Err(Failure::failed(msg!("ledger-export-count-mismatch", expected = size, count = next)));
     }
-    let json = fields![to, records: next, checkpoint_size: size].json();
+    let json = keys![to, records: next, checkpoint_size: size].json();
     globals.output().show(&json, |page| page.fields(fields![file: to, records: next, checkpoint: size]))
 }
 
@@ -146,6 +146,6 @@ pub(super) async fn rows(globals: &Globals, auditor: &Auditor, to: &Path) -> Res
         }
     }
     lines.finish()?;
-    let json = fields![to, rows: count, ledger_size: size].json();
+    let json = keys![to, rows: count, ledger_size: size].json();
     globals.output().show(&json, |page| page.fields(fields![file: to, rows: count, records: size]))
 }

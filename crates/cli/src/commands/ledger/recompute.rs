@@ -15,7 +15,7 @@ use strongroom_custody::Record;
 use strongroom_custody::audit::replay::{Compared, Replay, RowDifference};
 use strongroom_custody::audit::retained;
 use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::fields;
+use strongroom_i18n::{fields, keys};
 use strongroom_ledger::{Frontier, Policy, SignedCheckpoint, TreeHead};
 use strongroom_proto::ledger::LedgerRecord;
 use strongroom_terminal::session::Globals;
@@ -252,7 +252,7 @@ fn found_json(found: &Found) -> Value {
     let digests = cell::list(&found.digests, |it| {
         Cell::Named(fields![seq: it.seq, rows: it.recorded_rows, digest: hex::encode(it.recorded)])
     });
-    let fields = fields![found;
+    let fields = keys![found;
         records, checkpoint_size: found.checkpoint, trust: found.trust, digests: digests, rows, passkey_signatures,
         rows_compared: found.compared,
     ];

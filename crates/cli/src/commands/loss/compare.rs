@@ -8,7 +8,7 @@ use std::{
 use strongroom_client::{Client, Failure};
 use strongroom_engine::{receipt::CustodyRecords, succession};
 use strongroom_i18n::cell::{self, Cell};
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, fields, keys};
 use strongroom_ledger::Policy;
 use strongroom_package::SealFacts;
 use strongroom_proto::request;
@@ -79,9 +79,9 @@ pub(super) async fn run(
         bar.inc(1);
     }
     bar.finish_and_clear();
-    let erasure = |it: &Erasure| Cell::Named(fields![it; matter, items, came_back]);
+    let erasure = |it: &Erasure| Cell::Named(keys![it; matter, items, came_back]);
     let seal = |it: &SealFacts| Cell::Named(fields![it; item, file_name, device, sealed_at, sha256]);
-    let json = fields![
+    let json = keys![
         certificates: cell::list(&certificates, erasure), known, unknown: cell::list(&unknown, seal), failed,
     ];
     output.show(&json.json(), |page| {

@@ -7,7 +7,7 @@ use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_export::{Archive, Made, Package, disc_bytes};
-use strongroom_i18n::{cell, fields};
+use strongroom_i18n::{cell, fields, keys};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{RequestId, msg};
@@ -54,7 +54,7 @@ impl Make {
         let said = parse::once(self.fields.clone())?;
         let made = package.make(&client, &globals.output(), &CustodyRecords, policy.as_deref(), said).await?;
         let sealed = |it: &Made| fields![it; folder, digest, policy: cell::text(it.policy), record];
-        let packages: Vec<_> = made.iter().map(|it| sealed(it).and(fields![it; beside]).json()).collect();
+        let packages: Vec<_> = made.iter().map(|it| sealed(it).and(keys![it; beside]).json()).collect();
         globals.output().show(&json!({ "request": self.request.to_string(), "packages": packages }), |page| {
             made.iter().for_each(|it| page.fields(sealed(it).and(fields![files_beside_it: it.beside])));
         })

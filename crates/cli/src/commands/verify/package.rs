@@ -2,7 +2,7 @@
 
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
-use strongroom_i18n::{fields, visible_line};
+use strongroom_i18n::{fields, keys, visible_line};
 use strongroom_package::check::Report;
 use strongroom_terminal::output::Output;
 use strongroom_types::msg;
@@ -55,11 +55,11 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
 pub(super) fn json_fields(path: &str, report: &Report) -> Fields {
     let facts = &report.facts;
     let items = cell::list(&report.items, |(path, seal)| {
-        Cell::Named(fields![seal;
+        Cell::Named(keys![seal;
             item, path: path, sha256, sealed_at, file_name, device, recorded_start, derived: seal.derived.is_some(),
         ])
     });
-    fields![facts;
+    keys![facts;
         path: path, verified: true, kind: "package", trust: receipts::trust_name(report.trust),
         policy: cell::text(report.items_checkpoint.policy()), digest, request, receiver, bag, bags, cluster, trial,
         checkpoint_size: report.checkpoint.head().size, cosigned_by: proofs::cosigners(&report.checkpoint),

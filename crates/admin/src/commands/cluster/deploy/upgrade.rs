@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::{columns, fields};
+use strongroom_i18n::{columns, fields, keys};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{msg, with_causes};
@@ -83,7 +83,7 @@ impl Upgrade {
         let (from, to) = (|found: &Option<Release>| found.as_ref().map(Release::to_string), release.to_string());
         let steps: Vec<_> = installed.iter().map(|(machine, found)| fields![machine, from: from(found), to]).collect();
         let machines: Vec<_> = installed.iter().map(|(machine, _)| machine).collect();
-        let json = fields![machines, steps, left_out: unreached].json();
+        let json = keys![machines, steps, left_out: unreached].json();
         output.warn_page(|page| {
             if open.is_empty() && unreached.is_empty() {
                 page.print(msg!("deploy-nothing-to-do"))
