@@ -1,6 +1,6 @@
 //! Recovery shares as people bring them back: pages that were printed, or typed off from paper.
 //!
-//! Whoever has typed a hundred digits does not want to compare them all, so a mistake is named by its place. The groups of a
+//! A person who has typed a hundred digits does not want to compare them all, so a mistake is named by its place. The groups of a
 //! share are what stands between its dashes; `SRSHARE1` is the first.
 
 use strongroom_types::ToMessage;

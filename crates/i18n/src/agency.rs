@@ -1,4 +1,4 @@
-//! What the reader's agency calls things that the cluster has codes for. It is asked once, when the first code is to be
+//! The agency's own words for the cluster's codes. The cluster is asked once, when the first code is to be
 //! told in Chinese. If the cluster cannot be asked, the words of the glossary are used.
 
 use std::str::FromStr as _;
@@ -23,13 +23,13 @@ pub fn word(of: &[Of], code: &str, whose: &[&str]) -> Option<&'static str> {
     told().word(of, code, whose)
 }
 
-/// What the agency calls the holders of a role.
+/// The agency's word for a role.
 pub(super) fn role(name: &str) -> Option<&'static str> {
     Role::from_str(name).ok()?;
     word(&[Of::Role], name, &[])
 }
 
-/// What a code in a message stands for, with or without quotes.
+/// The word for a code in a message, with or without quotes.
 pub(super) fn named(text: &str) -> Option<&'static str> {
     let code = text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text);
     // A word of one letter names nothing.

@@ -188,7 +188,7 @@ fn value(field: &FieldDescriptor, given: &Field) -> Value {
     }
 }
 
-/// What a map holds: texts stay as they are, also empty ones.
+/// A value of a map. Texts stay as they are, also empty ones.
 fn plain(given: &Field) -> Value {
     match given {
         Field::String(given) => given.as_str().into(),

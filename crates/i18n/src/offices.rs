@@ -4,7 +4,7 @@ use strongroom_types::Role;
 
 use crate::chinese;
 
-/// What offices are called besides.
+/// Other names of offices.
 pub const OFFICES: [(&str, &str); 19] = [
     ("记录人员", "recorder"),
     ("保管人", "custodian"),

@@ -44,7 +44,7 @@ pub fn items(text: &str) -> Vec<ItemId> {
     text.lines().filter_map(|line| line.strip_prefix("item ")?.parse().ok()).collect()
 }
 
-/// What signing the assent `text` does, and what follows, sentence by sentence.
+/// The effect of signing `text` and its consequences, sentence by sentence.
 pub fn told(text: &str) -> Vec<Message> {
     let mut told = Vec::new();
     let mut tell = |sentence: Message| told.push(sentence);

@@ -1,6 +1,6 @@
 //! The ledger 存证日志: a Merkle log of commitments to custody records, its signed heads, and their proofs.
 //!
-//! What it promises:
+//! It promises:
 //! - **Append-only.** [`tree`] stores RFC 6962 hashes as rows, once each, and never rewrites one. Any two sizes can be
 //!   proved consistent, any leaf can be proved included.
 //! - **No content in the tree.** A [`Leaf`] holds a sequence number, the compliance clock and a salted

@@ -1,6 +1,6 @@
 //! Evidence that is checked without the cluster: receipts, and the offline verifier.
 //!
-//! What it promises:
+//! It promises:
 //! - A receipt is one file that proves, with the original and a policy and nothing else, that these bytes were
 //!   sealed: the record, its place in the ledger, and a checkpoint that a majority of the voters cosigned.
 //! - **Every field is bound.** What people read in a receipt is compared with what the record's bytes say, and the

@@ -1,5 +1,5 @@
 //! The command line in two languages: its help, its mistakes of usage, and the Chinese words that may be typed for codes.
-//! What it shares with the console is in [`strongroom_i18n`].
+//! The parts that the console uses too are in [`strongroom_i18n`].
 
 mod help;
 mod typed;

@@ -132,11 +132,11 @@ fn form(arg: &Arg) -> String {
     }
 }
 
-/// What an argument is for, its possible values, its default and the variable that stands in for it.
+/// An argument's purpose, its possible values, its default and the variable that stands in for it.
 fn told(arg: &Arg) -> String {
     let mut told = vec![arg.get_help().map(ToString::to_string).unwrap_or_default()];
     if arg.get_action().takes_values() {
-        // What has a word is typed by it; the others by their names.
+        // A value with a Chinese word is typed by that word, and any other by its name.
         let value = |value: &PossibleValue| match (chinese::word_for(value.get_name()), value.get_help()) {
             (word, _) if word != value.get_name() => word.to_owned(),
             (name, Some(help)) => format!("`{name}`（{help}）"),

@@ -8,7 +8,7 @@ use strongroom_types::Message;
 
 use super::chinese;
 
-/// What people are told.
+/// The message for a usage error.
 pub(crate) fn told(error: &Error) -> String {
     let of = |kind| error.get(kind).map(values).unwrap_or_default();
     let (argument, value) = (of(ContextKind::InvalidArg).join("、"), of(ContextKind::InvalidValue).join("、"));
