@@ -178,7 +178,8 @@ fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Ste
         | RequestState::Lapsed => {
             steps.extend((request.uses > 0).then(|| step(Progress::Done, handing, cells![uses])));
             let ended = v.value("state", request.state().word());
-            steps.push(step(Progress::Ended, &ended, cells![v.lang.fact("rejection", &request.rejection)]));
+            let why = request.rejection.split_once(": ").map(|(person, reason)| v.lang.pair(person, reason));
+            steps.push(step(Progress::Ended, &ended, cells![why.as_ref().unwrap_or(&request.rejection)]));
         }
     }
     steps
