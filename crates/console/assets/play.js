@@ -3,12 +3,12 @@
 import { Film } from "./film.js";
 
 const byId = id => document.getElementById(id);
-const { address, key, now, at, beatMs } = byId("viewing").dataset;
+const { address, key, now, at, beatMs, idleMs } = byId("viewing").dataset;
 const footage = byId("footage"), second = byId("second"), player = byId("player");
-const IDLE_MS = 30 * 60 * 1000, FRAME_S = 1 / 25;
+const FRAME_S = 1 / 25;
 // The cluster's time in Beijing, whatever this PC's clock says.
 const ahead = Number(now) + 8 * 3600 * 1000 - Date.now();
-let used = Date.now();
+let used = Date.now(), beaten = 0;
 
 const tell = (query, view = address) => {
   if (second && view === address) tell(query, second.dataset.address);
@@ -21,8 +21,10 @@ const end = () => {
 };
 const beat = async () => {
   // A player that somebody walked away from keeps neither the view nor the login open.
-  if (Date.now() - used > IDLE_MS) return end();
-  const answer = await tell("");
+  if (Date.now() - used > Number(idleMs)) return end();
+  const query = used < beaten ? "?unattended=yes" : "";
+  beaten = Date.now();
+  const answer = await tell(query);
   if (answer && answer.status !== 204 && answer.status < 500) end();
 };
 const beating = setInterval(beat, Number(beatMs));

@@ -156,7 +156,7 @@ form.onsubmit = async event => {
   event.preventDefault();
   const asked = Object.fromEntries(new FormData(form)), batch = unfinished().filter(entry => entry.file);
   batch.sort((one, other) => one.isCompanion - other.isCompanion);
-  const beating = setInterval(() => put("alive", {}).catch(() => {}), 5 * 60 * 1000);
+  const beating = setInterval(() => put("alive", {}).catch(() => {}), 60 * 1000);
   isBusy = true;
   for (const entry of batch) { lock(entry, true); say(entry, words.waits); }
   for (const entry of batch) { sum(); await upload(entry, asked); }

@@ -20,8 +20,9 @@ pub(crate) async fn identify(v: &mut Visit) -> Result<(), Stop> {
         Err(error) if session::is_refused(&error) => return Err(log_in(v)),
         told => told?,
     };
+    let idle_timeout = v.console.sessions.follow_idle_timeout(told.idle_minutes);
     let sender = if v.has("unattended") { Sender::Page } else { Sender::Person };
-    if !token.map_or(told.trial, |token| v.console.sessions.hear(&token, sender, told.idle_minutes)) {
+    if !token.map_or(told.trial, |token| v.console.sessions.hear(&token, sender)) {
         return Err(log_in(v));
     }
     v.known = v.console.sessions.known(&client).await?;
@@ -34,6 +35,7 @@ pub(crate) async fn identify(v: &mut Visit) -> Result<(), Stop> {
         agency: told.agency,
         now: UnixMillis(told.now_unix_ms),
         is_trial: told.trial,
+        idle_timeout,
         node: told.node,
         rp_id: told.rp_id,
         credential_ids: told.credential_ids,
@@ -44,7 +46,7 @@ pub(crate) async fn identify(v: &mut Visit) -> Result<(), Stop> {
 impl Visit {
     /// From the next request on, the browser is the person's whose login the cluster has just opened.
     pub(crate) fn begin_login(&self, token: &LoginToken) {
-        self.console.sessions.hear(token, Sender::Person, 0);
+        self.console.sessions.hear(token, Sender::Person);
         self.set_cookie(guard::SESSION, &hex::encode(token.as_bytes()));
     }
 

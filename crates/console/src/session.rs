@@ -12,7 +12,7 @@ use strongroom_types::{ErrorKind, Role, UnixMillis};
 use tokio::time::Instant;
 
 /// The idle timeout until the cluster has named one.
-const IDLE_MINUTES_DEFAULT: u32 = 30;
+const IDLE_DEFAULT: Duration = Duration::from_secs(30 * 60);
 /// How long the agencies' words and the menu's count are shown before they are asked again.
 const KEPT_FOR: Duration = Duration::from_secs(30);
 
@@ -26,6 +26,7 @@ pub(crate) struct Me {
     pub(crate) agency: String,
     pub(crate) now: UnixMillis,
     pub(crate) is_trial: bool,
+    pub(crate) idle_timeout: Duration,
     /// The node that answered.
     pub(crate) node: String,
     pub(crate) rp_id: String,
@@ -44,10 +45,18 @@ pub(crate) struct Sessions(Mutex<Remembered>);
 
 #[derive(Default)]
 struct Remembered {
-    /// Logins that the cluster has confirmed, each with the instant at which it ends if nothing more is heard.
-    logins: HashMap<LoginToken, Instant>,
+    /// Logins that the cluster has confirmed.
+    logins: HashMap<LoginToken, Login>,
+    /// The idle timeout that the cluster named last.
+    idle: Option<Duration>,
     known: Option<(Instant, Arc<Directory>)>,
     inbox_counts: HashMap<String, (Instant, usize)>,
+}
+
+struct Login {
+    last_request: Instant,
+    /// It ends then, unless the person sends another request.
+    end: Instant,
 }
 
 /// Who sent a request.
@@ -63,22 +72,33 @@ impl Sessions {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes a request, after which the login may be idle for so many minutes; 0 if that is not known. False if the login
-    /// has ended here.
-    pub(crate) fn hear(&self, token: &LoginToken, sender: Sender, idle_minutes: u64) -> bool {
-        let minutes = u32::try_from(idle_minutes).ok().filter(|minutes| *minutes > 0);
-        let idle = Duration::from_secs(60) * minutes.unwrap_or(IDLE_MINUTES_DEFAULT);
+    /// Takes the cluster's idle timeout, and returns the one in force. A node of an earlier release names 0. A shorter
+    /// timeout also reaches logins that are idle already, and a longer one opens none again.
+    pub(crate) fn follow_idle_timeout(&self, minutes: u64) -> Duration {
+        let mut remembered = self.lock();
+        let named = u32::try_from(minutes).ok().filter(|minutes| *minutes > 0).map(|it| Duration::from_secs(60) * it);
+        if let Some(idle) = named.filter(|idle| remembered.idle != Some(*idle)) {
+            remembered.logins.values_mut().for_each(|login| login.end = login.end.min(login.last_request + idle));
+            remembered.idle = named;
+        }
+        remembered.idle.unwrap_or(IDLE_DEFAULT)
+    }
+
+    /// Notes a request. False if the login has ended here.
+    pub(crate) fn hear(&self, token: &LoginToken, sender: Sender) -> bool {
         let (mut remembered, now) = (self.lock(), Instant::now());
-        let end = remembered.logins.entry(token.clone()).or_insert(now + idle);
-        let is_open = now < *end;
+        let end = now + remembered.idle.unwrap_or(IDLE_DEFAULT);
+        let login = remembered.logins.entry(token.clone()).or_insert(Login { last_request: now, end });
+        let is_open = now < login.end;
         if is_open && sender == Sender::Person {
-            *end = now + idle;
+            *login = Login { last_request: now, end };
         }
         is_open
     }
 
     fn ended(&self) -> Vec<LoginToken> {
-        self.lock().logins.iter().filter(|(_, end)| **end <= Instant::now()).map(|(token, _)| token.clone()).collect()
+        let has_ended = |(_, login): &(&LoginToken, &Login)| login.end <= Instant::now();
+        self.lock().logins.iter().filter(has_ended).map(|(token, _)| token.clone()).collect()
     }
 
     /// Something was changed through this console: the next page shows it.
@@ -112,7 +132,7 @@ impl Sessions {
 
     /// Ends a login here at once, and in the cluster as soon as that answers.
     pub(crate) async fn end(&self, client: &Client, token: &LoginToken) {
-        self.lock().logins.entry(token.clone()).and_modify(|end| *end = Instant::now());
+        self.lock().logins.entry(token.clone()).and_modify(|login| login.end = Instant::now());
         self.close(client, token).await;
     }
 
@@ -153,16 +173,29 @@ mod tests {
     async fn a_login_ends_after_the_idle_timeout_and_stays_ended() {
         for (setting, limit) in [(0, 30), (5, 5), (120, 120)] {
             let (sessions, token) = (Sessions::default(), LoginToken::draw());
+            sessions.follow_idle_timeout(setting);
             for (silent_minutes, is_open) in
                 [(0, true), (limit - 1, true), (limit - 1, true), (limit, false), (0, false)]
             {
                 for _ in 0..silent_minutes {
-                    sessions.hear(&token, Sender::Page, setting);
+                    sessions.hear(&token, Sender::Page);
                     tokio::time::advance(Duration::from_secs(60)).await;
                 }
-                let is_heard = sessions.hear(&token, Sender::Person, setting);
+                let is_heard = sessions.hear(&token, Sender::Person);
                 assert_eq!((is_heard, sessions.ended().is_empty()), (is_open, is_open), "{setting} minutes");
             }
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_shorter_timeout_ends_an_idle_login_and_a_longer_one_does_not_open_it_again() {
+        let (sessions, token) = (Sessions::default(), LoginToken::draw());
+        sessions.follow_idle_timeout(120);
+        assert!(sessions.hear(&token, Sender::Person));
+        tokio::time::advance(Duration::from_secs(6 * 60)).await;
+        for minutes in [5, 120] {
+            sessions.follow_idle_timeout(minutes);
+            assert!(!sessions.hear(&token, Sender::Person), "{minutes} minutes");
         }
     }
 }

@@ -158,7 +158,7 @@ async fn player(v: &Visit) -> Answer {
     let page = Page::new(parts::item_name(&item)).crumb(item_address(&granted.item_id), v.t("player-item"));
     page.asset("media.css").asset("play.js").show(html! {
         .split #viewing data-address=(here) data-key=(v.form_key()) data-now=(v.now().0) data-at=(v.get("at"))
-            data-beat-ms=(v.console.timing.of(HEARTBEAT).as_millis()) {
+            data-idle-ms=(v.me.idle_timeout.as_millis()) data-beat-ms=(v.console.timing.of(HEARTBEAT).as_millis()) {
             .stack {
                 noscript { (parts::note(Tone::Amber, v.t("player-player-needs-javascript"))) }
                 #undecodable role="alert" hidden[shown.is_ok()] { (parts::note(Tone::Amber, html! {
