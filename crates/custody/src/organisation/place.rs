@@ -39,11 +39,12 @@ const FIRST_STEPS: [Act; 7] = [
 ];
 
 /// Acts that change the machines, or erase without a disposal.
-const BY_CERTIFICATE: [Act; 12] = [
+const BY_CERTIFICATE: [Act; 13] = [
     Act::ArchiveDiscard,
     Act::HolderErase,
     Act::DiskTransfer,
     Act::ConsoleSet,
+    Act::ConsoleIdleTimeout,
     Act::VoterApprove,
     Act::KeysApprove,
     Act::NodeApprove,
