@@ -3450,7 +3450,6 @@ head-draw_missing = missing
 head-fields_to = to
 head-holder_name = name
 head-holders_pending_last_report = holders pending (last report)
-head-kind_of_mandate = kind
 head-late_state = state
 head-left_to_re_encode = left to re-encode
 head-long_term_keeping = long-term keeping

@@ -3705,7 +3705,6 @@ head-key_request = 证书申请
 head-keys_locked_until = 密钥锁定至
 head-kind = 类型
 head-known_labels = 已知标注
-head-kind_of_mandate = 授权方式
 head-label = 标注
 head-label_due = 标注期限
 head-labels = 标注

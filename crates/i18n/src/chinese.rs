@@ -192,8 +192,11 @@ pub(crate) fn date(time: UnixMillis) -> String {
     format!("{date} {}", clock.strip_suffix(":00").unwrap_or(&clock))
 }
 
-/// A stored value that may be a flag or a time.
+/// A stored value that may be a flag, a time or a period.
 fn plain(text: &str) -> String {
+    if let Some((from, to)) = text.split_once(" – ").and_then(|(from, to)| Some((instant(from)?, instant(to)?))) {
+        return format!("{} 至 {}", date(from), date(to));
+    }
     if ["yes", "true"].contains(&text) { "是".to_owned() } else { instant(text).map_or_else(|| text.to_owned(), date) }
 }
 

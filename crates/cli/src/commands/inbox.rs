@@ -57,7 +57,8 @@ impl Inbox {
         let entries = if self.waiting { &inbox.waiting } else { &inbox.entries };
         let columns = columns![it: InboxEntry;
             due: cell::end(it.due_unix_ms), task: cell::code("inbox_task", &it.kind), about: it.subject,
-            text: cell::sentence(&it.text, &it.text_typed), person: it.from, roles: cell::codes("role", &it.roles),
+            text: if it.text_typed.is_some() { cell::sentence(&it.text, &it.text_typed) } else { cell::text(&it.text) },
+            person: it.from, roles: cell::codes("role", &it.roles),
             record: cell::record(it.record_seq),
         ];
         output.rows(entries, &columns)?;

@@ -127,7 +127,7 @@ fn columns() -> Columns<'static, WireMandate> {
         if scope.acts.is_empty() { cell::code("covers", "every act") } else { cell::codes("covers", &scope.acts) }
     }
     columns![it: WireMandate;
-        number: it.record_seq, mandate_holder: it.holder, kind_of_mandate: cell::code("mandate_kind", &it.kind),
+        number: it.record_seq, mandate_holder: it.holder, kind: cell::code("mandate_kind", &it.kind),
         office: cell::code("role", &it.role), covers: it.scope.as_ref().map(acts),
         unit: it.scope.as_ref().map(|scope| &scope.unit_id), profile: it.scope.as_ref().map(|scope| &scope.profile),
         from: cell::time(it.from_unix_ms), good_until: cell::end(it.until_unix_ms),

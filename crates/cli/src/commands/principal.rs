@@ -175,7 +175,7 @@ async fn tasks(
     let request = request!(ListTasksRequest { principal_id: person, to_principal_id: to, on_unix_ms: on });
     let (it, output) = (client.ask(request).await?, globals.output());
     let columns = columns![it: organisation::Task;
-        task: cell::code("task", &it.kind), about: it.subject, facts: cell::code("facts", &it.details),
+        task: cell::code("task", &it.kind), about: it.subject, facts: output.lang.fact("facts", &it.details),
         to_settle_first: it.settle_first,
     ];
     if output.format == Format::Csv {

@@ -3,7 +3,7 @@
 
 use strongroom_types::{Message, Role, msg};
 
-use super::{plain, instant, render};
+use super::{instant, plain, render};
 use crate::{Lang, version_1, words};
 
 /// `text` in Chinese, if it has a form of the section that begins with `head`.

@@ -37,7 +37,7 @@ pub(super) fn list(globals: &Globals, reports: &[ActivityReport]) -> Result<(), 
         findings: cell::codes("findings", &it.0.findings),
         remark: cell::code("preserved", &it.0.preservation_detail),
     ];
-    shown::rows(globals, &rows, &columns, |(report, _)| report_json(report))
+    shown::rows(globals, &rows, &columns, |(report, _)| json::of(*report))
 }
 
 /// One activity, whole.
