@@ -14,7 +14,7 @@ use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::rpc::{self, Call, Paged};
 use strongroom_proto::{DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, TRIAL_HEADER, convert, status};
-use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Refusal, UnixMillis, limits, msg};
+use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Reason, Refusal, UnixMillis, limits, msg};
 use tokio::time::Instant;
 use tonic::codegen::BoxFuture;
 use tonic::metadata::{Binary, MetadataMap, MetadataValue};
@@ -365,8 +365,15 @@ impl Client {
             }
             rpc::ask_encoded(channel, Q::PATH, message)
         };
-        rpc::decode(self.attempt(sending, &send).await?)
-            .map_err(|status| ClientError::Refused(status::to_refusal(&status)))
+        let answer = self.attempt(sending, &send).await.map_err(|error| match error {
+            // The node takes an unknown call for an attempt to delete. This one is in our own descriptors.
+            ClientError::Refused(refusal) if refusal.reason == Reason::NoSuchAct => {
+                let message = msg!("node-lacks-call", call = Q::PATH.rsplit('/').next().unwrap_or_default());
+                Refusal::new(refusal.reason, "", message, msg!("hint-upgrade-nodes-first")).into()
+            }
+            other => other,
+        })?;
+        rpc::decode(answer).map_err(|status| ClientError::Refused(status::to_refusal(&status)))
     }
 
     fn sign(&self, assent: &DecisionText, key: &IdempotencyKey) -> Result<Signature, ClientError> {
@@ -539,5 +546,13 @@ mod tests {
     #[test]
     fn keys_differ() {
         assert_ne!(new_key(), new_key());
+    }
+
+    #[tokio::test]
+    async fn a_call_that_the_node_lacks_asks_for_an_upgrade() {
+        let running = crate::testing::Running::start().await;
+        let error = running.client().ask(ShowStatusRequest::default()).await.expect_err("the fake has no such service");
+        let refusal = error.refusal().expect("a refusal");
+        assert_eq!((refusal.reason, refusal.remedy.id()), (Reason::NoSuchAct, Some("hint-upgrade-nodes-first")));
     }
 }
