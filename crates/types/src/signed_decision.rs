@@ -395,10 +395,10 @@ macro_rules! signed_fields {
 }
 
 signed_fields! {
-    String, u32, u64, BatchId, CaseId, CorrectionId, DiskId, HoldId, ItemId, KeyHash, NodeId, PrincipalId, ProfileName,
-        RequestId, Sha256Digest, UnitId => |field| [field];
+    String, u32, u64, crate::ActivityId, BatchId, CaseId, CorrectionId, crate::DeviceId, DiskId, HoldId, ItemId, KeyHash,
+        NodeId, PrincipalId, ProfileName, RemovalId, RequestId, Sha256Digest, UnitId => |field| [field];
     RecordSeq, UnixMillis => |field| [field.0];
-    Vec<ItemId>, Vec<PrincipalId> => |field| field;
+    Vec<ItemId>, Vec<PrincipalId>, Vec<String> => |field| field;
     bool => |field| field.then_some("yes");
 }
 
