@@ -8,8 +8,8 @@ use bytes::Bytes;
 use prost::Name;
 use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::cell::{self, Cell, Columns, Fields};
 use strongroom_i18n::Lang;
+use strongroom_i18n::cell::{self, Cell, Columns, Fields};
 
 use strongroom_proto::rpc::Paged;
 use strongroom_types::{Joint, Message, UnixMillis, msg};

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use serde_json::{Value, json};
 use strongroom_client::Failure;
-use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_i18n::Lang;
+use strongroom_i18n::{cell, columns, fields, json};
 use strongroom_profile as profile;
 use strongroom_profile::acts::{self, RequestAct};
 use strongroom_profile::explain::{self, Explained, Left};
@@ -230,8 +230,7 @@ fn checked_json(profile: &profile::Profile, explained: &[Explained], left: &[Lef
             "note": source.note,
         })
     };
-    let said =
-        |line: &Explained| json!({ "place": line.place, "zh": Lang::Zh.render(&line.text), "en": line.text.english(), "source": source(&line.source) });
+    let said = |line: &Explained| json!({ "place": line.place, "zh": Lang::Zh.render(&line.text), "en": line.text.english(), "source": source(&line.source) });
     let open = |left: &Left| json!({ "place": left.place, "zh": Lang::Zh.render(&left.text), "en": left.text.english(), "source": left.source.as_ref().map(source) });
     json!({
         "name": profile.name.as_str(),
