@@ -307,11 +307,11 @@ declare! {
     73 DeviceConfirmFault "device.confirm-fault" [UnitHead]
         => 50 field::device_rules::{ConfirmFault, confirm_fault} since 1 about [Device device]
            call device::ConfirmFaultRequest { device = device_id };
-    /// Sends a device to be mended.
+    /// Sends a device for repair.
     74 DeviceRepair "device.repair" [Custodian]
         => 51 field::device_rules::{SendToRepair, repair} since 1 about [Device device]
            call device::SendToRepairRequest { device = device_id, repairer, un_ingested, explanation };
-    /// Takes a device back that was mended or found.
+    /// Takes back a device that was repaired or found.
     75 DeviceRestore "device.restore" [Custodian Secrecy]
         => 52 field::device_rules::{RestoreDevice, restore} since 1 about [Device device]
            call device::RestoreDeviceRequest { device = device_id, note };
