@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use strongroom_client::Failure;
 use strongroom_engine::System;
+use strongroom_host::programs;
 use strongroom_types::UnixMillis;
 
 /// Seconds of each recording.
@@ -50,7 +51,7 @@ pub fn small(system: &System) -> Vec<u8> {
             "-nostdin -y -f lavfi -i testsrc=size=640x360:rate=10:duration={SMALL_SECONDS} -c:v libx264 -preset superfast \
              -vf hue=s=0.2 -pix_fmt yuv420p -maxrate 200k -bufsize 400k -f mp4"
         );
-        let done = Command::new("ffmpeg").args(words.split(' ')).arg(file.path()).output().ok()?;
+        let done = Command::new(programs::path("ffmpeg")).args(words.split(' ')).arg(file.path()).output().ok()?;
         fs::read(file.path()).ok().filter(|_| done.status.success())
     };
     filmed().unwrap_or_else(|| system.draw::<4096>().to_vec())
@@ -66,7 +67,7 @@ fn film(path: &Path, number: u32, start: UnixMillis) -> bool {
 }
 
 fn encode(path: &Path, number: u32, filter: Option<&str>) -> bool {
-    let mut command = Command::new("ffmpeg");
+    let mut command = Command::new(programs::path("ffmpeg"));
     command.args(["-nostdin", "-hide_banner", "-loglevel", "error", "-y"]);
     command.args(["-f", "lavfi", "-i", "testsrc2=size=1280x720:rate=25"]);
     command.args(["-f", "lavfi", "-i", &format!("sine=frequency={}:sample_rate=48000", 330 + 110 * number)]);

@@ -10,6 +10,7 @@ use std::process::{Command, Stdio};
 use jiff::Timestamp;
 use strongroom_client::Failure;
 use strongroom_client::report::{Progress, Reporter};
+use strongroom_host::programs;
 use strongroom_i18n::units::short_size;
 use strongroom_types::{CHINA, Message, msg};
 use zip::write::SimpleFileOptions;
@@ -79,7 +80,7 @@ pub(crate) fn gbk(name: &str) -> Result<Vec<u8>, Failure> {
 
 /// Whether images can be made here.
 pub(crate) fn find_imager() -> Result<(), Failure> {
-    Command::new(IMAGER)
+    Command::new(programs::path(IMAGER))
         .arg("--version")
         .output()
         .map(drop)
@@ -221,7 +222,7 @@ fn read(entry: &Entry, bar: &Progress) -> io::Result<impl Read> {
 
 /// A file of 4 GiB or more has its right size in UDF only, which is what systems read first.
 fn run_imager(to: &mut Sink, bag: &Path, bar: &Progress) -> io::Result<u64> {
-    let mut child = Command::new(IMAGER)
+    let mut child = Command::new(programs::path(IMAGER))
         .args(["-quiet", "-input-charset", "utf-8", "-udf", "-allow-limited-size", "-r", "-J", "-joliet-long"])
         .args(["-V", &name_of(bag), "."])
         .current_dir(bag)

@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use strongroom_host::programs;
 use tokio::process::Command;
 
 use crate::{Form, FormError};
@@ -25,8 +26,6 @@ pub const TEMPLATES: [(&str, &str); 4] = [
 
 /// Where `scripts/bootstrap.sh` installs it, under the home folder.
 const INSTALLED: &str = ".cache/strongroom/typst-0.15.1/bin/typst";
-/// Where the Debian package has it.
-const PACKAGED: &str = "/usr/lib/strongroom/typst";
 const FONTS: [&str; 2] = ["NotoSerifCJK-Regular.ttc", "NotoSerifCJK-Bold.ttc"];
 /// For names in Uyghur, Kazakh, Tibetan, Mongolian and Yi. Without them, such letters print as their numbers.
 const OTHER_FONTS: [&str; 4] = [
@@ -71,11 +70,7 @@ impl Printer {
         let mut places = Vec::from_iter(variable("STRONGROOM_TYPST"));
         if places.is_empty() {
             places.extend(variable("HOME").map(|home| home.join(INSTALLED)));
-            places.push(PACKAGED.into());
-            let path = variable("PATH").unwrap_or_default();
-            places.extend(
-                env::split_paths(&path).filter(|folder| folder.is_absolute()).map(|folder| folder.join("typst")),
-            );
+            places.extend(programs::find("typst"));
         }
         let typst = places.into_iter().find(|path| path.is_file()).ok_or(FormError::NoTypst)?;
         let typst = std::path::absolute(&typst).map_err(failed(&typst))?;
@@ -85,10 +80,9 @@ impl Printer {
             None => Vec::new(),
         };
         let installed = |font| {
-            FONT_FOLDERS
-                .iter()
-                .map(|folder| Path::new("/usr/share/fonts").join(folder).join(font))
-                .find(|path| path.is_file())
+            let system = FONT_FOLDERS.map(|folder| Path::new("/usr/share/fonts").join(folder));
+            let folders = [programs::carried().join("fonts")].into_iter().chain(system);
+            folders.map(|folder| folder.join(font)).find(|path| path.is_file())
         };
         files.extend(FONTS.into_iter().filter_map(installed));
         let is_font = |path: &PathBuf| {

@@ -24,6 +24,7 @@ const LAYERS: &[(&str, Layer)] = &[
     ("strongroom-profile", Layer::At(2)),
     ("strongroom-media", Layer::At(2)),
     ("strongroom-files", Layer::At(2)),
+    ("strongroom-host", Layer::At(2)),
     ("strongroom-card", Layer::At(3)),
     ("strongroom-proto", Layer::At(3)),
     ("strongroom-codec", Layer::At(3)),

@@ -15,6 +15,7 @@ use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter, SeccompRule,
 };
+use strongroom_host::programs;
 use tokio::process::{Child, Command};
 
 pub(super) const MEMORY_GIB_MAX: u64 = 4;
@@ -88,12 +89,9 @@ pub fn confinement() -> Confinement {
     }
 }
 
-/// The program as the `PATH` has it, with little of our environment.
+/// The program, with little of our environment.
 pub(super) fn command(program: &str) -> Command {
-    let folders = std::env::var_os("PATH").unwrap_or_default();
-    let found = std::env::split_paths(&folders).map(|folder| folder.join(program)).find(|path| path.is_file());
-    let mut command =
-        Command::new(found.and_then(|path| std::path::absolute(path).ok()).unwrap_or_else(|| program.into()));
+    let mut command = Command::new(programs::path(program));
     command.env_clear().envs(VARIABLES.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
     command.kill_on_drop(true);
     command
