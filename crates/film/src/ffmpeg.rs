@@ -8,6 +8,7 @@ mod check;
 mod confine;
 mod derived;
 pub mod desk;
+mod installed;
 mod mask;
 mod offset;
 mod recogniser;
@@ -20,6 +21,7 @@ pub mod viewing;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use strongroom_client::Failure;
 use strongroom_client::report::Reporter;
@@ -29,6 +31,7 @@ use strongroom_types::{Joint, Message, msg};
 use tokio::sync::OnceCell;
 
 pub use confine::{Confinement, confinement};
+pub use installed::Installed;
 pub use mask::{Mask, MovingBox, Stretch};
 pub use offset::Offset;
 pub use recogniser::recogniser;
@@ -63,8 +66,7 @@ pub struct Film<'a> {
     streams: Streams,
     /// Of each sound that plays, once a work needs it.
     heard: OnceCell<Vec<Heard>>,
-    /// Of ffmpeg.
-    version: String,
+    ffmpeg: Arc<Installed>,
 }
 
 /// How a work is done.
@@ -91,12 +93,12 @@ impl<'a> Film<'a> {
     /// Fails if no track plays, or not the chosen one.
     pub async fn open(path: &Path, item: &'a Item, choice: Choice) -> Result<Self, Failure> {
         let path = std::path::absolute(path).map_err(Failure::file("read", path))?;
-        let (version, streams) = (run::version().await?, Streams::of(&path, choice).await?);
+        let (ffmpeg, streams) = (Installed::find().await?, Streams::of(&path, choice).await?);
         if streams.tracks.chosen() == Choice::default() {
             let message = msg!("tracks-none-playable", tracks = Joint::Semicolon.of(streams.tracks.unplayable()));
             return Err(Failure::failed(message).hint(msg!("hint-import-derived-file")));
         }
-        Ok(Self { path, item, streams, heard: OnceCell::new(), version })
+        Ok(Self { path, item, streams, heard: OnceCell::new(), ffmpeg })
     }
 
     /// The second at which its last picture or sound begins, whatever its header says.
@@ -181,7 +183,8 @@ impl<'a> Film<'a> {
             _ if output.len() > TOOL_BYTES_MAX => format!("{} (filters left out) {}", plan.maps(), plan.ending),
             _ => output,
         };
-        let tool = format!("ffmpeg {} {} -i {original} {output}{remark}", self.version, plan.input);
+        let options = self.ffmpeg.spell(&format!("{} -i {original} {output}", plan.input))?;
+        let tool = format!("ffmpeg {} {options}{remark}", self.ffmpeg.version);
         Ok(Made { file, method: plan.method.name().to_owned(), tool, part, notes })
     }
 
@@ -288,7 +291,7 @@ impl<'a> Film<'a> {
         plan.pictures = tracks.picture().into_iter().collect();
         plan.sounds.retain(|(track, _)| Some(*track) == tracks.sound());
         plan.notes.extend(tracks.not_chosen());
-        let (pictures, scripts) = mask.picture_filters(&self.streams);
+        let (pictures, scripts) = mask.picture_filters(&self.streams, &self.ffmpeg)?;
         let output = format!("{} -map_metadata -1", self.encoding(&plan, &pictures, |heard| mask.sound_filters(heard)));
         let first = self.timestamp(mask.start.unwrap_or_default());
         Ok(Plan { output, scripts, first, end: mask.end.map(Offset::micros), ..plan })
@@ -302,6 +305,10 @@ impl<'a> Film<'a> {
         for (at, track) in plan.pictures.iter().enumerate() {
             options +=
                 &format!(" -filter:v:{at} {}{}{EVEN_SIDES}", track.colours(), if is_timed { &timed } else { "" });
+            if is_timed {
+                let (count, seconds) = track.rate().unwrap_or((25, 1));
+                options += &self.ffmpeg.keeping_last_picture(at, (90_000 * u64::from(seconds)).div_ceil(count.into()));
+            }
         }
         for (at, (_, heard)) in plan.sounds.iter().enumerate().filter(|_| is_timed) {
             options += &format!(" -filter:a:{at} asetpts=PTS-({zero})/TB,{}", of_sound(heard));

@@ -66,10 +66,12 @@ impl Film<'_> {
             let zero = made.tracks.zero;
             start = made.keys_up_to(zero).first().map_or(start, |key| start - (key.shown - zero));
         } else {
-            // Without sound, it begins with its first picture, and its header counts the wait for that too.
+            // Without sound, it begins with its first picture, and only some versions count the wait for that in its length.
             start = start + made.tracks.zero;
             let last = made.on_screen(Micros(i64::MAX)).unwrap_or_default();
-            length = length.map(|length| last.max(length - made.tracks.zero));
+            let pictures = made.tracks.pictures.iter().filter_map(|track| Micros::parse(track.says("duration"))).max();
+            let own = pictures.filter(|_| made.tracks.sounds.is_empty() && made.tracks.zero > Micros(0));
+            length = length.map(|length| last.max(own.unwrap_or(length - made.tracks.zero)));
         }
         let length = length.filter(|_| self.streams.has_timeline);
         let mut checked =

@@ -5,7 +5,7 @@ use std::io;
 use std::process::Stdio;
 
 use bytes::Bytes;
-use futures::{Stream, StreamExt as _, stream};
+use futures::{Stream, StreamExt as _};
 use strongroom_client::Failure;
 use strongroom_types::msg;
 use tokio::process::Command;
@@ -46,7 +46,7 @@ impl Source<'_> {
         let size =
             format!("aformat=channel_layouts=mono,aeval='sqrt(abs(val(0)))':mono,aresample={LOUDNESS_PER_SECOND}");
         let output = format!("{},{size} -flush_packets 1 -f u8 pipe:1", probed.sound_from(probed.timestamp(0.0)));
-        Ok(self.start("ffmpeg", Options { input: probed.input(), output }).await?.pieces())
+        self.start("ffmpeg", Options { input: probed.input(), output }).await?.pieces().await
     }
 
     /// Follows what a box holds at a position. Each line is a box as `LEFT,TOP,WIDTH,HEIGHT` in percent, and they end
@@ -70,9 +70,8 @@ impl Source<'_> {
         tracker.args(if named.is_some() { &[] } else { &TRACKER[1..] }).args(sides.map(|side| side.to_string()));
         tracker.env("OPENBLAS_NUM_THREADS", "1").stdin(pictures).stdout(Stdio::piped()).stderr(Stdio::null());
         let child = tracker.kill_on_drop(true).spawn().inspect(confine::limit_memory).map_err(|_| failed())?;
-        let mut boxes = Box::pin(Running::of(child).pieces());
-        let first = boxes.next().await.and_then(Result::ok).ok_or_else(failed)?;
-        Ok(stream::iter([Ok(first)]).chain(boxes).map(move |piece| {
+        let boxes = Running::of(child).pieces().await.map_err(|_| failed())?;
+        Ok(boxes.map(move |piece| {
             let _decoder = &decoder;
             piece
         }))

@@ -8,7 +8,7 @@ use strongroom_client::Failure;
 use strongroom_types::message::MessageError;
 use strongroom_types::msg;
 
-use super::{Offset, Tracks, run::Micros, sound::Heard, streams::Streams};
+use super::{Installed, Offset, Tracks, run::Micros, sound::Heard, streams::Streams};
 
 /// ffmpeg allocates the rest of a script anew for each of its words, so a long one would pass the memory limit.
 const SCRIPT_LINES: usize = 50;
@@ -17,6 +17,8 @@ const PARTS_MAX: usize = 500;
 const KEYS_MAX: usize = 20_000;
 /// A box moves in steps, and in each covers all that it passes.
 const STEP: Micros = Micros(100_000);
+/// Where no script can move a box, each step is a filter of its own. They must fit one argument of a program.
+const FILTERS_MAX: usize = 600;
 /// Each step and each stretch begins this much earlier and ends this much later.
 const MARGIN: Micros = Micros(250_000);
 
@@ -66,22 +68,47 @@ impl Mask {
     }
 
     /// The filters, and the texts of the scripts that move the boxes. Each script is a file that is named by its index.
-    pub(super) fn picture_filters(&self, streams: &Streams) -> (String, Vec<String>) {
-        let (mut filters, mut script) = (String::new(), String::new());
+    pub(super) fn picture_filters(
+        &self,
+        streams: &Streams,
+        ffmpeg: &Installed,
+    ) -> Result<(String, Vec<String>), Failure> {
+        let (mut filters, mut script, mut count) = (String::new(), String::new(), 0);
+        let takes_scripts = ffmpeg.check_scripts().is_ok();
+        let drawn =
+            |place: &str, from: Micros, to: Micros| format!("{place}:black:fill:enable=between(t\\,{from}\\,{to})");
         for (number, one) in self.boxes.iter().enumerate() {
             let (from, to) = (one.span().0.micros(), one.span().1.micros());
             // In a slow film, the picture on the screen has begun long before.
             let from = streams.on_screen(from).unwrap_or(from) - MARGIN;
-            let to = to + MARGIN;
-            // Until it is told its place, it covers the whole picture.
-            filters += &format!(",drawbox@b{number}=0:0:iw:ih:black:fill:enable=between(t\\,{from}\\,{to})");
-            one.write_steps(&format!("drawbox@b{number}"), (from, to), streams, &mut script);
+            let (to, target) = (to + MARGIN, format!("drawbox@b{number}"));
+            if takes_scripts {
+                // Until it is told its place, it covers the whole picture.
+                filters += &format!(",{target}={}", drawn("0:0:iw:ih", from, to));
+            }
+            let steps = one.steps((from, to), streams);
+            let ends = steps.iter().skip(1).map(|(at, _)| *at).chain([to + STEP]);
+            for (index, ((at, place), end)) in steps.iter().zip(ends).enumerate() {
+                if takes_scripts {
+                    let [x, y, w, h] = place;
+                    writeln!(script, "{at}-{end} {target} x {x},{target} y {y},{target} w {w},{target} h {h};")
+                        .expect("memory takes it");
+                } else {
+                    let at = if index == 0 { from } else { *at };
+                    filters += &format!(",drawbox={}", drawn(&place.join(":"), at, end.min(to)));
+                    count += 1;
+                }
+            }
+            if count > FILTERS_MAX {
+                ffmpeg.check_scripts()?;
+            }
         }
         let lines: Vec<_> = script.split_inclusive('\n').collect();
         let scripts: Vec<_> = lines.chunks(SCRIPT_LINES).map(<[&str]>::concat).collect();
         let senders: String = (0..scripts.len()).map(|index| format!(",sendcmd=f={index}")).collect();
         // Side data holds captions. With colour in every pixel, none is shared across the edge of a box.
-        (format!(",{},sidedata=delete,format=yuv444p{senders}{filters},setpts={}", self.trim(), self.shift()), scripts)
+        let (trim, shift) = (self.trim(), self.shift());
+        Ok((format!(",{trim},sidedata=delete,format=yuv444p{senders}{filters},setpts={shift}"), scripts))
     }
 
     pub(super) fn sound_filters(&self, heard: &Heard) -> String {
@@ -116,18 +143,21 @@ impl MovingBox {
         (self.0[0].0, self.0[self.0.len() - 1].0)
     }
 
-    /// Writes where the filter `target` draws at each time from `from` on.
-    fn write_steps(&self, target: &str, (from, to): (Micros, Micros), streams: &Streams, script: &mut String) {
-        let mut steps: Vec<(Micros, String)> = Vec::new();
+    /// Each time at which it moves from `from` on, with its left, top, width and height from then on.
+    fn steps(&self, (from, to): (Micros, Micros), streams: &Streams) -> Vec<(Micros, [String; 4])> {
+        let mut steps: Vec<(Micros, [String; 4])> = Vec::new();
         let mut at = from.max(Micros(0));
         while at <= to {
             // The step's last picture stays on the screen until the next one.
             let next = streams.next_after(at + STEP - Micros(1));
             let [left, top, right, bottom] = self.passes(at - MARGIN, next.unwrap_or(to) + MARGIN);
             let (width, height) = (right - left, bottom - top);
-            let place = format!(
-                "{target} x iw*{left:.4}-2,{target} y ih*{top:.4}-2,{target} w iw*{width:.4}+5,{target} h ih*{height:.4}+5"
-            );
+            let place = [
+                format!("iw*{left:.4}-2"),
+                format!("ih*{top:.4}-2"),
+                format!("iw*{width:.4}+5"),
+                format!("ih*{height:.4}+5"),
+            ];
             if steps.last().is_none_or(|(_, last)| *last != place) {
                 steps.push((at, place));
             }
@@ -135,10 +165,7 @@ impl MovingBox {
             // A step begins a little before its first picture, whose timestamp ffmpeg rounds.
             at = (next - super::HALF_A_MILLISECOND).max(at + STEP - super::HALF_A_MILLISECOND);
         }
-        let ends = steps.iter().skip(1).map(|(at, _)| *at).chain([to + STEP]);
-        for ((at, place), end) in steps.iter().zip(ends) {
-            writeln!(script, "{at}-{end} {place};").expect("memory takes it");
-        }
+        steps
     }
 
     /// The left, top, right and bottom of all that it passes between two positions, as parts of the picture.

@@ -10,8 +10,8 @@ use std::time::Duration;
 use strongroom_client::Failure;
 use strongroom_types::{msg, with_causes};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
-use tokio::process::Command;
 
+use super::Installed;
 use super::confine::{self, MEMORY_GIB_MAX, Reach};
 
 /// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.
@@ -24,7 +24,9 @@ const ERROR_BYTES_MAX: usize = 1024;
 /// After these ffmpeg can exit with 0, though its file is not whole.
 const WRITE_ERRORS: [&str; 2] = ["Error writing trailer", "Error closing file"];
 /// Errors that ffmpeg logs while it probes sound that it misreads. It has decoded nothing by then.
-const MISREADINGS: [&str; 2] = ["[mp2 @", "Decoder requires channel count"];
+const MISREADINGS: [&str; 3] = ["[mp2 @", "Decoder requires channel count", "PCM channels out of bounds"];
+/// Beginnings of lines that say nothing about the file. Version 4.2 takes the filters of two tracks for those of one, and uses both.
+const REMARKS: [&str; 4] = ["Last message repeated", "Fontconfig error: No writable cache", "Only '-vf ", "Only '-af "];
 
 /// A timestamp or a length, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,12 +63,14 @@ impl<'a> Job<'a> {
     /// Gives each line of its output to `each`, and answers whether it reported errors that it survived.
     pub(super) async fn run(&self, mut each: impl FnMut(&str)) -> Result<bool, Failure> {
         let (program, mut command) = (self.program, confine::command(self.program));
+        let installed = Installed::find().await?;
+        let (input, output) = (installed.spell(self.input)?, installed.spell(self.output)?);
         command
             .args(["-v", "error", "-protocol_whitelist", "file", "-format_whitelist", FORMATS])
-            .args(self.input.split_terminator(' '))
+            .args(input.split_terminator(' '))
             .arg("-i")
             .arg(std::path::absolute(self.file).map_err(not_run)?);
-        command.args(self.output.split(' ')).args(self.to.map(std::path::absolute).transpose().map_err(not_run)?);
+        command.args(output.split(' ')).args(self.to.map(std::path::absolute).transpose().map_err(not_run)?);
         command.current_dir(self.scripts.unwrap_or_else(|| Path::new("/")));
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let reach = Reach { reads: [self.file].into_iter().chain(self.scripts).collect(), writes: self.to, port: None };
@@ -106,7 +110,7 @@ impl<'a> Job<'a> {
     }
 
     fn is_harmless(&self, error: &str) -> bool {
-        error.trim_start().starts_with("Last message repeated")
+        REMARKS.iter().any(|remark| error.trim_start().starts_with(remark))
             || (self.has_misread_sound && MISREADINGS.iter().any(|words| error.contains(words)))
     }
 
@@ -115,11 +119,6 @@ impl<'a> Job<'a> {
         let length = Duration::from_micros(self.length.map_or(0, |length| length.0.unsigned_abs()));
         TIMEOUT_MAX.min(TIMEOUT_MIN + Duration::from_secs(size_mb) + 20 * length)
     }
-}
-
-pub(super) async fn version() -> Result<String, Failure> {
-    let ran = Command::new("ffmpeg").arg("-version").output().await.map_err(not_run)?;
-    Ok(String::from_utf8_lossy(&ran.stdout).split(' ').nth(2).unwrap_or_default().to_owned())
 }
 
 pub(super) fn not_run(error: std::io::Error) -> Failure {

@@ -1,6 +1,9 @@
 //! One picture of a film, with a strip that says its time and its original.
 
+use std::process::Command;
+
 use strongroom_client::Failure;
+use strongroom_host::programs;
 use strongroom_profile::derived::Method;
 use strongroom_types::{UnixMillis, msg};
 
@@ -64,9 +67,16 @@ impl Film<'_> {
     fn mark(&self, at: Offset) -> String {
         let time = at.after(UnixMillis(self.item.recorded_start_unix_ms)).to_string().replace('T', " ");
         // Without a Chinese font the words would be empty boxes.
-        let fonts = std::process::Command::new("fc-list").args([":lang=zh-cn", "family"]).output();
-        let is_chinese = fonts.is_ok_and(|listed| !listed.stdout.is_empty());
-        let font = if is_chinese { "fontfile='sans\\:lang=zh-cn':" } else { "" };
+        let listed = Command::new(programs::path("fc-list")).args(["-f", "%{file}\n", ":lang=zh-cn"]).output();
+        let fonts = listed.map(|listed| String::from_utf8_lossy(&listed.stdout).into_owned()).unwrap_or_default();
+        let (is_chinese, finds_fonts) =
+            (!fonts.is_empty(), self.ffmpeg.has("libfontconfig") || self.ffmpeg.has("fontconfig"));
+        let is_plain = |path: &&str| path.chars().all(|it| it.is_ascii_alphanumeric() || "/._-".contains(it));
+        let font = match fonts.lines().filter(is_plain).min() {
+            Some(path) if !finds_fonts => format!("fontfile={path}:"),
+            Some(_) | None if is_chinese => "fontfile='sans\\:lang=zh-cn':".to_owned(),
+            Some(_) | None => String::new(),
+        };
         let line = |text: String, y: &str| {
             // Settings are split at plain spaces.
             let text = text.replace(':', "\\:").replace(' ', "\u{a0}");

@@ -1,4 +1,5 @@
 //! Films whose pictures and sound say their own time: the grey of two halves is the frame, and the pitch is the second.
+//! The system's ffmpeg makes and measures them. `make ffmpegs` gives the product other versions.
 
 mod layouts;
 
@@ -35,6 +36,13 @@ fn ffmpeg(line: &str) -> Vec<u8> {
         Command::new("ffmpeg").args(["-v", "error"]).args(line.split_whitespace()).output().expect("it is installed");
     assert!(ran.status.success(), "{line}: {ran:?}");
     ran.stdout
+}
+
+/// Before 4.4, ffmpeg gives the last picture next to no length.
+async fn assert_part(made: &Made, part: std::ops::Range<u32>, picture_ms: u32) {
+    let is_timed = Installed::find().await.expect("it is installed").times_last_picture();
+    let ends = if is_timed { [part.end; 2] } else { [part.end - picture_ms, part.end - picture_ms + 1] };
+    assert!(ends.iter().any(|end| made.part == Some((Offset(part.start), Offset(*end)))), "{:?}", made.part);
 }
 
 /// 30 seconds, without those from 5 to 17 if it pauses.
@@ -227,7 +235,10 @@ async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
 
 /// Runs what a conversion would run under a session.
 fn on_file(program: &str, file: &Path, options: &viewing::Options) -> Vec<u8> {
-    let mut command = Command::new(program);
+    let find = || tokio::runtime::Runtime::new().expect("a runtime").block_on(Installed::find());
+    let installed = std::thread::spawn(find).join().expect("ends").expect("it is installed");
+    let options = options.spelled(&installed).expect("it has the libraries");
+    let mut command = Command::new(strongroom_host::programs::path(program));
     command.args(options.input.split_whitespace()).arg("-i").arg(file).args(options.output.split_whitespace());
     let ran = command.output().expect("it is installed");
     assert!(ran.status.success(), "{command:?}: {}", String::from_utf8_lossy(&ran.stderr));
@@ -360,7 +371,7 @@ async fn a_masked_copy_holds_the_chosen_camera_and_part_and_a_box_may_have_thous
     assert!(film.check(Work::Masked(&elsewhere)).is_err_and(|why| why.render(Lang::En).contains("outside the part")));
 
     let made = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy");
-    assert_eq!(made.part, start.zip(end));
+    assert_part(&made, 2000..26_000, 40).await;
     let greys = ffmpeg(&format!("-i {} -fps_mode passthrough -pix_fmt gray -f rawvideo -", made.file.display()));
     assert_eq!(greys.len(), 24 * 25 * 160 * 90);
     let is_black = |grey: &&u8| **grey < 40;
@@ -426,7 +437,7 @@ async fn a_slow_silent_film_with_reordered_pictures_is_clipped_and_masked() {
     let boxes = vec!["0@0,0,50,50 12@0,0,50,50".parse().expect("a box")];
     let mask = Mask { boxes, start: Some(Offset(2500)), ..Mask::default() };
     let made = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy");
-    assert_eq!(made.part, Some((Offset(3000), Offset(12_000))));
+    assert_part(&made, 3000..12_000, 1000).await;
 }
 
 #[tokio::test]
@@ -436,7 +447,11 @@ async fn a_box_may_move_for_half_an_hour() {
     ffmpeg(&format!("-f lavfi -i color=white:s=32x16:r=5:d=1800 {H264} {}", path.display()));
     let mask = Mask { boxes: vec!["0@0,0,20,100 1800@80,0,20,100".parse().expect("a box")], ..Mask::default() };
     let film = Film::open(&path, &item, Choice::default()).await.expect("opens");
-    let copy = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy").file;
+    let made = film.make(&Quiet, Work::Masked(&mask), folder.path()).await;
+    if film.ffmpeg.check_scripts().is_err() {
+        return assert!(made.is_err_and(|why| why.render(Lang::En).contains("needs 4.3 or later")));
+    }
+    let copy = made.expect("a copy").file;
     let last = ffmpeg(&format!("-ss 1799 -i {} -frames 1 -pix_fmt gray -f rawvideo -", copy.display()));
     assert!(last[2] > 200 && last[29] < 40, "{:?}", &last[..32]);
 }

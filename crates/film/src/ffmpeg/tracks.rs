@@ -11,7 +11,7 @@ use super::{EVEN_SIDES, run::Micros};
 
 /// ffprobe's options for [`Tracks::of`].
 pub(super) const ENTRIES: &str = "-of json -read_intervals %+#8 -show_entries format=format_name,start_time,duration:\
-    stream=index,id,codec_type,codec_name,codec_tag_string,start_time,width,height,sample_aspect_ratio,pix_fmt,color_space,\
+    stream=index,id,codec_type,codec_name,codec_tag_string,start_time,duration,width,height,sample_aspect_ratio,pix_fmt,color_space,\
     color_primaries,color_transfer,avg_frame_rate,has_b_frames,sample_fmt,channels:stream_disposition=attached_pic:\
     stream_side_data=rotation:frame=stream_index:frame_side_data=rotation";
 /// The beginning of a file, in which our parser looks for tracks.
@@ -158,8 +158,9 @@ impl Tracks {
         let told: Vec<_> = self.sounds.iter().filter(|sound| sound.is_playable && sound.is_misread).collect();
         let Some(Track { codec, .. }) = told.first() else { return timing };
         let each: String = told.iter().map(|sound| format!(" -c:{} {codec}", sound.index)).collect();
+        let recast = if told.iter().all(|sound| sound.says("codec_type") == "audio") { "" } else { " -recast_media" };
         // With `a` before them, these reach the decoder, and not the demuxer, which would refuse them.
-        format!("{timing} -recast_media -c:a {codec}{each} -aar 8000 -ach_layout mono")
+        format!("{timing}{recast} -c:a {codec}{each} -aar 8000 -ach_layout mono")
     }
 
     /// Whether it is pictures without timestamps, whose rate ffmpeg guesses.
@@ -216,6 +217,11 @@ impl Track {
             index: said["index"].as_u64().unwrap_or_default(),
             said: said.clone(),
         }
+    }
+
+    /// Pictures, and the seconds that they take on average.
+    pub(super) fn rate(&self) -> Option<(u32, u32)> {
+        fraction(self.says("avg_frame_rate")).filter(|(count, _)| *count > 0)
     }
 
     pub(super) fn says(&self, entry: &str) -> &str {
@@ -280,4 +286,9 @@ fn rotation(said: &Value) -> i64 {
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
+}
+
+pub(super) fn fraction(text: &str) -> Option<(u32, u32)> {
+    let (above, below) = text.split_once('/')?;
+    Some((above.parse().ok()?, below.parse().ok().filter(|below| *below > 0)?))
 }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use futures::{Stream, stream};
+use futures::{Stream, StreamExt as _, stream};
 use strongroom_client::report::{Progress, Reporter};
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::Lang;
@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use super::confine::{self, Reach};
 use super::run::{FORMATS, Micros, not_run};
 use super::tracks::{self, Choice, Tracks};
-use super::{HALF_A_MILLISECOND, sound};
+use super::{HALF_A_MILLISECOND, Installed, sound};
 use crate::player::Server;
 
 const PICTURES: &str = "jpeg_pipe,png_pipe,bmp_pipe,tiff_pipe,webp_pipe,gif";
@@ -91,7 +91,7 @@ impl Source<'_> {
         from_s: f64,
     ) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, Failure> {
         let options = probed.film(from_s, |options| self.ffmpeg(options)).await;
-        Ok(self.start("ffmpeg", options).await?.pieces())
+        self.start("ffmpeg", options).await?.pieces().await
     }
 
     /// The picture at this position as JPEG, at most so wide.
@@ -137,6 +137,7 @@ impl Source<'_> {
     }
 
     pub(super) async fn start(&self, program: &str, options: Options) -> Result<Running, Failure> {
+        let options = options.spelled(&*Installed::find().await?)?;
         let (item, log) = (fixed("item_id", &self.granted.item_id)?, Arc::new(Log::default()));
         let mut server =
             Server::bind(self.client.clone(), self.session, item, self.granted, Arc::<Log>::clone(&log)).await?;
@@ -159,6 +160,12 @@ impl Source<'_> {
     }
 }
 
+impl Options {
+    pub(super) fn spelled(&self, installed: &Installed) -> Result<Self, Failure> {
+        Ok(Self { input: installed.spell(&self.input)?, output: installed.spell(&self.output)? })
+    }
+}
+
 impl Running {
     /// A program that reads from no server.
     pub(super) fn of(child: Child) -> Self {
@@ -169,8 +176,15 @@ impl Running {
         self.child.stdout.take().expect("it is piped")
     }
 
-    /// Its output, as fast as that is taken.
-    pub(super) fn pieces(mut self) -> impl Stream<Item = io::Result<Bytes>> {
+    /// Its output, as fast as that is taken. Fails if there is none, so that no answer begins for it.
+    pub(super) async fn pieces(self) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, Failure> {
+        let mut pieces = Box::pin(self.all_pieces());
+        let first = pieces.next().await.and_then(Result::ok);
+        let first = first.ok_or_else(|| Failure::failed(msg!("viewing-format-unknown")))?;
+        Ok(stream::iter([Ok(first)]).chain(pieces))
+    }
+
+    fn all_pieces(mut self) -> impl Stream<Item = io::Result<Bytes>> {
         stream::try_unfold((self.take_output(), self), |(mut output, mut running)| async move {
             let mut piece = BytesMut::with_capacity(64 << 10);
             if output.read_buf(&mut piece).await? > 0 {
@@ -233,6 +247,15 @@ impl Probed {
         Self { playable_as, is_still, length_s: tracks.length.map(Micros::seconds), tracks }
     }
 
+    /// Fails if it must be converted for a browser, and this machine's ffmpeg cannot do that.
+    pub async fn check_conversion(&self) -> Result<(), Failure> {
+        if self.playable_as.is_some() || self.is_still {
+            return Ok(());
+        }
+        let colours = self.tracks.picture().map(tracks::Track::colours).unwrap_or_default();
+        Installed::find().await?.check(&(self.input() + &colours + FILM))
+    }
+
     /// The same with other tracks shown.
     pub fn with(&self, choice: Choice) -> Result<Self, Failure> {
         let mut probed = self.clone();
@@ -290,7 +313,13 @@ impl Probed {
     /// Options for pictures of a size. They begin with the one that is on the screen by then, and hold one through a pause.
     pub(super) fn pictures_from(&self, from: Micros, per_second: u32, size: &str) -> String {
         let (index, colours) = self.tracks.picture().map(|track| (track.index, track.colours())).unwrap_or_default();
-        let timed = format!("settb=AVTB,{},fps={per_second}:start_time=0:round=up", timed_from(from));
+        // Whole pictures are counted off afterwards. Version 4.2 would else hold the last one up to the file's last timestamp.
+        let count = from.0.saturating_mul(per_second.into()).div_euclid(1_000_000);
+        let start = Micros((count * 1_000_000).div_euclid(per_second.into()));
+        let timed = format!(
+            "settb=AVTB,{},fps={per_second}:start_time={start}:round=up,setpts=PTS-({count})",
+            timed_from(from - start)
+        );
         format!("-map 0:{index} -vf {timed},{size},{colours}null")
     }
 
@@ -309,7 +338,7 @@ impl Probed {
 
     /// Pictures in a second of a conversion.
     fn rate(&self) -> u32 {
-        let rate = self.tracks.picture().and_then(|track| fraction(track.says("avg_frame_rate")));
+        let rate = self.tracks.picture().and_then(tracks::Track::rate);
         rate.map_or(0, |(count, seconds)| count.div_ceil(seconds)).clamp(25, 60)
     }
 
@@ -346,14 +375,9 @@ fn timed_from(from: Micros) -> String {
 
 /// Of what `framecrc` lists.
 fn first_timestamp(listed: &str) -> Option<Micros> {
-    let (seconds, ticks) = fraction(listed.lines().find_map(|line| line.strip_prefix("#tb 0: "))?)?;
+    let (seconds, ticks) = tracks::fraction(listed.lines().find_map(|line| line.strip_prefix("#tb 0: "))?)?;
     let shown: i64 = listed.lines().find(|line| !line.starts_with('#'))?.split(',').nth(2)?.trim().parse().ok()?;
     i64::try_from(i128::from(shown) * i128::from(seconds) * 1_000_000 / i128::from(ticks)).ok().map(Micros)
-}
-
-fn fraction(text: &str) -> Option<(u32, u32)> {
-    let (above, below) = text.split_once('/')?;
-    Some((above.parse().ok()?, below.parse().ok().filter(|below| *below > 0)?))
 }
 
 fn spawn(command: &mut Command, port: Option<u16>) -> io::Result<Child> {

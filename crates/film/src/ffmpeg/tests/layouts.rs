@@ -59,6 +59,7 @@ async fn try_layout(layout: &Value, folder: &Path) -> Result<Vec<String>, Failur
     let (path, item) = (folder.join(layout["name"].as_str().expect("a name")), Item::default());
     let made = tempfile::tempdir().expect("a folder");
     let (film, probed) = (Film::open(&path, &item, Choice::default()).await?, probe(&path));
+    probed.check_conversion().await?;
     let count = |name: &str| usize::try_from(layout[name].as_u64().expect("a count")).expect("small");
     let playing = |all: &[Track]| all.iter().filter(|track| track.is_playable).count();
     let found = [playing(&probed.tracks.pictures), playing(&probed.tracks.sounds), probed.tracks.unplayable().len()];
@@ -101,13 +102,20 @@ async fn what_real_recorders_write_plays_clips_and_masks_or_names_what_is_left_o
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/layouts/make.py");
     assert!(Command::new("python3").arg("-B").arg(script).arg(folder.path()).status().expect("runs").success());
     let layouts = std::fs::read(folder.path().join("layouts.json")).expect("reads");
+    // Parts of the names of those that the chosen ffmpeg must refuse, with the remedy.
+    let refused = std::env::var("REFUSED_LAYOUTS").unwrap_or_default();
     let (mut count, mut wrong) = (0, Vec::new());
     for layout in serde_json::from_slice::<Vec<Value>>(&layouts).expect("JSON") {
         let name = layout["name"].as_str().expect("a name");
         if HARDEST.iter().any(|part| name.contains(part)) || std::env::var_os("ALL_LAYOUTS").is_some() {
             count += 1;
             let faults = Box::pin(try_layout(&layout, folder.path())).await;
-            let faults = faults.unwrap_or_else(|why| vec![why.render(Lang::En)]);
+            let is_refused = refused.split_whitespace().any(|part| name.contains(part));
+            let faults = match faults.map_err(|why| why.render(Lang::En)) {
+                Err(why) if is_refused && why.contains("strongroom-tools") => Vec::new(),
+                Ok(_) if is_refused => vec!["is not refused".to_owned()],
+                faults => faults.unwrap_or_else(|why| vec![why]),
+            };
             wrong.extend(faults.into_iter().map(|fault| format!("{name}: {fault}")));
         }
     }

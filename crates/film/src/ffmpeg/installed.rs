@@ -1,0 +1,176 @@
+//! The ffmpeg that this machine has. Options are written for version 5.1 everywhere else, and are spelled here for others.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use strongroom_client::Failure;
+use strongroom_host::programs;
+use strongroom_types::{Joint, msg};
+use tokio::sync::Mutex;
+
+use super::confine;
+use super::run::not_run;
+
+/// Releases by the version of their libavformat, which a build from git states too.
+type Release = (u32, u32);
+const V4_2: Release = (58, 29);
+const V4_3: Release = (58, 45);
+const V4_4: Release = (58, 76);
+const V5_0: Release = (59, 16);
+const V5_1: Release = (59, 27);
+const V6_1: Release = (60, 16);
+const V7_0: Release = (61, 1);
+const OLDEST: &str = "4.2";
+
+/// An encoder or filter of our options, and a library that it needs from some release on.
+const LIBRARIES: [(&str, &str, Release); 4] = [
+    ("libx264", "libx264", V4_2),
+    ("drawtext", "libfreetype", V4_2),
+    ("drawtext", "libharfbuzz", V6_1),
+    ("zscale", "libzimg", V4_2),
+];
+/// Reads sound in a track of unknown kind, which no release before 5.0 can.
+const RECAST: &str = "-recast_media";
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+#[derive(Debug)]
+pub struct Installed {
+    /// As it names itself.
+    pub version: String,
+    release: Release,
+    /// The options that it was built with.
+    configuration: String,
+}
+
+impl Installed {
+    /// Fails if there is none, or it is too old. A console that runs on notices when the program is replaced.
+    pub async fn find() -> Result<Arc<Self>, Failure> {
+        type File = (PathBuf, Option<SystemTime>);
+        static LAST: Mutex<Option<(File, Arc<Installed>)>> = Mutex::const_new(None);
+        let (path, mut last) = (programs::path("ffmpeg"), LAST.lock().await);
+        let changed = path.metadata().and_then(|file| file.modified()).ok();
+        let file = (path, changed);
+        if let Some((_, installed)) = last.as_ref().filter(|(known, _)| *known == file) {
+            return Ok(Arc::clone(installed));
+        }
+        let ran = tokio::time::timeout(TIMEOUT, confine::command("ffmpeg").arg("-version").output()).await;
+        let ran = ran.map_err(|timeout| not_run(timeout.into()))?.map_err(not_run)?;
+        if !ran.status.success() {
+            return Err(not_run(std::io::Error::other(String::from_utf8_lossy(&ran.stderr).trim().to_owned())));
+        }
+        let installed = Arc::new(Self::of(&String::from_utf8_lossy(&ran.stdout))?);
+        *last = Some((file, Arc::clone(&installed)));
+        Ok(installed)
+    }
+
+    /// From the output of `-version`.
+    fn of(said: &str) -> Result<Self, Failure> {
+        let after = |start: &str| said.lines().find_map(|line| line.strip_prefix(start)).unwrap_or_default();
+        let version = after("ffmpeg version ").split(' ').next().unwrap_or_default().to_owned();
+        let mut numbers = after("libavformat").split('.').map(|number| number.trim().parse().unwrap_or(0));
+        let release = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
+        if release < V4_2 {
+            return Err(too_old(&version, OLDEST));
+        }
+        Ok(Self { version, release, configuration: after("configuration:").to_owned() })
+    }
+
+    /// Fails if some work would be refused.
+    pub fn check_all(&self) -> Result<(), Failure> {
+        self.check(&(LIBRARIES.map(|(name, ..)| name).concat() + RECAST))
+    }
+
+    /// Fails if it lacks something that these options name.
+    pub(super) fn check(&self, options: &str) -> Result<(), Failure> {
+        if self.release < V5_0 && options.contains(RECAST) {
+            return Err(too_old(&self.version, "5.0"));
+        }
+        let needed = LIBRARIES.iter().filter(|(name, _, since)| options.contains(name) && self.release >= *since);
+        let missing: Vec<_> = needed.map(|(_, library, _)| *library).filter(|library| !self.has(library)).collect();
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let message = msg!("ffmpeg-lacks-library", version = self.version, libraries = Joint::Comma.of(missing));
+        Err(Failure::failed(message).hint(msg!("hint-install-ffmpeg")))
+    }
+
+    pub(super) fn has(&self, library: &str) -> bool {
+        self.configuration.contains(&format!("--enable-{library}"))
+    }
+
+    /// Fails if a script cannot move a box. An earlier release would ignore the script.
+    pub(super) fn check_scripts(&self) -> Result<(), Failure> {
+        if self.release < V4_3 { Err(too_old(&self.version, "4.3")) } else { Ok(()) }
+    }
+
+    /// Whether the last picture of an encoded track can be given a length.
+    pub(super) fn times_last_picture(&self) -> bool {
+        self.release >= V4_4
+    }
+
+    /// What follows the filters of the picture track `at`, so that its last picture is shown: MP4 hides one without a length.
+    /// `ticks` is the length of a picture, of 90,000 in a second.
+    pub(super) fn keeping_last_picture(&self, at: usize, ticks: u64) -> String {
+        if self.release >= V7_0 {
+            format!(" -bsf:v:{at} setts=pts=PTS:dts=DTS:duration={ticks}")
+        } else if self.times_last_picture() {
+            String::new()
+        } else {
+            // The track's length is rounded up to milliseconds, so it covers a picture that begins within one.
+            ",setpts=max(PREV_OUTPTS+1\\,PTS+gt(N\\,0)*not(mod(PTS-STARTPTS\\,90)))".to_owned()
+        }
+    }
+
+    /// The same options in its own words.
+    pub(super) fn spell(&self, options: &str) -> Result<String, Failure> {
+        self.check(options)?;
+        let mut options = options.to_owned();
+        for (since, ours, earlier) in [
+            (V5_1, "-fps_mode:v ", "-vsync "),
+            (V5_1, "-fps_mode ", "-vsync "),
+            (V5_1, "-ach_layout mono", "-aac 1 -achannel_layout 4"),
+            (V5_0, "_side_data=rotation", "_side_data_list"),
+            // Before, the muxer does that by itself.
+            (V4_4, " -bsf:v setts=pts=DTS", ""),
+            // Before, this filter passes over a frame that has no metadata yet.
+            (V4_4, "ametadata=add:k:1", "astats=metadata=1:measure_perchannel=none:measure_overall=Number_of_samples"),
+        ] {
+            if self.release < since {
+                options = options.replace(ours, earlier);
+            }
+        }
+        Ok(options)
+    }
+}
+
+fn too_old(version: &str, oldest: &str) -> Failure {
+    Failure::failed(msg!("ffmpeg-too-old", version, oldest)).hint(msg!("hint-install-ffmpeg"))
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_i18n::Lang;
+
+    use super::*;
+
+    fn installed(version: &str, libavformat: &str, configuration: &str) -> Result<Installed, String> {
+        let said = format!(
+            "ffmpeg version {version} Copyright\nconfiguration: {configuration}\nlibavformat    {libavformat}.100 / {libavformat}.100\n"
+        );
+        Installed::of(&said).map_err(|why| why.render(Lang::En))
+    }
+
+    #[test]
+    fn a_program_that_is_too_old_or_lacks_a_library_is_refused_with_the_remedy() {
+        assert!(installed("4.1.9", "58. 20", "").is_err_and(|why| why.contains("4.2") && why.contains("-tools")));
+        assert!(Installed::of("something else").is_err());
+        let plain = installed("N-118000-gabc", "61.  9", "--enable-libfreetype --disable-libx264").expect("is new");
+        assert!(plain.spell("-c copy").is_ok());
+        for (options, library) in [("-c:v libx264", "libx264"), ("-vf drawtext=text=a", "libharfbuzz")] {
+            assert!(plain.spell(options).is_err_and(|why| why.render(Lang::En).contains(library)), "{options}");
+        }
+        let old = installed("4.2.4", "58. 29", "--enable-libfreetype").expect("is the oldest");
+        assert_eq!(old.spell("-vf drawtext -fps_mode:v vfr").expect("it has that"), "-vf drawtext -vsync vfr");
+    }
+}
