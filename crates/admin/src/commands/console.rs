@@ -40,6 +40,10 @@ impl Console {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let Self::Run { origin, listen, certificate, key, trial_identities, packages } = self;
         logging::start(LogFormat::from_env());
+        super::doctor::machine::log_faults();
+        if let Some(fault) = super::doctor::machine::ffmpeg_fault().await {
+            tracing::warn!(fault = fault.english(), "some footage cannot be played, cut or masked here");
+        }
         let context = globals.context()?;
         let tls = certificate.zip(key).map(|(certificate, key)| CertificateFiles::open(&certificate, &key));
         let usual = context.identity_names().find(|name| *name == "console").map(str::to_owned);

@@ -2,7 +2,7 @@
 //!
 //! The bundle for support takes only what is listed here. Logs, paths and sentences stay out, because any of them may name a person.
 
-mod machine;
+pub(super) mod machine;
 mod node;
 
 use std::path::{Path, PathBuf};

@@ -424,6 +424,7 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
 fn run(file: &Path, log: LogFormat) -> Result<(), Failure> {
     let config = service::load(file)?;
     logging::start(log);
+    super::doctor::machine::log_faults();
     let threads = std::thread::available_parallelism().map_or(THREADS_LEAST, usize::from);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(threads.max(THREADS_LEAST))

@@ -76,6 +76,7 @@ impl Station {
 
 async fn serve(config: Config, globals: &Globals) -> Result<(), Failure> {
     logging::start(LogFormat::from_env());
+    super::doctor::machine::log_faults();
     let context = globals.context()?;
     let policy = receipts::policy_of(&context)?;
     let settings = ClientSettings {

@@ -1,16 +1,15 @@
 //! The checks of any machine: its time service, swap and programs, and its way to the cluster.
 
 use std::ffi::OsStr;
-use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
 use strongroom_bootstrap::clock;
 use strongroom_client::{Context, Failure};
-use strongroom_film::ffmpeg::{Confinement, confinement};
+use strongroom_film::ffmpeg::{Confinement, Installed, confinement};
 use strongroom_forms::Printer;
+use strongroom_host::{platform::Platform, programs};
 use strongroom_net::tls::CertificateFiles;
-use strongroom_types::{Joint, msg, with_causes};
+use strongroom_types::{Joint, Message, msg, with_causes};
 use tokio::{net::TcpStream, process::Command, time::timeout};
 
 use super::Report;
@@ -20,30 +19,34 @@ const PROGRAM_TIMEOUT: Duration = Duration::from_secs(20);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) async fn check(report: &mut Report) {
-    let read = |path| fs::read_to_string(path).unwrap_or_default();
-    report.versions.insert(
-        "kernel".to_owned(),
-        format!("{} {}", read("/proc/sys/kernel/osrelease").trim(), std::env::consts::ARCH).into(),
-    );
+    let platform = Platform::of_this_machine();
+    report.versions.insert("kernel".to_owned(), format!("{} {}", platform.kernel, std::env::consts::ARCH).into());
+    if let Some(version) = platform.systemd {
+        note_version(report, "systemd", &version.to_string());
+    }
+    platform.too_old().into_iter().for_each(|said| report.note("programs", Warning, said));
     note_version(report, "strongroom", strongroom_node::version::line());
     match printed("timedatectl", &["show", "--property=NTPSynchronized", "--value"]).await.as_deref().map(str::trim) {
         Some("yes") => report.note("clock", Good, msg!("doctor-clock-set")),
         Some("no") => report.note("clock", Warning, msg!("doctor-clock-not-set")),
         _ => report.note("clock", Unknown, msg!("doctor-clock-unknown")),
     }
-    match fs::read_to_string("/proc/swaps").as_deref().map(open_swaps) {
-        Ok(open) if !open.is_empty() => {
-            report.note("swap", Warning, msg!("doctor-swap-open", places = Joint::Comma.of(open)))
-        }
-        // A kernel without the file cannot swap.
-        _ => report.note("swap", Good, msg!("doctor-swap-safe")),
+    match platform.swap_warning() {
+        Some(said) => report.note("swap", Warning, said),
+        None => report.note("swap", Good, msg!("doctor-swap-safe")),
     }
     match confinement() {
         Confinement::Whole => report.note("programs", Good, msg!("doctor-decoders-confined")),
         Confinement::Files => report.note("programs", Warning, msg!("doctor-decoders-can-connect")),
         Confinement::Sockets => report.note("programs", Warning, msg!("doctor-decoders-can-read")),
     }
-    let mut programs: Vec<_> = ["ffmpeg", "ffprobe", "genisoimage"].map(|name| (name, name.into(), "-version")).into();
+    let mut programs: Vec<_> =
+        ["ffmpeg", "ffprobe", "genisoimage"].map(|name| (name, programs::path(name), "-version")).into();
+    if programs::find("ffmpeg").is_some()
+        && let Some(said) = ffmpeg_fault().await
+    {
+        report.note("programs", Warning, said);
+    }
     match Printer::find(None) {
         Ok(printer) => programs.push(("typst", printer.program().to_owned(), "--version")),
         Err(error) => report.note("programs", Warning, with_causes!(error)),
@@ -54,6 +57,20 @@ pub(super) async fn check(report: &mut Report) {
             Some(version) => note_version(report, program, version),
             None => report.note("programs", Warning, msg!("doctor-program-missing", program)),
         }
+    }
+}
+
+/// What this machine's ffmpeg cannot do, with the remedy.
+pub(crate) async fn ffmpeg_fault() -> Option<Message> {
+    let failure = Installed::find().await.and_then(|installed| installed.check_all()).err()?;
+    Some(Joint::Semicolon.of([failure.message().clone(), msg!("hint-install-ffmpeg")]))
+}
+
+/// Logs what a service that starts on this machine lacks. It starts all the same: footage must still be taken in.
+pub(crate) fn log_faults() {
+    let platform = Platform::of_this_machine();
+    for fault in platform.too_old().into_iter().chain(platform.swap_warning().filter(|_| !platform.can_deny_swap)) {
+        tracing::warn!(fault = fault.english(), "this machine lacks something");
     }
 }
 
@@ -100,23 +117,4 @@ async fn printed(program: impl AsRef<OsStr>, words: &[&str]) -> Option<String> {
     let ran =
         timeout(PROGRAM_TIMEOUT, Command::new(program).args(words).kill_on_drop(true).output()).await.ok()?.ok()?;
     ran.status.success().then(|| String::from_utf8_lossy(&ran.stdout).into_owned())
-}
-
-/// The places of `/proc/swaps` that are neither memory nor a dm-crypt device.
-fn open_swaps(listed: &str) -> Vec<&str> {
-    let is_safe = |device: &str| {
-        device.starts_with("zram")
-            || fs::read(Path::new("/sys/block").join(device).join("dm/uuid")).is_ok_and(|id| id.starts_with(b"CRYPT-"))
-    };
-    let places = listed.lines().skip(1).filter_map(|line| line.split_whitespace().next());
-    places.filter(|place| !place.strip_prefix("/dev/").is_some_and(is_safe)).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn swap_in_memory_is_safe_and_on_a_disk_is_not() {
-        let listed = "Filename\tType\tSize\n/dev/zram0 partition 8\n/swapfile   file\t8\n/dev/sda2 partition 8\n";
-        assert_eq!(super::open_swaps(listed), ["/swapfile", "/dev/sda2"]);
-    }
 }
