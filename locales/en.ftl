@@ -4786,3 +4786,4 @@ platform-too-old = { $program } has version { $version }, and Strongroom needs {
 platform-swap-not-denied = keys and footage can be swapped to { $places }, and under cgroup v1 the services' units cannot prevent that: unless it is encrypted, run `swapoff -a` and take it out of /etc/fstab
 ffmpeg-too-old = ffmpeg has version { $version }, and some of this work needs { $oldest } or later
 ffmpeg-lacks-library = ffmpeg { $version } was built without { $libraries }
+station-kernel-lacks-exfat = the card has exFAT, which this station's kernel cannot read, and nothing on it was touched. Dock it at another station, and have ops install the system's exfat module or Linux 5.7 or later

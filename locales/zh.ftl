@@ -6363,3 +6363,4 @@ platform-too-old = { $program } 的版本为 { $version }，Strongroom 需要 { 
 platform-swap-not-denied = 密钥和音像资料可能被换出到 { $places }，且在 `cgroup v1` 下服务单元无法阻止：如未加密，请运行 `swapoff -a` 并从 /etc/fstab 中删去
 ffmpeg-too-old = `ffmpeg` 的版本为 { $version }，部分处理需要 { $oldest } 或更高版本
 ffmpeg-lacks-library = `ffmpeg` { $version } 编译时未包含 { $libraries }
+station-kernel-lacks-exfat = 存储卡为 `exFAT` 格式，本工作站的内核无法读取，卡上内容未被改动。请改用其他工作站，并请运维人员安装系统的 `exfat` 模块或 Linux 5.7 及以上内核

@@ -5,11 +5,11 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use strongroom_card::FoundFile;
-use strongroom_types::Message;
 use strongroom_types::station::Trouble;
+use strongroom_types::{Message, msg};
 
 use crate::board::{Phase, Progress, Shared};
-use crate::card::{Card, Plug};
+use crate::card::{Card, NO_EXFAT, Plug};
 use crate::docking::{Docking, Source};
 use crate::service::Service;
 use crate::{lock, plan, reading, spawn};
@@ -54,7 +54,8 @@ fn dock(service: &Arc<Service>, bay: String, card: Card, progress: Shared) {
         progress.enter(Phase::Waiting);
     };
     if let Some(error) = &card.note.error {
-        return refuse(Trouble::Unmountable, Message::prose(error));
+        let detail = if error == NO_EXFAT { msg!("station-kernel-lacks-exfat") } else { Message::prose(error) };
+        return refuse(Trouble::Unmountable, detail);
     }
     refresh_roster(service);
     if service.link.contact().is_revoked {

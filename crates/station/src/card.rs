@@ -20,6 +20,8 @@ use crate::usb::Place;
 pub(crate) const SOCKET: &str = ".socket";
 /// The mounter's answer where it has done what was asked.
 pub(crate) const DONE: &str = "ok";
+/// Its error for a card that this kernel cannot read. The service says that in the reader's language.
+pub(crate) const NO_EXFAT: &str = "the kernel has no exFAT";
 const MOUNTER_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The mounter's note about a card.

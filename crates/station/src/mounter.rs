@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 use strongroom_client::Failure;
 use strongroom_files::file;
+use strongroom_host::platform;
 use strongroom_types::{UnixMillis, msg};
 
 use crate::card::{self, DONE, Note, SOCKET};
@@ -177,7 +178,11 @@ impl Mounter {
             fs::create_dir_all(&at)?;
             let kind = mount(place, &at, "vfat", "ro")
                 .map(|()| "vfat")
-                .or_else(|_| mount(place, &at, "exfat", "ro").map(|()| "exfat"))?;
+                .or_else(|_| mount(place, &at, "exfat", "ro").map(|()| "exfat"))
+                .map_err(|error| match probed(place, "TYPE").as_deref() {
+                    Some("exfat") if !platform::has_file_system("exfat") => io::Error::other(card::NO_EXFAT),
+                    Some(_) | None => error,
+                })?;
             note.serials.extend(probed(place, "LABEL"));
             volumes.push(((*place).clone(), at, kind));
             Ok::<_, io::Error>(())
@@ -243,7 +248,12 @@ fn mount(place: &Place, at: &Path, kind: &str, mode: &str) -> io::Result<()> {
     let names = if kind == "vfat" { "utf8" } else { "iocharset=utf8" };
     let options = format!("{mode},nosuid,nodev,noexec,noatime,gid={group},dmask=007,fmask=117,time_offset=480,{names}");
     let only = if mode == "rw" { "-iw" } else { "-ir" };
-    output_of(Command::new("mount").args([only, "-t", kind, "-o", &options]).arg(node_of(place)).arg(at)).map(drop)
+    let with = |more: &str| {
+        let options = format!("{options}{more}");
+        output_of(Command::new("mount").args([only, "-t", kind, "-o", &options]).arg(node_of(place)).arg(at)).map(drop)
+    };
+    // A Chinese camera writes short names in GBK. A kernel without that code page still reads the long ones.
+    if kind == "vfat" { with(",codepage=936").or_else(|_| with("")) } else { with("") }
 }
 
 /// Unmounts a card and removes the empty folders that it was on. A folder that is not empty stays.
