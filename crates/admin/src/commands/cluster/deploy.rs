@@ -5,7 +5,9 @@
 
 mod compare;
 mod host;
+mod install;
 mod inventory;
+mod packages;
 mod release;
 mod restart;
 mod settings;
@@ -66,6 +68,8 @@ pub(crate) struct Deploy {
     inventory: PathBuf,
     #[arg(long, value_name = "DIR", default_value = "cluster")]
     to: PathBuf,
+    #[arg(long, value_name = "DIR")]
+    bundle: Option<PathBuf>,
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -91,6 +95,11 @@ impl Deploy {
         let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
         let is_new = !self.to.exists();
         let warnings = if is_new { inventory.rehearse()? } else { Vec::new() };
+        if let Some(bundle) = &self.bundle
+            && !install::install(globals, &inventory, bundle, self.dry_run)?
+        {
+            return Ok(());
+        }
         let (found, unreached) = survey::survey(&inventory, output)?;
         if is_new && !unreached.is_empty() {
             return Err(Failure::failed(msg!("deploy-problem-count", count = unreached.len())));

@@ -13,26 +13,17 @@ use strongroom_types::{msg, with_causes};
 
 use super::host::{Host, is_unreached, left_out, on_each};
 use super::inventory::Inventory;
+use super::packages::{SYSTEM, Source};
 use super::release::{INSTALLED, Release};
 use super::restart::{NOTICED_AFTER, Restarts, await_node};
 use crate::show;
 
-/// With the package's digest and the service.
-const IS_DONE: &str = r#"sudo -n true; if ! systemctl is-active "$2" > /dev/null; then echo down
-elif [ "$(cat "/var/lib/$2.package" 2> /dev/null)" = "$1" ]; then echo done; fi"#;
-/// With the package as its input. It prints nothing for a file that this machine could not install. Packages of 0.1.0 lack
-/// the field, so their program is asked.
-const IN_PACKAGE: &str = r#"folder=$(mktemp -d); trap 'rm -r "$folder"' EXIT; cd "$folder"; cat > strongroom.deb
-own=$(dpkg --print-architecture); dpkg-deb --fsys-tarfile strongroom.deb > /dev/null || exit 0
-case $(dpkg-deb --show --showformat '${Package} ${Architecture}' strongroom.deb) in "strongroom $own") ;; *) exit 0 ;; esac
-version=$(dpkg-deb --field strongroom.deb Strongroom-Version)
-[ -n "$version" ] || version=$(dpkg-deb --extract strongroom.deb files && files/usr/bin/strongroom --version)
-echo "version $version""#;
-/// With the service, and the package as its input.
-const INSTALL: &str = r#"folder=$(mktemp -d); trap 'rm -r "$folder"' EXIT; chmod 755 "$folder"; cat > "$folder/strongroom.deb"
-sudo -n rm -f "/var/lib/$1.package"
-sudo -n apt-get install --yes --quiet --reinstall --allow-downgrades --no-install-recommends "$folder/strongroom.deb" < /dev/null
-sudo -n systemctl restart "$1""#;
+/// These scripts take the service.
+const STATE: &str = r#"sudo -n true; if ! systemctl is-active "$1" > /dev/null; then echo down
+else echo "done $(cat "/var/lib/$1.package" 2> /dev/null)"; fi"#;
+const FORGET_DONE: &str = r#"sudo -n rm -f "/var/lib/$1.package""#;
+const RESTART: &str = r#"sudo -n systemctl restart "$1""#;
+/// With the digest of the packages before the service.
 const NOTE_DONE: &str = r#"systemctl is-active "$2" >&2; echo "$1" | sudo -n tee "/var/lib/$2.package""#;
 
 #[derive(Debug, Args)]
@@ -51,32 +42,35 @@ impl Upgrade {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (output, inventory, client) =
             (globals.output(), Inventory::read(&self.inventory)?, globals.client(Usual::Ops)?);
-        let hashed = std::fs::File::open(&self.package)
-            .and_then(|file| Ok(blake3::Hasher::new().update_reader(file)?.finalize()));
-        let digest = hashed.map_err(Failure::file("read", &self.package))?.to_string();
+        self.package.metadata().map_err(Failure::file("read", &self.package))?;
         let nodes = inventory.nodes.iter().map(|node| (node.host(), "strongroom", Some(node)));
         let all: Vec<_> = nodes
             .chain(inventory.consoles.iter().map(|console| (console.host(), "strongroom-console", None)))
             .collect();
-        let look = [INSTALLED, IS_DONE].concat();
-        let done = on_each(&all, |(host, service, _)| host.run(&look, &[&digest, service], None));
-        let (mut open, mut unreached) = (Vec::new(), Vec::new());
+        let look = [INSTALLED, SYSTEM, STATE].concat();
+        let done = on_each(&all, |(host, service, _)| host.run(&look, &[service], None));
+        let (mut source, mut open, mut unreached) = (Source::at(&self.package), Vec::new(), Vec::new());
+        let has_console = |host: &Host| inventory.consoles.iter().any(|console| console.host().name() == host.name());
         for (machine, said) in all.iter().zip(done) {
             match said {
                 Err(failure) if is_unreached(&failure) => {
                     output.warn(failure.message());
                     unreached.push(machine.0.name().to_owned());
                 }
-                said => open.push((machine, said?)),
+                Err(failure) => return Err(failure),
+                Ok(said) => open.push((machine, source.choose(&machine.0, &said, has_console(&machine.0))?, said)),
             }
         }
-        let Some(((first, ..), _)) = open.first() else { return left_out(&unreached) };
-        let release = self.release_on(first)?;
-        let is_done = |said: &str| has_line(said, "done") && Release::in_output(said).as_ref() == Some(&release);
-        open.retain(|(_, said)| !is_done(said));
+        let Some(release) = open.first().map(|(_, packages, _)| packages.release.clone()) else {
+            return left_out(&unreached);
+        };
+        open.retain(|(_, packages, said)| {
+            !has_line(said, &format!("done {}", packages.digest)) || Release::in_output(said).as_ref() != Some(&release)
+        });
         // A machine that the last run left down comes first: no other node can be spared before it is back.
-        open.sort_by_key(|(_, said)| !has_line(said, "down"));
-        let installed: Vec<_> = open.iter().map(|((host, ..), said)| (host.name(), Release::in_output(said))).collect();
+        open.sort_by_key(|(.., said)| !has_line(said, "down"));
+        let installed: Vec<_> =
+            open.iter().map(|((host, ..), _, said)| (host.name(), Release::in_output(said))).collect();
         if !open.is_empty() {
             self.refuse_earlier(&client, output, &release, &installed).await?;
         }
@@ -101,7 +95,7 @@ impl Upgrade {
         }
         globals.agree(&output.lang.render(&msg!("confirm-upgrade")))?;
         let mut needed = None;
-        for ((host, service, node), _) in open {
+        for ((host, service, node), packages, _) in open {
             // A console needs the nodes of its release.
             if needed.is_some() && node.is_none() {
                 continue;
@@ -118,7 +112,9 @@ impl Upgrade {
                     spared => spared?,
                 }
             }
-            host.run(INSTALL, &[service], Some(&self.package))?;
+            host.run(FORGET_DONE, &[service], None)?;
+            packages.install(host)?;
+            host.run(RESTART, &[service], None)?;
             if Release::in_output(&host.run(INSTALLED, &[], None)?).as_ref() != Some(&release) {
                 let message = msg!("upgrade-other-program", machine = host.name(), version = release.to_string());
                 return Err(Failure::failed(message).hint(msg!("hint-upgrade-other-program")));
@@ -127,7 +123,7 @@ impl Upgrade {
             if let Some(node) = node {
                 await_node(&client, node).await?;
             }
-            host.run(NOTE_DONE, &[&digest, service], None)?;
+            host.run(NOTE_DONE, &[&packages.digest, service], None)?;
         }
         output.show(&json, |page| {
             if unreached.is_empty() {
@@ -135,14 +131,6 @@ impl Upgrade {
             }
         })?;
         needed.map_or_else(|| left_out(&unreached), Err)
-    }
-
-    /// The package's version. A machine reads it, because this one may have no `dpkg-deb`.
-    fn release_on(&self, host: &Host) -> Result<Release, Failure> {
-        Release::in_output(&host.run(IN_PACKAGE, &[], Some(&self.package))?).ok_or_else(|| {
-            Failure::failed(msg!("upgrade-package-unusable", path = self.package.display(), machine = host.name()))
-                .hint(msg!("hint-upgrade-copy-package"))
-        })
     }
 
     async fn refuse_earlier(

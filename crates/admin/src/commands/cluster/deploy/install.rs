@@ -1,0 +1,54 @@
+//! `cluster deploy --bundle`: the program goes to the nodes and consoles that have none. Replacing one is left to
+//! `cluster upgrade`, which knows when a node can be spared.
+
+use std::path::Path;
+
+use strongroom_client::Failure;
+use strongroom_i18n::{columns, keys};
+use strongroom_terminal::session::Globals;
+use strongroom_types::msg;
+
+use super::host::{Host, is_unreached, on_each};
+use super::inventory::Inventory;
+use super::packages::{Packages, SYSTEM, Source};
+use crate::show;
+
+const IS_BARE: &str = r#"command -v "$0" > /dev/null || echo bare"#;
+
+/// Answers whether the machines have the program now, which after a dry run they may not.
+pub(super) fn install(globals: &Globals, inventory: &Inventory, bundle: &Path, is_dry: bool) -> Result<bool, Failure> {
+    let nodes = inventory.nodes.iter().map(|node| (node.host(), false));
+    let all: Vec<_> = nodes.chain(inventory.consoles.iter().map(|console| (console.host(), true))).collect();
+    let looked = on_each(&all, |(host, _)| host.run(&[SYSTEM, IS_BARE].concat(), &[], None));
+    let (output, mut source, mut plan) = (globals.output(), Source::at(bundle), Vec::<(Host, Packages)>::new());
+    for ((host, is_console), said) in all.into_iter().zip(looked) {
+        let said = match said {
+            // The survey names it.
+            Err(failure) if is_unreached(&failure) => continue,
+            said => said?,
+        };
+        if said.lines().any(|line| line == "bare") {
+            let packages = source.choose(&host, &said, is_console)?;
+            // A console may share a node's machine, and gets more.
+            plan.retain(|(other, _)| other.name() != host.name());
+            plan.push((host, packages));
+        }
+    }
+    let Some((_, first)) = plan.first() else { return Ok(true) };
+    let (version, own_version) = (first.release.to_string(), strongroom_node::version::line());
+    if version != own_version {
+        return Err(Failure::failed(msg!("bundle-other-version", version, own_version)));
+    }
+    output.warn_page(|page| {
+        page.sublist(&plan, &columns![it: (Host, Packages); machine: it.0.name(), software_packages: it.1.names()]);
+    });
+    if is_dry {
+        let steps = plan.iter().map(|(host, packages)| keys![machine: host.name(), packages: packages.names()].json());
+        return output.show(&steps.collect(), |_| {}).map(|()| false);
+    }
+    globals.agree(&output.lang.render(&msg!("confirm-install")))?;
+    let installed = on_each(&plan, |(host, packages)| {
+        packages.install(host).inspect(|()| show::warn_about(output, host.name(), &msg!("deploy-installed")))
+    });
+    installed.into_iter().collect::<Result<(), _>>().map(|()| true)
+}
