@@ -27,6 +27,12 @@ function placed(name, percents, ...children) {
   return element;
 }
 
+/** @param {string} id @param {Node[]} children */
+function fill(id, children) {
+  byId(id).textContent = "";
+  byId(id).append(...children);
+}
+
 /** @param {string[]} names */
 const grips = (...names) => names.map((name) => {
   const grip = placed("grip", {});
@@ -52,7 +58,7 @@ function drags(desk, area, begin) {
     let hasMoved = false;
     area.setPointerCapture(down.pointerId);
     area.onpointermove = (event) => {
-      hasMoved ||= Math.hypot(event.clientX - down.clientX, event.clientY - down.clientY) >= DRAG_MIN;
+      hasMoved = hasMoved || Math.hypot(event.clientX - down.clientX, event.clientY - down.clientY) >= DRAG_MIN;
       if (hasMoved) move(pointOf(event));
       desk.change();
     };
@@ -113,7 +119,7 @@ export class Stage {
     const { mask, film, chosen } = this.desk;
     byId("loading").hidden = !this.isLoading();
     byId("stage").classList.toggle("paused", film.video.paused);
-    byId("drawn").replaceChildren(...mask.boxes.flatMap((box, index) => {
+    fill("drawn", mask.boxes.flatMap((box, index) => {
       if (!box.holds(film.time)) return [];
       const [left, top, width, height] = box.sidesAt(film.time);
       const element = placed(box === chosen ? "chosen" : "", { left, top, width, height }, ...box === chosen ? grips("nw", "ne", "sw", "se") : []);
@@ -205,9 +211,9 @@ export class Timeline {
       element.append(words);
       return element;
     };
-    byId("kept").replaceChildren(bar(mask.part, byId("kept").dataset.words));
-    byId("moving").replaceChildren(...mask.boxes.map((box, index) => placed("lane", {}, bar(box, `${byId("moving").dataset.words} ${index + 1}`))));
-    byId("silent").replaceChildren(...mask.muted.map((span) => bar(span)));
+    fill("kept", [bar(mask.part, byId("kept").dataset.words)]);
+    fill("moving", mask.boxes.map((box, index) => placed("lane", {}, bar(box, `${byId("moving").dataset.words} ${index + 1}`))));
+    fill("silent", mask.muted.map((span) => bar(span)));
     byId("needle").style.setProperty("left", `${this.percentOf(film.time)}%`);
     this.drawWave();
   }

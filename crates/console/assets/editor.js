@@ -229,7 +229,7 @@ for (const name of ["picture", "sound"]) {
     listen();
   });
 }
-for (const button of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-words]:is(button)"))) {
+for (const button of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("button[data-words]"))) {
   button.onclick = () => {
     byId("words").value = button.dataset.words ?? "";
     form.requestSubmit();

@@ -1,6 +1,6 @@
 // Puts the chosen file into its form as text.
 
-const BYTES_MAX = 600_000;
+const BYTES_MAX = 600000;
 const chosen = /** @type {HTMLInputElement} */ (document.getElementById("chosen"));
 const field = /** @type {HTMLInputElement} */ (chosen.form?.elements.namedItem("file"));
 

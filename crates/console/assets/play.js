@@ -38,6 +38,7 @@ setInterval(() => {
 
 // A browser reports a first answer that failed as a format that it does not know.
 const fail = () => setTimeout(() => {
+  // newer responseStatus: without it, a failed answer is told as an item that cannot be shown.
   const hasFailed = performance.getEntriesByName(footage.src).some(entry => entry.responseStatus >= 400);
   byId(hasFailed || footage.error?.code === MediaError.MEDIA_ERR_NETWORK ? "broken" : "undecodable").hidden = false;
 }, 200);
@@ -52,7 +53,7 @@ if (footage) {
 }
 
 if (footage instanceof HTMLVideoElement) {
-  const play = byId("play"), seek = byId("seek"), mark = byId("mark"), film = new Film(footage, Number(at) || 0, fail);
+  const play = byId("play"), seek = byId("seek"), position = byId("position"), mark = byId("mark"), film = new Film(footage, Number(at) || 0, fail);
   if (second) {
     const other = new Film(second, 0, () => { byId("broken").hidden = false; });
     second.muted = true;
@@ -66,7 +67,8 @@ if (footage instanceof HTMLVideoElement) {
     play.textContent = footage.paused ? play.dataset.play : play.dataset.pause;
     seek.max = film.length || 0;
     seek.value = film.time;
-    seek.ariaValueText = byId("position").textContent = `${length(film.time)} / ${length(film.length)}`;
+    position.textContent = `${length(film.time)} / ${length(film.length)}`;
+    seek.setAttribute("aria-valuetext", position.textContent);
     byId("broken").querySelector("a").search = `at=${Math.floor(film.time)}${footage.dataset.choice}`;
     for (const link of document.querySelectorAll(".tracks a")) {
       const query = new URLSearchParams(link.search);

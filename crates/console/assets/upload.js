@@ -108,7 +108,7 @@ const attempt = async (entry, asked) => {
   const recording = recordingOf(entry);
   if (recording && !recording.item) throw { text: words.failed };
   const tell = (text, bytes) => { say(entry, `${text} ${size(bytes)}`); entry.part("progress").value = bytes / (file.size || 1); };
-  entry.sha256 ||= await sha256(file, bytes => tell(words.reads, bytes)).catch(() => { throw { text: words.unreadable }; });
+  if (!entry.sha256) entry.sha256 = await sha256(file, bytes => tell(words.reads, bytes)).catch(() => { throw { text: words.unreadable }; });
   const facts = { ...asked, size: file.size, sha256: entry.sha256 };
   const { read } = start === entry.shown ? entry : await factsOf(file, path, start);
   const opened = await put("open", { ...facts, name: file.name, read, round, recording: recording?.item ?? "" });
@@ -170,4 +170,9 @@ addEventListener("drop", event => {
   event.preventDefault();
   addAll([...event.dataTransfer.items].map(item => item.webkitGetAsEntry() ?? item.getAsFile()).filter(Boolean));
 });
-addEventListener("beforeunload", event => { if (unfinished().length) event.preventDefault(); });
+addEventListener("beforeunload", event => {
+  if (!unfinished().length) return;
+  event.preventDefault();
+  // Chromium before 119 asks only for this.
+  event.returnValue = true;
+});

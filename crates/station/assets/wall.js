@@ -4,8 +4,10 @@ const STALE_MS = 10000;
 let heardAt = performance.now();
 
 async function refresh() {
+  const waiting = new AbortController();
+  setTimeout(() => waiting.abort(), STALE_MS);
   try {
-    const answer = await fetch(location.href, { signal: AbortSignal.timeout(STALE_MS) });
+    const answer = await fetch(location.href, { signal: waiting.signal });
     const fresh = new DOMParser().parseFromString(await answer.text(), "text/html").querySelector("main");
     const shown = document.querySelector("main");
     if (fresh && shown) {
