@@ -1339,6 +1339,7 @@ player-item = The item
 player-player-needs-javascript = The player needs JavaScript.
 player-item-cannot-shown = This item cannot be shown.{ " " }
 player-check-this-pc = Check this PC
+player-watermark-missing = This browser cannot show your name over the picture, so nothing is played. Load the page again, or use another browser.
 player-stopped = It stopped: the view has ended, or the cluster does not answer.{ " " }
 player-this-view = This view
 player-screen-only = On the screen only; no file is given. It ends when this page is closed, and stands in the register of views.

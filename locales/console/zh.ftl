@@ -1279,6 +1279,7 @@ player-item = 资料页
 player-player-needs-javascript = 播放需要启用 JavaScript。
 player-item-cannot-shown = 无法显示这件资料。
 player-check-this-pc = 检查本机
+player-watermark-missing = 此浏览器无法在画面上显示水印，因此不予播放。请刷新页面，或换用其他浏览器。
 player-stopped = 播放中断：查阅已结束，或集群没有应答。
 player-this-view = 本次查阅
 player-screen-only = 只在屏幕上看，不提供文件。关闭页面即结束，并记入查阅登记。

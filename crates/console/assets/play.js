@@ -4,6 +4,24 @@ import { Film } from "./film.js";
 
 const byId = id => document.getElementById(id);
 const { address, key, now, at, beatMs, idleMs } = byId("viewing").dataset;
+
+// Without its watermark the player goes, before any footage is asked for or at the clock's next tick.
+const isMarked = picture => {
+  const watermark = picture.querySelector(".watermark");
+  if (!watermark) return false;
+  const over = watermark.getBoundingClientRect(), under = picture.getBoundingClientRect();
+  const { position, visibility, opacity } = getComputedStyle(watermark);
+  const covers = ["top", "right", "bottom", "left"].every(side => Math.abs(over[side] - under[side]) < 2);
+  return covers && position === "absolute" && visibility === "visible" && opacity > 0;
+};
+const requireWatermark = () => {
+  const picture = document.querySelector("#player .picture");
+  if (!picture || isMarked(picture)) return;
+  byId("player").remove();
+  byId("unmarked").hidden = false;
+};
+requireWatermark();
+
 const footage = byId("footage"), second = byId("second"), player = byId("player");
 const FRAME_S = 1 / 25;
 // The cluster's time in Beijing, whatever this PC's clock says.
@@ -32,6 +50,7 @@ addEventListener("pageshow", beat);
 addEventListener("pagehide", () => tell("?leaving=yes"));
 
 setInterval(() => {
+  requireWatermark();
   const time = new Date(Date.now() + ahead).toISOString().slice(0, 19).replace("T", " ");
   for (const clock of document.querySelectorAll(".watermark .now")) clock.textContent = time;
 }, 500);

@@ -166,6 +166,7 @@ async fn player(v: &Visit) -> Answer {
                     @if let Err(failure) = &shown { (v.failure(failure)) " " }
                     (parts::link(v, "/check", v.t("player-check-this-pc")))
                 })) }
+                #unmarked role="alert" hidden { (parts::note(Tone::Amber, v.t("player-watermark-missing"))) }
                 #broken role="alert" hidden { (parts::note(Tone::Amber, html! {
                     (v.t("player-stopped"))
                     a href=(here) { (v.t("ui-try-again")) }
