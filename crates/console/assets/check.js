@@ -3,7 +3,9 @@
 const plays = (codec) => document.createElement("video").canPlayType(`video/mp4; codecs="${codec}"`);
 const checks = {
   script: () => true,
-  passkeys: () => isSecureContext && window.AuthenticatorAttestationResponse?.prototype.getPublicKey,
+  passkeys: () => window.PublicKeyCredential,
+  // newer getPublicKey: this asks for it.
+  "new-key": () => window.AuthenticatorAttestationResponse?.prototype.getPublicKey,
   "own-key": () => window.PublicKeyCredential?.isUserVerifyingPlatformAuthenticatorAvailable(),
   h264: () => plays("avc1.640028"),
   h265: () => plays("hvc1.1.6.L120.90"),

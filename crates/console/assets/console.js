@@ -1,5 +1,8 @@
 // Shortcuts and the print button. Every page works without them, and no key signs.
 
+// A browser before Chromium 80 cannot parse this line, and too-old.js then shows the note.
+document.getElementById("too-old")?.remove();
+
 for (const button of document.querySelectorAll("[data-print]")) {
   button.hidden = false;
   button.addEventListener("click", () => print());

@@ -6,6 +6,12 @@ const form = document.querySelector("form[data-make]");
 const [button, failed] = [form.querySelector("button"), form.querySelector("[role=alert]")];
 const random = () => crypto.getRandomValues(new Uint8Array(32));
 
+// newer getPublicKey: this asks for it first, or a key would be made that nobody can register.
+if (!window.AuthenticatorAttestationResponse?.prototype.getPublicKey) {
+  button.disabled = true;
+  document.getElementById("cannot-make").hidden = false;
+}
+
 form.addEventListener("submit", async (event) => {
   event.preventDefault();
   button.disabled = failed.hidden = true;
@@ -24,6 +30,7 @@ form.addEventListener("submit", async (event) => {
         attestation: "none",
       },
     });
+    // newer getPublicKey: without it the button is disabled.
     form.elements._public_key.value = hex(response.getPublicKey());
     form.elements._new_credential.value = hex(rawId);
     form.submit();

@@ -60,6 +60,7 @@ const fail = () => setTimeout(() => {
   // newer responseStatus: without it, a failed answer is told as an item that cannot be shown.
   const hasFailed = performance.getEntriesByName(footage.src).some(entry => entry.responseStatus >= 400);
   byId(hasFailed || footage.error?.code === MediaError.MEDIA_ERR_NETWORK ? "broken" : "undecodable").hidden = false;
+  byId("no-h264").hidden = footage.canPlayType?.('video/mp4; codecs="avc1.640028"') !== "";
 }, 200);
 
 if (footage instanceof HTMLImageElement) {

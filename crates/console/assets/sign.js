@@ -24,6 +24,10 @@ async function sign(form) {
 
 for (const form of document.querySelectorAll("form[data-sign]")) {
   const [button, failed] = [form.querySelector("button"), form.querySelector("[role=alert]")];
+  if (!window.PublicKeyCredential) {
+    button.disabled = true;
+    form.querySelector("[data-no-passkeys]").hidden = false;
+  }
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     button.disabled = failed.hidden = true;

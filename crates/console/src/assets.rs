@@ -33,6 +33,7 @@ assets! {
     "progress.js"
     "sha256.js"
     "upload.js"
+    "too-old.js"
 }
 
 /// One folder for all, so that a script can name another.

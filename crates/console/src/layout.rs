@@ -45,8 +45,11 @@ pub(crate) fn response(v: &Visit, page: &Page, inbox_count: usize) -> Response {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
+                // Browsers with two engines take this as the choice of Chromium.
+                meta name="renderer" content="webkit";
                 title { (page.title) " · " (v.t("layout-strongroom")) }
                 link rel="icon" href=(assets::address("icon.svg"));
+                script defer src=(assets::address("too-old.js")) {}
                 @for name in ["console.css", "console.js"].iter().chain(&page.assets) {
                     @if name.ends_with(".css") { link rel="stylesheet" href=(assets::address(name)); }
                     @else { script type="module" src=(assets::address(name)) {} }
@@ -107,6 +110,7 @@ fn bar(v: &Visit) -> Markup {
                     form method="post" action="/logout" { (v.key_field()) button { (v.t("layout-log-out")) } }
                 }
             }
+            p #too-old .note.amber role="alert" hidden { (v.t("layout-browser-too-old")) }
         }
     }
 }

@@ -181,6 +181,7 @@ impl Text {
                     (v.t("sign-key-failed"))
                     a href="/check" { (v.t("ui-check-computer-link")) }
                 }
+                .note.amber role="alert" data-no-passkeys hidden { (v.t("sign-browser-has-no-passkeys")) }
                 noscript { .note.amber { (v.t("ui-key-needs-javascript")) } }
             }
         }

@@ -19,6 +19,7 @@ async fn check(v: &Visit) -> Answer {
     let checks = [
         ("script", "JavaScript", v.t("check-without-scripts")),
         ("passkeys", v.t("ui-passkeys"), v.t("check-browser-too-old")),
+        ("new-key", v.t("enrol-make-key"), v.t("check-make-key-elsewhere")),
         ("own-key", v.t("check-key-in-this-computer"), v.t("check-use-usb-key")),
         ("h264", v.t("check-h-264-video"), player),
         ("h265", v.t("check-h-265-video"), player),

@@ -55,6 +55,7 @@ fn make(v: &Visit, invitation: &ShowInvitationResponse) -> Answer {
                 (v.t("enrol-key-not-made"))
                 a href="/check" { (v.t("ui-check-computer-link")) }
             }
+            #cannot-make .note.amber role="alert" hidden { (v.t("enrol-browser-cannot-make-key")) }
             noscript { .note.amber { (v.t("ui-key-needs-javascript")) } }
         }
     })

@@ -163,6 +163,7 @@ async fn player(v: &Visit) -> Answer {
                 noscript { (parts::note(Tone::Amber, v.t("player-player-needs-javascript"))) }
                 #undecodable role="alert" hidden[shown.is_ok()] { (parts::note(Tone::Amber, html! {
                     (v.t("player-item-cannot-shown"))
+                    span #no-h264 hidden { (v.t("player-browser-lacks-h-264")) }
                     @if let Err(failure) = &shown { (v.failure(failure)) " " }
                     (parts::link(v, "/check", v.t("player-check-this-pc")))
                 })) }
