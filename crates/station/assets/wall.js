@@ -20,5 +20,7 @@ async function refresh() {
   setTimeout(refresh, PERIOD_MS);
 }
 
+// The style sheet tells any other browser that it is too old.
+if (window.AbortController) document.body.classList.add("refreshed");
 setTimeout(refresh, PERIOD_MS);
 setInterval(() => document.body.classList.toggle("stale", performance.now() - heardAt > STALE_MS), PERIOD_MS / 2);
