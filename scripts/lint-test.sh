@@ -13,19 +13,20 @@ mkdir -p scripts
 cp -r "$scripts"/{lint,lint.sh,tools.sh,conda.sh} scripts/
 exempt=scripts/lint/exempt.txt
 # Linting these scripts again in every case would only cost time.
-printf '%s\n' scripts/{lint,tools,conda}.sh >"$exempt"
+printf '%s\n' scripts/{lint,tools,conda}.sh scripts/lint/browsers.mjs >"$exempt"
 git add .
 
-# expect CLAIM FAILED [TEXT]: lint.sh fails by exactly the linters FAILED and says TEXT, or passes if FAILED is empty.
+# expect CLAIM FAILED [TEXT...]: lint.sh fails by exactly the linters FAILED and says each TEXT, or passes if FAILED is empty.
 expect() {
-    local report status=0
+    local report text unsaid=() status=0
     report=$(scripts/lint.sh 2>&1) || status=$?
     if [ "$2" ]; then
-        [[ $status == 1 && $report == *"${3:-}"* && $report == *"; failed: $2" ]] && return
+        for text in "${@:3}"; do [[ $report == *"$text"* ]] || unsaid+=("lint.sh does not say: $text"); done
+        [[ $status == 1 && ${#unsaid[@]} == 0 && $report == *"; failed: $2" ]] && return
     else
         [ "$status" = 0 ] && return
     fi
-    printf '%s\n' "$report" "lint-test: it is not true that $1 (exit code $status)" >&2
+    printf '%s\n' "$report" "${unsaid[@]}" "lint-test: it is not true that $1 (exit code $status)" >&2
     exit 1
 }
 
@@ -69,6 +70,48 @@ write new.js 'import { twice } from "./old.js";\ndocument.title = String(twice(1
 write new.mjs 'import { readFileSync } from "node:fs";\nreadFileSync(process.argv[2]);'
 write new.sh '#!/bin/sh\ncd folder || exit'
 expect "good files pass, also where they import exempt ones" ''
+forget
+
+# too_new FILE LINE WORDS...: each pair adds a line to an exempt file, and what lint.sh must say of that line.
+too_new() {
+    local file=crates/web/$1 count=0
+    shift
+    mkdir -p "$(dirname "$file")"
+    echo "$file" >>"$exempt"
+    while [ $# -gt 0 ]; do
+        echo "$1" >>"$file"
+        findings+=("$file:$((++count)): $2")
+        shift 2
+    done
+}
+
+findings=()
+lacks='Chromium 80 lacks'
+too_new assets/assign.js 'let a; a ??= 1;' 'not the syntax'
+too_new assets/await.js 'await fetch("/");' 'not the syntax'
+too_new assets/calls.js \
+    'document.body.replaceChildren();' "$lacks replaceChildren" \
+    '[{ at: 1 }].at(-1);' "$lacks at" \
+    'AbortSignal.timeout(1);' "$lacks timeout" \
+    'structuredClone(1);' "$lacks structuredClone" \
+    'document.querySelector("a:is(.b)"); // newer hasOwn: the mark of another name.' "$lacks is" \
+    '"a".replaceAll("a", "b");' "$lacks replaceAll"
+too_new assets/styles.css \
+    'a { inset: 0; }' "$lacks inset" \
+    'a:has(b) { color: red; }' "$lacks has" \
+    'a { display: flex; gap: 1px; }' "$lacks flex-gap" \
+    'a { height: 1dvh; }' "$lacks dvh" \
+    'a { overflow: clip; }' "$lacks clip"
+too_new page/page.html \
+    '<style>a { aspect-ratio: 1; }</style>' "$lacks aspect-ratio" \
+    '<script>Object.hasOwn({}, "a");</script>' "$lacks hasOwn"
+expect "what Chromium 80 lacks is reported, also in exempt files" browsers "${findings[@]}"
+forget
+
+write crates/web/assets/good.js '// newer replaceChildren: it is asked for.\ndocument.body.replaceChildren?.();\nalert({ at: 1 }.at);'
+write crates/web/assets/good.css 'a { display: grid; gap: 1px; }\nb { display: flex; gap: 1px; }
+@supports not (gap: revert) { b > * { margin: 1px; } }\n/* newer accent-color: it only adorns. */\na { accent-color: red; }'
+expect "old forms, marked uses and flex gaps with margins pass" ''
 forget
 
 echo gone.sh >>"$exempt"

@@ -6,13 +6,15 @@
 #   shell        shellcheck
 #   Python       ruff         mypy --strict
 #   JavaScript   biome        tsc --checkJs --strict
+#
+# What the product sends to browsers, exempt or not, is also held against Chromium 80: see scripts/lint/browsers.mjs.
 set -euo pipefail
 shopt -s inherit_errexit lastpipe
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 exempt_list=scripts/lint/exempt.txt
 declare -A exempt
-shell=() python=() python_source=() javascript=() browser_source=() node_source=() failed=()
+shell=() python=() python_source=() javascript=() browser_source=() node_source=() pages=() failed=()
 
 main() {
     local file linters
@@ -27,7 +29,9 @@ main() {
 
     read_exempt || failed+=("$exempt_list")
     git ls-files -z --cached --others --exclude-standard --deduplicate | while IFS= read -r -d '' file; do
-        if [ -f "$file" ] && [ ! -L "$file" ] && [ -z "${exempt[$file]:-}" ]; then sort_in "./$file"; fi
+        if [ ! -f "$file" ] || [ -L "$file" ]; then continue; fi
+        if [[ $file =~ ^crates/[^/]+/(assets|page)/.*\.(js|css|html)$ ]]; then pages+=("$file"); fi
+        if [ -z "${exempt[$file]:-}" ]; then sort_in "./$file"; fi
     done
 
     lint shellcheck run_shellcheck "${shell[@]}"
@@ -36,6 +40,7 @@ main() {
     lint biome run_biome "${javascript[@]}"
     lint tsc run_tsc "${browser_source[@]}"
     types=node lint tsc run_tsc "${node_source[@]}"
+    lint browsers run_browsers "${pages[@]}"
     if [ "${#failed[@]}" -gt 0 ]; then
         echo "lint: mend what is reported above; failed: ${failed[*]}" >&2
         exit 1
@@ -101,6 +106,8 @@ run_mypy() {
 run_biome() {
     with_endings biome lint --config-path=scripts/lint/biome-rules.json --error-on-warnings --colors=off -- "$@"
 }
+
+run_browsers() { node scripts/lint/browsers.mjs "$linters" "$@"; }
 
 # tsc also reports on what a file imports, so its findings in exempt files are dropped.
 run_tsc() {
