@@ -141,8 +141,10 @@ async fn player(v: &Visit) -> Answer {
     let mut shown = media::shown(v, &viewing).await;
     let with_choice;
     if let Ok(Shown::Media(probed)) = shown {
-        with_choice = Shown::Media(chosen(v, probed)?);
-        shown = Ok(&with_choice);
+        let probed = chosen(v, probed)?;
+        let checked = Box::pin(probed.check_conversion()).await;
+        with_choice = Shown::Media(probed);
+        shown = checked.map(|()| &with_choice);
     }
     let is_film = matches!(&shown, Ok(Shown::Media(probed)) if !probed.is_still);
     let visit = if is_film { desk::Visited::of(v, &viewing, &item).await } else { desk::Visited::default() };
