@@ -127,7 +127,8 @@ fn is_ours(pid: u32, expected: &[OsString]) -> bool {
     let Some(line) = command_line(pid) else { return false };
     let arguments: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
     let expected: Vec<&[u8]> = expected.iter().map(|word| word.as_encoded_bytes()).collect();
-    arguments.get(1..=expected.len()).is_some_and(|found| found == expected)
+    // An emulator puts its own words first.
+    (1..=3).any(|first| arguments.get(first..first + expected.len()).is_some_and(|found| found == expected))
 }
 
 /// The command line of a process that runs. Linux shows an empty one while a process executes a program, as each of
