@@ -9,11 +9,17 @@ export CARGO_TARGET_DIR
 # Cargo unifies features over the packages that it is asked for. Asking for all of them gives every target the same
 # features, so none compiles again what another has built.
 ALL := --locked --workspace
+# With FOR=x86_64 or FOR=aarch64, what we ship is built against glibc 2.28. Without it, it is built for this machine.
+CROSS := $(if $(FOR),scripts/cross.sh $(FOR))
 # What we ship has RocksDB from source and aws-lc as it comes, whatever .cargo/local.toml says.
-SHIPPED := rocksdb=$$(scripts/rocksdb.sh source) && ROCKSDB_LIB_DIR=$$rocksdb AWS_LC_SYS_NO_JITTER_ENTROPY=0
+SHIPPED := rocksdb=$$($(CROSS) scripts/rocksdb.sh source) && ROCKSDB_LIB_DIR=$$rocksdb AWS_LC_SYS_NO_JITTER_ENTROPY=0 $(CROSS) env
 OPEN := (
 CRATES := $(notdir $(wildcard crates/*)) benches xtask
-RELEASE := $(CARGO_TARGET_DIR)/release
+RELEASE := $(CARGO_TARGET_DIR)/$(if $(FOR),$(FOR)-unknown-linux-gnu/)release
+DIST := $(CARGO_TARGET_DIR)/dist
+PACK := $(CROSS) python3 -B deploy/package/make.py "$(RELEASE)/strongroom"
+EMULATED := scripts/cross.sh aarch64 tests/machines/emulated.sh
+SAME_BYTES := --locked --package strongroom-codec --package strongroom-engine --lib --test replay
 # Trial clusters run their long timers three times as fast.
 # With glibc's setting in place, the binary need not start itself again on AMD (crates/strongroom/src/memory.rs).
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000 cargo nextest run $(ALL)
@@ -26,7 +32,7 @@ WANTED := $(if $(WITHOUT),not test(/^archives::.*_a_bucket_/),all())
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev check test soak slowest long stores only crate console whole lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
+.PHONY: help demo dev check test soak slowest long stores only crate console whole lives flips faults crashes disasters upgrade build deb dist bundle portable mixed browser ffmpegs installed machines station whisper ceph bench \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -52,7 +58,7 @@ test: ## every test, with real processes, disks and browsers; durations in targe
 	$(NEXTEST) --filterset '$(WANTED)'
 
 soak: root ## before a release, as root: the parts that have not passed on this code; PARTS="docs flips", or PARTS=--list
-	@scripts/soak.sh $(PARTS)
+	@FOR=x86_64 scripts/soak.sh $(PARTS)
 
 slowest: ## the longest tests of the last `make test` or `make only`, with their seconds
 	@sed -nE 's/.*<testcase name="([^"]*)".* time="([0-9.]*)".*/\2 \1/p' target/nextest/default/junit.xml | sort -nr | head -n 40
@@ -112,19 +118,47 @@ upgrade: ## a cluster of the last release, built from the history, is upgraded n
 build: bootstrap ## the binary that we ship, in target/release/strongroom
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom
 
-deb: build ## a Debian package, in target/deb
+deb: build ## a Debian package for this machine, in target/deb
 	@scripts/bootstrap.sh --forms
 	rm -f "$(CARGO_TARGET_DIR)"/deb/*.deb
-	deploy/deb.sh "$(RELEASE)/strongroom" "$(CARGO_TARGET_DIR)/deb"
+	$(PACK) "$(CARGO_TARGET_DIR)/deb"
+
+dist: ## the offline bundle, in target/dist: deb, rpm and tarball for x86-64 and aarch64, from glibc 2.28 on
+	rm -rf "$(DIST)"
+	$(MAKE) --no-print-directory bundle FOR=x86_64
+	$(MAKE) --no-print-directory bundle FOR=aarch64
+
+bundle: build ## the part of it for one architecture: make bundle FOR=x86_64
+	@scripts/bootstrap.sh --dist
+	$(PACK) "$(DIST)" --bundle
+
+portable: root bundle ## that part on glibc 2.28 without a network, by rpm and from the tarball: sudo make portable FOR=aarch64
+	$(if $(FOR),,$(error name the architecture, as in: make portable FOR=x86_64))
+	@scripts/bootstrap.sh --machines
+	$(CROSS) $(if $(filter aarch64,$(FOR)),tests/machines/emulated.sh) tests/machines/portable.sh "$(DIST)"
+
+mixed: root ## emulated aarch64: the codecs' bytes, the recorded logs, and a cluster with x86-64 nodes; as root
+	$(MAKE) --no-print-directory build FOR=x86_64
+	$(MAKE) --no-print-directory build FOR=aarch64
+	$(EMULATED) tests/machines/mixed.sh $(foreach it,x86_64 aarch64,"$(CARGO_TARGET_DIR)/$(it)-unknown-linux-gnu/release/strongroom")
+	scripts/cross.sh aarch64 cargo test $(SAME_BYTES) --no-run
+	$(EMULATED) cargo test $(SAME_BYTES)
+
+browser: build ## console, wall and the judge's page in Chromium 80
+	@scripts/bootstrap.sh --browser
+	tests/machines/browser.sh "$(RELEASE)/strongroom"
+
+ffmpegs: ## the tests of films with other versions of ffmpeg: make ffmpegs VERSIONS="4.4 7.1"
+	tests/machines/ffmpegs.sh $(or $(VERSIONS),4.2 9.0)
 
 installed: root deb ## the package on a minimal Debian 12: demo, form, disc and clip as an unprivileged user; as root
 	@scripts/bootstrap.sh --machines
 	tests/machines/installed.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
-machines: root deb ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
+machines: root bundle ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
 	@scripts/bootstrap.sh --machines
-	tests/machines/founding.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
-	tests/machines/deploy.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
+	tests/machines/founding.sh "$(DIST)"/strongroom_*_$$(dpkg --print-architecture).deb
+	tests/machines/deploy.sh "$(DIST)"
 
 station: root deb ## an ingest station in QEMU, from the package to cleared FAT32 and exFAT cards at real USB ports; as root
 	@scripts/bootstrap.sh --station

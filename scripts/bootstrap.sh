@@ -12,8 +12,9 @@
 #   scripts/bootstrap.sh --check   as --forms and --lint, and cargo-nextest and poppler, for in-process tests
 #   scripts/bootstrap.sh --test    as --check, and what the tests of clusters run: Chromium, axe-core, ffmpeg, Go and more;
 #                                  MinIO needs micromamba, unless WITHOUT=minio leaves its tests out
+#   scripts/bootstrap.sh --dist    as --forms, and rpm, QEMU and Perl for the offline bundle
 #   scripts/bootstrap.sh --machines  for building, and debootstrap, iproute2 and poppler for the tests of the package
-#   scripts/bootstrap.sh --station | --ceph | --whisper | --deny   what these parts of the soak need, such as QEMU
+#   scripts/bootstrap.sh --browser | --station | --ceph | --whisper | --deny   what these parts of the soak need, such as QEMU
 #   scripts/bootstrap.sh --soak    all of it
 set -euo pipefail
 # Without this, Ctrl-C fails one step, and the next way is tried.
@@ -86,14 +87,16 @@ case "${1:-}" in
     --lint) needs=(lint) ;;
     --check) needs=(lint forms check) ;;
     --test) needs=(lint forms check test) ;;
+    --dist) needs=(forms dist) ;;
+    --browser) needs=(browser) ;;
     --machines) needs=(machines release) ;;
     --station) needs=(machines station release) ;;
     --ceph) needs=(lint forms check test ceph) ;;
     --whisper) needs=(lint forms check test whisper) ;;
     --deny) needs=(deny) ;;
-    --soak) needs=(lint forms check test machines station ceph whisper deny release) ;;
+    --soak) needs=(lint forms check test dist browser machines station ceph whisper deny release) ;;
     *)
-        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --lint | --check | --test | --machines | --station | --ceph | --whisper | --deny | --soak]"
+        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --lint | --check | --test | --dist | --browser | --machines | --station | --ceph | --whisper | --deny | --soak]"
         exit 2
         ;;
 esac
@@ -144,7 +147,21 @@ if needs test; then
     if ! /usr/bin/python3 -I -c 'import cv2' 2>/dev/null; then missing+=(python3-opencv); fi
     if ! has firefox-esr && ! has firefox; then missing+=(firefox-esr); fi
 fi
+if needs forms && ! has python3; then missing+=(python3); fi
+if needs dist; then
+    if ! has rpmbuild; then missing+=(rpm); fi
+    if ! has qemu-aarch64; then missing+=(qemu-user); fi
+    if ! perl -MFindBin -e1 2>/dev/null; then missing+=(perl); fi
+fi
+if needs browser; then
+    for package in python3-venv ffmpeg libnss3 libasound2 libgl1 libglib2.0-0 libdbus-1-3 libfontconfig1 libgssapi-krb5-2 \
+        libx11-xcb1 libxcomposite1 libxcursor1 libxdamage1 libxi6 libxkbcommon0 libxrandr2 libxtst6; do
+        dpkg-query --status "$package" >/dev/null 2>&1 || missing+=("$package")
+    done
+fi
 if needs machines; then
+    if ! has isoinfo; then missing+=(genisoimage); fi
+    if ! has busybox || ldd "$(command -v busybox)" >/dev/null 2>&1; then missing+=(busybox-static); fi
     if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi
     if ! has ip; then missing+=(iproute2); fi
     if ! has sudo; then missing+=(sudo); fi

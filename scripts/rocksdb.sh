@@ -24,14 +24,17 @@ flags=(
     -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT
     -DROCKSDB_AUXV_GETAUXVAL_PRESENT -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT
 )
-case $(uname -m) in
+# Under scripts/cross.sh, the library is for that target.
+compiler=${TARGET_CXX:-clang++}
+case ${CROSS_ARCHITECTURE:-$(uname -m)} in
     x86_64) flags+=(-msse4.2 -mpclmul) ;;
+    # RocksDB asks the kernel before it uses these, and the compiler uses them only where the code names them.
     aarch64) flags+=(-march=armv8-a+crc+crypto) ;;
 esac
 # Each unit parses RocksDB's headers once, and takes about 2 GiB of memory.
 units=8
 
-source_folder=$cache/rocksdb-$crate_version-source-$(cksum <<<"${flags[*]}" | cut -d' ' -f1)
+source_folder=$cache/rocksdb-$crate_version-source-$(cksum <<<"${flags[*]}${TARGET_CXX:-}" | cut -d' ' -f1)
 conda_folder=$cache/rocksdb-$version-conda
 
 # The folder into which cargo has unpacked a dependency.
@@ -57,10 +60,10 @@ compile() {
     jobs=$((memory_gib / 2 < $(nproc) ? memory_gib / 2 : $(nproc)))
     # shellcheck disable=SC2016 # the inner shell expands these
     (cd "$work" && printf '%s\n' unit-*.cc | xargs -P "$((jobs > 0 ? jobs : 1))" -I{} \
-        sh -c '"$@" -c "$0" && echo "rocksdb: compiled $0" >&2' {} clang++ "${flags[@]}" \
+        sh -c '"$@" -c "$0" && echo "rocksdb: compiled $0" >&2' {} "$compiler" "${flags[@]}" \
         -I"$crate" -I"$crate/rocksdb" -I"$crate/rocksdb/include" \
         -I"$crate/rocksdb/third-party/gtest-1.8.1/fused-src" -I"$lz4/liblz4/lib" -I"$zstd/zstd/lib")
-    ar crs "$work/librocksdb.a" "$work"/unit-*.o
+    "${TARGET_AR:-ar}" crs "$work/librocksdb.a" "$work"/unit-*.o
     mv "$work/librocksdb.a" "$source_folder/"
     rm -r "$work"
 }

@@ -16,7 +16,7 @@ passed=tests/soak/passed.txt
 code=(. ":!$passed" ':!*.md')
 followed=(README.md docs/operate docs/use docs/verify.md)
 # With one of these, a part would do less than its line says. Make exports what its command line sets.
-narrowing=(MAKEFLAGS TESTS ARGS ROUNDS SEED WITHOUT STRONGROOM_TRIAL_SPEED)
+narrowing=(MAKEFLAGS TESTS ARGS VERSIONS ROUNDS SEED WITHOUT STRONGROOM_TRIAL_SPEED)
 
 say() { printf 'soak: %s\n' "$*" >&2; }
 names() { awk '/^[a-z]/ { print $1 }' "$parts"; }

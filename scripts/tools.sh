@@ -4,10 +4,12 @@
 #
 #   scripts/tools.sh typst | cargo-nextest | cargo-deny   conda-forge's build where micromamba exists, else compiled
 #   scripts/tools.sh --no-compile NAME                    the same, but fails where it would have to compile
+#   scripts/tools.sh typst-for TARGET                     Typst for a Rust target; compiled, under scripts/cross.sh, for another's
+#   scripts/tools.sh ffmpeg VERSION                       conda-forge's build
 #   scripts/tools.sh typst-licences                       the licences of Typst and of what is linked into it
 #   scripts/tools.sh minio-server                         conda-forge's build; fails without micromamba
 #   scripts/tools.sh promtool                             the one on PATH, else Debian's, whose package would start a server
-#   scripts/tools.sh sshd                                 Debian's, unpacked for the same reason
+#   scripts/tools.sh sshd | qemu-user-static              Debian's, unpacked, because their packages change the whole machine
 #   scripts/tools.sh linters                              shellcheck, and what scripts/lint/ pins from PyPI and npm
 set -euo pipefail
 # Without this, Ctrl-C fails one step, and the next way is tried.
@@ -17,7 +19,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # crates/forms/src/printer.rs names Typst's folder too.
 declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0 [minio-server]=2025.01.20.14.49.07
-    [prometheus]=2.42.0 [openssh-server]=1:9.2p1)
+    [prometheus]=2.42.0 [openssh-server]=1:9.2p1 [qemu-user-static]=1:7.2)
 cache=$HOME/.cache/strongroom
 
 say() { printf '%s\n' "tools: $*" >&2; }
@@ -58,6 +60,27 @@ rust_program() {
     echo "$folder"
 }
 
+# Typst downloads nothing here, but links OpenSSL for it. Forms are short, so it is optimised only a little.
+typst_for() {
+    local folder=$cache/typst-${versions[typst]}-$1
+    if [ "$1" = "$(rustc --print host-tuple)" ]; then rust_program typst typst-cli && return; fi
+    lock "$folder"
+    if [ ! -e "$folder/bin/typst" ]; then
+        say "compiling Typst ${versions[typst]} for $1, once; this takes many minutes"
+        env -u CARGO_TARGET_DIR CARGO_PROFILE_RELEASE_OPT_LEVEL=1 CARGO_PROFILE_RELEASE_STRIP=true \
+            cargo install --quiet --locked --root "$folder" --version "${versions[typst]}" --target "$1" \
+            --no-default-features --features embedded-fonts,vendor-openssl typst-cli >&2
+    fi
+    echo "$folder"
+}
+
+ffmpeg() {
+    local folder=$cache/ffmpeg-$1
+    lock "$folder"
+    [ -x "$folder/bin/ffmpeg" ] || ./conda.sh "$folder" "ffmpeg=$1" || fail "other versions of ffmpeg come through micromamba"
+    echo "$folder"
+}
+
 # crates/strongroom/tests/cluster/archives/place.rs names the folder too.
 minio_server() {
     local folder=$cache/minio-server-${versions[minio-server]}
@@ -78,10 +101,11 @@ promtool() {
     echo "$folder"
 }
 
-sshd() {
-    local folder=$cache/openssh-server
+# unpacked PACKAGE
+unpacked() {
+    local folder=$cache/$1
     lock "$folder"
-    [ -x "$folder/usr/sbin/sshd" ] || from_debian "$folder" openssh-server "run this on Debian 12"
+    [ -L "$folder/bin" ] || from_debian "$folder" "$1" "run this on Debian 12"
     echo "$folder"
 }
 
@@ -147,13 +171,16 @@ fi
 case "${1:-}" in
     typst) rust_program typst typst-cli ;;
     cargo-nextest | cargo-deny) rust_program "$1" "$1" ;;
+    typst-for) typst_for "$2" ;;
+    ffmpeg) ffmpeg "$2" ;;
     typst-licences) typst_licences ;;
     minio-server) minio_server ;;
     promtool) promtool ;;
-    sshd) sshd ;;
+    sshd) unpacked openssh-server ;;
+    qemu-user-static) unpacked "$1" ;;
     linters) linters ;;
     *)
-        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-licences | minio-server | promtool | sshd | linters"
+        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-for TARGET | ffmpeg VERSION | typst-licences | minio-server | promtool | sshd | qemu-user-static | linters"
         exit 2
         ;;
 esac
