@@ -1,15 +1,17 @@
 #!/bin/bash
-# From installed packages to a film that is copied out, with one inventory over a real sshd, as docs/operate/install.md says. Then the
-# same file adds a node, replaces two machines, changes a setting, and upgrades all. The machines are those of town.sh.
+# From the offline bundle to a film that is copied out, with one inventory over a real sshd, as docs/operate/install.md says. Then the
+# same file adds a node, replaces two machines, changes a setting, and upgrades all. The machines are those of town.sh; n3
+# and n6 have rpm in place of dpkg.
 #
-# sudo tests/machines/deploy.sh PACKAGE.deb
+# sudo tests/machines/deploy.sh BUNDLE
 #
-# It needs what founding.sh needs, and ssh.
+# It needs what founding.sh needs, ssh and rpm.
 set -euo pipefail
 
 sshd=$("$(dirname "$0")/../../scripts/tools.sh" sshd)/usr/sbin/sshd
 if [ $$ != 1 ]; then exec unshare --net --pid --mount-proc --kill-child "$0" "$@"; fi
-package=$(realpath "$1")
+bundle=$(realpath "$1")
+package=$(echo "$bundle"/strongroom_*_"$(dpkg --print-architecture)".deb)
 # shellcheck source=tests/machines/town.sh
 source "$(dirname "$0")/town.sh"
 
@@ -22,7 +24,14 @@ own() { typed "$1" "setpriv --reuid $1 --regid $1 --clear-groups bash -ec $(prin
 set_up() {
     local account
     machine "$1" "$2" "$3"
-    at "$1" dpkg --install "$town/strongroom.deb"
+    case $1 in
+        office) at "$1" dpkg --install "$package" ;;
+        n3 | n6)
+            at "$1" rm /usr/bin/dpkg-query /usr/bin/apt-get
+            at "$1" sh -c 'mkdir -p /etc/rpm && echo "%_dbpath /var/lib/rpm" > /etc/rpm/macros'
+            at "$1" rpm --install "$town/base.rpm"
+            ;;
+    esac
     for account in "${@:4}"; do
         mkdir -p "$town/$account"
         at "$1" useradd --password '*' --home-dir "$town/$account" "$account"
@@ -40,7 +49,7 @@ set_up() {
 
 # refused PATTERN
 refused() {
-    if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster deploy inventory.toml --yes 2> "$town/said"; then
+    if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster deploy inventory.toml --bundle bundle --yes 2> "$town/said"; then
         fail "the inventory was taken"
     fi
     cat "$town/said"
@@ -51,8 +60,9 @@ healthy_nodes() { [ "$(at chen strongroom cluster status | grep -c '^n[0-9] .* h
 
 lay_lines
 lines 10 1
-install -m 644 "$package" "$town/strongroom.deb"
+"$here/base-rpm.sh" "$town"
 mkdir -p "$town/chen/.ssh"
+install -D -m 644 -t "$town/chen/bundle" "$bundle/SHA256SUMS" "$bundle"/*_"$(dpkg --print-architecture)".deb "$bundle"/*."$(uname -m)".rpm
 ssh-keygen -q -N '' -t ed25519 -f "$town/host-key"
 ssh-keygen -q -N '' -t ed25519 -f "$town/chen/.ssh/id_ed25519"
 echo "*.example.org,*.jlzx.example $(cat "$town/host-key.pub")" > "$town/chen/.ssh/known_hosts"
@@ -66,7 +76,10 @@ manual 1 toml > "$town/chen/inventory.toml"
 at n3 rmdir /srv/b
 refused 'n3.example.org.*/srv/b' 'a.jlzx.example.*web.pem'
 if at n1 test -e /var/lib/strongroom/node.toml; then fail "a machine was changed before all were checked"; fi
-say "all that is missing is told at once, and nothing is changed"
+at n3 rpm --query strongroom || fail "n3 did not get its package from rpm"
+at console test -x /usr/lib/strongroom/ffmpeg || fail "the console lacks the tools"
+at n1 test ! -e /usr/lib/strongroom/ffmpeg || fail "a node has got the tools"
+say "each machine has its packages, all that is missing is told at once, and no node is set up"
 at n3 mkdir /srv/b
 at console setpriv --reuid strongroom-console env -C /var/lib/strongroom-console \
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a.jlzx.example -keyout web.key -out web.pem
@@ -137,13 +150,18 @@ at n7 grep 2GiB /var/lib/strongroom/node.toml || fail "n7 lacks the setting"
 [ "$(at n7 cat /run/strongroom.pid)" != "$before" ] || fail "n7 was not restarted for its setting"
 say "a setting was applied while one machine was out of reach"
 
+# One deb does not do for machines with rpm, so the next two runs leave those out.
+if as_chen cluster upgrade inventory.toml "bundle/${package##*/}" 2> "$town/said"; then fail "a deb was taken for a machine with rpm"; fi
+grep 'not a complete package.*n3' "$town/said" || fail "$(cat "$town/said")"
+grep -v 'n[36].example.org' "$town/chen/inventory.toml" > "$town/chen/debian.toml"
+
 # The program in this package only says that it is the first one that had a package.
 mkdir -p "$town/old/usr/bin"
 dpkg-deb --control "$package" "$town/old/DEBIAN"
 sed -i /^Strongroom-Version/d "$town/old/DEBIAN/control"
 printf '#!/bin/sh\necho strongroom 0.1.0\n' | install /dev/stdin "$town/old/usr/bin/strongroom"
 dpkg-deb --build "$town/old" "$town/old.deb"
-if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster upgrade inventory.toml "$town/old.deb" --yes 2> "$town/said"; then
+if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster upgrade debian.toml "$town/old.deb" --yes 2> "$town/said"; then
     fail "an earlier release was installed"
 fi
 grep 'no node would start' "$town/said" || fail "$(cat "$town/said")"
@@ -153,12 +171,13 @@ sed -i "s/0.1.0/'99.0.0 (rules version 99)'/" "$town/old/usr/bin/strongroom"
 dpkg-deb --extract "$package" "$town/files"
 cp -r "$town/files/usr/lib" "$town/old/usr/"
 dpkg-deb -Znone --build "$town/old" "$town/broken.deb"
-if as_chen cluster upgrade inventory.toml "$town/broken.deb"; then fail "a broken release went unnoticed"; fi
+if as_chen cluster upgrade debian.toml "$town/broken.deb"; then fail "a broken release went unnoticed"; fi
 healthy_nodes 6 || fail "a broken release did not stop exactly one node"
 say "a broken release stopped the upgrade at the first node"
 
-before=$(at n7 cat /run/strongroom.pid)
-own chen "strongroom cluster upgrade inventory.toml $town/strongroom.deb --allow-downgrade"
+before=$(at n7 cat /run/strongroom.pid) with_rpm=$(at n6 cat /run/strongroom.pid)
+own chen "strongroom cluster upgrade inventory.toml bundle --allow-downgrade"
 [ "$(at n7 cat /run/strongroom.pid)" != "$before" ] || fail "n7 was not restarted"
+[ "$(at n6 cat /run/strongroom.pid)" != "$with_rpm" ] || fail "n6 was not restarted"
 await "seven healthy nodes" healthy_nodes 7
 say "that node was rolled back, and every machine has the package; all of it works"

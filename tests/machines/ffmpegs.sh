@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Runs the tests of films, with every layout, while the product has another version of ffmpeg.
+#
+#   tests/machines/ffmpegs.sh VERSION...
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+for version; do
+    folder=$(scripts/tools.sh ffmpeg "$version")
+    # conda-forge builds without zimg, which HDR needs. These layouts must be refused with the remedy.
+    refused=IMG_0006
+    if [[ $version == 4.* ]]; then refused+=" ts-alaw ts-mulaw"; fi
+    echo "ffmpeg $version refuses: $refused" >&2
+    STRONGROOM_PROGRAMS=$folder/bin ALL_LAYOUTS=1 REFUSED_LAYOUTS=$refused NEXTEST_PROFILE=soak \
+        make --no-print-directory only TESTS='test(/^ffmpeg::tests::/) and not test(red_stays_red)'
+done
