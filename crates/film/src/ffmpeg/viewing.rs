@@ -415,6 +415,14 @@ mod tests {
     use super::*;
 
     #[tokio::test]
+    async fn a_program_that_gives_nothing_fails_before_an_answer_begins() {
+        let pieces = |program| Running::of(spawn(&mut confine::command(program), None).expect("runs")).pieces();
+        assert!(pieces("false").await.is_err() && pieces("true").await.is_err());
+        let all: Vec<_> = pieces("echo").await.expect("gives a line").collect().await;
+        assert!(matches!(&all[..], [Ok(line)] if line == "\n"), "{all:?}");
+    }
+
+    #[tokio::test]
     async fn a_program_that_ends_well_after_a_failed_read_has_failed() {
         let running = || Running::of(spawn(&mut confine::command("echo"), None).expect("runs"));
         let cut = running();

@@ -54,6 +54,12 @@ printf 'done\ndown\nDo not shut down'; PATH=$PWD/$2:$PATH exec sh -c "$3""#,
 
     /// Runs `cluster upgrade` with a package of this version.
     fn upgrade(&self, version: &str, flags: &str) -> Output {
+        self.pack(version);
+        self.run(&format!("cluster upgrade inventory.toml s.deb {flags}"))
+    }
+
+    /// Writes `s.deb`.
+    fn pack(&self, version: &str) {
         let mut control =
             "Package: strongroom\nVersion: 1\nArchitecture: mock\nMaintainer: none\nDescription: none\n".to_owned();
         let mut program = format!("echo 'strongroom {version}'");
@@ -65,7 +71,6 @@ printf 'done\ndown\nDo not shut down'; PATH=$PWD/$2:$PATH exec sh -c "$3""#,
         put(&self.0.path("tree/DEBIAN/control"), control.as_bytes());
         let built = Command::new("dpkg-deb").args(["--build", "tree", "s.deb"]).current_dir(self.0.path("")).output();
         assert!(built.as_ref().is_ok_and(|built| built.status.success()), "{built:?}");
-        self.run(&format!("cluster upgrade inventory.toml s.deb {flags}"))
     }
 
     fn run(&self, line: &str) -> Output {
@@ -85,6 +90,44 @@ fn script(path: &Path, text: &str) {
 fn fails(output: &Output, words: &str) {
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(1) && said.contains(words), "{words}: {said}");
+}
+
+#[test]
+fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
+    let town = Town::up();
+    let (number, commit) = (env!("CARGO_PKG_VERSION"), env!("STRONGROOM_COMMIT"));
+    let own = format!("{number} (commit {commit}, data version 3, rules version {})", rules::NEWEST);
+    let file = town.0.path("bundle/strongroom_1_mock.deb");
+    let bundle = |version: &str| {
+        town.pack(version);
+        put(&file, &fs::read(town.0.path("s.deb")).expect("reads"));
+        let listed = Command::new("sha256sum").arg("strongroom_1_mock.deb").current_dir(town.0.path("bundle")).output();
+        put(&town.0.path("bundle/SHA256SUMS"), &listed.expect("runs").stdout);
+    };
+    // A developer's PATH may hold the program, which the bare machine must not find.
+    let bare = r#"while [ "$1" != -- ]; do shift; done; PATH=$PWD/$2:$PWD/bin:/usr/bin:/bin exec sh -c "$3""#;
+    script(&town.0.path("bin/ssh"), bare);
+    MACHINES[..2].iter().for_each(|machine| town.install(machine, &own));
+    let deploy = |flags: &str| town.run(&format!("cluster deploy inventory.toml --to new --bundle bundle {flags}"));
+
+    bundle("99.0.0");
+    fails(&deploy("--yes"), "the bundle has version 99.0.0");
+    bundle(&own);
+    let planned = deploy("--dry-run --output json");
+    let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
+    assert_eq!(plan, json!([{ "machine": MACHINES[2], "packages": ["strongroom_1_mock.deb"] }]));
+    script(&town.0.path(&format!("{}/dpkg", MACHINES[2])), "echo arm64");
+    fails(&deploy("--yes"), "strongroom*_arm64.deb");
+    fails(&town.run("cluster upgrade inventory.toml bundle --yes"), "strongroom*_arm64.deb");
+    fs::remove_file(town.0.path(&format!("{}/dpkg", MACHINES[2]))).expect("removes");
+    put(&file, b"damaged on its way");
+    fails(&deploy("--yes"), "does not have the checksum");
+    assert!(!town.0.path("installed").exists(), "nothing is installed from a refused bundle");
+
+    // This `apt-get` installs no program, and the survey notices.
+    bundle(&own);
+    fails(&deploy("--yes"), "strongroom is not installed");
+    assert!(town.0.path("installed").exists());
 }
 
 #[test]
