@@ -35,6 +35,14 @@ const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 /// In the folder of mounts: where the cards really are.
 const CARDS: &str = ".cards";
 
+/// A file system, and its options for names.
+type Kind = (&'static str, &'static str);
+/// A Chinese camera writes short names in GBK.
+const FAT_GBK: Kind = ("vfat", "utf8,codepage=936");
+/// A kernel without that code page still reads the long names.
+const FAT: Kind = ("vfat", "utf8");
+const EXFAT: Kind = ("exfat", "iocharset=utf8");
+
 /// The output of an unlock program.
 #[derive(Deserialize)]
 struct Unlocked {
@@ -56,7 +64,7 @@ struct Mounter {
 struct Mounted {
     root: PathBuf,
     /// Each volume with its place and its file system.
-    volumes: Vec<(Place, PathBuf, &'static str)>,
+    volumes: Vec<(Place, PathBuf, Kind)>,
 }
 
 /// Mounts and unmounts until the process is ended. The next one takes down what this one leaves.
@@ -176,13 +184,11 @@ impl Mounter {
         let mounted = places.iter().enumerate().try_for_each(|(index, place)| {
             let at = if places.len() == 1 { root.clone() } else { root.join((index + 1).to_string()) };
             fs::create_dir_all(&at)?;
-            let kind = mount(place, &at, "vfat", "ro")
-                .map(|()| "vfat")
-                .or_else(|_| mount(place, &at, "exfat", "ro").map(|()| "exfat"))
-                .map_err(|error| match probed(place, "TYPE").as_deref() {
-                    Some("exfat") if !platform::has_file_system("exfat") => io::Error::other(card::NO_EXFAT),
-                    Some(_) | None => error,
-                })?;
+            let first = |kind| mount(place, &at, kind, "ro").map(|()| kind);
+            let kind = first(FAT_GBK).or_else(|_| first(FAT)).or_else(|_| first(EXFAT)).map_err(|error| {
+                let is_exfat = probed(place, "TYPE").as_deref() == Some("exfat");
+                if is_exfat && !platform::has_file_system("exfat") { io::Error::other(card::NO_EXFAT) } else { error }
+            })?;
             note.serials.extend(probed(place, "LABEL"));
             volumes.push(((*place).clone(), at, kind));
             Ok::<_, io::Error>(())
@@ -232,7 +238,7 @@ impl Mounter {
             drop(card);
             return volumes.iter().try_for_each(|(place, at, kind)| {
                 output_of(Command::new("umount").arg(at))?;
-                mount(place, at, kind, mode).inspect_err(|_| drop(mount(place, at, kind, "ro")))
+                mount(place, at, *kind, mode).inspect_err(|_| drop(mount(place, at, *kind, "ro")))
             });
         }
         Err(io::ErrorKind::NotFound.into())
@@ -240,20 +246,14 @@ impl Mounter {
 }
 
 /// Only the group of this process, which is the service's, may look at the card.
-fn mount(place: &Place, at: &Path, kind: &str, mode: &str) -> io::Result<()> {
+fn mount(place: &Place, at: &Path, (kind, names): Kind, mode: &str) -> io::Result<()> {
     if !place.is_there() {
         return Err(io::ErrorKind::NotFound.into());
     }
     let group = rustix::process::getegid().as_raw();
-    let names = if kind == "vfat" { "utf8" } else { "iocharset=utf8" };
     let options = format!("{mode},nosuid,nodev,noexec,noatime,gid={group},dmask=007,fmask=117,time_offset=480,{names}");
     let only = if mode == "rw" { "-iw" } else { "-ir" };
-    let with = |more: &str| {
-        let options = format!("{options}{more}");
-        output_of(Command::new("mount").args([only, "-t", kind, "-o", &options]).arg(node_of(place)).arg(at)).map(drop)
-    };
-    // A Chinese camera writes short names in GBK. A kernel without that code page still reads the long ones.
-    if kind == "vfat" { with(",codepage=936").or_else(|_| with("")) } else { with("") }
+    output_of(Command::new("mount").args([only, "-t", kind, "-o", &options]).arg(node_of(place)).arg(at)).map(drop)
 }
 
 /// Unmounts a card and removes the empty folders that it was on. A folder that is not empty stays.
