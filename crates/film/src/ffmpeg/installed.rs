@@ -83,16 +83,16 @@ impl Installed {
 
     /// Fails if it lacks something that these options name.
     pub(super) fn check(&self, options: &str) -> Result<(), Failure> {
+        let needed = LIBRARIES.iter().filter(|(name, _, since)| options.contains(name) && self.release >= *since);
+        let missing: Vec<_> = needed.map(|(_, library, _)| *library).filter(|library| !self.has(library)).collect();
+        if !missing.is_empty() {
+            let message = msg!("ffmpeg-lacks-library", version = self.version, libraries = Joint::Comma.of(missing));
+            return Err(Failure::failed(message).hint(msg!("hint-install-ffmpeg")));
+        }
         if self.release < V5_0 && options.contains(RECAST) {
             return Err(too_old(&self.version, "5.0"));
         }
-        let needed = LIBRARIES.iter().filter(|(name, _, since)| options.contains(name) && self.release >= *since);
-        let missing: Vec<_> = needed.map(|(_, library, _)| *library).filter(|library| !self.has(library)).collect();
-        if missing.is_empty() {
-            return Ok(());
-        }
-        let message = msg!("ffmpeg-lacks-library", version = self.version, libraries = Joint::Comma.of(missing));
-        Err(Failure::failed(message).hint(msg!("hint-install-ffmpeg")))
+        Ok(())
     }
 
     pub(super) fn has(&self, library: &str) -> bool {
@@ -171,6 +171,7 @@ mod tests {
             assert!(plain.spell(options).is_err_and(|why| why.render(Lang::En).contains(library)), "{options}");
         }
         let old = installed("4.2.4", "58. 29", "--enable-libfreetype").expect("is the oldest");
+        assert!(old.check_all().is_err_and(|why| why.render(Lang::En).contains("libx264")), "the gravest is named");
         assert_eq!(old.spell("-vf drawtext -fps_mode:v vfr").expect("it has that"), "-vf drawtext -vsync vfr");
     }
 }
