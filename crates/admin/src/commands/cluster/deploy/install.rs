@@ -1,5 +1,5 @@
-//! `cluster deploy --bundle`: the program goes to the nodes and consoles that have none. Replacing one is left to
-//! `cluster upgrade`, which knows when a node can be spared.
+//! `cluster deploy --bundle`: the program goes to the nodes and consoles that have none, and the tools to consoles.
+//! Replacing the program is left to `cluster upgrade`, which knows when a node can be spared.
 
 use std::path::Path;
 
@@ -13,7 +13,9 @@ use super::inventory::Inventory;
 use super::packages::{Packages, SYSTEM, Source};
 use crate::show;
 
-const IS_BARE: &str = r#"command -v "$0" > /dev/null || echo bare"#;
+/// A package that was unpacked and not set up has left no users.
+const IS_BARE: &str = r#"command -v "$0" > /dev/null || echo bare
+if [ -e /usr/bin/strongroom ] && ! getent passwd strongroom-station > /dev/null; then echo bare; fi"#;
 
 /// Answers whether the machines have the program now, which after a dry run they may not.
 pub(super) fn install(globals: &Globals, inventory: &Inventory, bundle: &Path, is_dry: bool) -> Result<bool, Failure> {
@@ -27,8 +29,12 @@ pub(super) fn install(globals: &Globals, inventory: &Inventory, bundle: &Path, i
             Err(failure) if is_unreached(&failure) => continue,
             said => said?,
         };
-        if said.lines().any(|line| line == "bare") {
-            let packages = source.choose(&host, &said, is_console)?;
+        let says = |word| said.lines().any(|line| line == word);
+        if says("bare") || (is_console && !says("has-tools")) {
+            let mut packages = source.choose(&host, &said, is_console)?;
+            if !says("bare") {
+                packages.leave_out_program();
+            }
             // A console may share a node's machine, and gets more.
             plan.retain(|(other, _)| other.name() != host.name());
             plan.push((host, packages));

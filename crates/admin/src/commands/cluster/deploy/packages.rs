@@ -143,6 +143,10 @@ impl Packages {
         self.files.iter().try_for_each(|file| host.run(&script, &[], Some(file)).map(drop))
     }
 
+    pub(super) fn leave_out_program(&mut self) {
+        self.files.pop();
+    }
+
     pub(super) fn names(&self) -> Vec<String> {
         self.files.iter().map(|file| file.file_name().unwrap_or_default().to_string_lossy().into_owned()).collect()
     }
