@@ -15,14 +15,17 @@ SOURCES = f"""\
 deb [signed-by={KEYRING}] http://deb.debian.org/debian bookworm main
 deb [signed-by={KEYRING}] http://deb.debian.org/debian-security bookworm-security main
 """
-PACKAGES = ["ffmpeg", "genisoimage", "poppler-utils", "fontconfig", "libssl3", "fonts-noto-cjk", "fonts-noto-core"]
+PROGRAMS = ["ffmpeg", "genisoimage", "poppler-utils", "fontconfig"]
+PACKAGES = [*PROGRAMS, "libssl3", "poppler-data", "fonts-noto-cjk", "fonts-noto-core"]
+# Poppler has the folder of its encodings compiled in. Ours is reached through the launcher's descriptor.
+POPPLER_DATA = (b"/usr/share/poppler\0", b"/proc/self/fd/9/pd\0")
 # genisoimage converts names for Joliet with this module of glibc.
 CONVERTERS = "module UTF-16BE// INTERNAL UTF-16 1\nmodule INTERNAL UTF-16BE// UTF-16 1\n"
 LAUNCHER = """\
 #!/bin/sh
 here=${{0%/*}}
 export FONTCONFIG_FILE="$here/fonts/fonts.conf" GCONV_PATH="$here/{kit}"
-exec "$here/{kit}/ld.so" --inhibit-cache --library-path "$here/{kit}" "$here/{kit}/{name}" "$@"
+exec "$here/{kit}/ld.so" --inhibit-cache --library-path "$here/{kit}" "$here/{kit}/{name}" "$@" 9<"$here/{kit}"
 """
 # So few fonts need no cache, and the package owns no folder for one.
 FONTS_CONF = """\
@@ -88,12 +91,14 @@ class Debian:
         (cache / "none/partial").mkdir(exist_ok=True)
         chosen = output(*install, "--print-uris", f"--option=Dir::Cache::archives={cache / 'none'}")
         self.files: dict[str, tuple[Path, Path]] = {}
+        self.packages: dict[str, Path] = {}
         self.cache = cache
         self.used: set[Path] = set()
         for line in sorted(chosen.splitlines()):
             self.unpack(cache / "archives" / line.split()[1])
 
     def unpack(self, package: Path) -> None:
+        self.packages[package.name.split("_")[0]] = package
         root = self.cache / "unpacked" / package.name
         if not root.exists():
             output("dpkg-deb", "--extract", package, f"{root}.part")
@@ -126,6 +131,17 @@ class Debian:
         put(self.take("UTF-16.so"), folder / kit / "UTF-16.so")
         put_text(CONVERTERS, folder / kit / "gconv-modules")
 
+    def carry_encodings(self, kit: Path) -> None:
+        """Without them, Poppler leaves out Chinese text whose font is not in the PDF."""
+        package = self.packages["poppler-data"]
+        self.used.add(package)
+        shutil.copytree(self.cache / "unpacked" / package.name / "usr/share/poppler", kit / "pd")
+        (library,) = kit.glob("libpoppler.so.*")
+        code = library.read_bytes()
+        if POPPLER_DATA[0] not in code:
+            raise SystemExit(f"{library.name} no longer names its folder of encodings")
+        library.write_bytes(code.replace(*POPPLER_DATA))
+
     def carry_fonts(self, names: Iterable[str], folder: Path) -> None:
         for name in names:
             put(self.take(name), folder / "fonts" / name)
@@ -153,4 +169,4 @@ class Debian:
         if not folder.is_symlink():
             return folder / "copyright"
         other = folder.readlink().name
-        return max(self.cache.glob(f"unpacked/{other}_*/usr/share/doc/{other}/copyright"))
+        return self.copyright_of(other, self.packages[other])

@@ -63,6 +63,7 @@ def program(binary: Path, run: list[str | Path], target: str, debian: Debian, us
 def tools(debian: Debian, usr: Path) -> list[Component]:
     """What consoles and offices need to play, cut and mask footage, to print forms and to write discs."""
     debian.carry([debian.take(name) for name in TOOLS], usr / "lib/strongroom", "tools")
+    debian.carry_encodings(usr / "lib/strongroom/tools")
     fonts = re.findall(r'"(Noto[\w-]+\.tt[cf])"', (ROOT / "crates/forms/src/printer.rs").read_text())
     debian.carry_fonts(fonts, usr / "lib/strongroom")
     doc = usr / "share/doc/strongroom-tools"

@@ -29,8 +29,20 @@ strongroom --as approver request approve REQ-1 --yes
 
 strongroom --as archivist package make REQ-1 --to out --disc dvd "$@" --field witness=陈某 --field category=行政检查
 strongroom --as archivist form fill production-note REQ-1 --to form "$@"
-"${ffmpeg%/*}/pdftoppm" -jpeg -singlefile form/*.pdf page
-test -s page.jpg
+# A page whose only text is Chinese, in a font that is not in the file, must not come out blank.
+"${ffmpeg%/*}/pdftoppm" -gray -r 20 -singlefile - >page.pgm <<'PDF'
+%PDF-1.4
+1 0 obj <</Type/Catalog/Pages 2 0 R>> endobj
+2 0 obj <</Type/Pages/Count 1/Kids[3 0 R]>> endobj
+3 0 obj <</Type/Page/Parent 2 0 R/MediaBox[0 0 200 100]/Contents 4 0 R/Resources<</Font<</F 5 0 R>>>>>> endobj
+4 0 obj <</Length 36>> stream
+BT /F 80 Tf 9 20 Td <8BC1636E> Tj ET
+endstream endobj
+5 0 obj <</Type/Font/Subtype/Type0/BaseFont/STSong-Light/Encoding/UniGB-UCS2-H/DescendantFonts[<</Type/Font
+/Subtype/CIDFontType0/BaseFont/STSong-Light/CIDSystemInfo<</Registry(Adobe)/Ordering(GB1)/Supplement 2>>>>]>> endobj
+trailer <</Root 1 0 R>>
+PDF
+test "$(tail -c 1000 page.pgm | tr -d '\377' | wc -c)" -gt 50
 
 derive() { kind=$1 && shift && strongroom --as archivist derive "$kind" out/REQ-1/data/originals/*.mp4 --request REQ-1 "$@"; }
 derive clip --start 2 --end 4 --to clip
