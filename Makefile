@@ -16,7 +16,8 @@ SHIPPED := rocksdb=$$($(CROSS) scripts/rocksdb.sh source) && ROCKSDB_LIB_DIR=$$r
 OPEN := (
 CRATES := $(notdir $(wildcard crates/*)) benches xtask
 RELEASE := $(CARGO_TARGET_DIR)/$(if $(FOR),$(FOR)-unknown-linux-gnu/)release
-DIST := $(CARGO_TARGET_DIR)/dist
+# What runs only on systems like this one stays out of the bundle.
+DIST := $(CARGO_TARGET_DIR)/dist$(if $(FOR),,-own)
 PACK := $(CROSS) python3 -B deploy/package/make.py "$(RELEASE)/strongroom"
 EMULATED := scripts/cross.sh aarch64 tests/machines/emulated.sh
 SAME_BYTES := --locked --package strongroom-codec --package strongroom-engine --lib --test replay
@@ -124,7 +125,7 @@ deb: build ## a Debian package for this machine, in target/deb
 	$(PACK) "$(CARGO_TARGET_DIR)/deb"
 
 dist: ## the offline bundle, in target/dist: deb, rpm and tarball for x86-64 and aarch64, from glibc 2.28 on
-	rm -rf "$(DIST)"
+	rm -rf "$(CARGO_TARGET_DIR)/dist"
 	$(MAKE) --no-print-directory bundle FOR=x86_64
 	$(MAKE) --no-print-directory bundle FOR=aarch64
 
