@@ -6,7 +6,7 @@ const checks = {
   passkeys: () => window.PublicKeyCredential,
   // newer getPublicKey: this asks for it.
   "new-key": () => window.AuthenticatorAttestationResponse?.prototype.getPublicKey,
-  "own-key": () => window.PublicKeyCredential?.isUserVerifyingPlatformAuthenticatorAvailable(),
+  "own-key": () => window.PublicKeyCredential?.isUserVerifyingPlatformAuthenticatorAvailable().catch(() => false),
   h264: () => plays("avc1.640028"),
   h265: () => plays("hvc1.1.6.L120.90"),
   width: () => screen.width >= 1280,
