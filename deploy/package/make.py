@@ -82,7 +82,9 @@ class Package:
     def rpm(self, folder: Path) -> None:
         summary, description = ABOUT[self.name].split("\n", 1)
         licence = "Apache-2.0" if self.asks else "GPL-2.0-or-later"
-        spec = f"Name: {self.name}\nVersion: {self.version}\nRelease: 1\nVCS: {self.line}\nSummary: {summary}\n"
+        spec = f"Name: {self.name}\nVersion: {self.version}\nRelease: 1\nSummary: {summary}\n"
+        # `cluster upgrade` reads the whole version here, since rpm has no fields of a package's own.
+        spec += f"Distribution: {self.line}\n"
         # Left to itself, rpm would offer the carried libraries to the whole system.
         spec += f"License: {licence}, and those in components.csv\nAutoReqProv: no\n"
         if self.asks:

@@ -31,7 +31,7 @@ package=$folder/strongroom.$kind; cat > "$package"
 const READ: &str = r#"if [ $kind = rpm ]; then
     rpm --checksig --nosignature "$package" > /dev/null || exit 0
     named=$(rpm -qp --nosignature --queryformat '%{NAME} %{ARCH}' "$package")
-    version=$(rpm -qp --nosignature --queryformat '%{VCS}' "$package")
+    version=$(rpm -qp --nosignature --queryformat '%{DISTRIBUTION}' "$package")
 else
     dpkg-deb --fsys-tarfile "$package" > /dev/null || exit 0
     named=$(dpkg-deb --show --showformat '${Package} ${Architecture}' "$package")
