@@ -160,6 +160,7 @@ if needs browser; then
     done
 fi
 if needs machines; then
+    if ! has 7z; then missing+=(p7zip-full); fi
     if ! has isoinfo; then missing+=(genisoimage); fi
     if ! has busybox || ldd "$(command -v busybox)" >/dev/null 2>&1; then missing+=(busybox-static); fi
     if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi

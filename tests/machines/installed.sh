@@ -3,7 +3,7 @@
 #
 #   sudo tests/machines/installed.sh PACKAGE.deb...
 #
-# It needs debootstrap, pdftotext and isoinfo, and installs nothing on this machine. MIRROR names another mirror of Debian
+# It needs debootstrap, pdftotext, isoinfo and 7z, and installs nothing on this machine. MIRROR names another mirror of Debian
 # than debootstrap's own.
 set -euo pipefail
 # shellcheck source=tests/machines/root.sh
@@ -26,7 +26,7 @@ install_packages() {
 }
 
 [ $# -gt 0 ] || fail "name the package: sudo $0 PACKAGE.deb..."
-hash debootstrap pdftotext isoinfo || fail "a program is missing: apt-get install debootstrap poppler-utils genisoimage"
+hash debootstrap pdftotext isoinfo 7z || fail "a program is missing: run scripts/bootstrap.sh --machines"
 install -D -m 644 -t "$system/packages" "$@" "$here/clerk.sh" || fail "could not read $*"
 say "making a minimal Debian 12"
 debootstrap --variant=minbase bookworm "$system" ${MIRROR:+"$MIRROR"} || fail "debootstrap failed"

@@ -23,9 +23,8 @@ check_papers() {
     local home=$system/srv/clerk
     pdftotext -raw "$home"/form/*.pdf - | tr -d ' \n' | grep '制作（提取）说明.*占道经营事实' ||
         fail "the form's PDF lacks its title or what was filled in"
-    for names in -R '-J -j utf-8'; do
-        # shellcheck disable=SC2086 # They are words.
-        LANG=C.UTF-8 isoinfo $names -f -i "$home/out/REQ-1.iso" | grep 说明 || fail "the disc has no Chinese name under $names"
+    for kind in iso udf; do
+        LANG=C.UTF-8 7z l "-t$kind" "$home/out/REQ-1.iso" | grep 说明 || fail "the disc has no Chinese name as $kind"
     done
     local original=("$home"/out/REQ-1/data/originals/*.mp4)
     isoinfo -R -i "$home/out/REQ-1.iso" -x "${original[0]#"$home"/out/REQ-1}" | cmp - "$home/film.mp4" ||
