@@ -75,7 +75,10 @@ async fn try_layout(layout: &Value, folder: &Path) -> Result<Vec<String>, Failur
 
     let boxes = Vec::from_iter((found[0] > 0).then(|| "1@0,0,40,100 6@0,0,40,100".parse().expect("a box")));
     let end = seconds.min(5);
-    let (start, until) = (Offset(1000), Offset(1000 * u32::from(end)));
+    // ffmpeg 4.2 finds no length in a cut Dahua file, and rounds its last timestamp down.
+    let until = film.streams.tracks.length.map_or(u32::MAX, |length| Offset::of(length).0 + 1);
+    let whole = 1000 * u32::from(end);
+    let (start, until) = (Offset(1000), Offset(if until == whole { whole - 1 } else { whole }));
     let mask = Mask { boxes, muted: vec!["2.3-2.7".parse().expect("a stretch")], start: Some(start), end: Some(until) };
     for (work, shown) in
         [(Work::Clip(Offset(1100), until), 1..end), (Work::Masked(&mask), 1..end), (Work::Playable, 0..last)]
