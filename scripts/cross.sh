@@ -36,6 +36,8 @@ install_compilers() {
     # An old system's libstdc++ is too old for RocksDB. The linker finds the static one first in this folder.
     mkdir "$toolchain/static"
     ln -s "$("${CROSS_PREFIX}g++" -print-file-name=libstdc++.a)" "$toolchain/static/"
+    # A real system has it, and programs that are emulated in the sysroot need it.
+    cp -L "$("${CROSS_PREFIX}gcc" -print-file-name=libgcc_s.so.1)" "$CROSS_SYSROOT/lib64/"
     touch "$toolchain/complete"
 }
 
@@ -78,6 +80,7 @@ export HOST_CC=cc HOST_CXX=c++ HOST_AR=ar
 export TARGET_CC=${CROSS_PREFIX}gcc TARGET_CXX=${CROSS_PREFIX}g++ TARGET_AR=${CROSS_PREFIX}ar
 export CARGO_BUILD_TARGET=$target
 export "CARGO_TARGET_${variable^^}_RUSTFLAGS=$flags -C linker=${CROSS_PREFIX}gcc"
-export "BINDGEN_EXTRA_CLANG_ARGS_$variable=--sysroot=$CROSS_SYSROOT"
+# This machine's headers do for x86-64. Its variable would have cargo compile all that uses RocksDB at each change of target.
+[ "$architecture" = x86_64 ] || export "BINDGEN_EXTRA_CLANG_ARGS_$variable=--sysroot=$CROSS_SYSROOT"
 export PATH=$PATH:$toolchain/bin
 exec "$@"
