@@ -1,13 +1,11 @@
 #!/usr/bin/env bash
-# Runs a command where programs for aarch64 start by themselves, under QEMU, on an ARMv8.0 processor with pages of 64 KiB as
-# Kunpeng's systems have them. The emulator is registered in a user namespace of its own, which needs Linux 6.7.
+# Runs a command where programs for aarch64 start by themselves, under QEMU, on an ARMv8.0 processor. The emulator is
+# registered in a user namespace of its own, which needs Linux 6.7.
 #
 #   sudo scripts/cross.sh aarch64 tests/machines/emulated.sh COMMAND...
 set -euo pipefail
 emulator=$("$(dirname "$0")/../../scripts/tools.sh" qemu-user-static)/bin/qemu-aarch64-static
-export QEMU_LD_PREFIX=$CROSS_SYSROOT QEMU_PAGESIZE=65536 QEMU_CPU=cortex-a72
-LD_LIBRARY_PATH=$(dirname "$("${CROSS_PREFIX}gcc" -print-file-name=libgcc_s.so.1)")
-export LD_LIBRARY_PATH
+export QEMU_LD_PREFIX=$CROSS_SYSROOT QEMU_CPU=cortex-a72
 
 # The namespace has the same users as this machine. Only a process outside it may say so.
 coproc holder { exec unshare --user sh -c 'echo made && exec cat'; }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# One cluster of nodes for x86-64 and for aarch64: each kind reads, repairs and decides what the other has written.
+# One cluster of nodes for x86-64 and for aarch64: each kind reads and decides what the other has written. The
+# aarch64 programs have pages of 64 KiB, as Kunpeng's systems do.
 #
 #   sudo scripts/cross.sh aarch64 tests/machines/emulated.sh tests/machines/mixed.sh X86_BINARY AARCH64_BINARY
 set -euo pipefail
@@ -9,6 +10,23 @@ x86=$(realpath "$1") arm=$(realpath "$2")
 source "$(dirname "$0")/root.sh"
 cd "$folder"
 ip link set lo up
+# glibc's loader uses the rest of its last page, and QEMU 7.2 maps only 4 KiB of that. So a copy of it asks for the whole page.
+mkdir -p root/lib
+cp -aL "$QEMU_LD_PREFIX/lib64" root/
+ln -s ../lib64/ld-2.28.so root/lib/ld-linux-aarch64.so.1
+python3 - root/lib64/ld-2.28.so <<'PYTHON'
+import struct, sys
+with open(sys.argv[1], "r+b") as file:
+    head = bytearray(file.read(4096))
+    for at in range(64, 64 + 56 * head[56], 56):
+        kind, flags, _, address, _, _, size = struct.unpack_from("<IIQQQQQ", head, at)
+        if kind == 1 and flags & 2:
+            struct.pack_into("<Q", head, at + 40, size + -(address + size) % 65536)
+    file.seek(0)
+    file.write(head)
+PYTHON
+export QEMU_LD_PREFIX=$folder/root QEMU_PAGESIZE=65536
+[ "$("$CROSS_SYSROOT/usr/bin/getconf" PAGESIZE)" = 65536 ] || fail "the pages are not of 64 KiB"
 export STRONGROOM_CONTEXT=$folder/cluster/context.toml
 
 # store CLIENT NAME

@@ -24,7 +24,6 @@ make_system() {
     mkdir -p "$system"/{bin,lib,lib64,dev,etc,proc,tmp,var/tmp,var/lib,srv,usr/bin}
     chmod 1777 "$system"/{tmp,var/tmp}
     cp -a "$CROSS_SYSROOT"/lib64/*.so* "$system/lib64/"
-    cp -L "$("${CROSS_PREFIX}gcc" -print-file-name=libgcc_s.so.1)" "$system/lib64/"
     ln -s ../lib64/ld-2.28.so "$system/lib/ld-linux-$architecture.so.1"
     cp "$CROSS_SYSROOT/usr/bin/getent" "$system/usr/bin/"
     cp "$(command -v busybox)" "$system/bin/"
@@ -47,8 +46,7 @@ apart() {
 }
 
 as_clerk() {
-    apart chroot --userspec 1000:1000 "$system" /bin/env -i HOME=/srv/clerk PATH=/usr/bin:/bin \
-        ${QEMU_PAGESIZE:+"QEMU_PAGESIZE=$QEMU_PAGESIZE"} sh -ec "cd; $1"
+    apart chroot --userspec 1000:1000 "$system" /bin/env -i HOME=/srv/clerk PATH=/usr/bin:/bin QEMU_CPU="${QEMU_CPU:-}" sh -ec "cd; $1"
 }
 
 package() { apart rpm --root "$system" --dbpath /var/lib/rpm "$@"; }
