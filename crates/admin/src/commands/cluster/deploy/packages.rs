@@ -24,7 +24,7 @@ else kind=rpm own=$(uname -m) mark=.; fi
 echo "system $mark$own.$kind"; if [ -e /usr/lib/strongroom/tools ]; then echo has-tools; fi
 "#;
 /// After [`SYSTEM`], with a package as its input.
-const RECEIVE: &str = r#"folder=$(mktemp -d -p /var/tmp); trap 'rm -r "$folder"' EXIT; chmod 755 "$folder"; cd "$folder"
+const RECEIVE: &str = r#"folder=$(mktemp -d -p /var/tmp); trap 'rm -r "$folder"' EXIT; chmod 755 "$folder"
 package=$folder/strongroom.$kind; cat > "$package"
 "#;
 /// Prints no version for a file that this machine could not install. Packages of 0.1.0 lack the field, so their program is asked.
@@ -38,7 +38,7 @@ else
     version=$(dpkg-deb --field "$package" Strongroom-Version)
 fi
 [ "$named" = "strongroom $own" ] || exit 0
-[ -n "$version" ] || version=$(dpkg-deb --extract "$package" files && files/usr/bin/strongroom --version)
+[ -n "$version" ] || version=$(dpkg-deb --extract "$package" "$folder/files" && "$folder/files/usr/bin/strongroom" --version)
 echo "version $version""#;
 const INSTALL: &str = r#"if [ $kind = rpm ]; then sudo -n rpm --upgrade --replacepkgs --replacefiles --oldpackage "$package"
 else sudo -n apt-get install --yes --quiet --reinstall --allow-downgrades --no-install-recommends "$package"; fi < /dev/null"#;
