@@ -4794,3 +4794,4 @@ hint-copy-bundle = Copy the bundle of one release again, with SHA256SUMS and the
 bundle-other-version = the bundle has version { $version }, and this machine has { $own_version }; install the bundle here first
 confirm-install = install these packages on these machines? [y/N]
 deploy-installed = has its packages
+doctor-programs-folder-missing = STRONGROOM_PROGRAMS names { $path }, which is no folder, so other programs run in the place of those that you chose: correct it

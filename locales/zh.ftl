@@ -6372,3 +6372,4 @@ hint-copy-bundle = 请重新复制同一版本的离线包，须包括 `SHA256SU
 bundle-other-version = 离线包的版本为 { $version }，本机为 { $own_version }；请先在本机安装该离线包
 confirm-install = 在这些机器上安装上述软件包吗？[y 执行 / N 不执行]
 deploy-installed = 已安装软件包
+doctor-programs-folder-missing = STRONGROOM_PROGRAMS 指定的 { $path } 不是文件夹，实际运行的不是您选定的程序：请改正

@@ -15,14 +15,19 @@ pub fn carried() -> PathBuf {
     beside.unwrap_or_else(|| "/usr/lib/strongroom".into())
 }
 
+/// The folder that the operator has chosen, whether or not it exists.
+#[must_use]
+pub fn chosen() -> Option<PathBuf> {
+    env::var_os(CHOSEN).filter(|folder| !folder.is_empty()).and_then(|folder| path::absolute(folder).ok())
+}
+
 /// The program's absolute path, if the machine has it.
 #[must_use]
 pub fn find(name: &str) -> Option<PathBuf> {
-    let chosen = env::var_os(CHOSEN).filter(|folder| !folder.is_empty()).and_then(|it| path::absolute(it).ok());
     let path = env::var_os("PATH").unwrap_or_default();
     // A relative folder would run whatever lies where the command was typed.
     let system = env::split_paths(&path).filter(|folder| folder.is_absolute());
-    chosen.into_iter().chain([carried()]).chain(system).map(|folder| folder.join(name)).find(|path| path.is_file())
+    chosen().into_iter().chain([carried()]).chain(system).map(|folder| folder.join(name)).find(|path| path.is_file())
 }
 
 /// As [`find`], but a missing program fails when it is started.

@@ -76,9 +76,10 @@ impl Installed {
         Ok(Self { version, release, configuration: after("configuration:").to_owned() })
     }
 
-    /// Fails if some work would be refused.
-    pub fn check_all(&self) -> Result<(), Failure> {
-        self.check(&(LIBRARIES.map(|(name, ..)| name).concat() + RECAST))
+    /// Why some work would be refused: libraries that it lacks, and its age.
+    #[must_use]
+    pub fn faults(&self) -> Vec<Failure> {
+        [&LIBRARIES.map(|(name, ..)| name).concat(), RECAST].iter().filter_map(|it| self.check(it).err()).collect()
     }
 
     /// Fails if it lacks something that these options name.
@@ -171,7 +172,8 @@ mod tests {
             assert!(plain.spell(options).is_err_and(|why| why.render(Lang::En).contains(library)), "{options}");
         }
         let old = installed("4.2.4", "58. 29", "--enable-libfreetype").expect("is the oldest");
-        assert!(old.check_all().is_err_and(|why| why.render(Lang::En).contains("libx264")), "the gravest is named");
+        let faults: Vec<_> = old.faults().iter().map(|why| why.render(Lang::En)).collect();
+        assert!(matches!(&faults[..], [one, two] if one.contains("libx264") && two.contains("5.0")), "{faults:?}");
         assert_eq!(old.spell("-vf drawtext -fps_mode:v vfr").expect("it has that"), "-vf drawtext -vsync vfr");
     }
 }

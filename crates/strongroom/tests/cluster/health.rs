@@ -72,6 +72,8 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     wait_for("the quota's alert", || town.fires("QuotaNearlyUsed", &NODES));
     let doctor = |node: &str| format!("doctor --config {}", cluster.file(&format!("nodes/{node}/node.toml")).display());
     cluster.done(&words(&format!("{} --bundle {}", doctor("n1"), cluster.path("bundle").display())));
+    let mistyped = cluster.command(&["doctor"]).env("STRONGROOM_PROGRAMS", cluster.path("none")).output();
+    assert!(String::from_utf8_lossy(&mistyped.expect("runs").stdout).contains("which is no folder"));
     let bundle = fs::read_to_string(cluster.path("bundle")).expect("reads");
     assert!(
         bundle.contains("strongroom_ready 1") && !bundle.contains("station") && !bundle.contains(&cluster.dir()),

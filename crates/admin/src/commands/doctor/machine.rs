@@ -35,16 +35,19 @@ pub(super) async fn check(report: &mut Report) {
         Some(said) => report.note("swap", Warning, said),
         None => report.note("swap", Good, msg!("doctor-swap-safe")),
     }
+    if let Some(path) = programs::chosen().filter(|folder| !folder.is_dir()) {
+        report.note("programs", Warning, msg!("doctor-programs-folder-missing", path));
+    }
+    let has_ffmpeg = programs::find("ffmpeg").is_some();
     match confinement() {
+        Confinement::Whole if !has_ffmpeg => {}
         Confinement::Whole => report.note("programs", Good, msg!("doctor-decoders-confined")),
         Confinement::Files => report.note("programs", Warning, msg!("doctor-decoders-can-connect")),
         Confinement::Sockets => report.note("programs", Warning, msg!("doctor-decoders-can-read")),
     }
     let mut programs: Vec<_> =
         ["ffmpeg", "ffprobe", "genisoimage"].map(|name| (name, programs::path(name), "-version")).into();
-    if programs::find("ffmpeg").is_some()
-        && let Some(said) = ffmpeg_fault().await
-    {
+    if has_ffmpeg && let Some(said) = ffmpeg_fault().await {
         report.note("programs", Warning, said);
     }
     match Printer::find(None) {
@@ -62,8 +65,9 @@ pub(super) async fn check(report: &mut Report) {
 
 /// What this machine's ffmpeg cannot do, with the remedy.
 pub(crate) async fn ffmpeg_fault() -> Option<Message> {
-    let failure = Installed::find().await.and_then(|installed| installed.check_all()).err()?;
-    Some(Joint::Semicolon.of([failure.message().clone(), msg!("hint-install-ffmpeg")]))
+    let faults = Installed::find().await.map_or_else(|failure| vec![failure], |installed| installed.faults());
+    let said = faults.iter().map(|fault| fault.message().clone()).chain([msg!("hint-install-ffmpeg")]);
+    (!faults.is_empty()).then(|| Joint::Semicolon.of(said))
 }
 
 /// Logs what a service that starts on this machine lacks. It starts all the same: footage must still be taken in.
