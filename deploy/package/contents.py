@@ -46,13 +46,20 @@ def program(binary: Path, run: list[str | Path], target: str, debian: Debian, us
     put(ROOT / "LICENSE", doc / "copyright")
 
     tools = ROOT / "scripts/tools.sh"
-    debian.carry([Path(output(tools, "typst-for", target).strip()) / "bin/typst"], usr / "lib/strongroom", "typesetter")
+    typst = Path(output(tools, "typst-for", target).strip()) / "bin/typst"
+    debian.carry([typst], usr / "lib/strongroom", "typesetter")
     typst_licences = Path(output(tools, "typst-licences").strip())
     for file in typst_licences.rglob("*"):
         if file.is_file():
             put(file, doc / "licences/typst" / file.relative_to(typst_licences))
     version = typst_licences.parent.name.removeprefix("typst-")
     components = [Component("typst", version, "Apache-2.0, and those in licences/typst", "crates.io: typst-cli")]
+    # Only conda-forge's build comes with this list.
+    for listing in typst_licences.glob("THIRDPARTY.yml"):
+        rows = re.findall(r"_name: (.*)\n.*_version: (.*)\n(?:.*\n)?.* license: (.*)", listing.read_text())
+        components += [Component(name, version, licence, "crates.io, in Typst") for name, version, licence in rows]
+    for version in set(re.findall(rb"OpenSSL (3\.\d+\.\d+) \d", typst.read_bytes())):
+        components.append(Component("OpenSSL", version.decode(), "Apache-2.0", "crates.io: openssl-src, in Typst"))
     for name, licence, compiler in RUNTIMES:
         version = re.findall(r"\d+\.\d+\.\d+", output(compiler, "--version"))[0]
         components.append(Component(name, version, licence, "the compiler"))
