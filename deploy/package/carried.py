@@ -21,11 +21,14 @@ PACKAGES = [*PROGRAMS, "libssl3", "poppler-data", "fonts-noto-cjk", "fonts-noto-
 POPPLER_DATA = (b"/usr/share/poppler\0", b"/proc/self/fd/9/pd\0")
 # genisoimage converts names for Joliet with this module of glibc.
 CONVERTERS = "module UTF-16BE// INTERNAL UTF-16 1\nmodule INTERNAL UTF-16BE// UTF-16 1\n"
+# A descriptor names the kit, because a folder's name may hold the separators of a search path.
 LAUNCHER = """\
 #!/bin/sh
-here=${{0%/*}}
-export FONTCONFIG_FILE="$here/fonts/fonts.conf" GCONV_PATH="$here/{kit}"
-exec "$here/{kit}/ld.so" --inhibit-cache --library-path "$here/{kit}" "$here/{kit}/{name}" "$@" 9<"$here/{kit}"
+own=$0
+[ ! -L "$own" ] || own=$(readlink -f "$own")
+here=${{own%/*}} kit=/proc/self/fd/9
+export FONTCONFIG_FILE="$here/fonts/fonts.conf" GCONV_PATH=$kit
+exec "$here/{kit}/ld.so" --inhibit-cache --library-path $kit $kit/{name} "$@" 9<"$here/{kit}"
 """
 # So few fonts need no cache, and the package owns no folder for one.
 FONTS_CONF = """\
@@ -157,7 +160,7 @@ class Debian:
             copyright = self.copyright_of(name, package)
             put(copyright, licences / name / "copyright")
             named = sorted(set(re.findall(r"^License: *(\S.*?) *$", copyright.read_text(errors="replace"), re.M)))
-            licence = "; ".join(named) or "see its copyright file"
+            licence = "; ".join(named) or f"see licences/{name}/copyright"
             components.append(Component(name, version, licence, f"Debian 12: apt-get source {source}={source_version}"))
         # The copyright files refer to these texts.
         shutil.copytree("/usr/share/common-licenses", licences / "common-licenses")

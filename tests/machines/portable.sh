@@ -81,9 +81,10 @@ grep key "$system/var/lib/strongroom/key" || fail "the node's keys are gone"
 grep ^strongroom: "$system/etc/passwd" || fail "the node's user is gone"
 say "rpm has replaced and removed it, and the node's folder is kept"
 
-tar --extract --directory "$system/srv/clerk" --file "$bundle"/strongroom-*-"$architecture".tar.gz
+mkdir "$system/srv/clerk/软件 a;b"
+tar --extract --directory "$system/srv/clerk/软件 a;b" --file "$bundle"/strongroom-*-"$architecture".tar.gz
 # shellcheck disable=SC2016 # The clerk's shell expands these.
-as_clerk 'PATH=$(echo "$PWD"/strongroom-*/bin):$PATH STRONGROOM_CONTEXT=$PWD/cluster/context.toml; export STRONGROOM_CONTEXT
+as_clerk 'PATH=$(echo "$PWD"/*/strongroom-*/bin):$PATH STRONGROOM_CONTEXT=$PWD/cluster/context.toml; export STRONGROOM_CONTEXT
     strongroom dev up --dir cluster --no-console
     strongroom --as archivist derive stills out/REQ-1/data/originals/*.mp4 --request REQ-1 --at 4 --to again
     strongroom --as archivist form fill production-note REQ-1 --to again --field purpose_of_proof=事实 --field transcript=无
