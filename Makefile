@@ -20,7 +20,7 @@ RELEASE := $(CARGO_TARGET_DIR)/$(if $(FOR),$(FOR)-unknown-linux-gnu/)release
 DIST := $(CARGO_TARGET_DIR)/dist$(if $(FOR),,-own)
 PACK := $(CROSS) python3 -B deploy/package/make.py "$(RELEASE)/strongroom"
 EMULATED := scripts/cross.sh aarch64 tests/machines/emulated.sh
-SAME_BYTES := --locked --package strongroom-codec --package strongroom-engine --lib --test replay
+SAME_BYTES := --locked --package strongroom-codec --package strongroom-engine --lib --test replay --features flate2/zlib-rs
 # Trial clusters run their long timers three times as fast.
 # With glibc's setting in place, the binary need not start itself again on AMD (crates/strongroom/src/memory.rs).
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000 cargo nextest run $(ALL)
@@ -142,8 +142,7 @@ mixed: root ## emulated aarch64: the codecs' bytes, the recorded logs, and a clu
 	$(MAKE) --no-print-directory build FOR=x86_64
 	$(MAKE) --no-print-directory build FOR=aarch64
 	$(EMULATED) tests/machines/mixed.sh $(foreach it,x86_64 aarch64,"$(CARGO_TARGET_DIR)/$(it)-unknown-linux-gnu/release/strongroom")
-	scripts/cross.sh aarch64 cargo test $(SAME_BYTES) --no-run
-	$(EMULATED) cargo test $(SAME_BYTES)
+	ROCKSDB_LIB_DIR=$$(scripts/cross.sh aarch64 scripts/rocksdb.sh source) $(EMULATED) cargo test $(SAME_BYTES)
 
 browser: build ## console, wall and the judge's page in Chromium 80
 	@scripts/bootstrap.sh --browser
