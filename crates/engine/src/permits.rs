@@ -6,7 +6,8 @@
 //!
 //! Fairness applies only while chunks wait for a permit, so the number of [paced](Permits::paced) permits shrinks when
 //! chunks are slow. That also keeps puts within their timeout, after which a busy node counts as failed and chunks get
-//! less redundancy.
+//! less redundancy. A node with many permits expects quicker chunks than one with few. So nodes that share the same
+//! disks settle on the same number, and none has permits to spare for a greedy caller while stations wait at the others.
 
 use std::{
     collections::HashMap,
@@ -20,9 +21,7 @@ use tokio::sync::oneshot;
 
 /// A new caller may take this many permits before a continuously active caller gets its next.
 const CREDIT: u64 = 4;
-/// A chunk that is stored within this time, while others wait, adds a permit.
-const QUICK: Duration = Duration::from_secs(1);
-/// A chunk that takes longer than this, half of a put's timeout, removes a permit.
+/// Chunks that take this long, half of a put's timeout, leave one permit. Half the time allows four times as many.
 const SLOW: Duration = Duration::from_secs(2);
 
 /// A client's key; none for the cluster's own work.
@@ -74,8 +73,12 @@ impl Permits {
     /// Adjusts the number of permits by the time that a chunk took from its permit until it was stored.
     pub(crate) fn pace(self: &Arc<Self>, took: Duration) {
         let mut state = self.lock();
-        let is_too_few = took < QUICK && !state.waiting.is_empty();
-        let count = state.count + usize::from(is_too_few) - usize::from(took > SLOW);
+        let allowed = usize::try_from(SLOW.as_millis().pow(2) / took.as_millis().max(1).pow(2)).unwrap_or(usize::MAX);
+        let is_too_few = state.count < allowed && !state.waiting.is_empty();
+        // Chunks may be slow for another reason than their number. A caller without rivals keeps enough for one upload.
+        let has_rivals = state.waiting.windows(2).any(|pair| pair[0].0 != pair[1].0);
+        let kept = if has_rivals || took > SLOW { 0 } else { limits::UPLOAD_CHUNKS_IN_FLIGHT };
+        let count = state.count + usize::from(is_too_few) - usize::from(state.count > allowed.max(kept));
         state.count = count.clamp(*self.counts.start(), *self.counts.end());
         drop(state);
         self.give();
@@ -159,7 +162,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn slow_chunks_leave_one_permit_and_quick_ones_bring_all_back() {
         let permits = Permits::paced(16);
-        for (took, count) in [(QUICK / 2, 16), (SLOW * 2, 1), (SLOW, 1), (QUICK / 2, 16)] {
+        for (took, count) in [(SLOW / 4, 16), (SLOW * 2, 1), (SLOW, 1), (SLOW / 4, 16), (SLOW, 4)] {
             let store = async || {
                 let _permit = permits.take(None).await;
                 sleep(took).await;
@@ -168,6 +171,29 @@ mod tests {
             futures::future::join_all((0..40).map(|_| store())).await;
             assert_eq!(permits.lock().count, count, "after chunks of {took:?}");
         }
+    }
+
+    /// The disks store sixteen chunks in a second, so 24 in flight take a second and a half.
+    #[tokio::test(start_paused = true)]
+    async fn nodes_that_share_their_disks_end_with_equal_rates_however_they_began() {
+        let (disks, mut uploads) = (Arc::new(Semaphore::new(1)), JoinSet::new());
+        let stored: Arc<[_]> = (0..12).map(|_| AtomicU32::new(0)).collect();
+        let nodes = (0..12).map(|number| (number, Permits::new(if number == 0 { 13 } else { 1 }, 1..=16)));
+        for (station, (number, node)) in nodes.flat_map(|node| vec![node; 20]).enumerate() {
+            let (stored, disks) = (Arc::clone(&stored), Arc::clone(&disks));
+            uploads.spawn(async move {
+                loop {
+                    let (_permit, began) = (node.take(caller(station)).await, Instant::now());
+                    let _disks = disks.acquire().await;
+                    sleep(Duration::from_millis(62)).await;
+                    node.pace(began.elapsed());
+                    stored[number].fetch_add(1, Ordering::Relaxed);
+                }
+            });
+        }
+        sleep(Duration::from_secs(300)).await;
+        let stored: Vec<_> = stored.iter().map(|count| count.load(Ordering::Relaxed)).collect();
+        assert!(stored.iter().all(|count| (300..=550).contains(count)), "an equal share is 400: {stored:?}");
     }
 
     /// The nodes share disks that store ten chunks in a second. Each upload goes to the next node.
