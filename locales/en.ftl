@@ -2170,6 +2170,8 @@ package-left-without-timestamp = the package has no time-stamp: { $error }
 
 ## terminal
 
+item-name-unknown = no item that you may see is called { $name }
+hint-find-item = file names are case-sensitive; `item find` and `item list` show them
 item-name-ambiguous = { $name } names more than one item
 output-not-list = this is no list
 hint-output-text-or-json = pass --output text or --output json
@@ -2193,6 +2195,7 @@ signing-not-confirmed = it was not signed
 hint-confirm-or-pass-yes = answer y where you are asked, or pass --yes
 action-not-confirmed = nothing was done
 hint-raise-list-limit = these are not all: a larger --limit shows more
+item-search-scans = still searching: `item search` reads every item. `item find` looks up labels, whole file names and whole digests in an index
 hint-choose-another-output-file = nothing is written over: name another file with --to
 file-written-verify-with = wrote { $path }; check it with: { $command } { $path }
 command-interrupted = it was interrupted
@@ -4253,12 +4256,12 @@ cli-item = The catalogue of items
 cli-item-show = One item
 cli-item-list = Items, newest first
     .unit = Only this unit (default: your own)
-cli-item-search = Searches labels, file names, digests and ids for a text
+cli-item-search = Reads every item for a part of a label, file name, digest or id; `item find` is faster
     .text = The text
     .unit = Only this unit (default: your own)
 cli-item-find = Finds items by party, place, officer, case and labels, also in pinyin; newest recording first
     .Example = strongroom item find xinhe --from 2026-12-08 --to 2026-12-14
-    .words = Words, their pinyin or its initials
+    .words = Words, their pinyin or its initials; or a whole file name, BLAKE3 or SHA-256
     .case = Only evidence of this case
     .officer = Words in an officer's name or certificate number
     .party = Words in the party's name

@@ -2147,6 +2147,8 @@ package-left-without-timestamp = 证据材料包未加盖时间戳：{ $error }
 
 ## terminal
 
+item-name-unknown = 在您有权查看的资料中，没有名为“{ $name }”的
+hint-find-item = 文件名区分大小写；可用 `item find` 或 `item list` 查看
 item-name-ambiguous = “{ $name }”涉及多条资料
 output-not-list = 此项不是列表
 hint-output-text-or-json = 请写 --output text 或 --output json
@@ -2170,6 +2172,7 @@ signing-not-confirmed = 没有签署
 hint-confirm-or-pass-yes = 请在询问时回答 y，或写 --yes
 action-not-confirmed = 没有执行
 hint-raise-list-limit = 以上并非全部：调大 --limit 可显示更多
+item-search-scans = 仍在查询：`item search` 逐件读取资料。`item find` 通过索引查找标注、完整文件名和完整校验值
 hint-choose-another-output-file = 不覆盖已有文件：请用 --to 指定其他文件
 file-written-verify-with = 已写入 { $path }；核对请用：{ $command } { $path }
 command-interrupted = 已中断
@@ -5909,11 +5912,11 @@ cli-item = 资料目录
 cli-item-show = 查看资料
 cli-item-list = 查询资料，新的在前
     .unit = 仅限该单位；不写即为本人所属单位
-cli-item-search = 查询标注、文件名、校验值或编号中含某一文字的资料
+cli-item-search = 逐件查询标注、文件名、校验值或编号中含某一文字的资料；`item find` 更快
     .text = 文字
     .unit = 仅限该单位；不写即为本人所属单位
 cli-item-find = 按当事人、地点、执法人员、案件和标注查找资料，可用拼音；最近录制的在前
-    .words = 关键词，或其拼音、拼音首字母
+    .words = 关键词，或其拼音、拼音首字母；或完整的文件名、BLAKE3 或 SHA-256 校验值
     .case = 仅限该案件的证据
     .officer = 执法人员姓名或证号中的文字
     .party = 当事人名称中的文字

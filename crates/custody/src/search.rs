@@ -13,7 +13,7 @@ mod word;
 use std::ops::Bound;
 
 use strongroom_types::{
-    CaseId, DeviceId, ItemId, Refusal, UnitId, UnixMillis, limits, msg,
+    CaseId, DeviceId, ItemDigest, ItemId, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{Key, RowError, Rows, encode},
     time::{CHINA_MS, DAY_MS},
 };
@@ -26,7 +26,7 @@ use self::{
 };
 use crate::{
     base::{check::every, clock, meter::Meter, names, step::Stop},
-    item::{ITEMS, index::Period},
+    item::{ITEMS, bytes, index::Period},
     keeping::{self, case, correction, transfer::reaches_item},
     registers::{
         access::{PrincipalRow, within_unit},
@@ -111,7 +111,7 @@ pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> R
     let device = query.device.as_ref().map(|device| names::registered(rows, &DEVICES, device)).transpose()?;
     let case = query.case.as_ref().map(|id| names::registered(rows, &case::CASES, id)).transpose()?;
     let query = &Query { device, case, ..query.clone() };
-    let search = Search { who, query, units: units(rows, who, query.unit.as_ref())?, words: wanted(query)? };
+    let search = Search { who, query, units: units(rows, who, query.unit.as_ref())?, words: wanted(rows, query)? };
     let mut at = query.period.to.map_or(page.from, |to| page.from.max(Position::first_of(to.plus_ms(-1))));
     let mut lists = search.lists(rows, at, page)?;
     let mut cards = Merge::of(CARDS.id);
@@ -125,6 +125,13 @@ pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> R
         };
         let within = |(position, _): &(Position, _)| query.period.from.is_none_or(|from| position.instant() >= from);
         let Some((position, seen)) = next?.filter(within) else { return Ok(Found { count_is_exact: true, ..found }) };
+        if found.next.is_some()
+            && day_of(position.instant()) < day_of(at.instant())
+            && let Some(count) = search.count_by_days(rows, position.instant())?.map(|rest| found.count + rest)
+        {
+            let max = limits::SEARCH_COUNT_MAX;
+            return Ok(Found { count: count.min(max), count_is_exact: count <= max, ..found });
+        }
         at = if matches!(seen, Seen::NotYet) { position } else { position.next() };
         if let Seen::Card(unit, card) = seen
             && let Some(card) = search.fitting(rows, &unit, card)?
@@ -151,6 +158,12 @@ pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> R
             return Ok(Found { next, count_is_exact: next.is_none(), ..found });
         }
     }
+}
+
+/// Whether the indexes that this search reads have every item. After an upgrade they are filled tick by tick.
+pub fn is_indexed(rows: &dyn Rows, query: &Query) -> Result<bool, Stop> {
+    let has_digest = wanted(rows, query)?.iter().any(|one| one.word.text().parse::<ItemDigest>().is_ok());
+    Ok(filing::is_whole(rows)? && (!has_digest || bytes::CAUGHT_UP.read(rows, &())? == Some(bytes::CaughtUp::All)))
 }
 
 /// How many items these units have of each of `count` days, the last of which holds `last`. The earliest day comes first.
@@ -251,6 +264,8 @@ struct Wanted {
     fields: &'static [Field],
     /// The first and the last id that begin with it.
     ids: Option<[ItemId; 2]>,
+    /// The items that have it as a digest.
+    digested: Vec<ItemId>,
 }
 
 /// The entry at a position.
@@ -307,14 +322,28 @@ impl Search<'_> {
     }
 
     fn has_few_cards(&self, rows: &dyn Rows, at: Position, page: Page) -> Result<bool, RowError> {
+        Ok(self.cards_of_days(rows, at.instant(), page.cards_max)? <= page.cards_max)
+    }
+
+    /// The hits of the day of `last` and of all before it, where every card of those days is one.
+    fn count_by_days(&self, rows: &dyn Rows, last: UnixMillis) -> Result<Option<u64>, RowError> {
+        let Query { period, device, case, unlabelled, quarantined, mine, .. } = self.query;
+        let narrows =
+            !self.words.is_empty() || device.is_some() || case.is_some() || *unlabelled || *quarantined || *mine;
+        let is_whole_days = period.from.is_none_or(|from| from == day_of(from));
+        (!narrows && is_whole_days).then(|| self.cards_of_days(rows, last, limits::SEARCH_COUNT_MAX)).transpose()
+    }
+
+    /// The cards from the period's first day to that of `last`. It stops counting above `max`.
+    fn cards_of_days(&self, rows: &dyn Rows, last: UnixMillis, max: u64) -> Result<u64, RowError> {
         let (first, mut count) = (self.query.period.from.map_or(UnixMillis(i64::MIN), day_of), 0);
         for unit in &self.units {
-            count += days_of(rows, unit, [first, at.instant()])?.iter().map(|(_, items)| items).sum::<u64>();
-            if count > page.cards_max {
-                return Ok(false);
+            count += days_of(rows, unit, [first, last])?.iter().map(|(_, items)| items).sum::<u64>();
+            if count > max {
+                break;
             }
         }
-        Ok(true)
+        Ok(count)
     }
 
     fn next_card(
@@ -388,6 +417,7 @@ impl Search<'_> {
 impl Wanted {
     fn is_on(&self, card: &Card) -> bool {
         self.ids.is_some_and(|[first, last]| (first..=last).contains(&card.item))
+            || self.digested.contains(&card.item)
             || card.lines.iter().any(|line| self.is_in(line))
     }
 
@@ -397,18 +427,19 @@ impl Wanted {
     }
 
     fn add_ids(&self, rows: &dyn Rows, list: &mut Merge) -> Result<(), RowError> {
-        let Some([first, last]) = self.ids else { return Ok(()) };
-        for (key, value) in
-            rows.scan(ITEMS.id, first.as_bytes(), Bound::Included(last.as_bytes()), limits::PAGE_ROWS_MAX)?
-        {
-            let (Ok(id), item) = (ItemId::try_from(key.as_slice()), ITEMS.decode(&value)?) else { continue };
-            list.add_row(Position::of_card(rows, id, &item)?.0, encode(&item.description.unit));
+        for [first, last] in self.digested.iter().map(|id| [*id; 2]).chain(self.ids) {
+            for (key, value) in
+                rows.scan(ITEMS.id, first.as_bytes(), Bound::Included(last.as_bytes()), limits::PAGE_ROWS_MAX)?
+            {
+                let (Ok(id), item) = (ItemId::try_from(key.as_slice()), ITEMS.decode(&value)?) else { continue };
+                list.add_row(Position::of_card(rows, id, &item)?.0, encode(&item.description.unit));
+            }
         }
         Ok(())
     }
 }
 
-fn wanted(query: &Query) -> Result<Vec<Wanted>, Refusal> {
+fn wanted(rows: &dyn Rows, query: &Query) -> Result<Vec<Wanted>, Stop> {
     let typed: [(&str, &'static [Field]); 4] = [
         (&query.text, &Field::ALL),
         (&query.officer, &[Field::Officer, Field::User, Field::Certificate]),
@@ -421,11 +452,12 @@ fn wanted(query: &Query) -> Result<Vec<Wanted>, Refusal> {
         for typed in text.split(|c: char| c.is_whitespace() || matches!(c, '，' | '、')).filter(|word| !word.is_empty())
         {
             if words.len() == max {
-                return Err(Refusal::invalid(msg!("search-too-many-words", max)));
+                return Err(Refusal::invalid(msg!("search-too-many-words", max)).into());
             }
             let word = Word::new(typed)?;
             let digits = Some(word.text()).filter(|text| text.len() >= ID_DIGITS_MIN && fields == Field::ALL);
-            words.push(Wanted { word, fields, ids: digits.as_deref().and_then(ids_beginning) });
+            let digested = bytes::items_with_digest(rows, digits.as_deref().unwrap_or_default())?;
+            words.push(Wanted { word, fields, ids: digits.as_deref().and_then(ids_beginning), digested });
         }
     }
     Ok(words)

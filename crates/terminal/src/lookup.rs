@@ -40,8 +40,12 @@ pub fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>
     let (argument, said) = (of(ContextKind::InvalidArg), of(ContextKind::InvalidValue));
     // A basis or a place within it may follow.
     let (name, rest) = said.split_at(said.find(['=', '@']).unwrap_or(said.len()));
-    let found = ask(line, name).unwrap_or_default();
+    let Some(found) = ask(line, name) else { return Ok(None) };
     match found.as_slice() {
+        // A file name is not a mistyped id, which the parser's own error explains.
+        [] if name.contains('.') && rest.is_empty() => {
+            Err(Failure::usage(msg!("item-name-unknown", name = Message::quoted(name))).hint(msg!("hint-find-item")))
+        }
         [] => Ok(None),
         [item] => Ok(put(line, &argument, &said, &format!("{}{rest}", hex::encode(&item.item_id)))),
         several => {
@@ -86,16 +90,20 @@ async fn called(client: &Client, name: &str) -> Option<Vec<Item>> {
     let mut parts: Vec<_> =
         name.split(|letter: char| !letter.is_alphanumeric()).filter(|part| !part.is_empty()).collect();
     parts.sort_by_key(|part| std::cmp::Reverse(part.len()));
+    let mut is_whole = true;
     for part in parts.iter().filter(|part| part.len() < name.len()).take(4) {
         let hits = client.list(request!(SearchItemsRequest { text: *part }), FOUND_MAX).await.ok();
-        let Some(hits) = hits.filter(|hits| !hits.is_cut) else { continue };
+        let Some(hits) = hits.filter(|hits| !hits.is_cut) else {
+            is_whole = false;
+            continue;
+        };
         let found: Vec<_> =
             hits.rows.into_iter().filter_map(|hit| hit.item).filter(|item| item.display_name == name).collect();
         if !found.is_empty() {
             return Some(found);
         }
     }
-    Some(Vec::new())
+    is_whole.then(Vec::new)
 }
 
 /// The command line with `code` where `argument` has `said`.

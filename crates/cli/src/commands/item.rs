@@ -25,6 +25,9 @@ use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, UnitId, UnixMill
 
 use crate::cells;
 
+/// A search that takes longer says why.
+const SCAN_TOLD_AFTER: std::time::Duration = std::time::Duration::from_secs(3);
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum Item {
     Show {
@@ -206,6 +209,7 @@ impl Item {
 
 impl List {
     async fn show(self, globals: &Globals, client: &Client, text: String) -> Result<(), Failure> {
+        let is_scan = !text.is_empty();
         let request = request!(ListItemsRequest {
             unit_id: self.unit,
             device_id: self.device,
@@ -215,7 +219,16 @@ impl List {
             kept_until_max_unix_ms: self.due_before,
             text
         });
-        let items = fetch(globals, client, request, self.limit).await?;
+        let mut fetching = std::pin::pin!(fetch(globals, client, request, self.limit));
+        let items = match tokio::time::timeout(SCAN_TOLD_AFTER, &mut fetching).await {
+            Ok(items) => items?,
+            Err(_) => {
+                if is_scan {
+                    globals.output().warn(msg!("item-search-scans"));
+                }
+                fetching.await?
+            }
+        };
         globals.output().rows(&items, &shown::list())?;
         tell_of_lost(globals, items.iter().filter(|item| item.loss.is_some()).count());
         Ok(())

@@ -2,7 +2,7 @@
 
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
-    ItemDigest, ItemId, Reason, Refusal, limits, msg,
+    ItemDigest, ItemId, Reason, Refusal, Sha256Digest, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -13,6 +13,8 @@ use crate::{
 
 /// No row is removed. Empty items have none.
 const ITEMS_BY_BYTES: Table<(ItemDigest, ItemId), ItemId> = Table::new(195, "items_by_bytes");
+/// The same, for people who know only the digest that a court cites. No rule reads it.
+const ITEMS_BY_SHA256: Table<(Sha256Digest, ItemId), ItemId> = Table::new(239, "items_by_sha256");
 /// How far `catch_up` is with what was stored before rules version 5. Absent: at its beginning.
 pub const CAUGHT_UP: Table<(), CaughtUp> = Table::new(196, "caught_up");
 
@@ -51,6 +53,13 @@ pub fn items_with(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec
     Ok(ITEMS_BY_BYTES.scan(rows, &blake3, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, item)| item).collect())
 }
 
+/// The same for a BLAKE3 or a SHA-256 in hexadecimal; none for any other text.
+pub(crate) fn items_with_digest(rows: &dyn Rows, text: &str) -> Result<Vec<ItemId>, RowError> {
+    let (Ok(blake3), Ok(sha256)) = (text.parse(), text.parse::<Sha256Digest>()) else { return Ok(Vec::new()) };
+    let by_sha256 = ITEMS_BY_SHA256.scan(rows, &sha256, None, limits::PAGE_ROWS_MAX)?;
+    Ok(items_with(rows, blake3)?.into_iter().chain(by_sha256.into_iter().map(|(_, item)| item)).collect())
+}
+
 /// Files a sealed item by its bytes, and a companion under its recording.
 pub(crate) fn add_sealed(rows: &mut dyn Rows, id: ItemId, item: &super::ItemRow) {
     add(rows, id, &item.original);
@@ -62,6 +71,7 @@ pub(crate) fn add_sealed(rows: &mut dyn Rows, id: ItemId, item: &super::ItemRow)
 pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, original: &super::UploadEnd) {
     if original.size_bytes > 0 {
         ITEMS_BY_BYTES.write(rows, &(original.blake3, item), &item);
+        ITEMS_BY_SHA256.write(rows, &(original.sha256, item), &item);
     }
 }
 

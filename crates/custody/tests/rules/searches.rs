@@ -5,7 +5,7 @@ use strongroom_custody::{
     base::step::Stop,
     field::activity::row::{AttachItem, CorrectActivity, Corrected},
     ingest::label::LabelItem,
-    item::index::Period,
+    item::{bytes::CAUGHT_UP, index::Period},
     keeping::{
         Class, ClassifyItem, RestrictItem, RestrictionKind,
         case::number::RenumberCase,
@@ -20,7 +20,7 @@ use strongroom_custody::{
     },
 };
 use strongroom_types::{
-    Reason, RecordSeq, UnixMillis,
+    Reason, RecordSeq, Sha256Digest, UnixMillis,
     rows::{Rows, TableId},
 };
 
@@ -169,6 +169,43 @@ fn every_condition_narrows() {
     }
     let days = search::days(&cluster.rows, &[id("U1"), id("U2")], START, 3).expect("reads");
     assert_eq!(days, [(id("2026-02-27"), 0), (id("2026-02-28"), 1), (id("2026-03-01"), 3)]);
+}
+
+#[test]
+fn a_whole_digest_finds_its_items_within_the_callers_unit() {
+    let mut cluster = street();
+    for (number, unit) in [(40, "U1"), (41, "U2")] {
+        let mut seal = small(number, unit);
+        seal.end.sha256 = Sha256Digest::new([0xab; 32]);
+        cluster.done("station", seal.into());
+    }
+    assert_eq!(found(&cluster, "legal", &words(&"AB".repeat(32))), [41, 40]);
+    assert_eq!(found(&cluster, "legal-u2", &words(&"ab".repeat(32))), [41]);
+    assert_eq!(found(&cluster, "legal", &words(&"03".repeat(32))), [3]);
+    assert_eq!(found(&cluster, "legal", &words(&"ab".repeat(31))), NONE);
+    assert_eq!(found(&cluster, "legal", &Query { party: "03".repeat(32), ..words("") }), NONE);
+    cluster.pass(1);
+    let indexed = |cluster: &Cluster| {
+        [&"03".repeat(32), "xh"].map(|text| search::is_indexed(&cluster.rows, &words(text)).expect("reads"))
+    };
+    assert_eq!(indexed(&cluster), [true, true]);
+    CAUGHT_UP.remove(&mut cluster.rows, &());
+    assert_eq!(indexed(&cluster), [false, true], "as after an upgrade");
+}
+
+#[test]
+fn a_search_without_conditions_counts_earlier_days_without_reading_their_cards() {
+    let mut cluster = Cluster::new();
+    (1..=250).for_each(|number| seal(&mut cluster, number, "U1", &[]));
+    let page = Page { cost_max: 1600, ..Page::new(Position::default(), 2) };
+    let all =
+        search::find(&cluster.rows, &person(&cluster, "legal"), &Query { unit: Some(id("U1")), ..words("") }, page);
+    assert_eq!(all.map(|all| (all.count, all.count_is_exact)).expect("searches"), (250, true));
+    // One of these periods begins at midnight.
+    for hours in 60..84 {
+        let period = Period { from: Some(START.plus_ms(-i64::from(hours) * HOUR)), to: Some(START.plus_ms(-5 * HOUR)) };
+        assert_eq!(found(&cluster, "legal", &Query { period, ..words("") }), Vec::from_iter(6..=hours));
+    }
 }
 
 #[test]

@@ -12,7 +12,7 @@ use strongroom_custody::{
     search::{
         self, Page, Query,
         card::{Field, Position},
-        due, filing,
+        due,
     },
 };
 use strongroom_proto::search::*;
@@ -79,7 +79,7 @@ fn find(look: &ReadContext<'_>, asked: SearchItemsRequest) -> Result<SearchItems
         next_page_token: token(found.next),
         count: found.count,
         count_is_exact: found.count_is_exact,
-        indexing: !filing::is_whole(look.rows)?,
+        indexing: !search::is_indexed(look.rows, &query)?,
     })
 }
 

@@ -1,4 +1,4 @@
-//! The only delete on a real cluster: refused while it must be, then done by two offices, on every disk, with a
+//! A disposal on a real cluster: refused while it must be, then done by two offices, on every disk, with a
 //! certificate that verifies offline. A node that was away erases before the batch can be closed.
 //!
 //! Months pass by the clock of a trial cluster.

@@ -39,6 +39,9 @@ fn nothing_english_is_said_to_who_reads_chinese() {
         say(0, &["item", verb, &item]);
     }
     say(1, &["item", "show", &"01".repeat(16)]);
+    assert!(say(2, &["item", "show", "没有.mp4"]).contains("没有名为“没有.mp4”的"));
+    let sha256 = cluster.json(&["item", "show", &item])["sha256"].as_str().expect("a digest").to_owned();
+    assert!(say(0, &["item", "find", &sha256]).contains(&item));
     say(3, &["item", "delete", &item]);
     say(2, &["item", "restrict", &item, "--kind", "x", "--reason", "核实"]);
     say(0, &["item", "extend", &item, "--until", "2090-01-01T00:00:00", "--reason", "诉讼"]);

@@ -111,6 +111,9 @@ async fn of_days(v: &Visit) -> Result<(Vec<Item>, Bytes), Stop> {
         page_size: STEP_ITEMS,
         ..Default::default()
     };
+    if asked.from_unix_ms.zip(asked.to_unix_ms).is_some_and(|(from, to)| from >= to) {
+        return Err(v.mistake(v.t("player-days-reversed")));
+    }
     let (mut items, mut page_token) = (Vec::new(), v.page_token()?);
     for _ in 0..STEP_CALLS_MAX {
         let found = v.ask(SearchItemsRequest { page_token, ..asked.clone() }).await?;

@@ -231,6 +231,7 @@ fn search_widely(world: &World, item: &str) {
     assert_eq!(steps("/transcripts?every=yes&from=2026-04-02&to=2026-04-02"), (1, 1), "by the original's day");
     assert_eq!(steps("/transcripts?every=yes&from=2026-03-01&to=2026-03-01"), (1, 1), "by its own day");
     assert_eq!(steps("/transcripts?every=yes&from=2026-01-01"), (1, 1), "once");
+    assert!(legal.get("/transcripts?every=yes&from=2026-04-02&to=2026-04-01").text().contains("截止日期早于起始日期"));
 
     fs::create_dir(&others).expect("makes");
     let words = "--device D1 --unit U1 --recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:31:00";
