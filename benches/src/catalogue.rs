@@ -90,6 +90,10 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
                 took.push(start.elapsed());
             }
             note(key, percentile_ms(&took, 99));
+            // A few of these words are in thousands of texts, and decide the p99.
+            if matches!(search, searches::Search::TwoWords) {
+                note("catalogue_search_two_words_median_ms", percentile_ms(&took, 50));
+            }
         }
         let start = Instant::now();
         ops.show_status().await?;
@@ -260,7 +264,7 @@ impl<'a> Sealer<'a> {
     fn batch(&mut self, count: usize) -> Result<Vec<u8>> {
         let mut items = Vec::new();
         for _ in 0..count {
-            let command = agency::seal(self.next, &mut self.random)?.1.into();
+            let command = strongroom_custody::Command::from(agency::original(self.next, &mut self.random)?).into();
             let (actor, seed) = (Actor::Client(self.station), agency::drawn(&mut self.random));
             items.push(
                 minicbor::to_vec(Envelope { command, actor, wall: custody::now()?, seed, idempotency: None })?.into(),

@@ -2,7 +2,6 @@
 
 use anyhow::Result;
 use strongroom_custody::{
-    Command,
     ingest::upload::{OpenUpload, SealOriginal},
     item::{Description, UploadEnd, manifest::ManifestStep},
 };
@@ -19,6 +18,8 @@ pub(super) const RARE_DEVICES: u64 = 100;
 pub(super) const ITEMS_PER_CASE: u64 = 1000;
 /// With each such case come so many holds on its items, and as many empty cases.
 pub(super) const HOLDS_PER_CASE: usize = 20;
+/// One original of so many has a transcript, which is an item more.
+pub(super) const ITEMS_PER_TRANSCRIPT: u64 = 100;
 /// How much earlier than the others the [`old_items`] are sealed.
 pub(super) const OLDER_BY_DAYS: i64 = 150;
 /// January 2024 has the first 100,000 items, so that its report counts the same in catalogues of any size. Ten million take two years.
@@ -86,7 +87,7 @@ pub(super) fn file_name(item: u64) -> String {
 }
 
 /// The seal of an empty original. Id, digests and key are drawn, so that they spread and do not compress, like real ones.
-pub(super) fn seal(number: u64, random: &mut Random) -> Result<(ItemId, Command)> {
+pub(super) fn original(number: u64, random: &mut Random) -> Result<SealOriginal> {
     let (item, camera, start) = (ItemId::new(drawn(random)), device_of(number), start_of(number));
     let labels = [
         ("officer", officer(camera).0),
@@ -118,7 +119,7 @@ pub(super) fn seal(number: u64, random: &mut Random) -> Result<(ItemId, Command)
     };
     let end =
         UploadEnd { size_bytes: 0, blake3: ItemDigest::new(drawn(random)), sha256: Sha256Digest::new(drawn(random)) };
-    Ok((item, SealOriginal { open, step: ManifestStep { runs: Vec::new() }, end }.into()))
+    Ok(SealOriginal { open, step: ManifestStep { runs: Vec::new() }, end })
 }
 
 pub(super) fn drawn<const N: usize>(random: &mut Random) -> [u8; N] {

@@ -43,8 +43,12 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
     if !has_begun(&cluster) {
         run(&format!("cluster advance-clock --days {} --reason bench", DUE_AFTER_DAYS - agency::OLDER_BY_DAYS));
         let start = Instant::now();
-        run("--as archivist disposal propose --due --basis due");
+        let (_, waits) = while_sealing(&cluster, &mut next, || {
+            run("--as archivist disposal propose --due --basis due");
+            Ok(())
+        })?;
         note("disposal_proposing_s", start.elapsed().as_secs_f64());
+        note("disposal_proposing_seal_longest_ms", percentile_ms(&waits, 100));
         run("cluster advance-clock --days 8 --reason bench");
         run("--as legal disposal approve DSP-1");
         run("--as head disposal approve DSP-1");

@@ -15,19 +15,27 @@ use std::{
 use anyhow::{Context, Result, bail};
 use strongroom_custody::{
     Actor, Command,
+    base::{cluster::CLUSTER, context::Signature},
+    item::derived::Derivation,
     keeping::{
         case::{BindCase, OpenCase},
         hold::{HoldScope, PlaceHold},
     },
     organisation::register::{AddDevice, AddUnit},
+    request::{
+        ApproveRequest, SubmitRequest,
+        session::{BeginSession, EndSession, Under},
+    },
+    signed_decision,
     tick::AdvanceClock,
 };
-use strongroom_machine::{Envelope, Machine};
+use strongroom_machine::{Answer, Envelope, Idempotency, Machine};
 use strongroom_metastore::load::Load;
-use strongroom_profile::equipment::DeviceType;
+use strongroom_net::{pki::public_key_of_certificate, tls::CertificateFiles};
+use strongroom_profile::{acts::RequestAct, derived::Method, equipment::DeviceType};
 use strongroom_testkit::{Cluster, Random};
 use strongroom_types::{
-    KeyHash,
+    CommandDigest, DeviceId, ItemId, KeyHash, SessionId,
     rows::{MemoryRows, RowError, Rows, StoredRow, TableId},
 };
 
@@ -146,8 +154,12 @@ impl Maker {
     fn case(&mut self, cluster: &Cluster, first: u64) -> Result<()> {
         let (station, legal, mut items) = (key_of(cluster, STATION)?, key_of(cluster, "legal")?, Vec::new());
         for number in first..first + ITEMS_PER_CASE {
-            let (item, seal) = agency::seal(number, &mut self.random)?;
-            self.apply(station, seal)?;
+            let seal = agency::original(number, &mut self.random)?;
+            let item = seal.open.item;
+            self.apply(station, seal.into())?;
+            if number.is_multiple_of(agency::ITEMS_PER_TRANSCRIPT) {
+                self.transcript(cluster, number, item)?;
+            }
             items.extend(number.is_multiple_of(10).then_some(item));
         }
         let (name, unit) = (agency::case(first), agency::unit(agency::device_of(first)).parse()?);
@@ -162,14 +174,48 @@ impl Maker {
                     .into(),
             )?;
         }
-        self.apply(legal, BindCase { case: name.parse()?, items }.into())
+        self.apply(legal, BindCase { case: name.parse()?, items }.into()).map(drop)
     }
 
-    fn apply(&mut self, by: KeyHash, command: Command) -> Result<()> {
+    /// The original is asked for and handed out, and its transcript comes back.
+    fn transcript(&mut self, cluster: &Cluster, number: u64, from: ItemId) -> Result<()> {
+        let (legal, archivist) = (key_of(cluster, "legal")?, key_of(cluster, "archivist")?);
+        let fields = [("reason".to_owned(), "制作文字记录".to_owned())].into();
+        let asked = self.apply(legal, SubmitRequest { act: RequestAct::Copy, items: vec![from], fields }.into())?;
+        let Answer::Custody(strongroom_custody::Answer::Request(row)) = asked else { bail!("no request: {asked:?}") };
+        let (request, session) = (row.id, SessionId::new(agency::drawn(&mut self.random)));
+        self.decide(cluster, "approver", ApproveRequest { request }.into())?;
+        self.apply(archivist, BeginSession { session, under: Under::CopyOut(request), registered: [].into() }.into())?;
+        self.apply(archivist, EndSession { session, complete: true }.into())?;
+        let mut seal = agency::original(number, &mut self.random)?;
+        let about = &mut seal.open.description;
+        about.derived =
+            Some(Box::new(Derivation { from, method: Method::Transcript, tool: "by hand".into(), request }));
+        (about.device, about.file_name) = (DeviceId::DESK.parse()?, format!("{}.vtt", about.file_name));
+        self.apply(legal, seal.into()).map(drop)
+    }
+
+    /// Applies a command that the person has to sign.
+    fn decide(&mut self, cluster: &Cluster, name: &str, command: Command) -> Result<Answer> {
+        let [certificate, key] = ["pem", "key"].map(|ending| cluster.file(&format!("identities/{name}.{ending}")));
+        let (signer, at) = (CertificateFiles::open(&certificate, &key)?, now()?);
+        let key = format!("bench-{}", self.random.number()).parse()?;
+        let decision = signed_decision::asked(&self.rows, &command)?.context("nobody signs this")?;
+        let text = decision.text(CLUSTER.read(&self.rows, &())?.context("no cluster")?.cluster, &key, at);
+        let public_key = public_key_of_certificate(&fs::read(certificate)?)?.into();
+        let assent = Some(Signature { public_key, value: signer.sign(text.as_bytes())?.into(), at, passkey: None });
+        let request = CommandDigest::new(agency::drawn(&mut self.random));
+        self.submit(key_of(cluster, name)?, command, Some(Idempotency { key, request, assent, source: None }))
+    }
+
+    fn apply(&mut self, by: KeyHash, command: Command) -> Result<Answer> {
+        self.submit(by, command, None)
+    }
+
+    fn submit(&mut self, by: KeyHash, command: Command, idempotency: Option<Idempotency>) -> Result<Answer> {
         let seed = agency::drawn(&mut self.random);
-        let envelope =
-            Envelope { command: command.into(), actor: Actor::Client(by), wall: now()?, seed, idempotency: None };
-        Machine.apply(&mut self.rows, &envelope)?.into_result().map(drop).context("a command was refused")
+        let envelope = Envelope { command: command.into(), actor: Actor::Client(by), wall: now()?, seed, idempotency };
+        Machine.apply(&mut self.rows, &envelope)?.into_result().context("a command was refused")
     }
 }
 
