@@ -54,7 +54,7 @@ check: ## lints and the tests that start no cluster
 	$(MAKE) --no-print-directory lint
 	$(NEXTEST) --profile check
 
-test: ## every test, with real processes, disks and browsers; durations in target/nextest/default/junit.xml
+test: ## the tests that CI runs, with real processes, disks and browsers; durations in target/nextest/default/junit.xml
 	@scripts/bootstrap.sh --test
 	scripts/soak-test.sh
 	$(NEXTEST) --filterset '$(WANTED)'
