@@ -94,8 +94,10 @@ impl Claim {
         let (all, alike, own) =
             (held.values().sum::<u64>(), of_kind().sum::<u64>(), held.get(&self.holder).copied().unwrap_or(0));
         let (all_max, alike_max) = (eighth * if kind == Kind::Call { 8 } else { 7 }, 6 * eighth);
-        // The second half of a kind's allowance is for callers below an equal share.
-        let is_greedy = 2 * alike >= alike_max && own * of_kind().count() as u64 >= alike_max;
+        // The second half of a kind's allowance is for callers that stay within an equal share, and for each one's first
+        // stream. A call grows as it arrives, so it is judged by what it holds.
+        let wanted = if kind == Kind::Call || own == 0 { own } else { own + more };
+        let is_greedy = 2 * alike >= alike_max && wanted * of_kind().count() as u64 > alike_max;
         if all + more > all_max || alike + more > alike_max || own + more > 4 * eighth || is_greedy {
             let message = msg!(
                 "memory-budget-exhausted",
@@ -158,6 +160,8 @@ mod tests {
         let budget = Budget::new(DEFAULT_BYTES, 1 << 20);
         let others: Vec<_> = (1..=23).flat_map(|caller| budget.upload(key(caller))).collect();
         assert_eq!((others.len(), uploads(&budget, 24).len()), (23, 2));
+        let more: Vec<_> = (25..=30).flat_map(|caller| budget.upload(key(caller))).collect();
+        assert_eq!((more.len(), uploads(&budget, 31).len()), (6, 1), "two would be over a thirtieth of 48");
     }
 
     #[test]
