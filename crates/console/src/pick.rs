@@ -71,7 +71,9 @@ pub(crate) fn of_items(items: &[Item]) -> Choices {
 /// The papers that a unit scanned last. An empty unit stands for any.
 pub(crate) async fn papers(v: &Visit, unit: &str) -> Result<Choices, Stop> {
     let request = request!(SearchItemsRequest { unit_id: unit.to_owned(), device_id: DeviceId::DESK.to_owned() });
-    let papers: Vec<_> = v.ask(request).await?.hits.into_iter().filter_map(|hit| hit.item).collect();
+    let mut papers: Vec<_> = v.ask(request).await?.hits.into_iter().filter_map(|hit| hit.item).collect();
+    // Clips and transcripts come from a desk too.
+    papers.retain(|item| item.derivation_method.is_empty());
     Ok(of_items(&papers))
 }
 
