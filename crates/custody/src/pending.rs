@@ -12,7 +12,7 @@ use std::{
 
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
-    ActivityId, ItemId, UnitId, limits,
+    ActivityId, ItemId, RequestId, UnitId, limits,
     rows::{Key, RowError, Rows, Table, TableId},
     time::DAY_MS,
 };
@@ -36,6 +36,7 @@ use crate::{
         shared::{self, ACTIVITY_ITEMS},
     },
     registers::unit::UNITS,
+    request::{REQUESTS, open},
     rulebook::minimum_retention::PROFILE_VERSIONS,
 };
 
@@ -43,6 +44,7 @@ use crate::{
 pub(crate) const ACTIVITIES_MS: i64 = 31 * DAY_MS;
 /// The activities and their items that one tick reports on. The last activity may exceed it.
 const CHECKED_PER_TICK: usize = 300;
+const REQUESTS_MAX: usize = 10_000;
 
 /// The value is the key of the row that is listed.
 pub const PENDING: Table<Listed, ByteVec> = Table::new(252, "pending");
@@ -52,8 +54,16 @@ pub const UNCHECKED: Table<ActivityId, ActivityId> = Table::new(253, "activities
 pub const FILED: Table<(), Filed> = Table::new(254, "pending_filed");
 
 /// The tables whose rows are listed, in the order in which older rows are taken in.
-const TABLES: [TableId; 7] =
-    [HOLDS.id, CASES.id, CORRECTIONS.id, DISPOSALS.id, NOTICES.id, INSPECTION_RESULTS.id, ACTIVITIES_BY_UNIT.id];
+const TABLES: [TableId; 8] = [
+    HOLDS.id,
+    CASES.id,
+    CORRECTIONS.id,
+    DISPOSALS.id,
+    NOTICES.id,
+    INSPECTION_RESULTS.id,
+    REQUESTS.id,
+    ACTIVITIES_BY_UNIT.id,
+];
 
 /// How far the rows are listed that no command has changed since the index began.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -91,8 +101,8 @@ pub(crate) struct Touched {
 }
 
 impl Filed {
-    pub const ALL: Self = Self { tables: 7, from: None };
-    const ALL_BUT_ACTIVITIES: Self = Self { tables: 6, from: None };
+    pub const ALL: Self = Self { tables: 8, from: None };
+    const ALL_BUT_ACTIVITIES: Self = Self { tables: 7, from: None };
 }
 
 impl Key for Listed {
@@ -125,6 +135,14 @@ pub(crate) fn is_whole(rows: &dyn Rows, table: TableId) -> Result<bool, RowError
     Ok(TABLES.iter().take(done.into()).any(|done| *done == table) && Rules::read(rows)?.knows_standings())
 }
 
+/// The requests that may be a task. None until all are listed, or if they are too many to be read at once.
+pub fn requests(rows: &dyn Rows) -> Result<Option<BTreeSet<RequestId>>, RowError> {
+    let listed = PENDING.scan(rows, &Listed::new(REQUESTS.id, None, &[]), None, REQUESTS_MAX)?;
+    let ids =
+        listed.iter().filter_map(|(_, key)| Some(RequestId(newest_first(u64::from_be_bytes(*key.last_chunk()?)))));
+    Ok((listed.len() < REQUESTS_MAX && is_whole(rows, REQUESTS.id)?).then(|| ids.collect()))
+}
+
 /// The group of a stored row; none if nothing of it is left to do.
 pub(crate) fn group_of(table: TableId, value: &[u8]) -> Result<Option<Group>, RowError> {
     let is_open = if table == CASES.id {
@@ -146,6 +164,8 @@ pub(crate) fn group_of(table: TableId, value: &[u8]) -> Result<Option<Group>, Ro
     } else if table == INSPECTION_RESULTS.id {
         let row = INSPECTION_RESULTS.decode(value)?;
         row.rectification.is_some() && row.answered.is_none()
+    } else if table == REQUESTS.id {
+        open::is_task(&REQUESTS.decode(value)?)
     } else {
         table == ACTIVITIES_BY_UNIT.id
     };

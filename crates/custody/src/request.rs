@@ -15,7 +15,7 @@ pub mod approval;
 mod duty;
 mod form;
 pub mod mandate;
-pub(crate) mod open;
+pub mod open;
 pub mod package;
 pub mod people;
 mod progress;

@@ -118,11 +118,12 @@ async fn begin(v: &Visit) -> Answer {
 
 /// A person who asked to view this item already is led to that request, and not told to ask again.
 async fn granted(v: &Visit, item_id: &[u8]) -> Result<Markup, Stop> {
-    let asked = ListRequestsRequest { mine: true, item_id: item_id.to_vec().into(), ..Default::default() };
-    let is_open = |one: &Request| {
-        one.act() == request::Act::View && [RequestState::Pending, RequestState::Approved].contains(&one.state())
-    };
-    let Some(one) = v.ask(asked).await?.requests.into_iter().find(is_open) else { return Ok(html! {}) };
+    let mut open = Vec::new();
+    for state in ["approved", "pending"] {
+        let (item_id, state) = (item_id.to_vec().into(), state.to_owned());
+        open.extend(v.ask(ListRequestsRequest { mine: true, item_id, state, ..Default::default() }).await?.requests);
+    }
+    let Some(one) = open.into_iter().find(|one| one.act() == request::Act::View) else { return Ok(html! {}) };
     Ok(parts::note(
         Tone::Blue,
         html! {

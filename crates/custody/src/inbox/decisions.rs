@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_profile::{act::Act, acts::RequestAct, inbox::Kind};
+use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_types::{Role, SessionId, limits};
 
 use crate::{
@@ -49,12 +49,16 @@ use crate::{
 };
 use strongroom_types::msg;
 
-/// Every request that is pending or granted has an end that is still to come, so the others are never read.
+/// Every request that is pending or granted has an end that is still to come, so the others are never read. Nor are
+/// the grants that were used.
 pub(super) fn requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let mut seen = BTreeSet::new();
+    let (mut seen, open) = (BTreeSet::new(), pending::requests(desk.rows)?);
+    if open.as_ref().is_some_and(BTreeSet::is_empty) {
+        return Ok(());
+    }
     desk.each(&REQUESTS_DUE, &(), |desk, key, ()| {
         let (_, id) = request::due_of(key)?;
-        if seen.insert(id) {
+        if open.as_ref().is_none_or(|open| open.contains(&id)) && seen.insert(id) {
             request(desk, &request::read(desk.rows, id)?)?;
         }
         Ok(())
@@ -67,7 +71,9 @@ pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop>
     let is_open = match row.state {
         RequestState::Pending => true,
         // Once everything was handed out or shown, further uses are a right and no task.
-        RequestState::Approved(until) => desk.now < until && (confirm_by.is_some() || unused(row).is_some()),
+        RequestState::Approved(until) => {
+            desk.now < until && (confirm_by.is_some() || request::open::unused(row).is_some())
+        }
         RequestState::Rejected(..)
         | RequestState::Withdrawn(..)
         | RequestState::Revoked(..)
@@ -99,7 +105,7 @@ pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop>
             desk.try_step(entry(Kind::AttestPaper, due, Vec::new()), AttestPaper { request, paper: paper.seq }.into())?;
         }
     } else if let (Standing::Approved, RequestState::Approved(until)) = (standing, request::state(row, &rule))
-        && let Some(under) = unused(row)
+        && let Some(under) = request::open::unused(row)
         // The rule asks this after the register, which a try leaves empty.
         && approval::refuse_unconfirmed(row, &rule, desk.now).is_ok()
     {
@@ -305,15 +311,6 @@ pub(super) fn cases(desk: &mut Desk<'_>) -> Result<(), Stop> {
             desk.try_step(entry, ArchiveCase { case: row.id, date: desk.now, term: Some(Term::Permanent) }.into())
         })
     })
-}
-
-/// The use that a grant was given for, if nobody has made it yet.
-fn unused(row: &RequestRow) -> Option<Under> {
-    if row.act != RequestAct::View {
-        return (row.uses == 0).then_some(Under::CopyOut(row.id));
-    }
-    let unseen = row.items.iter().find(|item| row.steps.iter().all(|step| step.item != Some(**item)));
-    unseen.map(|item| Under::View(row.id, *item))
 }
 
 fn begin(under: Under) -> Command {

@@ -1,17 +1,21 @@
 //! Has each open request keep its items. No rule has to remember that: [`crate::apply()`] sees which requests a command changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_profile::act::Act;
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{
-    UnixMillis,
+    ItemId, RequestId, UnixMillis,
     rows::{RowError, Rows, TableId},
 };
 
 use crate::{
-    base::step::Stop,
+    base::{scan, step::Stop},
+    item::bytes::{CAUGHT_UP, CaughtUp},
     keeping::asked::ASKED,
-    request::{self, REQUESTS, RequestRow, RequestState, session::SESSION_MS},
+    request::{
+        self, REQUESTS, RequestRow, RequestState,
+        session::{SESSION_MS, Under},
+    },
 };
 
 pub(crate) fn touched(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> Result<Vec<RequestRow>, RowError> {
@@ -36,6 +40,30 @@ pub(crate) fn follow(rows: &mut dyn Rows, row: &RequestRow, now: UnixMillis) -> 
         }
     }
     Ok(())
+}
+
+/// The requests that name an item and may still be used; None until the older ones are filed.
+pub fn of_item(rows: &dyn Rows, item: ItemId) -> Result<Option<BTreeSet<RequestId>>, RowError> {
+    let requests = scan::values(&ASKED, rows, &item)?.into_iter().map(|(request, _)| request);
+    Ok((CAUGHT_UP.read(rows, &())? == Some(CaughtUp::All)).then(|| requests.collect()))
+}
+
+/// Whether somebody may still have to decide, confirm or use it.
+pub(crate) fn is_task(row: &RequestRow) -> bool {
+    let mut orals = row.approvals.iter().filter_map(|approval| approval.oral.as_ref());
+    let is_granted =
+        matches!(row.state, RequestState::Approved(_)) && row.steps.iter().all(|step| step.act != Act::RequestLapse);
+    row.state == RequestState::Pending
+        || (is_granted && (orals.any(|oral| oral.confirmed.is_none()) || unused(row).is_some()))
+}
+
+/// The use that a grant was given for, if nobody has made it yet.
+pub(crate) fn unused(row: &RequestRow) -> Option<Under> {
+    if row.act != RequestAct::View {
+        return (row.uses == 0).then_some(Under::CopyOut(row.id));
+    }
+    let unseen = row.items.iter().find(|item| row.steps.iter().all(|step| step.item != Some(**item)));
+    unseen.map(|item| Under::View(row.id, *item))
 }
 
 fn usable_until(rows: &dyn Rows, row: &RequestRow) -> Result<Option<UnixMillis>, Stop> {

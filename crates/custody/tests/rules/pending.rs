@@ -13,17 +13,19 @@ use strongroom_custody::{
         hold::HOLDS,
         shared::ACTIVITY_ITEMS,
     },
-    pending::{FILED, Filed, PENDING, UNCHECKED},
+    pending::{self, FILED, Filed, PENDING, UNCHECKED},
+    request::{self, REQUESTS, REQUESTS_DUE},
 };
+use strongroom_profile::acts::RequestAct;
 use strongroom_profile::inbox::Kind;
 use strongroom_types::{
-    RecordSeq,
+    RecordSeq, RequestId,
     rows::{MemoryRows, Rows},
 };
 
 use crate::{
-    activities, cases,
-    fixture::{Cluster, DAY, id, item},
+    activities, cases, derived,
+    fixture::{Cluster, DAY, id, item, submit},
     holds, inboxes,
 };
 
@@ -96,6 +98,36 @@ fn the_newest_release_and_the_newest_closed_case_are_found_behind_those_of_a_cit
 
     forget_index(&mut cluster);
     assert!(found(&cluster).iter().all(|(found, cut)| found.is_empty() && !cut.is_empty()), "the tables are too long");
+}
+
+#[test]
+fn a_new_request_is_found_behind_a_month_of_used_grants_and_leaves_the_index_when_nothing_is_left_to_do() {
+    let mut cluster = Cluster::with_items();
+    cluster.replay = None;
+    let ask = |cluster: &mut Cluster| cluster.request("legal", submit(RequestAct::Copy, &[1], &[("reason", "复议")]));
+    let listed =
+        |cluster: &Cluster| Vec::from_iter(pending::requests(&cluster.rows).expect("reads").expect("is whole"));
+    let [used, unused] = [ask(&mut cluster), ask(&mut cluster)];
+    [used, unused].iter().for_each(|request| drop(cluster.approve("approver", *request)));
+    cluster.done("archivist", derived::hand_out(1, used));
+    assert_eq!(listed(&cluster), [unused]);
+    let usable = request::open::of_item(&cluster.rows, item(1)).expect("reads");
+    assert_eq!(usable, Some([used, unused].into()));
+    let new = ask(&mut cluster);
+    let (row, mut busy) = (request::read(&cluster.rows, used).expect("reads"), cluster.clone());
+    for number in 1000..11_000 {
+        REQUESTS.write(&mut busy.rows, &!number, &row);
+        REQUESTS_DUE.write(&mut busy.rows, &(row.submitted_at.plus_ms(DAY), RequestId(number)), &());
+    }
+    assert_eq!(subjects(&busy, "approver", Kind::ApproveRequest), (vec![new.to_string()], vec![]));
+    forget_index(&mut busy);
+    assert_eq!(subjects(&busy, "approver", Kind::ApproveRequest), (vec![], vec!["requests"]));
+
+    forget_index(&mut cluster);
+    cluster.pass(1);
+    assert_eq!(listed(&cluster), [unused, new], "as after an upgrade");
+    cluster.pass(400 * DAY);
+    assert_eq!(listed(&cluster), []);
 }
 
 #[test]

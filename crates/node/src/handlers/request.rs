@@ -1,11 +1,12 @@
 //! Requests and their approvals: the chain itself is decided in `custody::request`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_custody::{
-    base::clock,
+    base::{clock, cluster::newest_first},
     inbox, item,
     keeping::transfer::reaches_item,
+    pending,
     registers::access::PrincipalRow,
     request::{
         self, REQUESTS, RequestRow, RequestState, Standing,
@@ -16,6 +17,7 @@ use strongroom_custody::{
 };
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_proto::request::{Act as WireAct, RequestState as WireState, *};
+use strongroom_types::{RequestId, rows::MemoryRows};
 
 use super::prelude::*;
 
@@ -105,18 +107,34 @@ fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListReques
         request::rule_of_row(look.rows, row).map(|rule| request::standing(row, &rule, now))
     };
     let wall = look.node.system.clock.wall();
-    let (requests, next_page_token) = page.fill(look.rows, &REQUESTS, &(), |_, row| {
-        page.looked_at(row.items.len() / ITEMS_A_ROW);
-        let shown = (!asked.pending_only || row.state == RequestState::Pending)
-            && (!asked.mine || row.requester == look.principal.id)
-            && item.is_none_or(|item| row.items.contains(&item))
-            && (unit.is_none() || request::units(look.rows, &row)?.iter().any(|own| Some(own) == unit.as_ref()))
-            && (!asked.my_turn || inbox::is_turn(look.rows, &look.principal, wall, &row)?)
-            && is_visible(look, &row)?
-            && (state.is_none() || state == Some(standing(&row)?));
-        shown.then(|| message(look.rows, &row, now)).transpose()
-    })?;
+    let few = match (item, state) {
+        (Some(item), Some(Standing::Pending | Standing::Approved)) => request::open::of_item(look.rows, item)?,
+        _ if asked.pending_only || asked.my_turn || state == Some(Standing::Pending) => pending::requests(look.rows)?,
+        _ => None,
+    };
+    let few = few.map(|ids| rows_of(look.rows, ids)).transpose()?;
+    let (requests, next_page_token) =
+        page.fill(few.as_ref().map_or(look.rows, |few| few), &REQUESTS, &(), |_, row| {
+            page.looked_at(row.items.len() / ITEMS_A_ROW);
+            let shown = (!asked.pending_only || row.state == RequestState::Pending)
+                && (!asked.mine || row.requester == look.principal.id)
+                && item.is_none_or(|item| row.items.contains(&item))
+                && (unit.is_none() || request::units(look.rows, &row)?.iter().any(|own| Some(own) == unit.as_ref()))
+                && (!asked.my_turn || inbox::is_turn(look.rows, &look.principal, wall, &row)?)
+                && is_visible(look, &row)?
+                && (state.is_none() || state == Some(standing(&row)?));
+            shown.then(|| message(look.rows, &row, now)).transpose()
+        })?;
     Ok(ListRequestsResponse { requests, next_page_token })
+}
+
+/// The rows of [`REQUESTS`] for these requests.
+fn rows_of(rows: &dyn Rows, requests: BTreeSet<RequestId>) -> Result<MemoryRows, Stop> {
+    let mut few = MemoryRows::default();
+    for id in requests {
+        REQUESTS.write(&mut few, &newest_first(id.0), &request::read(rows, id)?);
+    }
+    Ok(few)
 }
 
 /// A caller who belongs to a unit sees only the lists that they gave or were given.
