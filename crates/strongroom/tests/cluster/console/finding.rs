@@ -17,6 +17,7 @@ fn a_days_work_is_found_counted_and_put_before_the_right_people() {
     reports(&world);
     a_refusal_reaches_who_can_help(&world, &item);
     a_copy_that_was_broken_off_is_registered_as_such(&world, &item);
+    the_player_leads_to_ones_own_open_request(&world, &item);
     world.let_pass(200);
     world.visitor("archivist").get("/").says("到期鉴定");
     assert_eq!(column(&world, "item due --limit 1", "ended"), [true]);
@@ -135,6 +136,18 @@ fn inboxes(world: &World, item: &str) {
         "--to",
         world.cluster.path("copy").to_str().expect("UTF-8"),
     ]);
+}
+
+fn the_player_leads_to_ones_own_open_request(world: &World, item: &str) {
+    let is_led = |who| world.visitor(who).get(&format!("/view/{item}")).ok().text().contains("您已申请查阅");
+    assert!(!is_led("legal"), "a request for a copy does not count");
+    let asked = run(world, &format!("--as legal request submit --act view --item {item} --reason 核查"));
+    let request = asked["request"].as_str().expect("a number");
+    assert_eq!(["legal", "inspector"].map(is_led), [true, false]);
+    run(world, &format!("--as approver request approve {request}"));
+    assert!(is_led("legal"));
+    run(world, &format!("--as approver request revoke {request} --reason 不再需要"));
+    assert!(!is_led("legal"));
 }
 
 fn a_refusal_reaches_who_can_help(world: &World, item: &str) {
