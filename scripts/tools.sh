@@ -24,7 +24,8 @@ cache=$HOME/.cache/strongroom
 
 say() { printf '%s\n' "tools: $*" >&2; }
 fail() { say "$@" && exit 1; }
-has() { command -v "$1" >/dev/null; }
+# Only programs count, because functions here have the names of tools.
+has() { type -P "$1" >/dev/null; }
 runs() { "$1" --version >/dev/null 2>&1; }
 
 # Two runs may want one tool at once: the second waits for the first.
@@ -95,7 +96,7 @@ promtool() {
     lock "$folder"
     if has promtool; then
         mkdir -p "$folder/bin"
-        [ "$(command -v promtool)" -ef "$folder/bin/promtool" ] || ln -sf "$(command -v promtool)" "$folder/bin/"
+        [ "$(type -P promtool)" -ef "$folder/bin/promtool" ] || ln -sf "$(type -P promtool)" "$folder/bin/"
     fi
     runs "$folder/bin/promtool" || from_debian "$folder" prometheus "put promtool on PATH"
     echo "$folder"
