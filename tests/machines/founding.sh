@@ -18,6 +18,9 @@ source "$(dirname "$0")/town.sh"
 
 nodes=(n1 n2 n3 n4 n5 n6)
 people=(wang li chen zhao station)
+# For people's commands without a terminal.
+key_passphrase_file=$town/key-passphrase
+echo "$passphrase" > "$key_passphrase_file"
 declare -A district=([office]=d1 [n1]=d1 [n2]=d2 [n3]=d3 [n4]=d1 [n5]=d2 [n6]=d3 [n7]=d2 [n8]=d1)
 
 story() {
@@ -40,7 +43,9 @@ found() {
     local who
     set_up office 100
     for who in "${nodes[@]}"; do prepare "$who"; done
-    for who in "${people[@]}"; do readme 3 "$who"; carry "$who" "$who.request" founder; done
+    for who in wang li chen zhao; do readme 3 "$who"; done
+    passphrase='' readme 3 station
+    for who in "${people[@]}"; do carry "$who" "$who.request" founder; done
     readme 4 founder
     for who in "${nodes[@]}"; do carry founder "cluster/admissions/$who.admission" "$who"; readme 5 "$who"; done
     for who in "${people[@]}"; do carry founder "cluster/people/$who.welcome" "$who"; readme 6 "$who"; done

@@ -98,13 +98,14 @@ machine() {
 at() {
     mkdir -p "$town/$1"
     nsenter --target "${first_process[$1]:-${first_process[office]}}" --mount --net --uts --pid env -i -C "$town/$1" HOME="$town/$1" \
-        PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 STICK="$town/stick" "${@:2}"
+        PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 STICK="$town/stick" \
+        STRONGROOM_KEY_PASSPHRASE_FILE="${key_passphrase_file:-}" "${@:2}"
 }
 
 # typed WHO TEXT: the same at a terminal, where questions are answered.
 typed() {
     echo "$1\$ $2"
-    if [ -z "$2" ] || ! at "$1" python3 "$town/typist.py" "$passphrase" bash -ec "$2"; then fail "$1: $2"; fi
+    if [ -z "$2" ] || ! key_passphrase_file='' at "$1" python3 "$town/typist.py" "$passphrase" bash -ec "$2"; then fail "$1: $2"; fi
 }
 
 # carry FROM FILE TO

@@ -5,6 +5,8 @@ typist.py PASSPHRASE COMMAND...
 
 import os
 import pty
+import re
+import select
 import sys
 import termios
 import time
@@ -14,6 +16,8 @@ if pid == 0:
     os.execvp(sys.argv[2], sys.argv[2:])
 shown = b""
 while True:
+    if not select.select([terminal], [], [], 600)[0]:
+        sys.exit("the command has been silent for ten minutes: it may ask a question that typist.py does not know")
     try:
         more = os.read(terminal, 4096)
     except OSError:  # The command has closed the terminal.
@@ -24,7 +28,7 @@ while True:
     if b"[y/n" in shown.lower():
         os.write(terminal, b"y\n")
         shown = b""
-    elif shown.rstrip().endswith((b"authorities' keys:", b"the same again:")):
+    elif re.search(rb"(authorities' keys|the same again|press Enter\)|passphrase of /\S+):\s*$", shown):
         # What is typed before the terminal hides it is thrown away.
         while termios.tcgetattr(terminal)[3] & termios.ECHO:
             time.sleep(0.05)
