@@ -6,10 +6,26 @@ use strongroom_testkit::{Loss, Random, Shim, wait_for};
 
 use super::{cluster, items_of, next_second, was_cleared};
 
+/// Each round is a new station under one name, and a cluster takes only 256 of those.
+const ROUNDS_PER_CLUSTER: usize = 100;
+
 /// About every sixth point; `STATION_CUTS=all` cuts before and after each.
 #[test]
 fn a_power_cut_at_any_write_loses_nothing_doubles_nothing_and_deletes_nothing_early() {
-    let (cluster, is_thorough) = (cluster(), std::env::var("STATION_CUTS").is_ok_and(|cuts| cuts == "all"));
+    let is_thorough = std::env::var("STATION_CUTS").is_ok_and(|cuts| cuts == "all");
+    let points = u32::try_from(play(&[(0, Rule::Trace)])[0]).expect("few");
+    assert!(points > 40, "{points}");
+    let all = (1..=points)
+        .flat_map(|number| [Moment::Before, Moment::After].map(|moment| Rule::Kill { number, moment, path: "/" }));
+    let rounds: Vec<_> = (1..).zip(all.step_by(if is_thorough { 1 } else { 11 })).collect();
+    for rounds in rounds.chunks(ROUNDS_PER_CLUSTER) {
+        play(rounds);
+    }
+}
+
+/// Plays numbered rounds on a new cluster, and returns how many points each has traced.
+fn play(rounds: &[(u32, Rule<'_>)]) -> Vec<usize> {
+    let cluster = cluster();
     std::fs::create_dir(cluster.path(STATIONS)).expect("a folder");
     let (shim, mut random) = (Shim::new(&cluster.path("shim"), &cluster.path(STATIONS)), Random::new(7));
     let mut round = |round: u32, rule: Rule<'_>| {
@@ -57,11 +73,5 @@ fn a_power_cut_at_any_write_loses_nothing_doubles_nothing_and_deletes_nothing_ea
         assert_eq!(files.each_ref().map(|(_, bytes)| items_of(&cluster, bytes).len()), [1, 1], "{rule:?}");
         points
     };
-    let points = u32::try_from(round(0, Rule::Trace)).expect("few");
-    assert!(points > 40, "{points}");
-    let all = (1..=points)
-        .flat_map(|number| [Moment::Before, Moment::After].map(|moment| Rule::Kill { number, moment, path: "/" }));
-    for (number, rule) in (1..).zip(all.step_by(if is_thorough { 1 } else { 11 })) {
-        round(number, rule);
-    }
+    rounds.iter().map(|&(number, rule)| round(number, rule)).collect()
 }
