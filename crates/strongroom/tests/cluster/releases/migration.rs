@@ -24,6 +24,7 @@ use crate::BINARY;
 
 /// Points that `make test` plays. `MIGRATION_CUTS` names another number, and `make soak` plays all.
 const CUTS: usize = 16;
+const CUTS_PER_TRIAL: usize = 400;
 /// The node whose state is taken, and one that is behind. More would repeat the same writes.
 const CUT_NODES: [&str; 2] = ["n2", "n3"];
 
@@ -134,9 +135,6 @@ fn a_migration_survives_a_power_cut_at_any_write_or_sync() {
     assert!(!trial.is_killed());
     let changes = u32::try_from(trial.shim.take_trace("cluster").len()).expect("few");
     assert!(changes > 100, "a migration changes hardly anything: {changes}");
-    // What it has answered for needs no second run.
-    trial.shim.cut("cluster", Loss::All, &mut random);
-    let expected = trial.state();
 
     let fates = [(Moment::Before, Loss::All), (Moment::After, Loss::Some), (Moment::After, Loss::Torn)];
     let mut points: Vec<_> = (1..=changes).flat_map(|number| fates.map(|fate| (number, fate))).collect();
@@ -144,20 +142,12 @@ fn a_migration_survives_a_power_cut_at_any_write_or_sync() {
     let mut chosen = points.split_off(points.len() - 4 * CUT_NODES.len() * fates.len());
     let count = std::env::var("MIGRATION_CUTS").map_or(CUTS, |count| count.parse().expect("a number"));
     chosen.extend((0..count.min(points.len())).map(|_| points.swap_remove(random.position(points.len()))));
-    let (mut reached, mut undone) = (0, 0);
-    for (number, (moment, loss)) in &chosen {
-        eprintln!("{moment:?} change {number} of {changes}, {loss:?}");
-        trial.reset();
-        trial.shim.set_rules(&[Rule::Kill { number: *number, moment: *moment, path: "/cluster/" }]);
-        reached += usize::from(trial.is_killed());
-        undone += usize::from(trial.shim.cut("cluster", *loss, &mut random) != Undone::default());
-        for home in trial.homes() {
-            let config = Config::load(&home.join("node.toml")).expect("a configuration");
-            assert!(is_due(&config) || config.meta_dir.join("MIGRATED").exists(), "{} would start", config.node);
-        }
-        say(BINARY.as_ref(), trial.folder.path(), &migrate(&CUT_NODES));
-        assert_eq!(trial.state(), expected);
-    }
+    // A point mostly waits for syncs, so many points are shared among trials.
+    let (reached, undone) = std::thread::scope(|scope| {
+        let trials: Vec<_> = chosen.chunks(CUTS_PER_TRIAL).map(|points| scope.spawn(|| Trial::play(points))).collect();
+        let played = trials.into_iter().map(|trial| trial.join().expect("no point fails"));
+        played.fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))
+    });
     let told = format!("of {} points, {reached} were reached, and {undone} lost something", chosen.len());
     assert!(reached * 10 > chosen.len() * 9 && undone * 10 > chosen.len(), "{told}");
     eprintln!("{told}");
@@ -179,6 +169,30 @@ impl Trial {
         let (folder, own) = (extract("ce1cbef"), tempfile::tempdir().expect("a folder"));
         let old = CUT_NODES.map(|node| files(&folder.path().join(format!("cluster/nodes/{node}/data/meta")))).into();
         Self { shim: Shim::new(own.path(), folder.path()), folder, _own: own, old }
+    }
+
+    /// Cuts the power of a new trial at each point. Returns how many were reached, and how many lost something.
+    fn play(points: &[(u32, (Moment, Loss))]) -> (usize, usize) {
+        let (trial, mut random) = (Self::new(), Random::new(1));
+        assert!(!trial.is_killed());
+        // What it has answered for needs no second run.
+        trial.shim.cut("cluster", Loss::All, &mut random);
+        let expected = trial.state();
+        let (mut reached, mut undone) = (0, 0);
+        for (number, (moment, loss)) in points {
+            eprintln!("{moment:?} change {number}, {loss:?}");
+            trial.reset();
+            trial.shim.set_rules(&[Rule::Kill { number: *number, moment: *moment, path: "/cluster/" }]);
+            reached += usize::from(trial.is_killed());
+            undone += usize::from(trial.shim.cut("cluster", *loss, &mut random) != Undone::default());
+            for home in trial.homes() {
+                let config = Config::load(&home.join("node.toml")).expect("a configuration");
+                assert!(is_due(&config) || config.meta_dir.join("MIGRATED").exists(), "{} would start", config.node);
+            }
+            say(BINARY.as_ref(), trial.folder.path(), &migrate(&CUT_NODES));
+            assert_eq!(trial.state(), expected);
+        }
+        (reached, undone)
     }
 
     /// Leaves the nodes with their old metadata alone.
