@@ -172,6 +172,7 @@ impl Trial {
     }
 
     /// Cuts the power of a new trial at each point. Returns how many were reached, and how many lost something.
+    #[allow(clippy::print_stderr, reason = "a failure must show its point")]
     fn play(points: &[(u32, (Moment, Loss))]) -> (usize, usize) {
         let (trial, mut random) = (Self::new(), Random::new(1));
         assert!(!trial.is_killed());
