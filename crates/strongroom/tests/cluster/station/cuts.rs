@@ -13,18 +13,27 @@ const ROUNDS_PER_CLUSTER: usize = 100;
 #[test]
 fn a_power_cut_at_any_write_loses_nothing_doubles_nothing_and_deletes_nothing_early() {
     let is_thorough = std::env::var("STATION_CUTS").is_ok_and(|cuts| cuts == "all");
-    let points = u32::try_from(play(&[(0, Rule::Trace)])[0]).expect("few");
+    let points = u32::try_from(play(&[(0, Rule::Trace)])[0].points).expect("few");
     assert!(points > 40, "{points}");
     let all = (1..=points)
         .flat_map(|number| [Moment::Before, Moment::After].map(|moment| Rule::Kill { number, moment, path: "/" }));
     let rounds: Vec<_> = (1..).zip(all.step_by(if is_thorough { 1 } else { 11 })).collect();
-    for rounds in rounds.chunks(ROUNDS_PER_CLUSTER) {
-        play(rounds);
-    }
+    // A station's writes vary a little from run to run, so it may finish before one of the last points.
+    let cut = rounds.chunks(ROUNDS_PER_CLUSTER).flat_map(play).filter(|round| round.was_cut).count();
+    let told = format!("the power failed in {cut} of {} rounds", rounds.len());
+    assert!(cut * 4 > rounds.len() * 3, "{told}");
+    eprintln!("{told}");
 }
 
-/// Plays numbered rounds on a new cluster, and returns how many points each has traced.
-fn play(rounds: &[(u32, Rule<'_>)]) -> Vec<usize> {
+struct Round {
+    /// The writes and syncs that were traced.
+    points: usize,
+    /// The station ended before it had finished.
+    was_cut: bool,
+}
+
+/// Plays numbered rounds on a new cluster.
+fn play(rounds: &[(u32, Rule<'_>)]) -> Vec<Round> {
     let cluster = cluster();
     std::fs::create_dir(cluster.path(STATIONS)).expect("a folder");
     let (shim, mut random) = (Shim::new(&cluster.path("shim"), &cluster.path(STATIONS)), Random::new(7));
@@ -47,6 +56,7 @@ fn play(rounds: &[(u32, Rule<'_>)]) -> Vec<usize> {
         let is_finished =
             |dock: &Dock<'_>| dock.path("state/dockings").read_dir().is_ok_and(|mut left| left.next().is_none());
         wait_for("the cut, or the end", || dock.pid().is_none() || (is_over(&dock) && is_finished(&dock)));
+        let was_cut = dock.pid().is_none();
         dock.kill();
         let points = shim.take_trace(&name).len();
         shim.set_rules(&[]);
@@ -71,7 +81,7 @@ fn play(rounds: &[(u32, Rule<'_>)]) -> Vec<usize> {
         };
         wait_for(&format!("the clearing after {rule:?}"), || is_taken(&dock));
         assert_eq!(files.each_ref().map(|(_, bytes)| items_of(&cluster, bytes).len()), [1, 1], "{rule:?}");
-        points
+        Round { points, was_cut }
     };
     rounds.iter().map(|&(number, rule)| round(number, rule)).collect()
 }
