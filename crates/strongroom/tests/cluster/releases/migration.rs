@@ -144,7 +144,11 @@ fn a_migration_survives_a_power_cut_at_any_write_or_sync() {
     chosen.extend((0..count.min(points.len())).map(|_| points.swap_remove(random.position(points.len()))));
     // A point mostly waits for syncs, so many points are shared among trials.
     let (reached, undone) = std::thread::scope(|scope| {
-        let trials: Vec<_> = chosen.chunks(CUTS_PER_TRIAL).map(|points| scope.spawn(|| Trial::play(points))).collect();
+        let start = |(number, points)| {
+            let thread = std::thread::Builder::new().name(format!("trial {number}"));
+            thread.spawn_scoped(scope, move || Trial::play(points)).expect("starts")
+        };
+        let trials: Vec<_> = chosen.chunks(CUTS_PER_TRIAL).enumerate().map(start).collect();
         let played = trials.into_iter().map(|trial| trial.join().expect("no point fails"));
         played.fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))
     });
@@ -181,7 +185,7 @@ impl Trial {
         let expected = trial.state();
         let (mut reached, mut undone) = (0, 0);
         for (number, (moment, loss)) in points {
-            eprintln!("{moment:?} change {number}, {loss:?}");
+            eprintln!("{}: {moment:?} change {number}, {loss:?}", std::thread::current().name().expect("a name"));
             trial.reset();
             trial.shim.set_rules(&[Rule::Kill { number: *number, moment: *moment, path: "/cluster/" }]);
             reached += usize::from(trial.is_killed());
