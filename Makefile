@@ -60,7 +60,7 @@ test: ## the tests that CI runs, with real processes, disks and browsers; durati
 	$(NEXTEST) --filterset '$(WANTED)'
 
 soak: root ## before a release, as root: the parts that have not passed on this code; PARTS="docs flips", or PARTS=--list
-	@FOR=x86_64 scripts/soak.sh $(PARTS)
+	@scripts/soak.sh $(PARTS)
 
 slowest: ## the longest tests of the last `make test` or `make only`, with their seconds
 	@sed -nE 's/.*<testcase name="([^"]*)".* time="([0-9.]*)".*/\2 \1/p' target/nextest/default/junit.xml | sort -nr | head -n 40

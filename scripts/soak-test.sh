@@ -10,7 +10,7 @@ unset "${!GIT_@}"
 git init --quiet "$folder/repository"
 cd "$folder/repository"
 install -D "$script" scripts/soak.sh
-mkdir -p tests/soak docs/operate
+mkdir -p tests/soak docs/{operate,formats}
 touch tests/soak/passed.txt
 for part in a b c; do echo "$part  printf $part >>../ran; . ../$part"; done >tests/soak/parts.txt
 touch ../{a,b,c}
@@ -46,8 +46,17 @@ echo 'touch new' >../c
 expect "a failure takes the earlier pass away, and a pass on changing code does not count" 1 c
 expect "uncommitted code is refused" 2 ''
 rm new
+expect "no part runs after one that has changed the checkout" 1 c c a
+rm new
+touch docs/operate/new.md
+expect "an uncommitted page that parts follow is refused" 2 ''
+rm docs/operate/new.md
 expect "an unknown part is refused" 2 '' a d
 expect "the list runs nothing" 0 '' --list
+# shellcheck disable=SC2016 # The part expands these.
+echo '[ "$FOR $STRONGROOM_COMMIT" = "x86_64 $(git rev-parse --short=7 HEAD)" ]' >../a
+FOR=aarch64 STRONGROOM_COMMIT='' expect "all builds of a part are for x86-64, and name one commit" 0 a a
+: >../a
 echo 'false | cat' >../c
 expect "a failure in a pipe counts" 1 c c
 rm tests/soak/passed.txt
@@ -56,5 +65,14 @@ expect "without a list of passes, every part runs" 0 abc
 expect "and is noted" 0 ''
 sed -i 's/^b [0-9a-f]*/b 12345678/' tests/soak/passed.txt
 expect "a pass on a commit that is gone does not count" 0 b
+commit docs/formats/archive.md
+expect "a page that the binary contains counts as code" 0 abc
 echo 'b 12345678 1' >>tests/soak/passed.txt
 expect "a part that a merge names twice is refused" 2 ''
+expect "the help needs no sound list" 0 '' --help
+sed -i '$d' tests/soak/passed.txt
+for line in 'Big true' ' indented true' 'under_score true' $'tabbed\ttrue and more' alone 'a true'; do
+    echo "$line" >>tests/soak/parts.txt
+    expect "the part '$line' is refused" 2 '' --list
+    sed -i '$d' tests/soak/parts.txt
+done

@@ -14,9 +14,11 @@ parts=tests/soak/parts.txt
 passed=tests/soak/passed.txt
 # A pass stays valid while only the list of passes and the manual change. But parts follow these pages, or the binary has them.
 code=(. ":!$passed" ':!*.md')
-followed=(README.md docs/guide docs/operate docs/use docs/verify.md)
+followed=(README.md README.zh-CN.md docs/{formats/archive.md,guide,operate,reference/commands.md,use,verify.md})
 # With one of these, a part would do less than its line says. Make exports what its command line sets.
 narrowing=(MAKEFLAGS TESTS ARGS VERSIONS ROUNDS SEED WITHOUT STRONGROOM_TRIAL_SPEED)
+# Parts test the binary that we ship for x86-64, unless they name another.
+export FOR=x86_64
 
 say() { printf 'soak: %s\n' "$*" >&2; }
 names() { awk '/^[a-z]/ { print $1 }' "$parts"; }
@@ -26,7 +28,8 @@ commit_of() { awk -v part="$1" '$1 == part { print $2 }' "$passed"; }
 # is_this_code COMMIT
 is_this_code() {
     git diff --quiet "$1" -- "${code[@]}" && git diff --quiet "$1" -- "${followed[@]}" &&
-        [ -z "$(git ls-files --others --exclude-standard -- "${code[@]}")" ]
+        [ -z "$(git ls-files --others --exclude-standard -- "${code[@]}")" ] &&
+        [ -z "$(git ls-files --others --exclude-standard -- "${followed[@]}")" ]
 }
 
 # Prints the commits since a part passed, its name and its state.
@@ -34,7 +37,7 @@ state_of() {
     local commit age
     commit=$(commit_of "$1")
     if [ -z "$commit" ]; then
-        echo "999999 $1 has never passed"
+        echo "999999 $1 has no pass"
     elif ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
         echo "999998 $1 passed at $commit, which this clone does not have"
     elif is_this_code "$commit"; then
@@ -57,6 +60,8 @@ note() {
 run() {
     local commit began=$SECONDS
     commit=$(git rev-parse --short=8 HEAD)
+    # Tests compare their commit with the binary's, and one may commit passes between the two builds.
+    local -x STRONGROOM_COMMIT=${STRONGROOM_COMMIT:-$(git rev-parse --short=7 HEAD)}
     say "$1: $(command_of "$1")"
     if ! env "${narrowing[@]/#/--unset=}" bash -o pipefail -ec "$(command_of "$1")" </dev/null; then
         note "$1"
@@ -69,33 +74,45 @@ run() {
     note "$1" "$1 $commit $(((SECONDS - began + 59) / 60))"
 }
 
-[ -e "$passed" ] || : >"$passed"
-if grep -vE '^(#.*|[a-z][a-z0-9-]* [0-9a-f]+ [0-9]+)$' "$passed" >&2 || cut -d' ' -f1 "$passed" | sort | uniq -d | grep -v '#' >&2; then
-    say "$passed is malformed or names a part twice, as shown above. After a merge, keep one line for each part"
-    exit 2
-fi
-if [ "${1:-}" = --help ]; then
+# check FILE REST REMEDY: each line is a comment, or a part's name and then REST, and no name comes twice.
+check() {
+    if grep -nvE "^(#.*|[a-z][a-z0-9-]* +$2)?\$" "$1" >&2 || awk '/^[a-z]/ && seen[$1]++ { print NR ":" $0 }' "$1" | grep . >&2; then
+        say "these lines of $1 are malformed, or name a part again. $3"
+        exit 2
+    fi
+}
+
+is_committed() {
+    is_this_code HEAD && return
+    git status --short >&2
+    say "a pass is noted for a commit, so commit or move these changes first"
+    return 1
+}
+
+if [[ ${1:-} =~ ^(-h|--help)$ ]]; then
     sed -n '2,/^set/s/^# \?//p' scripts/soak.sh
     exit
 fi
+[ -e "$passed" ] || : >"$passed"
+check "$parts" '[^ ].*' "Give each part a name of small letters, digits and hyphens, then spaces and its command"
+check "$passed" '[0-9a-f]+ [0-9]+' "After a merge, keep one line for each part"
 if [ "${1:-}" = --list ]; then
     states | cut -d' ' -f2-
     exit
 fi
 for part; do
-    if [ -z "$(command_of "$part")" ]; then
+    if ! grep -qxF -- "$part" <<<"$(names)"; then
         say "there is no part $part. The parts are: $(names | xargs)"
         exit 2
     fi
 done
-if ! is_this_code HEAD; then
-    git status --short >&2
-    say "a pass is noted for a commit, so commit or move these changes first"
-    exit 2
-fi
+is_committed || exit 2
 if [ $# -gt 0 ]; then wanted=$*; else wanted=$(states | sort --stable -k1,1nr | awk '$1 > 0 { print $2 }'); fi
 failed=()
-for part in $wanted; do run "$part" || failed+=("$part"); done
+for part in $wanted; do
+    run "$part" || failed+=("$part")
+    is_committed || break
+done
 states | cut -d' ' -f2-
 if [ "${#failed[@]}" -gt 0 ]; then
     say "failed: ${failed[*]}"
