@@ -64,7 +64,7 @@ exec 9>"$toolchain.lock"
 flock 9
 [ -e "$toolchain/complete" ] || install_compilers
 # Rust's own linker, as in a build for this machine. GNU's does not look back from RocksDB to the libraries that it needs.
-ln -sf "$(rustc --print target-libdir)/../bin/gcc-ld/ld.lld" "$("${CROSS_PREFIX}gcc" -print-prog-name=ld)"
+ln -sf "$(rustc --print target-libdir)/../bin/gcc-ld/ld.lld" "$toolchain/libexec/gcc/$architecture-conda-linux-gnu/$gcc/ld"
 flags="-L native=$toolchain/static"
 rust=$(rustc --version | cut -d' ' -f2)
 std=$HOME/.cache/strongroom/rust-std-$rust-$target
