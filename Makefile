@@ -114,7 +114,8 @@ crashes: build ## a voter or a station ends at every write and sync: make crashe
 	"$(RELEASE)/crash-points" "$(RELEASE)/strongroom" --seed $(SEED) $(ARGS)
 
 disasters: build ## losses beyond the policy, restores and old disk images: make disasters DISASTERS=0..16
-	$(WITH_SHIPPED) STRONGROOM_TRIAL_SPEED=3 DISASTERS=$(or $(DISASTERS),0..300) cargo test $(ALL) --test cluster -- --nocapture losses::rounds::
+	@scripts/bootstrap.sh --test
+	STRONGROOM_TRIAL_SPEED=3 DISASTERS=$(or $(DISASTERS),0..300) $(LONG) --no-capture losses::rounds::
 
 upgrade: ## a cluster of the last release, built from the history, is upgraded node by node under load
 	@scripts/bootstrap.sh --dev
