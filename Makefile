@@ -128,7 +128,6 @@ build: bootstrap ## the binary that we ship, in target/release/strongroom
 
 deb: build ## a Debian package for this machine, in target/deb
 	@scripts/bootstrap.sh --forms
-	rm -f "$(CARGO_TARGET_DIR)"/deb/*.deb
 	$(PACK) "$(CARGO_TARGET_DIR)/deb"
 
 dist: ## the offline bundle, in target/dist: deb, rpm and tarball for x86-64 and aarch64, from glibc 2.28 on

@@ -159,6 +159,10 @@ def main() -> None:
 
     os.umask(0o022)
     folder.mkdir(parents=True, exist_ok=True)
+    # An earlier version's packages would get into the checksums, and be installed in place of these.
+    for name in (architecture, DEBIAN_NAMES[architecture]):
+        for earlier in folder.glob(f"strongroom*{name}.*"):
+            earlier.unlink()
     debian = Debian(DEBIAN_NAMES[architecture], Path.home() / f".cache/strongroom/debian-{architecture}")
     with tempfile.TemporaryDirectory(dir=folder.parent) as work:
         packages = [Package("strongroom", line, architecture, Path(work, "program"), asks)]
