@@ -1,6 +1,6 @@
 //! Plays crash points: `crash-points BINARY --seed S [--of voters|stations] [--from POINT] [--count N]`, all of them without
 //! a count; or `--only TOLD`, as it is told, once for each, and `--times N`. docs/dev/fault-testing.md says what a
-//! point is. Exits 1 at the first that fails and names the folder that it kept.
+//! point is. Exits 1 at the first that fails and names the folder that it kept, and also if hardly any is reached.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
 
 use std::path::PathBuf;
@@ -43,6 +43,10 @@ fn main() -> ExitCode {
                 "{} of {} points, {} reached, {} items acknowledged, 0 lost",
                 summary.played, summary.points, summary.reached, summary.items
             );
+            if summary.reached * 3 <= summary.played && wanted.slice.only.is_empty() {
+                eprintln!("hardly any process ended, so this run shows nothing");
+                return ExitCode::FAILURE;
+            }
             ExitCode::SUCCESS
         }
         Err(failed) => {
