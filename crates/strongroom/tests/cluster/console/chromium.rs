@@ -282,6 +282,11 @@ impl Drop for Driver {
     }
 }
 
-pub(crate) fn language() -> String {
+/// The words in the browser's language.
+pub(crate) fn either<'a>(zh: &'a str, en: &'a str) -> &'a str {
+    if language() == "zh" { zh } else { en }
+}
+
+fn language() -> String {
     thorough().unwrap_or_else(|| "zh".to_owned())
 }

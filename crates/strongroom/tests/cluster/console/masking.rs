@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::json;
 
-use crate::console::chromium::Chromium;
+use crate::console::chromium::{Chromium, either};
 use crate::console::playing::SCENE;
 use crate::console::visitor::Visitor;
 use crate::console::world::World;
@@ -99,7 +99,7 @@ fn a_face_that_moves_for_a_minute_is_masked_in_ten_actions_and_no_frame_shows_it
         let has_come_so_far = format!("/0:[{tens}-6]\\d\\./.test(told.textContent)");
         chromium.until(&format!("(halt.hidden && told.textContent.length > 9) || {has_come_so_far}"));
     }
-    assert!(chromium.text("#told").contains("到结尾"), "{}", chromium.text("#told"));
+    assert!(chromium.text("#told").contains(either("到结尾", "to the end")), "{}", chromium.text("#told"));
     chromium.look("story-desk-followed");
     chromium.illustrate("desk");
     desk.act().follow(MAKE);
@@ -126,7 +126,7 @@ fn a_face_that_moves_for_a_minute_is_masked_in_ten_actions_and_no_frame_shows_it
     chromium.follow("a[href$='/withdraw']");
     chromium.fill("[name=reason]", "漏遮车牌");
     chromium.follow(MAKE);
-    chromium.says("已作废");
+    chromium.says(either("已作废", "is withdrawn"));
     let refused = cluster.run(&[
         "--as",
         "archivist",
@@ -220,7 +220,7 @@ fn sound_that_lasts_longer_than_its_header_says_goes_back_to_the_desk() {
     desk.chromium.until("place.max < 15");
     desk.drag("#sound", [0.5, 0.5], [1.0, 0.5]);
     desk.chromium.follow("#make");
-    desk.chromium.says("比文件头所记的更长");
+    desk.chromium.says(either("比文件头所记的更长", "longer than its header says"));
     desk.chromium.until("place.max > 19.9 && silent.children.length === 1");
     desk.chromium.follow("#make");
     desk.chromium.until("result.duration > 19.9");

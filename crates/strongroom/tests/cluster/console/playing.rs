@@ -8,7 +8,7 @@ use std::process::Command;
 use strongroom_testkit::{Cluster, Shape};
 
 use crate::BINARY;
-use crate::console::chromium::Chromium;
+use crate::console::chromium::{Chromium, either};
 use crate::console::stories::GO;
 use crate::console::world::World;
 
@@ -124,9 +124,9 @@ fn every_camera_of_a_file_can_be_viewed_and_what_cannot_be_played_is_named() {
     };
     view("gb-alaw_20260105083000.ps");
     view("IMG_0005.MOV");
-    chromium.says("第 1 路声音（apac）在本机无法解码");
+    chromium.says(either("第 1 路声音（apac）在本机无法解码", "sound track 1 (apac) cannot be decoded here"));
     view("2026_0105_083000_two.MP4");
-    chromium.says("2 路画面");
+    chromium.says(either("2 路画面", "has 2 picture"));
     chromium.click("#play");
     chromium.until(&format!("!{IS_BLUE}"));
     chromium.follow(".tracks a:last-child");
@@ -162,7 +162,7 @@ fn a_draft_stays_marked_until_a_person_confirms_it_and_only_viewers_search_it() 
     chromium.fill("#lines", "当事人：车牌是苏F·00001");
     chromium.look("story-transcript");
     chromium.follow(GO);
-    chromium.says("这是派生资料");
+    chromium.says(either("这是派生资料", "This is a derived item"));
 
     let to = world.cluster.path("made");
     let mut derive = world.cluster.command(&["derive", "transcript", "--request", &request, "--output", "json"]);
@@ -207,7 +207,7 @@ fn a_draft_stays_marked_until_a_person_confirms_it_and_only_viewers_search_it() 
     chromium.take_over(&world.visitor("legal"));
     chromium.open(&world.origins[0], &format!("/view/{text}?reason=案审"));
     chromium.follow(GO);
-    chromium.says("说话人");
+    chromium.says(either("说话人", "Speaker"));
     chromium.look("story-transcript-viewed");
     chromium.close();
 }

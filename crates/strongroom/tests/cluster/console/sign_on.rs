@@ -5,7 +5,7 @@ use std::process::{Child, Command};
 
 use strongroom_testkit::{free_ports, wait_for};
 
-use crate::console::chromium::Chromium;
+use crate::console::chromium::{Chromium, either};
 use crate::console::visitor::Visitor;
 use crate::console::world::World;
 
@@ -59,7 +59,7 @@ fn a_sign_on_needs_no_passkey_and_signs_nothing_and_a_provider_that_is_down_lock
     chromium.open(&origin, "/hold/H/release");
     chromium.fill("[name=reason]", "结案");
     chromium.follow("form > .buttons .go, form > .buttons .sign");
-    chromium.says("您还没有密钥");
+    chromium.says(either("您还没有密钥", "and you have none"));
     assert_eq!(chromium.value("document.querySelector('form[data-sign]')"), serde_json::Value::Null);
     chromium.close();
 

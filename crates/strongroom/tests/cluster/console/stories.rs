@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use strongroom_testkit::wait_for;
 
 use crate::BINARY;
-use crate::console::chromium::{Chromium, language};
+use crate::console::chromium::{Chromium, either};
 use crate::console::visitor::Visitor;
 use crate::console::world::World;
 
@@ -219,7 +219,7 @@ fn a_clip_goes_on_after_a_pause_in_which_ops_sees_a_node_die_and_its_repair() {
 
 fn ops_sees_a_node_die_and_its_repair(world: &World, chromium: &Chromium) {
     let sees = |zh: &str, en: &str| {
-        let words = if language() == "zh" { zh } else { en };
+        let words = either(zh, en);
         wait_for(words, || {
             chromium.open(&world.origins[1], "/health?still=yes");
             chromium.text("main").contains(words)

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::console::chromium::Chromium;
+use crate::console::chromium::{Chromium, either};
 use crate::console::stories::GO;
 use crate::console::world::World;
 
@@ -37,10 +37,10 @@ fn an_import_shows_its_plan_names_each_bad_row_and_enters_nothing_twice() {
     chromium.until("document.querySelector('[name=file]').value !== ''");
     chromium.look("story-import");
     chromium.follow(GO);
-    chromium.says("一栏为空");
+    chromium.says(either("一栏为空", "is empty"));
     chromium.look("story-import-plan");
     chromium.follow(GO);
-    chromium.says("还有 0 行");
+    chromium.says(either("还有 0 行", "Rows still to enter: 0"));
     chromium.close();
     assert_eq!(world.cluster.json(&["case", "show", "城罚〔2026〕1号"])["title"], "占道经营");
     fs::write(&file, "案号,案由,承办单位\n城罚[2026]1号,占道经营,U1").expect("writes");
