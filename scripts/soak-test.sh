@@ -48,9 +48,9 @@ expect "uncommitted code is refused" 2 ''
 rm new
 expect "no part runs after one that has changed the checkout" 1 c c a
 rm new
-touch docs/operate/new.md
+(cd docs/operate && touch new.md)
 expect "an uncommitted page that parts follow is refused" 2 ''
-rm docs/operate/new.md
+(cd docs/operate && rm new.md)
 expect "an unknown part is refused" 2 '' a d
 expect "the list runs nothing" 0 '' --list
 # shellcheck disable=SC2016 # The part expands these.
