@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use strongroom_testkit::shim::{Call, Rule};
-use strongroom_testkit::{Cluster, bytes};
+use strongroom_testkit::{Cluster, bytes, damage};
 
 use crate::overload::{MIB, POLL_INTERVAL, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up};
 
@@ -15,30 +15,33 @@ const ENOSPC: i32 = 28;
 /// Longer than a disk or node is avoided after it was well again.
 const AGAIN_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The volumes that took bytes between two looks, each with its nodes.
-fn grown(before: &Value, after: &Value) -> Vec<BTreeSet<String>> {
+/// The bytes that the volumes without this node took between two looks.
+fn grown_without(node: &str, before: &Value, after: &Value) -> u64 {
     let volumes = |status: &Value| status["volumes"].as_array().expect("volumes").clone();
     let bytes_of = |volume: &Value| volume["user_bytes"].as_u64().expect("bytes");
     let then = volumes(before);
-    let grew = |volume: &&Value| {
+    let growth = |volume: &Value| {
         let old = then.iter().find(|old| old["volume"] == volume["volume"]);
-        bytes_of(volume) > old.map_or(0, bytes_of)
+        bytes_of(volume).saturating_sub(old.map_or(0, bytes_of))
     };
-    let nodes = |volume: &Value| {
-        let names = volume["nodes"].as_array().expect("nodes").iter();
-        names.map(|name| name.as_str().expect("a name").to_owned()).collect()
-    };
-    volumes(after).iter().filter(grew).map(nodes).collect()
+    let is_without = |volume: &&Value| volume["nodes"].as_array().expect("nodes").iter().all(|name| name != node);
+    volumes(after).iter().filter(is_without).map(growth).sum()
 }
 
-/// Ingests an original and answers the nodes of each volume that it went to.
-fn ingested_to(cluster: &Cluster, name: &str, length: usize, seed: u64) -> (Kept, Vec<BTreeSet<String>>) {
-    let before = cluster.status();
+fn ingest(cluster: &Cluster, name: &str, length: usize, seed: u64) -> Kept {
     let (file, client) = start_ingest(cluster, name, &bytes(length, seed));
-    let item = finish(client);
-    let volumes = grown(&before, &cluster.status());
-    assert!(!volumes.is_empty(), "{name} went nowhere");
-    (Kept { file, item, copy: format!("{name}-copy") }, volumes)
+    Kept { file, item: finish(client), copy: format!("{name}-copy") }
+}
+
+/// Ingests an original, all of which must go to volumes without this node. The node's volumes may grow meanwhile:
+/// re-encoding commits older chunks that it stored before the fault.
+fn ingest_without(cluster: &Cluster, node: &str, name: &str, length: usize, seed: u64) -> Kept {
+    let before = cluster.status();
+    let kept = ingest(cluster, name, length, seed);
+    let after = cluster.status();
+    let grown = grown_without(node, &before, &after);
+    assert!(grown >= length as u64, "{name}: {grown} of {length} bytes avoided {node}, {:#}", after["volumes"]);
+    kept
 }
 
 /// Something that must come back.
@@ -54,12 +57,14 @@ impl Kept {
     }
 }
 
-/// Ingests until a volume of all six nodes takes something.
+/// Ingests until an upload goes to a volume of all six nodes, and not by way of a narrower one.
 fn is_used_again(cluster: &Cluster, what: &str, seed: u64) {
     let begun = Instant::now();
     for attempt in 0.. {
-        let (kept, volumes) = ingested_to(cluster, &format!("{what}-{attempt}"), 40_000, 1000 * seed + attempt);
-        if volumes.iter().any(|nodes| nodes.len() == cluster.names().len()) {
+        let kept = ingest(cluster, &format!("{what}-{attempt}"), 40_000, 1000 * seed + attempt);
+        let shards = damage::shards_of(cluster, kept.item["item"].as_str().expect("an item"));
+        let nodes: BTreeSet<_> = shards.iter().map(|shard| &shard.node).collect();
+        if nodes.len() == cluster.names().len() && shards.iter().all(|shard| shard.volume == shards[0].volume) {
             return kept.comes_back(cluster);
         }
         assert!(begun.elapsed() < AGAIN_TIMEOUT, "{what}: not used again, {:#}", cluster.status());
@@ -74,10 +79,9 @@ fn a_full_disk_is_waited_for_and_used_again_without_a_restart() {
     // The index lives in the reserve that puts leave alone and is written seldom, so only segments meet the end of the
     // disk; unless somebody else fills the file system, then both do. One disk is full: chunks go to narrower volumes
     // without it.
-    for (what, path, seed) in [("segments", "/n5/disk0/segments/", 100), ("all of it", "/n5/disk0/", 300)] {
+    for (what, path, seed) in [("segments", "/n5/disk0/segments/", 100), ("file-system", "/n5/disk0/", 300)] {
         shim.set_rules(&[Rule::Fail { call: Call::Write, error: ENOSPC, path }]);
-        let (kept, volumes) = ingested_to(&cluster, &format!("one-is-full-{seed}"), 9 * MIB, seed);
-        assert!(volumes.iter().all(|nodes| !nodes.contains("n5")), "{what}: {volumes:?}");
+        let kept = ingest_without(&cluster, "n5", &format!("full-{what}"), 9 * MIB, seed);
         shim.set_rules(&[]);
         is_used_again(&cluster, &format!("again-{seed}"), seed + 1);
         kept.comes_back(&cluster);
@@ -104,22 +108,20 @@ fn a_slow_disk_or_a_node_that_stands_still_is_avoided_for_a_while_and_used_again
         Rule::Delay { call: Call::Write, microseconds: 50_000, path: "/n4/disk0/" },
         Rule::Delay { call: Call::Sync, microseconds: 300_000, path: "/n4/disk0/" },
     ]);
-    let (kept, _) = ingested_to(&cluster, "one-is-a-little-slow", 17 * MIB, 3);
+    let kept = ingest(&cluster, "one-is-a-little-slow", 17 * MIB, 3);
     shim.set_rules(&[]);
     kept.comes_back(&cluster);
 
     // So slow that no chunk waits for it, while its node answers every ping.
     shim.set_rules(&[Rule::Delay { call: Call::Sync, microseconds: 6_000_000, path: "/n4/disk0/segments/" }]);
-    let (kept, volumes) = ingested_to(&cluster, "one-is-slow", 41 * MIB, 4);
-    assert!(volumes.iter().all(|nodes| !nodes.contains("n4")), "{volumes:?}");
+    let kept = ingest_without(&cluster, "n4", "one-is-slow", 41 * MIB, 4);
     shim.set_rules(&[]);
     is_used_again(&cluster, "no-longer-slow", 500);
     kept.comes_back(&cluster);
 
     let pid = fs::read_to_string(cluster.file("nodes/n6/pid")).expect("a pid file");
     signal("STOP", pid.trim());
-    let (kept, volumes) = ingested_to(&cluster, "one-stands-still", 41 * MIB, 5);
-    assert!(volumes.iter().all(|nodes| !nodes.contains("n6")), "{volumes:?}");
+    let kept = ingest_without(&cluster, "n6", "one-stands-still", 41 * MIB, 5);
     signal("CONT", pid.trim());
     is_used_again(&cluster, "no-longer-still", 600);
     kept.comes_back(&cluster);
