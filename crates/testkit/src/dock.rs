@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::Child;
+use std::process::{Child, ExitStatus};
 
 use serde_json::Value;
 use strongroom_types::UnixMillis;
@@ -95,6 +95,11 @@ impl<'a> Dock<'a> {
     pub fn pid(&mut self) -> Option<u32> {
         let child = self.child.as_mut()?;
         child.try_wait().expect("asks").is_none().then(|| child.id())
+    }
+
+    /// How its process ended, unless that still runs.
+    pub fn end(&mut self) -> Option<ExitStatus> {
+        self.child.as_mut()?.try_wait().expect("asks")
     }
 
     /// Ends it without warning.

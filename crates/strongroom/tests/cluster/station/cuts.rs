@@ -1,5 +1,7 @@
 //! The power fails at a write or sync of a station, and what was not synced is gone.
 
+use std::os::unix::process::ExitStatusExt as _;
+
 use strongroom_testkit::dock::{Dock, STATIONS, put, sound, sound_name, tile_of, told};
 use strongroom_testkit::shim::{Moment, Rule};
 use strongroom_testkit::{Loss, Random, Shim, wait_for};
@@ -8,6 +10,8 @@ use super::{cluster, items_of, next_second, was_cleared};
 
 /// Each round is a new station under one name, and a cluster takes only 256 of those.
 const ROUNDS_PER_CLUSTER: usize = 100;
+/// The shim ends a process with this signal.
+const SIGKILL: i32 = 9;
 
 /// About every sixth point; `STATION_CUTS=all` cuts before and after each.
 #[test]
@@ -28,7 +32,7 @@ fn a_power_cut_at_any_write_loses_nothing_doubles_nothing_and_deletes_nothing_ea
 struct Round {
     /// The writes and syncs that were traced.
     points: usize,
-    /// The station ended before it had finished.
+    /// The power failed before the station had finished.
     was_cut: bool,
 }
 
@@ -56,7 +60,8 @@ fn play(rounds: &[(u32, Rule<'_>)]) -> Vec<Round> {
         let is_finished =
             |dock: &Dock<'_>| dock.path("state/dockings").read_dir().is_ok_and(|mut left| left.next().is_none());
         wait_for("the cut, or the end", || dock.pid().is_none() || (is_over(&dock) && is_finished(&dock)));
-        let was_cut = dock.pid().is_none();
+        let end = dock.end();
+        assert!(end.is_none_or(|end| end.signal() == Some(SIGKILL)), "{rule:?}: the station ended by itself, {end:?}");
         dock.kill();
         let points = shim.take_trace(&name).len();
         shim.set_rules(&[]);
@@ -81,7 +86,7 @@ fn play(rounds: &[(u32, Rule<'_>)]) -> Vec<Round> {
         };
         wait_for(&format!("the clearing after {rule:?}"), || is_taken(&dock));
         assert_eq!(files.each_ref().map(|(_, bytes)| items_of(&cluster, bytes).len()), [1, 1], "{rule:?}");
-        Round { points, was_cut }
+        Round { points, was_cut: end.is_some() }
     };
     rounds.iter().map(|&(number, rule)| round(number, rule)).collect()
 }
