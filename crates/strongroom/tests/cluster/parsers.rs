@@ -2,7 +2,7 @@
 //! takes memory by a length that it was told: the largest single allocation stays near the size of the input.
 //!
 //! The inputs are real: files of a cluster that has run, rows and commands of its genesis. The damage is seeded; a
-//! failure names parser and round, and `ROUNDS=n` runs more of them.
+//! failure names parser and round, and `DAMAGE_TIMES=n` runs n times as many.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -116,7 +116,7 @@ impl Dice {
 }
 
 fn rounds(few: u64) -> u64 {
-    std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(few)
+    few * std::env::var("DAMAGE_TIMES").map_or(1, |times| times.parse().expect("a number"))
 }
 
 /// Feeds a parser with the good input, which it must take, and with damaged ones.
