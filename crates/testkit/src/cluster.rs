@@ -10,6 +10,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use crate::{bytes, damage, wait_for};
+
 /// A cluster that is in service looks so from every node after this long.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -345,6 +347,21 @@ impl Cluster {
         std::fs::write(&file, content).expect("writes");
         let item = self.ingest(&file);
         (file, item)
+    }
+
+    /// Ingests new bytes until an upload goes straight to all nodes, and waits for its late shards. On a busy machine a
+    /// chunk may avoid a slow node and be re-encoded later, which changes the shards that a test counts or damages.
+    #[must_use]
+    pub fn ingest_wide(&self, name: &str, length: usize, seed: u64) -> (PathBuf, Value) {
+        let (mut attempt, mut last) = (0, None);
+        wait_for(&format!("an upload of {name} to all nodes"), || {
+            let name = if attempt == 0 { name.to_owned() } else { format!("{name}-{attempt}") };
+            let (_, item) = last.insert(self.ingest_bytes(&name, &bytes(length, seed + (attempt << 32))));
+            attempt += 1;
+            self.wait_until_repaired();
+            damage::is_wide(self, item["item"].as_str().expect("an item"), length)
+        });
+        last.expect("there was an attempt")
     }
 
     /// Submits a request for a copy of one item as legal; answers its number.

@@ -8,6 +8,8 @@ use std::{
     sync::LazyLock,
 };
 
+use strongroom_types::limits::{CHUNK_BYTES, WHOLE_CHUNK_BYTES_MAX};
+
 use crate::Cluster;
 
 pub(crate) const BLOCK_BYTES: usize = 4096;
@@ -63,6 +65,18 @@ pub fn present_shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
     shards.sort_by_key(|shard| (shard.chunk, shard.slot, std::cmp::Reverse((shard.path.clone(), shard.at))));
     shards.dedup_by_key(|shard| (shard.chunk, shard.slot));
     shards
+}
+
+/// Whether each chunk of an item was written to one volume only, and that spans all nodes. A short chunk is copied whole
+/// to a few.
+pub(crate) fn is_wide(cluster: &Cluster, item: &str, length: usize) -> bool {
+    let shards = shards_of(cluster, item);
+    (0..).zip((0..length).step_by(CHUNK_BYTES)).all(|(chunk, start)| {
+        let own: Vec<_> = shards.iter().filter(|shard| shard.chunk == chunk).collect();
+        own.iter().all(|shard| shard.volume == own[0].volume)
+            && (length - start <= WHOLE_CHUNK_BYTES_MAX
+                || cluster.names().iter().all(|node| own.iter().any(|shard| shard.node == *node)))
+    })
 }
 
 /// Whether any disk holds a byte of the item's shards. Erasure leaves their headers.

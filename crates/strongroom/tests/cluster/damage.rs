@@ -9,7 +9,7 @@ use std::{
 
 use serde_json::Value;
 use strongroom_testkit::{
-    Cluster, Shape, bytes,
+    Cluster, Shape,
     damage::{StoredShard, present_shards_of},
 };
 
@@ -69,8 +69,8 @@ fn hindered(cluster: &Cluster, item: &str) -> BTreeSet<(String, String)> {
 fn bad_shards_on_two_nodes_are_read_around_named_and_mended_and_on_three_the_read_ends_with_an_error() {
     let cluster = Cluster::up(BINARY, Shape::default());
     for (seed, (what, harm)) in (1..).zip(HARMS) {
-        let (_, other) = cluster.ingest_bytes(&format!("other-{what}"), &bytes(CHUNK, 100 + seed));
-        let (file, item) = cluster.ingest_bytes(&format!("file-{what}"), &bytes(CHUNK, seed));
+        let (_, other) = cluster.ingest_wide(&format!("other-{what}"), CHUNK, 100 + seed);
+        let (file, item) = cluster.ingest_wide(&format!("file-{what}"), CHUNK, seed);
         let item = item["item"].as_str().expect("an item");
         let others = present_shards_of(&cluster, other["item"].as_str().expect("an item"));
         let shards = present_shards_of(&cluster, item);
@@ -106,9 +106,9 @@ fn bad_shards_on_two_nodes_are_read_around_named_and_mended_and_on_three_the_rea
         let said =
             cluster.refused(1, &["--as", "archivist", "copy-out", &request, "--to", to.to_str().expect("UTF-8")]);
         assert!(said.contains("cannot be read now"), "{what}: {said}");
+        let name = file.file_name().and_then(|name| name.to_str()).expect("a name");
         let left = fs::read_dir(&to).into_iter().flatten().filter_map(Result::ok);
-        let left: Vec<_> =
-            left.filter(|entry| entry.file_name().to_string_lossy().ends_with(&format!("file-{what}"))).collect();
+        let left: Vec<_> = left.filter(|entry| entry.file_name().to_string_lossy().ends_with(name)).collect();
         assert!(left.is_empty(), "{what}: {left:?}");
         // The item is marked, and its shards keep no others out of the queue.
         wait(&Value::from("lost"), what, || cluster.json(&["item", "show", item])["loss"]["state"].clone());

@@ -41,7 +41,7 @@ fn an_item_is_disposed_of_only_when_it_may_be_and_then_everywhere() {
     let profile = profile();
     let shape = Shape { profile: Some(profile.path().to_owned()), ..Shape::default() };
     let cluster = Cluster::up(BINARY, shape);
-    let (_, gone) = cluster.ingest_bytes("gone", &bytes(6 << 20, 1));
+    let (_, gone) = cluster.ingest_wide("gone", 6 << 20, 1);
     let (kept_file, kept) = cluster.ingest_bytes("kept", &bytes(100_000, 2));
     let (gone, kept) = (text(&gone, "item"), text(&kept, "item"));
     let propose =

@@ -26,9 +26,14 @@ struct Kept {
     item: String,
 }
 
+impl Kept {
+    fn of((file, item): (PathBuf, Value)) -> Self {
+        Self { file, item: item["item"].as_str().expect("an item").to_owned() }
+    }
+}
+
 fn ingest(cluster: &Cluster, name: &str, length: usize, seed: u64) -> Kept {
-    let (file, item) = cluster.ingest_bytes(name, &bytes(length, seed));
-    Kept { file, item: item["item"].as_str().expect("an item").to_owned() }
+    Kept::of(cluster.ingest_wide(name, length, seed))
 }
 
 /// Copies every item out and compares it.
@@ -170,7 +175,9 @@ fn every_flipped_bit_is_masked_on_read_and_one_scrub_finds_all_that_nobody_read(
 #[test]
 fn a_repair_goes_on_after_its_node_died_in_the_middle_of_it() {
     let cluster = up();
-    let kept = [ingest(&cluster, "long", 40 * CHUNK + 77, 1), ingest(&cluster, "short", 5 * CHUNK, 2)];
+    // Nothing is counted here, so some of these many chunks may go to a narrower volume.
+    let kept =
+        [Kept::of(cluster.ingest_bytes("long", &bytes(40 * CHUNK + 77, 1))), ingest(&cluster, "short", 5 * CHUNK, 2)];
     let harmed: Vec<_> = two_of_each_chunk(&cluster, &kept).into_iter().filter(|shard| shard.node == "n4").collect();
     let all = if harmed.is_empty() { two_of_each_chunk(&cluster, &kept) } else { harmed };
     let node = all[0].node.clone();
@@ -217,7 +224,12 @@ fn what_a_write_missed_is_completed_when_the_node_is_back() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let items: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let kept = [Kept { file: file.clone(), item: items[0]["item"].as_str().expect("an item").to_owned() }];
-    let status = cluster.status();
+    let mut status = Value::Null;
+    wait_for("the shards that came late on the running nodes", || {
+        status = cluster.status();
+        let mut bad = status["bad_shards"].as_array().expect("a list").iter();
+        !bad.any(|bad| bad["node"] != "n4" && bad["fault"] == "absent")
+    });
     let absent: Vec<_> = status["bad_shards"].as_array().expect("a list").iter().collect();
     assert!(!absent.is_empty(), "no chunk was on its way: {status:#}");
     assert!(absent.iter().all(|bad| bad["node"] == "n4" && bad["fault"] == "absent"), "{absent:#?}");

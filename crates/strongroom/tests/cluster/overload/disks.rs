@@ -1,19 +1,16 @@
 //! Disks that are full or slow, and nodes that stand still: lived with while it lasts, and used again afterwards.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 use strongroom_testkit::shim::{Call, Rule};
-use strongroom_testkit::{Cluster, bytes, damage};
+use strongroom_testkit::{Cluster, bytes};
 
-use crate::overload::{MIB, POLL_INTERVAL, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up};
+use crate::overload::{MIB, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up};
 
 const ENOSPC: i32 = 28;
-/// Longer than a disk or node is avoided after it was well again.
-const AGAIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The bytes that the volumes without this node took between two looks.
 fn grown_without(node: &str, before: &Value, after: &Value) -> u64 {
@@ -59,17 +56,8 @@ impl Kept {
 
 /// Ingests until an upload goes to a volume of all six nodes, and not by way of a narrower one.
 fn is_used_again(cluster: &Cluster, what: &str, seed: u64) {
-    let begun = Instant::now();
-    for attempt in 0.. {
-        let kept = ingest(cluster, &format!("{what}-{attempt}"), 40_000, 1000 * seed + attempt);
-        let shards = damage::shards_of(cluster, kept.item["item"].as_str().expect("an item"));
-        let nodes: BTreeSet<_> = shards.iter().map(|shard| &shard.node).collect();
-        if nodes.len() == cluster.names().len() && shards.iter().all(|shard| shard.volume == shards[0].volume) {
-            return kept.comes_back(cluster);
-        }
-        assert!(begun.elapsed() < AGAIN_TIMEOUT, "{what}: not used again, {:#}", cluster.status());
-        thread::sleep(POLL_INTERVAL);
-    }
+    let (file, item) = cluster.ingest_wide(what, 40_000, seed);
+    comes_back(cluster, &item, &file, &format!("{what}-copy"));
 }
 
 #[test]
