@@ -98,7 +98,7 @@ fn a_node_is_drained_while_footage_comes_in_and_no_client_notices() {
     wait_for("the old places to be released", || {
         node(&cluster, "n5").is_some_and(|node| node["disks"][0]["shards"] == 0)
     });
-    cluster.done(&["cluster", "ok-to-stop", "n5"]);
+    cluster.done(&["cluster", "ok-to-stop", "n5", "--wait", "2m"]);
     cluster.done(&["cluster", "remove", "n5", "--reason", "更换机器"]);
     cluster.on("kill", &["n5"]);
     read_all(&cluster, &stored, "without");

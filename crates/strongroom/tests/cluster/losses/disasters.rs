@@ -141,7 +141,7 @@ fn g1_two_districts_are_gone() {
         }
     }
     wait_for("a healthy cluster", || cluster.status()["concerns"].as_array().is_none_or(Vec::is_empty));
-    cluster.done(&["cluster", "ok-to-stop", "n7"]);
+    cluster.done(&["cluster", "ok-to-stop", "n7", "--wait", "2m"]);
     assert_eq!((listed(&cluster, &[]).len(), listed(&cluster, &["--written-off"])), (0, sorted([&burnt, &held])));
     assert!(copied.is_readable(&cluster) && small.is_readable(&cluster) && !held.is_readable(&cluster));
     let history = cluster.json(&["item", "history", &held.item]).to_string();
