@@ -69,7 +69,8 @@ pub fn present_shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
 
 /// Whether each chunk of an item was written to one volume only, and that spans all nodes. A short chunk is copied whole
 /// to a few.
-pub(crate) fn is_wide(cluster: &Cluster, item: &str, length: usize) -> bool {
+#[must_use]
+pub fn is_wide(cluster: &Cluster, item: &str, length: usize) -> bool {
     let shards = shards_of(cluster, item);
     (0..).zip((0..length).step_by(CHUNK_BYTES)).all(|(chunk, start)| {
         let own: Vec<_> = shards.iter().filter(|shard| shard.chunk == chunk).collect();

@@ -2,15 +2,17 @@
 
 use std::fs;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use strongroom_testkit::shim::{Call, Rule};
-use strongroom_testkit::{Cluster, bytes};
+use strongroom_testkit::{Cluster, bytes, damage};
 
-use crate::overload::{MIB, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up};
+use crate::overload::{MIB, POLL_INTERVAL, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up};
 
 const ENOSPC: i32 = 28;
+/// Longer than a disk or node is avoided after it was well again.
+const AGAIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The bytes that the volumes without this node took between two looks.
 fn grown_without(node: &str, before: &Value, after: &Value) -> u64 {
@@ -56,8 +58,15 @@ impl Kept {
 
 /// Ingests until an upload goes to a volume of all six nodes, and not by way of a narrower one.
 fn is_used_again(cluster: &Cluster, what: &str, seed: u64) {
-    let (file, item) = cluster.ingest_wide(what, 40_000, seed);
-    comes_back(cluster, &item, &file, &format!("{what}-copy"));
+    let (begun, length) = (Instant::now(), 40_000);
+    for attempt in 0.. {
+        let kept = ingest(cluster, &format!("{what}-{attempt}"), length, 1000 * seed + attempt);
+        if damage::is_wide(cluster, kept.item["item"].as_str().expect("an item"), length) {
+            return kept.comes_back(cluster);
+        }
+        assert!(begun.elapsed() < AGAIN_TIMEOUT, "{what}: not used again, {:#}", cluster.status());
+        thread::sleep(POLL_INTERVAL);
+    }
 }
 
 #[test]
