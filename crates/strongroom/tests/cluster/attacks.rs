@@ -23,7 +23,7 @@ use strongroom_node::remote_shards::{RemoteShards, ShardDeadlines};
 use strongroom_proto::peer::{ProposeRequest, meta_service_client::MetaServiceClient};
 use strongroom_shardstore::{GetError, PutError, PutShard, ShardAddress, ShardStore};
 use strongroom_testkit::damage::{StoredShard, shards_of};
-use strongroom_testkit::{Cluster, Link, Network, Shape, bytes, wait_for};
+use strongroom_testkit::{Cluster, Link, Network, Shape, wait_for};
 use strongroom_topology as topology;
 use strongroom_types::{
     ChunkDigest, ChunkIndex, CommandDigest, DecisionText, DiskId, IdempotencyKey, ItemId, NodeId, PlacementEpoch,
@@ -84,7 +84,7 @@ impl Stage {
         let network = Network::between(&cluster);
         let mut items = BTreeMap::new();
         for (seed, (name, length)) in (1..).zip(ITEMS) {
-            let (file, item) = cluster.ingest_bytes(name, &bytes(length, seed));
+            let (file, item) = cluster.ingest_wide(name, length, seed);
             items.insert(name, (file, text(&item, "item").to_owned()));
         }
         let let_pass = |days| cluster.done(&["cluster", "advance-clock", "--days", days, "--reason", "a test"]);
