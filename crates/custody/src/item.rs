@@ -195,6 +195,17 @@ impl ItemRow {
         self.findings.iter().any(|finding| finding == RETURNED || finding == ERASED)
     }
 
+    /// Whether it has no deadline and counts in no report: it was taken over, or the item that first had its bytes counts.
+    #[must_use]
+    pub fn is_uncounted(&self) -> bool {
+        self.description.is_taken_over() || self.is_sealed_again()
+    }
+
+    /// Whether another item had its bytes, and was disposed of.
+    pub(crate) fn is_sealed_again(&self) -> bool {
+        self.findings.iter().any(|finding| finding == RETURNED)
+    }
+
     /// Whether it is here only because a restore has undone its erasure, and nobody has decided to keep it.
     #[must_use]
     pub fn was_erased(&self) -> bool {

@@ -181,7 +181,7 @@ pub fn recording_of(
 }
 
 /// With the times in which it has film or sound. Items of another unit, items in quarantine, companions, papers from a
-/// desk and what was taken over do not count.
+/// desk, what was taken over and what came back after its disposal do not count.
 fn recorded(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,
@@ -191,7 +191,7 @@ fn recorded(
     if item.quarantined
         || item.description.device.is_desk()
         || item.description.is_companion()
-        || item.description.is_taken_over()
+        || item.is_uncounted()
         || !unit::same(rows, &item.description.unit, &activity.unit)?
     {
         return Ok(None);

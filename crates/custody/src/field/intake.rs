@@ -19,6 +19,9 @@ use crate::{
     rulebook::in_force::newest_profile,
 };
 
+/// The finding of footage that came after its deadline.
+pub(crate) const LATE: &str = "LATE_INGEST";
+
 /// Findings that an item gets from its activity when it is sealed.
 pub(crate) fn findings_at_seal(
     rows: &(impl Rows + ?Sized),
@@ -37,7 +40,7 @@ pub(crate) fn findings_at_seal(
     // still be entered.
     let due = deadline::ingest(&deadline::of_profile(profile), &activity, None).filter(|due| !due.assumed);
     if deadline::standing(due.as_ref(), Some(sealed_at), sealed_at) == Standing::Late {
-        findings.push("LATE_INGEST".to_owned());
+        findings.push(LATE.to_owned());
     }
     Ok(findings)
 }

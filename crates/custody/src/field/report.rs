@@ -177,12 +177,12 @@ fn item_report(
         // The opening of the activity said what was missing.
         times.labelled_at = Some(item.sealed_at.max(activity.opened_at));
     }
-    let ingest_due = ingest_due.filter(|_| !item.description.is_taken_over());
+    let ingest_due = ingest_due.filter(|_| !item.is_uncounted());
     let ingest = deadline::standing(ingest_due, Some(item.sealed_at), now);
     let label = deadline::standing(label_due, times.labelled_at, stopped_at.unwrap_or(now));
     let mut findings = activity::backfill(activity, times.corrected(item.description.recorded_start));
     if ingest == Standing::Late {
-        findings.push("LATE_INGEST".to_owned());
+        findings.push(super::intake::LATE.to_owned());
     }
     if !unit::same(rows, &item.description.unit, &activity.unit)? {
         findings.push("ACTIVITY_OF_OTHER_UNIT".to_owned());

@@ -39,7 +39,7 @@ pub fn started(item: &ItemRow, times: &ItemTimesRow) -> Option<UnixMillis> {
         .filter(|at| (DEVICE_TIME_MIN..=item.sealed_at.plus_ms(AHEAD_MS_MAX)).contains(at))
 }
 
-/// None for an item that counts for an activity, is no recording, or was taken over.
+/// None for an item that counts for an activity, is no recording, was taken over, or came back after its disposal.
 pub fn of(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
@@ -47,7 +47,7 @@ pub fn of(
     now: UnixMillis,
 ) -> Result<Option<Unassigned>, Stop> {
     let about = &item.description;
-    if about.device.is_desk() || about.is_paper() || about.is_companion() || about.is_taken_over() {
+    if about.device.is_desk() || about.is_paper() || about.is_companion() || item.is_uncounted() {
         return Ok(None);
     }
     for activity in shared::current_activities(rows, id, item)? {

@@ -60,7 +60,10 @@ pub(super) fn seal_item(
     let undated = undated::of(&*decision.rows, &description, &station.id, sealed_at)?;
     let mut findings = findings(&description, &clock, sealed_at, device.as_ref());
     findings.extend(intake::findings_at_seal(decision.rows, &description, &profile.profile, sealed_at)?);
-    findings.extend(first_kept.map(|_| RETURNED.to_owned()));
+    if first_kept.is_some() {
+        findings.retain(|finding| finding != intake::LATE);
+        findings.push(RETURNED.to_owned());
+    }
     let found = description.findings().chain(undated.as_ref().map(|_| Finding::ClockFault));
     for found in found.map(|finding| finding.name().to_owned()) {
         if !findings.contains(&found) {

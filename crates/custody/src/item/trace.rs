@@ -13,7 +13,7 @@ use strongroom_types::{
 use crate::{
     base::{cluster::newest_first, rules::Rules},
     item::{
-        Description, ITEMS, ItemRow,
+        Description, ITEMS, ItemRow, RETURNED,
         tombstone::{self, Tombstone},
     },
 };
@@ -46,6 +46,9 @@ struct Trace {
     #[n(9)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     is_taken_over: bool,
+    #[n(10)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    is_sealed_again: bool,
 }
 
 /// An item as reports count it, whether it is kept or gone.
@@ -116,7 +119,7 @@ pub fn read(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Counted>, 
         retention,
         labels: BTreeMap::new(),
         quarantined: trace.as_ref().is_some_and(|trace| trace.quarantined),
-        findings: Vec::new(),
+        findings: trace.iter().filter(|trace| trace.is_sealed_again).map(|_| RETURNED.to_owned()).collect(),
         statements: Vec::new(),
         filed_before: Vec::new(),
     };
@@ -142,6 +145,7 @@ pub(crate) fn leave(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, going: &Goi
         quarantined: item.quarantined,
         unlabelled_at: going.unlabelled_at,
         is_taken_over: about.is_taken_over(),
+        is_sealed_again: item.is_sealed_again(),
     };
     TRACES.write(rows, &id, &trace);
     if going.is_unassigned {

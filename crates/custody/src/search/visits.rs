@@ -93,7 +93,7 @@ fn of_item(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) -> Result<Option<Vis
         return Ok(None);
     };
     // It waits among the doubtful matches.
-    if about.is_taken_over() || DOUBTS.read(rows, &(about.unit.clone(), id))?.is_some() {
+    if item.is_uncounted() || DOUBTS.read(rows, &(about.unit.clone(), id))?.is_some() {
         return Ok(None);
     }
     for activity in shared::current_activities(rows, id, &item)? {

@@ -3,16 +3,20 @@
 use strongroom_custody::{
     Command,
     audit::figures,
+    disposal::{ApproveDisposal, ExecuteDisposal},
     field::{
         activity::{self, row::AttachItem},
         notice,
         report::Preservation,
     },
-    ingest::label::{LabelActivity, LabelItem},
+    ingest::{
+        label::{LabelActivity, LabelItem},
+        quarantine::ReleaseQuarantine,
+    },
     item::trace,
 };
-use strongroom_profile::words::DISOWNED;
-use strongroom_types::Reason;
+use strongroom_profile::{figures::Figure, words::DISOWNED};
+use strongroom_types::{BatchId, Reason};
 
 use crate::{
     activities::{activity, open, opened, record, report},
@@ -46,6 +50,55 @@ fn a_disposal_changes_no_figure_and_no_gap() {
         let gone = trace::read(&cluster.rows, item(1)).expect("reads").expect("a trace");
         let about = &gone.item.description;
         assert!(gone.gone.is_some() && about.file_name.is_empty() && about.labels.is_empty(), "no word is kept");
+    }
+}
+
+/// Takes the item through the disposal of this number.
+fn dispose(cluster: &mut Cluster, number: u8, batch: u64) {
+    let batch = BatchId(batch);
+    let Command::ExecuteDisposal(first) = execute() else { panic!("it executes") };
+    cluster.done("archivist", propose(&[number]));
+    cluster.pass(7 * DAY);
+    for who in ["legal", "head"] {
+        cluster.done(who, ApproveDisposal { batch }.into());
+    }
+    cluster.done("custodian", Command::ExecuteDisposal(Box::new(ExecuteDisposal { batch, ..*first })));
+}
+
+#[test]
+fn disposed_footage_that_comes_back_changes_no_figure() {
+    for (named, is_released) in [(None, false), (None, true), (Some("A-7"), false), (Some("A-7"), true)] {
+        let send = |cluster: &mut Cluster, number| {
+            let mut seal = small(1, "U1");
+            (seal.open.item, seal.open.description.activity) = (item(number), named.map(id));
+            cluster.done("station", seal.into());
+        };
+        let counted = |cluster: &Cluster| {
+            let mut counted = figures::of_activity(&cluster.rows, &activity(cluster), cluster.wall).expect("reads");
+            for number in [1, 9] {
+                let Some(found) = trace::read(&cluster.rows, item(number)).expect("reads") else { continue };
+                counted
+                    .extend(figures::of_item(&cluster.rows, item(number), &found.item, cluster.wall).expect("reads"));
+            }
+            (counted, report(cluster).ingest)
+        };
+        let mut cluster = opened();
+        send(&mut cluster, 1);
+        cluster.pass(200 * DAY);
+        dispose(&mut cluster, 1, 1);
+        let before = counted(&cluster);
+        assert!(before.0.iter().any(|one| one.figure == Figure::OnTime), "{before:?}");
+
+        send(&mut cluster, 9);
+        assert_eq!(counted(&cluster), before, "in quarantine");
+        let listed = report(&cluster).items.into_iter().flat_map(|item| item.findings);
+        assert!(cluster.item(9).findings.into_iter().chain(listed).all(|finding| finding != "LATE_INGEST"));
+        for who in ["custodian", "unit-head"].into_iter().filter(|_| is_released) {
+            cluster.done(who, ReleaseQuarantine { item: item(9), reason: "仍需要".to_owned() }.into());
+        }
+        assert_eq!((cluster.item(9).quarantined, counted(&cluster)), (!is_released, before.clone()));
+        dispose(&mut cluster, 9, 2);
+        assert_eq!(counted(&cluster), before, "disposed of again");
     }
 }
 
