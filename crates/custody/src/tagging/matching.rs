@@ -20,11 +20,11 @@ use crate::{
         activity::{self, ACTIVITIES, row::ItemTimesRow},
         activity_rules::{self, AttachItem},
         device::history,
-        matter::{DECLINED, DOUBTS, Doubt, DoubtRow, MATTERS, MATTERS_BY_OFFICER, Matter, MatterRow},
+        matter::{DECLINED, DOUBTS, Doubt, DoubtRow, MATTERS, MATTERS_BY_OFFICER, Matter, MatterRow, SYSTEMS},
         unassigned,
     },
     ingest::label::{self, LabelItem},
-    item::{ITEMS, ItemRow},
+    item::{ITEMS, ItemRow, LabelValue},
     keeping::{
         self,
         case::{self, BindCase, CaseRow, CaseState},
@@ -234,9 +234,12 @@ fn tag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<bool,
             activity_rules::attach(decision, &attach)?;
         }
         let labels = crate::item::sealed(&*decision.rows, id)?.labels;
+        let systems = SYSTEMS.read(&*decision.rows, &())?.unwrap_or_default();
+        // A system replaces its own label, and one that any system has blanked.
+        let is_free = |it: &LabelValue| it.by == system.id || (it.value.is_empty() && systems.contains_key(&it.by));
         for (name, value) in &said.labels {
             let newest = labels.get(name).and_then(|values| values.last());
-            if newest.is_none_or(|label| label.by == system.id && label.value != *value) {
+            if newest.is_none_or(|label| is_free(label) && label.value != *value) {
                 label::label(decision, &LabelItem { item: id, name: name.clone(), value: value.clone() })?;
             }
         }

@@ -13,6 +13,7 @@ use strongroom_custody::{
         matter::{DOUBTS, Doubt, Matter},
         notice::NOTICES,
     },
+    ingest::label::LabelItem,
     item::Description,
     keeping::{
         RestrictionKind,
@@ -427,4 +428,22 @@ fn a_recording_has_the_required_labels_of_its_matter_as_long_as_it_is_in_it() {
     assert_eq!(cluster.done("system", post(&[said], false)), Answer::Changed(0), "the order is no correction");
     cluster.done("recorder", attach("M-1", Some("不属于")));
     assert_eq!(content(&cluster).as_deref(), Some(""));
+}
+
+#[test]
+fn a_recording_that_moves_to_another_systems_matter_gets_its_labels() {
+    for (blanked_by, wanted) in [(None, "处警"), (Some("legal"), "")] {
+        let (mut cluster, said) = tagged();
+        let roles = vec![Role::System];
+        let other = RegisterPrincipal { principal: id("dispatch"), key: key("dispatch"), roles, unit: None };
+        cluster.done("security", other.into());
+        if let Some(who) = blanked_by {
+            cluster.done(who, LabelItem { item: item(9), name: "content".to_owned(), value: String::new() }.into());
+        }
+        let rival = Matter { labels: fields(&[("content", "处警")]), ..matter("M-2", "recorder", said.start) };
+        cluster.done("dispatch", post(&[rival], true));
+        cluster.done("recorder", answer(9, Some("M-2")));
+        let content = cluster.item(9).labels["content"].last().map(|label| label.value.clone());
+        assert_eq!((activities_of(&cluster, 9), content), (vec!["M-2".to_owned()], Some(wanted.to_owned())));
+    }
 }
