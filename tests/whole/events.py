@@ -168,7 +168,9 @@ def lend_the_camera(life, _film):
 def confirm_a_visit(life, film):
     visit, officers = life.new_name("A"), "--officer recorder:1 --officer legal:2"
     life.do("recorder", f"activity open {visit} --unit U1 --kind k {officers} --place p --party p")
-    life.do("recorder", f"activity attach {visit} {item_of(life, film)}")
+    if life.do("recorder", f"activity attach {visit} {item_of(life, film)}"):
+        film.tags.has_rival = True
+        tagging.match_again(life, film)
     life.do("recorder", f"activity end {visit}")
 
 
@@ -587,6 +589,7 @@ def clear_of_suspicion(life, film):
     if life.do("legal", f"item unrestrict {item_of(life, film)} --reason r"):
         film.secret.discard("suspected")
         film.stays_out_of_archive &= bool(film.secret)
+        tagging.match_again(life, film)
 
 
 @event

@@ -46,6 +46,8 @@ class Tags:
     # The visits that a person is asked about.
     choices: list = field(default_factory=list)
     is_answered: bool = False
+    # A person has put it in an activity that is no matter.
+    has_rival: bool = False
     # Every case that it was bound to, and by whom.
     cases: dict = field(default_factory=dict)
 
@@ -249,6 +251,10 @@ class Life:
             if own:
                 self.see_stored(film, own[0])
 
+    def is_late(self, row):
+        """A list does not say so."""
+        return self.world.look("legal", f"item show {row['item']}")["ingest"] == "late"
+
     def see_gone(self, film, ending):
         require(ending and ending.film is film, "only a disposal or a removal ends an item", film.name)
         for rule in [] if ending.is_removal else self.keepers(film):
@@ -262,10 +268,11 @@ class Life:
         require(not film.is_withheld, "what a sealed camera left in a spool waits for the secrecy office", film.name)
         if film.fate:
             require(row["quarantined"], "disposed footage comes back only into quarantine", film.name)
+            require(not self.is_late(row), "disposed footage that comes back is not late", film.name)
             film.has_returned, film.stays_out_of_archive, film.sent_while_away = True, False, None
             film.has_rotted, film.transcript, film.last_copies = False, None, set()
         elif film.is_provably_misdated:
-            is_told = "CLOCK_FAULT" in row["findings"] and row["ingest"] != "late"
+            is_told = "CLOCK_FAULT" in row["findings"] and not self.is_late(row)
             require(is_told, "an impossible date is a finding, and is not late", f"{film.name}: {row['findings']}")
         # Only the cluster's clock is set forward, so from then on every camera's is wrong.
         elif not film.is_misdated and not self.world.days:

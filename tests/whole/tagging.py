@@ -82,6 +82,11 @@ def correct_into(life, film, visits):
         film.tags.fitting, film.tags.is_new = visits, True
 
 
+def match_again(life, film):
+    film.tags.is_new |= bool(film.tags.fitting)
+    follow(life)
+
+
 def follow(life):
     """Checks the films whose match may have changed. Each event that can change one ends with this."""
     for film in life.films:
@@ -101,7 +106,8 @@ def match(life, film):
     if len(tags.choices) == 1 and tags.fitting:
         [visit] = tags.fitting
         is_of_other_case = any(by != visit.system for by in tags.cases.values())
-        if not is_of_other_case and visit.case not in life.closed_cases:
+        is_hindered = visit.case not in tags.cases and (visit.case in life.closed_cases or "suspected" in film.secret)
+        if not (is_of_other_case or is_hindered or tags.has_rival):
             tags.visit, tags.choices = visit, []
             if is_settled(life, visit):
                 life.note_bound(film, visit.case, visit.system)

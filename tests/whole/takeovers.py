@@ -31,7 +31,8 @@ def take_over(life, film, signers):
     life.see()
     require(bool(done) == bool(film.row), "a takeover takes all but a removed secret", done.err[-600:])
     if done:
-        check_item(life, film, is_backdated=len(signers) == 2)
+        # A time that the film's name contradicts moves nothing.
+        check_item(life, film, is_backdated=len(signers) == 2 and at(RECORDED, "%Y%m%d%H%M%S") in film.name)
         if case and not film.row["quarantined"]:
             life.cases[case] = False
             life.note_bound(film, case, "custodian")
@@ -65,7 +66,7 @@ def contents(store):
 def check_item(life, film, is_backdated):
     row, world = film.row, life.world
     film.floor_days = GRACE_DAYS if is_backdated else FLOOR_DAYS
-    require(row["ingest"] != "late" and not row["recorded_by"], "what is taken over is not late, and nobody's", row)
+    require(not life.is_late(row) and not row["recorded_by"], "what is taken over is not late, and nobody's", row)
     require(film.has_returned or not row["quarantined"], "a takeover needs no registered camera", row)
     figures = world.look("head", f"report month {at(RECORDED, '%Y-%m')}")
     require(not any(it["count"] for it in figures), "a takeover changes no past report", figures)
