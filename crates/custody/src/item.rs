@@ -195,7 +195,7 @@ impl ItemRow {
         self.findings.iter().any(|finding| finding == RETURNED || finding == ERASED)
     }
 
-    /// Whether it has no deadline and counts in no report: it was taken over, or the item that first had its bytes counts.
+    /// Whether nobody here answers for it: it was taken over, or reports count the item that first had its bytes.
     #[must_use]
     pub fn is_uncounted(&self) -> bool {
         self.description.is_taken_over() || self.is_sealed_again()

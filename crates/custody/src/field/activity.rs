@@ -181,7 +181,7 @@ pub fn recording_of(
 }
 
 /// With the times in which it has film or sound. Items of another unit, items in quarantine, companions, papers from a
-/// desk, what was taken over and what came back after its disposal do not count.
+/// desk and what was taken over do not count.
 fn recorded(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,
@@ -191,7 +191,7 @@ fn recorded(
     if item.quarantined
         || item.description.device.is_desk()
         || item.description.is_companion()
-        || item.is_uncounted()
+        || item.description.is_taken_over()
         || !unit::same(rows, &item.description.unit, &activity.unit)?
     {
         return Ok(None);

@@ -51,7 +51,7 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
 #[must_use]
 pub fn of_report(activity: &ActivityRow, report: &ActivityReport, now: UnixMillis) -> Option<Late> {
     let due = report.ingest_due.as_ref()?.usual;
-    let came = report.items.iter().filter(|item| item.counts).map(|item| item.item.sealed_at).max();
+    let came = report::last_came(&report.items);
     let state = match report.ingest {
         Standing::Late => LateState::Late,
         Standing::Overdue => LateState::Overdue,

@@ -177,7 +177,7 @@ fn item_report(
         // The opening of the activity said what was missing.
         times.labelled_at = Some(item.sealed_at.max(activity.opened_at));
     }
-    let ingest_due = ingest_due.filter(|_| !item.is_uncounted());
+    let [ingest_due, label_due] = [ingest_due, label_due].map(|due| due.filter(|_| !item.is_uncounted()));
     let ingest = deadline::standing(ingest_due, Some(item.sealed_at), now);
     let label = deadline::standing(label_due, times.labelled_at, stopped_at.unwrap_or(now));
     let mut findings = activity::backfill(activity, times.corrected(item.description.recorded_start));
@@ -211,11 +211,17 @@ fn explained(activity: &ActivityRow, exemptions: &[ExemptionRow]) -> bool {
 
 /// Late as soon as one item is late. Without items it is not done, unless something explains it.
 fn whole_standing(due: Option<&Deadline>, items: &[ItemReport], explained: bool, now: UnixMillis) -> Standing {
-    let newest = items.iter().filter(|item| item.counts).map(|item| item.item.sealed_at).max();
-    if newest.is_none() && explained {
-        return Standing::OnTime;
+    match last_came(items) {
+        None if explained => Standing::OnTime,
+        // It has only footage that came back after its disposal, and that has no deadline.
+        None if items.iter().any(|item| item.counts) => Standing::Open,
+        newest => deadline::standing(due, newest, now),
     }
-    deadline::standing(due, newest, now)
+}
+
+/// When the last recording that has a deadline came.
+pub(super) fn last_came(items: &[ItemReport]) -> Option<UnixMillis> {
+    items.iter().filter(|item| item.counts && !item.item.is_uncounted()).map(|item| item.item.sealed_at).max()
 }
 
 fn preservation(

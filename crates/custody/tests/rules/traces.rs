@@ -6,23 +6,27 @@ use strongroom_custody::{
     disposal::{ApproveDisposal, ExecuteDisposal},
     field::{
         activity::{self, row::AttachItem},
+        deadline::Standing,
         notice,
         report::Preservation,
     },
     ingest::{
         label::{LabelActivity, LabelItem},
         quarantine::ReleaseQuarantine,
+        upload::SealOriginal,
     },
-    item::trace,
+    inspection::draw::count::Walk,
+    item::{query::HoldQuery, trace},
 };
-use strongroom_profile::{figures::Figure, words::DISOWNED};
+use strongroom_profile::{figures::Figure, inbox::Kind, words::DISOWNED};
 use strongroom_types::{BatchId, Reason};
 
 use crate::{
     activities::{activity, open, opened, record, report},
     devices::{accept, issue, staffed},
     disposals::{approve, execute, propose},
-    fixture::{Cluster, DAY, HOUR, MINUTE, id, item, small},
+    fixture::{Cluster, DAY, HOUR, MINUTE, START, id, item, small},
+    inboxes::told,
 };
 
 #[test]
@@ -80,7 +84,10 @@ fn disposed_footage_that_comes_back_changes_no_figure() {
                 counted
                     .extend(figures::of_item(&cluster.rows, item(number), &found.item, cluster.wall).expect("reads"));
             }
-            (counted, report(cluster).ingest)
+            let query =
+                HoldQuery { unit: Some(id("U1")), from: Some(START), to: Some(cluster.wall), ..HoldQuery::default() };
+            let drawn = Walk::begin(&cluster.rows, &query).expect("reads").go_on(&cluster.rows, &query).expect("reads");
+            (counted, report(cluster).ingest, drawn, told(cluster, Kind::LabelItems))
         };
         let mut cluster = opened();
         send(&mut cluster, 1);
@@ -97,9 +104,35 @@ fn disposed_footage_that_comes_back_changes_no_figure() {
             cluster.done(who, ReleaseQuarantine { item: item(9), reason: "仍需要".to_owned() }.into());
         }
         assert_eq!((cluster.item(9).quarantined, counted(&cluster)), (!is_released, before.clone()));
+        let listed = report(&cluster).items.into_iter().find(|one| one.id == item(9));
+        let wanted = named.map(|_| (is_released, Standing::Open));
+        assert_eq!(listed.map(|one| (one.counts, one.label)), wanted, "it is the activity's footage once released");
         dispose(&mut cluster, 9, 2);
         assert_eq!(counted(&cluster), before, "disposed of again");
     }
+}
+
+/// Disposes of an item of the first 200 days, and has two people release the same bytes as item 10.
+pub(crate) fn bring_back(cluster: &mut Cluster, mut seal: SealOriginal) {
+    cluster.pass(200 * DAY);
+    dispose(cluster, seal.open.item.as_bytes()[0], 1);
+    seal.open.item = item(10);
+    cluster.done("station", seal.into());
+    for who in ["custodian", "unit-head"] {
+        cluster.done(who, ReleaseQuarantine { item: item(10), reason: "仍需要".to_owned() }.into());
+    }
+}
+
+#[test]
+fn an_activity_that_has_only_footage_which_came_back_is_recorded_and_not_late() {
+    let (mut cluster, mut seal) = (opened(), small(1, "U1"));
+    seal.open.description.activity = None;
+    cluster.done("station", seal.clone().into());
+    bring_back(&mut cluster, seal);
+    let attach = AttachItem { activity: id("A-7"), item: item(10), phase: None, angle: None, detach: None };
+    cluster.done("recorder", attach.into());
+    let counted = figures::of_activity(&cluster.rows, &activity(&cluster), cluster.wall).expect("reads");
+    assert_eq!(counted.iter().map(|one| one.figure).collect::<Vec<_>>(), [Figure::Activities, Figure::Recorded]);
 }
 
 #[test]

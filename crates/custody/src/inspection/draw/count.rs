@@ -116,8 +116,8 @@ impl Walk {
                     ended = true;
                     break;
                 }
-                // It was recorded under another system, and would fall into the draws of every month since.
-                if item.description.is_taken_over() {
+                // It was recorded long before its seal, and would fall into the draws of every month since.
+                if item.is_uncounted() {
                     continue;
                 }
                 self.looked += 1;
