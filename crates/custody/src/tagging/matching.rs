@@ -130,11 +130,14 @@ fn match_by_time(
 }
 
 impl Recording {
-    /// None if it has no plausible time, or its holder has disowned it.
+    /// None if it has no plausible time, or its holder has disowned it. None also if it came back after its disposal,
+    /// because what people had ruled out went with its first item.
     fn of(rows: &dyn Rows, id: ItemId, item: ItemRow) -> Result<Option<Self>, RowError> {
         let times = activity::times(rows, id)?;
         let is_disowned = times.user.as_ref().is_some_and(|user| activity::is_disowned(&item, user));
-        let Some(start) = unassigned::started(&item, &times).filter(|_| !is_disowned) else { return Ok(None) };
+        let Some(start) = unassigned::started(&item, &times).filter(|_| !is_disowned && !item.is_sealed_again()) else {
+            return Ok(None);
+        };
         let end = start.plus_ms(item.description.length_ms().unwrap_or(0));
         let receivers = history::receivers(rows, &item.description.device, start, end)?;
         let is_changing_hands = !receivers.is_empty();
@@ -256,8 +259,9 @@ fn tag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<bool,
 pub(super) fn untag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<(), Stop> {
     let Some(system) = access::principal(&*decision.rows, &row.system)? else { return Ok(()) };
     let labels = crate::item::sealed(&*decision.rows, id)?.labels;
-    for (name, value) in &row.matter.labels {
-        if labels.get(name).and_then(|all| all.last()).is_some_and(|it| it.by == system.id && it.value == *value) {
+    // The value may be that of an earlier version of the matter.
+    for name in row.matter.labels.keys() {
+        if labels.get(name).and_then(|all| all.last()).is_some_and(|it| it.by == system.id && !it.value.is_empty()) {
             let blank = LabelItem { item: id, name: name.clone(), value: String::new() };
             if let Err(refusal) = decision.in_name_of(&system, |decision| label::label(decision, &blank))? {
                 decision.record_refused(

@@ -35,6 +35,7 @@ use crate::{
     inboxes::told,
     removals,
     samples::{self, docking, opening},
+    traces,
 };
 
 /// An hour's work of one officer, with a case of the same number.
@@ -446,4 +447,24 @@ fn a_recording_that_moves_to_another_systems_matter_gets_its_labels() {
         let content = cluster.item(9).labels["content"].last().map(|label| label.value.clone());
         assert_eq!((activities_of(&cluster, 9), content), (vec!["M-2".to_owned()], Some(wanted.to_owned())));
     }
+}
+
+#[test]
+fn a_recording_loses_the_labels_of_a_matter_that_was_corrected_away_from_it() {
+    let (mut cluster, said) = tagged();
+    let moved = Matter { start: START, end: START.plus_ms(HOUR), labels: fields(&[("content", "巡查")]), ..said };
+    cluster.done("system", post(&[moved], true));
+    cluster.done("recorder", answer(9, None));
+    assert_eq!(cluster.item(9).labels["content"].last().map(|label| label.value.as_str()), Some(""));
+}
+
+#[test]
+fn footage_that_comes_back_is_not_bound_to_a_case_that_was_ruled_out() {
+    let (mut cluster, start) = docked();
+    let Command::SealOriginal(seal) = recording(9, "D1", start) else { panic!("it seals") };
+    cluster.done("station", seal.clone().into());
+    cluster.done("system", post(&[matter("M-1", "recorder", start)], false));
+    cluster.done("recorder", attach("M-1", Some("不属于")));
+    traces::bring_back(&mut cluster, seal);
+    assert_eq!((activities_of(&cluster, 10), cases_of(&cluster, 10)), (Vec::new(), Vec::new()));
 }
