@@ -21,7 +21,7 @@ use crate::{
         step::Stop,
     },
     field::{activity::ACTIVITIES, known as labels},
-    item::{ITEMS, ItemRow},
+    item::{ITEMS, ItemRow, LabelValue},
     keeping::{
         hold::{self, HOLDS, HoldScope, HoldState, PlaceHold},
         shared,
@@ -107,11 +107,13 @@ pub(super) fn enter(rows: &(impl Rows + ?Sized), row: &RequestRow, items: &[Item
         let unit = PRINCIPALS.read(rows, &row.requester)?.and_then(|requester| requester.unit);
         entered.of_request.extend(unit.map(|unit| ("applicant_unit".to_owned(), unit.to_string())));
     }
+    let skips_blanks = Rules::read(rows)?.knows_words_of_papers();
+    let is_said = |label: &&LabelValue| !(skips_blanks && label.value.is_empty());
     for id in items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
         let known = of_recording(rows, *id, &item)?;
         entered.of_items.insert(*id, known.into_iter().map(|(field, value)| (field.to_owned(), value)).collect());
-        let label = CONTENTS.iter().find_map(|name| item.labels.get(*name)?.last());
+        let label = CONTENTS.iter().find_map(|name| item.labels.get(*name)?.last().filter(is_said));
         entered.contents.insert(*id, label.map_or(item.description.file_name, |label| label.value.clone()));
     }
     Ok(entered)

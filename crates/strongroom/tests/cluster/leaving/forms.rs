@@ -49,6 +49,8 @@ fn in_the_field(office: &Office) -> [Item; 2] {
     let second = office.ingest(2, "09:41:30", "10:01:30", "--activity A-1 --label record_item=询问笔录");
     let first =
         office.ingest(1, "09:01:30", "09:21:30", "--activity A-1 --label content=现场勘验 --label sha256=forged");
+    // A blank label hides nothing that the activity says.
+    office.run(&format!("item label {} record_item=", first.0));
     office.refused("archive-entry U1 --month 2026-03", "摄录内容 content.2");
     office.run(&format!("item label {} content=询问当事人", second.0));
     office.print("archive-entry U1 --month 2026-03", "陈志远（ZF001） 09:00:00（推算） 询问当事人 共2项");
