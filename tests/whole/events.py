@@ -262,6 +262,7 @@ def release_from_quarantine(life, film):
     for who in ("custodian", "unit-head"):
         life.do(who, f"item release-quarantine {item} --reason r")
     life.see()
+    takeovers.bind_to_old_case(life, film)
     tagging.follow(life)
 
 

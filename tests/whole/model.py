@@ -48,6 +48,8 @@ class Tags:
     is_answered: bool = False
     # A person has put it in an activity that is no matter.
     has_rival: bool = False
+    # The case that an old store names, while the item is in quarantine.
+    old_case: str = ""
     # Every case that it was bound to, and by whom.
     cases: dict = field(default_factory=dict)
 
@@ -284,7 +286,7 @@ class Life:
             film.secret, film.was_secret = {"suspected"}, True
         film.item, film.fate, film.sealed_day = row["item"], None, min(self.world.days, film.sealed_day)
         self.histories[film.item], film.is_taken_over = [("sealed", "")], film.routes[-1:] == ["takeover"]
-        is_timed = not film.is_taken_over and "CLOCK_FAULT" not in row["findings"]
+        is_timed = not (film.is_taken_over or film.has_returned) and "CLOCK_FAULT" not in row["findings"]
         film.tags = Tags(film.recorded_on * is_timed, is_new=bool(film.recorded_on))
 
     def see_stored(self, film, row):

@@ -78,7 +78,7 @@ def correct_into(life, film, visits):
     """The film turns out to have been recorded on these visits."""
     start, end = (at(visits[0].shift.start + seconds, "%Y-%m-%dT%H:%M:%S") for seconds in (0, 1))
     done = life.do("legal", f"item correct {film.item} --recorded-start {start} --recorded-end {end} --reason r")
-    if done and not film.is_taken_over and not film.tags.is_answered:
+    if done and not (film.is_taken_over or film.has_returned or film.tags.is_answered):
         film.tags.fitting, film.tags.is_new = visits, True
 
 
@@ -133,7 +133,8 @@ def check(life, film):
     rule = "a film gets the matter that it fits for certain, and a person is asked about any other"
     eventually(lambda: found() == wanted, rule, lambda: f"{film.name}: {found()}, and not {wanted}")
     life.see()
-    require(not tags.visit or film.row["labels"].get("source"), "a film gets its matter's labels", film.name)
+    source, own = film.row["labels"].get("source", ""), tags.visit.name if tags.visit else ""
+    require(source == own, "a film has its matter's labels, and no other's", f"{film.name}: {source}")
 
 
 def items_of(world, case):

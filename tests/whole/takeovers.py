@@ -33,9 +33,8 @@ def take_over(life, film, signers):
     if done:
         # A time that the film's name contradicts moves nothing.
         check_item(life, film, is_backdated=len(signers) == 2 and at(RECORDED, "%Y%m%d%H%M%S") in film.name)
-        if case and not film.row["quarantined"]:
-            life.cases[case] = False
-            life.note_bound(film, case, "custodian")
+        film.tags.old_case = case
+        bind_to_old_case(life, film)
         finish = f"takeover finish {name} --report {name}.report.csv --state {name}.state"
         require(not life.ask("custodian", finish), "a takeover leaves no row behind unasked", name)
         ended = life.must("custodian", f"{finish} --leave-rest").json
@@ -44,6 +43,13 @@ def take_over(life, film, signers):
     [row] = [it for it in world.look("legal", "takeover list") if it["name"] == name]
     require(row["items"] == bool(done), "a takeover counts its items", row)
     require(contents(store) == files, "a takeover never changes the old store", name)
+
+
+def bind_to_old_case(life, film):
+    """That waits for the end of a quarantine."""
+    if (case := film.tags.old_case) and film.row and not film.row["quarantined"]:
+        life.cases[case], film.tags.old_case = False, ""
+        life.note_bound(film, case, "custodian")
 
 
 def write_store(life, film, name, case):
