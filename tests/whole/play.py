@@ -47,6 +47,29 @@ def draw(seed, lives):
     return script
 
 
+def bring_together(pairs):
+    """A script in which each pair of events meets, in a life of its own."""
+    lives = list(enumerate(pairs, 1))
+    script = [(number, name, 0) for number, _ in lives for name in ("record", "dock")]
+    script += [(number, first, 0) for number, (first, _) in lives if first in events.OF_LIVES]
+    for names in zip(*pairs, strict=True):
+        script += [(None, name, 0) for name in dict.fromkeys(names) if name in events.OF_THE_WORLD]
+    return script + [(number, second, 0) for number, (_, second) in lives if second in events.OF_LIVES]
+
+
+def unmet_pairs(met):
+    return sorted(set(itertools.product([*events.OF_LIVES, *events.OF_THE_WORLD], repeat=2)) - met)
+
+
+def scripts(arguments, met):
+    """Each with its name. Chance leaves some pairs out, so further worlds play those that have not `met` by then."""
+    for seed in range(*map(int, arguments.seeds.split(".."))):
+        yield f"seed {seed}", read_script(arguments.script) if arguments.script else draw(seed, arguments.lives)
+    unmet = unmet_pairs(met) if arguments.all_pairs else []
+    for at in range(0, len(unmet), arguments.lives):
+        yield "the other pairs", bring_together(unmet[at : at + arguments.lives])
+
+
 def attempt(life, action):
     """A life ends at its first fault, and the others go on."""
     try:
@@ -197,14 +220,13 @@ def main():
     parser.add_argument("--lives", type=int, default=40, choices=range(1, 63), metavar="COUNT", help="in each world")
     parser.add_argument("--script", help="play these steps, as a failure prints them")
     parser.add_argument("--shrink", type=int, default=180, metavar="SECONDS", help="for the first fault of each rule")
-    parser.add_argument("--all-pairs", action="store_true", help="fail unless every ordered pair of events has met")
+    parser.add_argument("--all-pairs", action="store_true", help="go on until every ordered pair of events has met")
     parser.add_argument("--check-commands", action="store_true", help="only check that each new command has an event")
     arguments = parser.parse_args()
     if arguments.check_commands:
         return check_commands(arguments.binary)
     met, broken, fates, count = set(), Counter(), Counter(), 0
-    for seed in range(*map(int, arguments.seeds.split(".."))):
-        script = read_script(arguments.script) if arguments.script else draw(seed, arguments.lives)
+    for name, script in scripts(arguments, met):
         began = time.monotonic()
         lives, faults, told = play(arguments.binary, script, keeps=True)
         faults = [(None, fault) for fault in faults] + [(life.number, life.fault) for life in lives if life.fault]
@@ -213,16 +235,13 @@ def main():
             met.update(pair for film in life.films for pair in itertools.combinations(film.events, 2))
             fates.update("removals" if it.is_removal else "disposals" for it in life.matters if it.is_certified)
         seconds = time.monotonic() - began
-        print(
-            f"seed {seed}: {len(lives)} lives, {len(faults)} faults, {seconds:.0f} s; {len(met)} pairs so far",
-            flush=True,
-        )
+        print(f"{name}: {len(lives)} lives, {len(faults)} faults, {seconds:.0f} s; {len(met)} pairs so far", flush=True)
         for number, fault in faults:
             print(f"  life {number}: {str(fault)[:300]}")
             broken[fault.rule] += 1
             if broken[fault.rule] == 1:
                 report(arguments, script, number, fault, told)
-    unmet = sorted(set(itertools.product([*events.OF_LIVES, *events.OF_THE_WORLD], repeat=2)) - met)
+    unmet = unmet_pairs(met)
     print(f"{count} lives, with {fates['disposals']} certified disposals and {fates['removals']} removals")
     print(f"{len(met)} ordered pairs of events have met on one film, and {len(unmet)} have not")
     for first, second in unmet if arguments.all_pairs else []:
