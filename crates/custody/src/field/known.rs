@@ -90,7 +90,6 @@ pub fn untyped(
     for field in fields {
         match known.remove(field.name.as_str()) {
             Some(value) => drop(untyped.known.insert(field.name.clone(), value)),
-            None if item.is_sealed_again() => {}
             None => untyped.missing.push(field.name.clone()),
         }
     }

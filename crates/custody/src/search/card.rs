@@ -131,13 +131,15 @@ impl Card {
     }
 
     fn with(id: ItemId, item: &ItemRow, times: &ItemTimesRow, lines: BTreeSet<Line>) -> Self {
+        // Nobody can label what has come back, until two people decide to keep it.
+        let is_unwanted = item.quarantined && item.is_sealed_again();
         Self {
             item: id,
             lines: lines.into_iter().filter(|line| !line.text.is_empty()).take(limits::CARD_LINES_MAX).collect(),
             sent_by: item.sent_by.clone(),
             guarded: false,
             quarantined: item.quarantined,
-            unlabelled: times.labelled_at.is_none() && !item.description.is_paper(),
+            unlabelled: times.labelled_at.is_none() && !item.description.is_paper() && !is_unwanted,
         }
     }
 }

@@ -87,7 +87,7 @@ fn disposed_footage_that_comes_back_changes_no_figure() {
             let query =
                 HoldQuery { unit: Some(id("U1")), from: Some(START), to: Some(cluster.wall), ..HoldQuery::default() };
             let drawn = Walk::begin(&cluster.rows, &query).expect("reads").go_on(&cluster.rows, &query).expect("reads");
-            (counted, report(cluster).ingest, drawn, told(cluster, Kind::LabelItems))
+            (counted, report(cluster).ingest, drawn)
         };
         let mut cluster = opened();
         send(&mut cluster, 1);
@@ -104,6 +104,7 @@ fn disposed_footage_that_comes_back_changes_no_figure() {
             cluster.done(who, ReleaseQuarantine { item: item(9), reason: "仍需要".to_owned() }.into());
         }
         assert_eq!((cluster.item(9).quarantined, counted(&cluster)), (!is_released, before.clone()));
+        assert_eq!(told(&cluster, Kind::LabelItems).is_empty(), !is_released, "nobody can label it in quarantine");
         let listed = report(&cluster).items.into_iter().find(|one| one.id == item(9));
         let wanted = named.map(|_| (is_released, Standing::Open));
         assert_eq!(listed.map(|one| (one.counts, one.label)), wanted, "it is the activity's footage once released");
