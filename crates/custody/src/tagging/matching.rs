@@ -258,10 +258,12 @@ fn tag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<bool,
 /// Blanks the labels that a recording has from a matter which it was taken out of, so that those of the right one can follow.
 pub(super) fn untag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<(), Stop> {
     let Some(system) = access::principal(&*decision.rows, &row.system)? else { return Ok(()) };
-    let labels = crate::item::sealed(&*decision.rows, id)?.labels;
-    // The value may be that of an earlier version of the matter.
-    for name in row.matter.labels.keys() {
-        if labels.get(name).and_then(|all| all.last()).is_some_and(|it| it.by == system.id && !it.value.is_empty()) {
+    let item = crate::item::sealed(&*decision.rows, id)?;
+    let (placed, tagged) = matters_of(&*decision.rows, id, &item)?;
+    // A label may be of an earlier version of the matter, so all that the system gave go, unless another matter says the same.
+    for (name, newest) in item.labels.iter().filter_map(|(name, values)| Some((name, values.last()?))) {
+        let is_said = placed.iter().chain(&tagged).any(|other| other.matter.labels.get(name) == Some(&newest.value));
+        if newest.by == system.id && !newest.value.is_empty() && !is_said {
             let blank = LabelItem { item: id, name: name.clone(), value: String::new() };
             if let Err(refusal) = decision.in_name_of(&system, |decision| label::label(decision, &blank))? {
                 decision.record_refused(
@@ -307,10 +309,12 @@ fn matters_of(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<(Vec<Matter
     let (mut placed, mut tagged) = (Vec::new(), Vec::new());
     for activity in shared::current_activities(rows, id, item)? {
         let Some(row) = MATTERS.read(rows, &activity)? else { continue };
-        if ACTIVITY_ITEMS.read(rows, &(activity, id))?.is_some_and(|attached| attached.by.as_ref() == Some(&row.system))
-        {
+        let by = ACTIVITY_ITEMS.read(rows, &(activity, id))?.and_then(|attached| attached.by);
+        // The sender of what comes back repeats what it said the first time, which a person may have corrected.
+        let is_repeated = by.is_none() && item.is_sealed_again();
+        if by.as_ref() == Some(&row.system) {
             tagged.push(row);
-        } else if unit::same(rows, &row.matter.unit, &item.description.unit)? {
+        } else if !is_repeated && unit::same(rows, &row.matter.unit, &item.description.unit)? {
             placed.push(row);
         }
     }

@@ -452,19 +452,26 @@ fn a_recording_that_moves_to_another_systems_matter_gets_its_labels() {
 #[test]
 fn a_recording_loses_the_labels_of_a_matter_that_was_corrected_away_from_it() {
     let (mut cluster, said) = tagged();
+    cluster.done("system", post(&[Matter { labels: fields(&[("source", "举报")]), ..said.clone() }], true));
     let moved = Matter { start: START, end: START.plus_ms(HOUR), labels: fields(&[("content", "巡查")]), ..said };
     cluster.done("system", post(&[moved], true));
     cluster.done("recorder", answer(9, None));
-    assert_eq!(cluster.item(9).labels["content"].last().map(|label| label.value.as_str()), Some(""));
+    let newest = |name| cluster.item(9).labels[name].last().is_some_and(|label| label.value.is_empty());
+    assert_eq!(["content", "source"].map(newest), [true; 2]);
 }
 
 #[test]
 fn footage_that_comes_back_is_not_bound_to_a_case_that_was_ruled_out() {
-    let (mut cluster, start) = docked();
-    let Command::SealOriginal(seal) = recording(9, "D1", start) else { panic!("it seals") };
-    cluster.done("station", seal.clone().into());
-    cluster.done("system", post(&[matter("M-1", "recorder", start)], false));
-    cluster.done("recorder", attach("M-1", Some("不属于")));
-    traces::bring_back(&mut cluster, seal);
-    assert_eq!((activities_of(&cluster, 10), cases_of(&cluster, 10)), (Vec::new(), Vec::new()));
+    for named in [None, Some("M-1")] {
+        let (mut cluster, start) = docked();
+        let Command::SealOriginal(mut seal) = recording(9, "D1", start) else { panic!("it seals") };
+        seal.open.description.activity = named.map(id);
+        cluster.done("station", seal.clone().into());
+        let said = matter("M-1", "recorder", start);
+        cluster.done("system", post(&[Matter { case: None, ..said.clone() }], false));
+        cluster.done("recorder", attach("M-1", Some("不属于")));
+        cluster.done("system", post(&[said], true));
+        traces::bring_back(&mut cluster, seal);
+        assert_eq!((activities_of(&cluster, 10).pop().as_deref(), cases_of(&cluster, 10)), (named, Vec::new()));
+    }
 }
