@@ -108,7 +108,7 @@ pub(super) fn enter(rows: &(impl Rows + ?Sized), row: &RequestRow, items: &[Item
         entered.of_request.extend(unit.map(|unit| ("applicant_unit".to_owned(), unit.to_string())));
     }
     let skips_blanks = Rules::read(rows)?.knows_words_of_papers();
-    let is_said = |label: &&LabelValue| !(skips_blanks && label.value.is_empty());
+    let is_said = |label: &&LabelValue| !(skips_blanks && label.value.trim().is_empty());
     for id in items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
         let known = of_recording(rows, *id, &item)?;

@@ -98,7 +98,7 @@ fn r_000_23_a_register_says_what_was_so_when_it_was_written() {
     cluster.done("recorder", Command::CorrectActivity(correct));
     assert_eq!(line(&cluster, 1), written, "R-000-25a");
 
-    cluster.done("recorder", label(""));
+    cluster.done("recorder", label(" "));
     let (under, registered) = (Under::View(request, item(1)), fields(&[("viewer", "赵某")]));
     cluster.done("keeper", Command::BeginSession(BeginSession { session: session(2), under, registered }));
     assert!(line(&cluster, 2).fields.iter().any(|field| field.text == "MOV0001.mp4"), "a blank label is none");

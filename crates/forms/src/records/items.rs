@@ -220,7 +220,7 @@ async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>, case: Option<&Case>) -> R
             // The annex asks that the list says what the label says; elsewhere the registers know better.
             // A search gives only the beginning of a long text.
             let is_its_beginning = |label: &str| label.starts_with(first(&row, &[name]).trim_end_matches('…'));
-            let label = item.labels.get(name).filter(|label| !label.is_empty());
+            let label = item.labels.get(name).filter(|label| !label.trim().is_empty());
             if let Some(label) = label.filter(|label| name == "record_item" || is_its_beginning(label)) {
                 row.insert(name.to_owned(), label.clone());
             }
