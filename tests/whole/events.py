@@ -75,13 +75,16 @@ def dock_at(life, film, name, waits=True):
     is_camera = sum(not it.is_stray or bool(it.row) for it in films) * 2 > len(films) and station.is_online
     is_camera &= not all(it.is_stray for it in films)
     is_plain = station.is_online and waits and life.is_known and not life.is_sealed
+    misdated = [it for it in films if is_plain and it.is_misdated and not it.routes and life.read_whole_at == here]
     for it in films:
-        it.is_provably_misdated |= is_plain and it.is_misdated and not it.routes and life.read_whole_at == here
         if not it.item and not it.routes:
             it.sealed_day = life.world.days
         life.note_sent(it, station)
     tile = station.dock(life.number, life.card, life.number, waits)
     require(not is_camera or "foreign" not in troubles(tile), "a station takes a camera that it has taken before", tile)
+    for it in misdated:
+        # A station takes nothing from a foreign card, so the film may come by a way that proves nothing.
+        it.is_provably_misdated = "foreign" not in troubles(tile)
     life.read_whole_at = here if is_plain and not troubles(tile) else None
     life.see()
     for it in films:
