@@ -260,9 +260,10 @@ pub(super) fn untag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) ->
     let Some(system) = access::principal(&*decision.rows, &row.system)? else { return Ok(()) };
     let item = crate::item::sealed(&*decision.rows, id)?;
     let (placed, tagged) = matters_of(&*decision.rows, id, &item)?;
-    // A label may be of an earlier version of the matter, so all that the system gave go, unless another matter says the same.
+    // A label may be of an earlier version of the matter, so all that the system gave go, unless another of its matters has it.
     for (name, newest) in item.labels.iter().filter_map(|(name, values)| Some((name, values.last()?))) {
-        let is_said = placed.iter().chain(&tagged).any(|other| other.matter.labels.get(name) == Some(&newest.value));
+        let mut own = placed.iter().chain(&tagged).filter(|other| other.system == system.id);
+        let is_said = own.any(|other| other.matter.labels.get(name) == Some(&newest.value));
         if newest.by == system.id && !newest.value.is_empty() && !is_said {
             let blank = LabelItem { item: id, name: name.clone(), value: String::new() };
             if let Err(refusal) = decision.in_name_of(&system, |decision| label::label(decision, &blank))? {

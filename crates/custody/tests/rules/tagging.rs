@@ -475,3 +475,15 @@ fn footage_that_comes_back_is_not_bound_to_a_case_that_was_ruled_out() {
         assert_eq!((activities_of(&cluster, 10).pop().as_deref(), cases_of(&cluster, 10)), (named, Vec::new()));
     }
 }
+
+#[test]
+fn a_label_that_two_systems_share_goes_with_the_last_of_their_matters() {
+    let (mut cluster, said) = tagged();
+    let other = RegisterPrincipal { principal: id("other"), key: key("other"), roles: vec![Role::System], unit: None };
+    cluster.done("security", other.into());
+    cluster.done("other", post(&[matter("M-2", "recorder", said.start)], true));
+    for (command, wanted) in [(answer(9, Some("M-2")), "现场检查"), (attach("M-2", Some("不属于")), "")] {
+        cluster.done("recorder", command);
+        assert_eq!(cluster.item(9).labels["content"].last().map(|label| label.value.as_str()), Some(wanted));
+    }
+}
