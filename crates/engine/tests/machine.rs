@@ -210,8 +210,12 @@ impl Cluster {
     }
 
     fn new() -> Self {
-        let mut cluster = Self::empty();
-        for (command, idempotency) in genesis(&cluster.keys).commands() {
+        Self::of(None)
+    }
+
+    fn of(extension: Option<&Extension>) -> Self {
+        let (mut cluster, extension) = (Self::empty(), extension.map(|it| encode(it).into()));
+        for (command, idempotency) in (Genesis { extension, ..genesis(&cluster.keys) }).commands() {
             cluster.done(&Actor::Node(NodeId(1)), command, Some(idempotency));
         }
         cluster.pass(0);
@@ -220,7 +224,10 @@ impl Cluster {
 
     /// With D1 unregistered, items would be in quarantine; this one registers it first.
     fn with_items() -> Self {
-        let mut cluster = Self::new();
+        Self::add_items(Self::new())
+    }
+
+    fn add_items(mut cluster: Self) -> Self {
         let device = AddDevice {
             device: id("D1"),
             unit: id("U1"),

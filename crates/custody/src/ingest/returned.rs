@@ -10,7 +10,7 @@ use crate::{
     field::device::{self, row::Place},
     holders::report,
     item::{
-        Description, ItemRow, UploadEnd, bytes,
+        Description, ITEMS, ItemRow, UploadEnd, bytes,
         tombstone::{self, Tombstone},
     },
     keeping::{
@@ -61,22 +61,30 @@ pub(super) fn restrict_if_suspect(
     twins::share_secret(decision, id, &item.sent_by)
 }
 
-/// When the retention of these bytes began, if they were disposed of. A companion or a derived item stays as long as its footage.
+/// When the retention of these bytes began, if they were disposed of and no first copy of the footage is left.
 pub(super) fn first_kept(
     decision: &Decision<'_>,
     about: &Description,
     original: &UploadEnd,
 ) -> Result<Option<UnixMillis>, Stop> {
-    if !is_known_by_bytes(decision, about, original) || about.is_companion() || about.device.is_desk() {
+    // A companion or a derived item stays as long as its footage.
+    let is_footage = |about: &Description| !about.is_companion() && !about.device.is_desk();
+    if !is_known_by_bytes(decision, about, original) || !is_footage(about) {
         return Ok(None);
     }
-    Ok(match standing::of_bytes(&*decision.rows, original.blake3)? {
-        Some((Standing::Disposed(_), item)) => match tombstone::tombstone(&*decision.rows, item)? {
-            Some(Tombstone::Disposed(was)) => Some(was.retention.start),
-            Some(Tombstone::Removed(_) | Tombstone::Expired(..)) | None => None,
-        },
-        Some((Standing::Removed(_) | Standing::Stored(_) | Standing::Lost(_), _)) | None => None,
-    })
+    let (rows, mut start) = (&*decision.rows, None);
+    for id in bytes::items_with(rows, original.blake3)? {
+        match ITEMS.read(rows, &id)? {
+            Some(item) if item.is_sealed_again() || item.was_erased() => start = start.max(Some(item.retention.start)),
+            Some(item) if is_footage(&item.description) => return Ok(None),
+            Some(_) => {}
+            None => match tombstone::tombstone(rows, id)? {
+                Some(Tombstone::Disposed(was)) => start = start.max(Some(was.retention.start)),
+                Some(Tombstone::Removed(_) | Tombstone::Expired(..)) | None => {}
+            },
+        }
+    }
+    Ok(start)
 }
 
 fn is_known_by_bytes(decision: &Decision<'_>, about: &Description, original: &UploadEnd) -> bool {

@@ -166,6 +166,31 @@ fn disposed_footage_comes_back_in_quarantine_and_is_due() {
 }
 
 #[test]
+fn disposed_footage_does_not_leave_quarantine_by_coming_back_twice() {
+    let firsts: [fn(&mut Description); 3] = [
+        |_| {},
+        |about| about.facts = Some(Box::new(MediaFacts { is_companion: true, ..MediaFacts::UNKNOWN })),
+        |about| about.device = id("D8"),
+    ];
+    for first in firsts {
+        let mut cluster = disposals::executed(&[1]);
+        cluster.done("station", again(1, 9, first));
+        cluster.done("station", again(1, 10, |about| drop(about.labels.insert("x".to_owned(), "y".to_owned()))));
+        assert!(cluster.item(10).quarantined && cluster.item(10).has_returned());
+        cluster.done("archivist", disposals::propose(&[10]));
+    }
+}
+
+#[test]
+fn bytes_that_another_first_item_still_keeps_have_not_come_back() {
+    let mut cluster = disposals::approved(&[1]);
+    cluster.done("station", again(1, 8, |about| about.device = id("D8")));
+    cluster.done("custodian", disposals::execute());
+    cluster.done("station", again(1, 9, |_| {}));
+    assert_eq!((disposals::keeps(&cluster, 1), cluster.item(9).has_returned()), (false, false));
+}
+
+#[test]
 fn an_open_upload_ends_with_the_item_whose_bytes_it_has_and_not_with_a_namesake() {
     let mut cluster = disposals::approved(&[1]);
     for (upload, bytes) in [(8, 8), (9, 1)] {

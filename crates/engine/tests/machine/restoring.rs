@@ -59,7 +59,10 @@ fn signed(mut order: RestoreOrder, by: &[Role]) -> RestoreOrder {
 
 /// With an upload that is under way, and everything cosigned.
 fn cluster() -> Cluster {
-    let mut cluster = Cluster::with_items();
+    prepared(Cluster::with_items())
+}
+
+fn prepared(mut cluster: Cluster) -> Cluster {
     let Command::Custody(strongroom_custody::Command::SealOriginal(SealOriginal { open, .. })) = seal(3) else {
         panic!("a seal")
     };
@@ -132,7 +135,8 @@ fn c4_a_certificate_quarantines_only_what_a_restore_has_brought_back() {
         keeping::standing::{self, Limit, Standing},
         organisation::erased::{Proof, QuarantineErased},
     };
-    let mut cluster = cluster();
+    let newest = Extension { kek: kek().id(), rules: Some(super::rules::NEWEST) };
+    let mut cluster = prepared(Cluster::add_items(Cluster::of(Some(&newest))));
     let shown = |cluster: &mut Cluster| {
         let shown_by = Proof::Removal(strongroom_types::RemovalId(1));
         let command = strongroom_custody::Command::from(QuarantineErased { items: vec![item(1), item(9)], shown_by });
@@ -144,6 +148,13 @@ fn c4_a_certificate_quarantines_only_what_a_restore_has_brought_back() {
     let order = signed(plan(&cluster), &[Role::Ops, Role::Security]);
     Machine.apply(&mut cluster.rows, &restore::command(&order)).expect("reads").into_result().expect("granted");
     assert_eq!(shown(&mut cluster), [true; 2]);
+
+    let Command::Custody(strongroom_custody::Command::SealOriginal(mut again)) = seal(1) else { panic!("a seal") };
+    again.open.item = item(9);
+    again.open.description.labels.insert("place".to_owned(), "南门".to_owned());
+    cluster.done(&client(Role::Station), strongroom_custody::Command::SealOriginal(again).into(), None);
+    let copy = ITEMS.read(&cluster.rows, &item(9)).expect("reads").expect("sealed");
+    assert!(copy.quarantined && copy.has_returned(), "another copy waits in quarantine too");
 }
 
 /// Whoever registers people could draw up the second one.
