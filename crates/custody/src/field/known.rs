@@ -12,8 +12,12 @@ use strongroom_types::{
 use crate::{
     base::rules::Rules,
     field::{
-        activity::{self, ACTIVITIES, row::Officer},
+        activity::{
+            self, ACTIVITIES,
+            row::{ItemTimesRow, Officer},
+        },
         deadline::IngestDeadlines,
+        matter::SYSTEMS,
     },
     item::ItemRow,
     keeping::shared,
@@ -94,4 +98,16 @@ pub fn untyped(
         }
     }
     Ok(untyped)
+}
+
+/// Whether somebody may have to label an item: it never had all its labels, or a case system has taken one back. Reports
+/// still count it as labelled then, since nobody here is at fault.
+pub(crate) fn may_lack(rows: &dyn Rows, item: &ItemRow, times: &ItemTimesRow) -> Result<bool, RowError> {
+    let mut blanks =
+        item.labels.values().filter_map(|values| values.last()).filter(|it| it.value.is_empty()).peekable();
+    if times.labelled_at.is_none() || blanks.peek().is_none() {
+        return Ok(times.labelled_at.is_none());
+    }
+    let systems = SYSTEMS.read(rows, &())?.unwrap_or_default();
+    Ok(blanks.any(|blank| systems.contains_key(&blank.by)))
 }

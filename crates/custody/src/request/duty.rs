@@ -35,7 +35,7 @@ pub(super) fn must_label(
         || times.user.as_ref() == Some(&reader.id)
         || activity::own_of(rows, &reader.id, id, item)?.is_some();
     Ok(is_own
-        && times.labelled_at.is_none()
+        && known::may_lack(rows, item, &times)?
         && !known::untyped(rows, &deadline::of_profile(&profile.profile), id, item)?.missing.is_empty())
 }
 

@@ -116,7 +116,7 @@ impl Card {
         if let Some(activity) = &item.description.activity {
             lines.extend(activity_lines(rows, activity, item)?);
         }
-        Ok(Self::with(id, item, times, lines))
+        Ok(Self::with(id, item, times.labelled_at.is_none(), lines))
     }
 
     pub(super) fn of(rows: &dyn Rows, id: ItemId, item: &ItemRow, times: &ItemTimesRow) -> Result<Self, RowError> {
@@ -126,11 +126,12 @@ impl Card {
         }
         let cases = CASES_BY_ITEM.scan(rows, &id, None, limits::CARD_LINES_MAX)?;
         lines.extend(cases.iter().map(|(_, case)| line(Field::Case, case.as_str())));
-        let (said, card) = (keeping::in_effect(rows, id)?, Self::with(id, item, times, lines));
+        let (said, card) =
+            (keeping::in_effect(rows, id)?, Self::with(id, item, known::may_lack(rows, item, times)?, lines));
         Ok(Self { guarded: said.is_guarded(), unlabelled: card.unlabelled && lacks_labels(rows, id, item)?, ..card })
     }
 
-    fn with(id: ItemId, item: &ItemRow, times: &ItemTimesRow, lines: BTreeSet<Line>) -> Self {
+    fn with(id: ItemId, item: &ItemRow, may_lack_labels: bool, lines: BTreeSet<Line>) -> Self {
         // Nobody can label what has come back, until two people decide to keep it.
         let is_unwanted = item.quarantined && item.is_sealed_again();
         Self {
@@ -139,7 +140,7 @@ impl Card {
             sent_by: item.sent_by.clone(),
             guarded: false,
             quarantined: item.quarantined,
-            unlabelled: times.labelled_at.is_none() && !item.description.is_paper() && !is_unwanted,
+            unlabelled: may_lack_labels && !item.description.is_paper() && !is_unwanted,
         }
     }
 }

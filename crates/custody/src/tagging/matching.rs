@@ -31,7 +31,11 @@ use crate::{
         correction,
         shared::{self, ACTIVITY_ITEMS},
     },
-    registers::{access, decision::Decision, unit},
+    registers::{
+        access::{self, PrincipalRow},
+        decision::Decision,
+        unit,
+    },
 };
 
 /// A recording may begin this long before its matter, and end this long after it.
@@ -61,6 +65,7 @@ pub(super) fn look_at(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Sto
     let Some(item) = ITEMS.read(&*decision.rows, &id)?.filter(is_recording) else { return Ok(()) };
     let key = (item.description.unit.clone(), id);
     let (placed, tagged) = matters_of(&*decision.rows, id, &item)?;
+    drop_labels(decision, id, &[&placed[..], &tagged].concat())?;
     let doubt = if placed.is_empty() {
         match_by_time(decision, (id, item), tagged)?
     } else {
@@ -236,13 +241,14 @@ fn tag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<bool,
                 AttachItem { activity: said.activity.clone(), item: id, phase: None, angle: None, detach: None };
             activity_rules::attach(decision, &attach)?;
         }
-        let labels = crate::item::sealed(&*decision.rows, id)?.labels;
+        let item = crate::item::sealed(&*decision.rows, id)?;
+        let own = matters_of_system(&*decision.rows, (id, &item), &system.id)?;
         let systems = SYSTEMS.read(&*decision.rows, &())?.unwrap_or_default();
-        // A system replaces its own label, and one that any system has blanked.
+        // A system replaces its own label unless another of its matters says that, and one that any system has blanked.
         let is_free = |it: &LabelValue| it.by == system.id || (it.value.is_empty() && systems.contains_key(&it.by));
         for (name, value) in &said.labels {
-            let newest = labels.get(name).and_then(|values| values.last());
-            if newest.is_none_or(|label| is_free(label) && label.value != *value) {
+            let newest = item.labels.get(name).and_then(|values| values.last());
+            if newest.is_none_or(|it| is_free(it) && it.value != *value && !is_said(&own, name, &it.value)) {
                 label::label(decision, &LabelItem { item: id, name: name.clone(), value: value.clone() })?;
             }
         }
@@ -258,17 +264,35 @@ fn tag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<bool,
 /// Blanks the labels that a recording has from a matter which it was taken out of, so that those of the right one can follow.
 pub(super) fn untag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<(), Stop> {
     let Some(system) = access::principal(&*decision.rows, &row.system)? else { return Ok(()) };
-    let item = crate::item::sealed(&*decision.rows, id)?;
-    let (placed, tagged) = matters_of(&*decision.rows, id, &item)?;
+    let own = matters_of_system(&*decision.rows, (id, &crate::item::sealed(&*decision.rows, id)?), &system.id)?;
     // A label may be of an earlier version of the matter, so all that the system gave go, unless another of its matters has it.
-    for (name, newest) in item.labels.iter().filter_map(|(name, values)| Some((name, values.last()?))) {
-        let mut own = placed.iter().chain(&tagged).filter(|other| other.system == system.id);
-        let is_said = own.any(|other| other.matter.labels.get(name) == Some(&newest.value));
-        if newest.by == system.id && !newest.value.is_empty() && !is_said {
-            let blank = LabelItem { item: id, name: name.clone(), value: String::new() };
-            if let Err(refusal) = decision.in_name_of(&system, |decision| label::label(decision, &blank))? {
+    blank(decision, id, &system, |name, value| is_said(&own, name, value))
+}
+
+/// Blanks the labels that corrections have dropped from all of a recording's `matters`.
+fn drop_labels(decision: &mut Decision<'_>, id: ItemId, matters: &[MatterRow]) -> Result<(), Stop> {
+    for system in matters.iter().map(|row| &row.system).collect::<BTreeSet<_>>() {
+        if let Some(system) = access::principal(&*decision.rows, system)?.filter(|it| it.revoked_at.is_none()) {
+            let own = matters.iter().filter(|row| row.system == system.id);
+            blank(decision, id, &system, |name, _| own.clone().any(|row| row.matter.labels.contains_key(name)))?;
+        }
+    }
+    Ok(())
+}
+
+/// Blanks a system's labels, but for those of which `stays` takes the name and the value.
+fn blank(
+    decision: &mut Decision<'_>,
+    id: ItemId,
+    system: &PrincipalRow,
+    stays: impl Fn(&str, &str) -> bool,
+) -> Result<(), Stop> {
+    for (name, values) in crate::item::sealed(&*decision.rows, id)?.labels {
+        if values.last().is_some_and(|it| it.by == system.id && !it.value.is_empty() && !stays(&name, &it.value)) {
+            let blank = LabelItem { item: id, name, value: String::new() };
+            if let Err(refusal) = decision.in_name_of(system, |decision| label::label(decision, &blank))? {
                 decision.record_refused(
-                    decision.stamp_for(&system),
+                    decision.stamp_for(system),
                     Act::ItemLabel,
                     &refusal,
                     vec![id],
@@ -278,6 +302,19 @@ pub(super) fn untag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) ->
         }
     }
     Ok(())
+}
+
+fn is_said(matters: &[MatterRow], name: &str, value: &str) -> bool {
+    matters.iter().any(|row| row.matter.labels.get(name).is_some_and(|said| said == value))
+}
+
+fn matters_of_system(
+    rows: &dyn Rows,
+    (id, item): (ItemId, &ItemRow),
+    system: &PrincipalId,
+) -> Result<Vec<MatterRow>, RowError> {
+    let (placed, tagged) = matters_of(rows, id, item)?;
+    Ok(placed.into_iter().chain(tagged).filter(|row| row.system == *system).collect())
 }
 
 /// Binds once: a binding that two people have corrected stays corrected.

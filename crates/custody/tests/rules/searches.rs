@@ -60,7 +60,7 @@ fn words(text: &str) -> Query {
 
 /// What all pages have: by cards, by texts, with the texts given up, and with pages that end after every step.
 #[track_caller]
-fn found(cluster: &Cluster, name: &str, query: &Query) -> Vec<u8> {
+pub(crate) fn found(cluster: &Cluster, name: &str, query: &Query) -> Vec<u8> {
     let by_cards = Page::new(Position::default(), 1000);
     let by_texts = Page { cards_max: 0, ..by_cards };
     let ways = [

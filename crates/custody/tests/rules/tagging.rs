@@ -21,7 +21,11 @@ use strongroom_custody::{
         shared,
     },
     organisation::register::{AddDevice, NoteRefusal, RegisterPrincipal, RevokePrincipal},
-    request::mandate::GiveMandate,
+    request::{
+        mandate::GiveMandate,
+        session::{BeginSession, Under},
+    },
+    search::Query,
     tagging::{doubts::AnswerDoubts, post::PostMatters},
 };
 use strongroom_profile::{act::Act, equipment::DeviceType, inbox::Kind};
@@ -31,11 +35,11 @@ use crate::{
     cases,
     chains::standing,
     devices::{accept, dock, held, issue, staffed},
-    fixture::{Cluster, DAY, HOUR, MINUTE, START, created, fields, id, item, key, small, unit},
+    fixture::{Cluster, DAY, HOUR, MINUTE, START, created, fields, id, item, key, session, small, unit},
     inboxes::told,
     removals,
     samples::{self, docking, opening},
-    traces,
+    searches, traces,
 };
 
 /// An hour's work of one officer, with a case of the same number.
@@ -486,4 +490,53 @@ fn a_label_that_two_systems_share_goes_with_the_last_of_their_matters() {
         cluster.done("recorder", command);
         assert_eq!(cluster.item(9).labels["content"].last().map(|label| label.value.as_str()), Some(wanted));
     }
+}
+
+fn newest(cluster: &Cluster, name: &str) -> String {
+    cluster.item(9).labels[name].last().expect("a value").value.clone()
+}
+
+#[test]
+fn a_label_that_a_correction_drops_goes_with_the_last_matter_that_has_it() {
+    let (mut cluster, said) = tagged();
+    let plain = [said, matter("M-2", "recorder", START)];
+    let sourced =
+        plain.clone().map(|it| Matter { labels: fields(&[("source", "举报"), ("content", "现场检查")]), ..it });
+    cluster.done("system", post(&sourced, true));
+    cluster.done("recorder", attach("M-2", None));
+    for (corrected, wanted) in plain.into_iter().zip(["举报", ""]) {
+        cluster.done("system", post(&[corrected], true));
+        assert_eq!([newest(&cluster, "source"), newest(&cluster, "content")], [wanted, "现场检查"]);
+    }
+}
+
+#[test]
+fn two_matters_of_a_recording_do_not_overwrite_each_other() {
+    let (mut cluster, _) = tagged();
+    let second = Matter { labels: fields(&[("content", "复查")]), ..matter("M-2", "recorder", START) };
+    cluster.done("system", post(&[second], true));
+    cluster.done("recorder", attach("M-2", None));
+    assert_eq!(cluster.item(9).labels["content"].len(), 1, "the first value stays");
+    cluster.done("recorder", attach("M-1", Some("不属于")));
+    assert_eq!(newest(&cluster, "content"), "复查");
+}
+
+#[test]
+fn the_labels_that_went_with_a_matter_are_asked_for_and_may_be_viewed_for() {
+    let (mut cluster, start) = docked();
+    cluster.done("custodian", recording(9, "D1", start));
+    cluster.done("system", post(&[matter("M-1", "recorder", start)], true));
+    let is_asked = |cluster: &mut Cluster, number| {
+        let query = Query { unlabelled: true, mine: true, ..Query::default() };
+        let under = Under::StandingView(item(9), "补标注".to_owned());
+        let view = BeginSession { session: session(number), under, registered: Default::default() };
+        [searches::found(cluster, "recorder", &query).contains(&9), cluster.by("custodian", view.into()).is_ok()]
+    };
+    assert_eq!(is_asked(&mut cluster, 1), [false; 2]);
+    cluster.done("recorder", attach("M-1", Some("不属于")));
+    assert_eq!(is_asked(&mut cluster, 2), [true; 2]);
+    for name in cluster.item(9).labels.into_keys() {
+        cluster.done("recorder", LabelItem { item: item(9), name, value: "巡查".to_owned() }.into());
+    }
+    assert_eq!(is_asked(&mut cluster, 3), [false; 2]);
 }
