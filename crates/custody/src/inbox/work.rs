@@ -180,7 +180,8 @@ fn open_ends(desk: &mut Desk<'_>, row: &ActivityRow) -> Result<(), Stop> {
     }
     let items = report.unlabelled().filter(|item| is_own || (leads && item.label == Standing::Overdue)).count() as u64;
     if items > 0 {
-        desk.add(Entry { items, ..entry(Kind::LabelActivity, report.label_due.as_ref()) }, Act::ItemLabel);
+        let due = report.label_due.as_ref().filter(|_| report.unlabelled().any(|one| !one.item.is_uncounted()));
+        desk.add(Entry { items, ..entry(Kind::LabelActivity, due) }, Act::ItemLabel);
     }
     if matches!(report.preservation, Preservation::Gaps(_)) && (is_own || leads) {
         desk.add(entry(Kind::ExplainGaps, None), Act::ActivityInterruption);

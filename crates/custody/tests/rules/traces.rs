@@ -5,7 +5,10 @@ use strongroom_custody::{
     audit::figures,
     disposal::{ApproveDisposal, ExecuteDisposal},
     field::{
-        activity::{self, row::AttachItem},
+        activity::{
+            self,
+            row::{AttachItem, Moment, SetMoment},
+        },
         deadline::Standing,
         notice,
         report::Preservation,
@@ -26,7 +29,7 @@ use crate::{
     devices::{accept, issue, staffed},
     disposals::{approve, execute, propose},
     fixture::{Cluster, DAY, HOUR, MINUTE, START, id, item, small},
-    inboxes::told,
+    inboxes::{self, told},
 };
 
 #[test]
@@ -134,6 +137,18 @@ fn an_activity_that_has_only_footage_which_came_back_is_recorded_and_not_late() 
     cluster.done("recorder", attach.into());
     let counted = figures::of_activity(&cluster.rows, &activity(&cluster), cluster.wall).expect("reads");
     assert_eq!(counted.iter().map(|one| one.figure).collect::<Vec<_>>(), [Figure::Activities, Figure::Recorded]);
+
+    // An activity that is entered now, long after its deadline.
+    cluster.done("recorder", open("A-8", "U1"));
+    let ended =
+        SetMoment { activity: id("A-8"), moment: Moment::ActivityEnded, at: START, delay: None, reason: String::new() };
+    cluster.done("recorder", ended.into());
+    cluster.done(
+        "recorder",
+        AttachItem { activity: id("A-8"), item: item(10), phase: None, angle: None, detach: None }.into(),
+    );
+    let tasks = inboxes::of(&cluster, "recorder").entries.into_iter().filter(|it| it.kind == Kind::LabelActivity);
+    assert_eq!(tasks.map(|task| task.due).collect::<Vec<_>>(), [None]);
 }
 
 #[test]
