@@ -67,12 +67,24 @@ pub(super) async fn of_unit(reader: &mut Reader<'_>, about: &About) -> Result<Fa
     let (from_unix_ms, to_unix_ms) = about.bounds();
     let asked = SearchItemsRequest { unit_id: facts.unit.clone(), from_unix_ms, to_unix_ms, ..Default::default() };
     facts.values = values! { department: reader.unit_name(&facts.unit), period: about.period_words() };
-    facts.rows = rows(reader, recordings(reader.all(asked).await?), None).await?;
+    let mut hits = recordings(reader.all(asked).await?);
+    hits.retain(|hit| !hit.item.iter().flat_map(|item| &item.media).any(|media| media.companion));
+    // Its disposal stands until two people release it, and nobody can label it before that.
+    let returned = hits.extract_if(.., |hit| hit.item.as_ref().is_some_and(waits_after_disposal)).count();
+    if returned > 0 {
+        facts.notes.push(format!("另有 {returned} 件资料销毁后再次出现，正在隔离，未列入。"));
+    }
+    facts.rows = rows(reader, hits, None).await?;
     // In the archive, a file name does not count as what a recording shows (R-000-20).
     for row in &mut facts.rows {
         row.insert("content".to_owned(), row["labelled"].clone());
     }
     Ok(facts)
+}
+
+fn waits_after_disposal(item: &Item) -> bool {
+    item.quarantined
+        && item.findings.iter().any(|it| ["DISPOSED_BEFORE", "ERASED_BEFORE_RESTORE"].contains(&it.as_str()))
 }
 
 /// The label that keeps a verdict such as `review.complete` for one case. It names the record of the case's opening, since a

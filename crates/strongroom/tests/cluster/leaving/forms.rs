@@ -223,6 +223,24 @@ fn of_a_disposal(office: &Office) {
         office.run(&format!("--as {who} hold release 鑫禾复议 --reason 复议终结"));
     }
     office.refused("hold-order 鑫禾复议", "解除来函");
+
+    // What was disposed of comes back twice, and a log comes.
+    let send = |name: &str, content: &[u8], more: &str| {
+        let file = office.cluster.path(name);
+        fs::write(&file, content).expect("writes");
+        let times = "--recorded-start 2026-03-01T11:00:00 --recorded-end 2026-03-01T11:10:00";
+        // Each is sent from a station that does not remember the bytes.
+        let line = format!("ingest {0} --state {0}.state --device DSJ-017 --unit U1 {times} {more}", file.display());
+        text(&office.run(&line)[0]["item"])
+    };
+    for (name, more) in [("back.mp4", ""), ("again.mp4", "--label content=再次导入")] {
+        let back = send(name, &bytes(50_000, 3), more);
+        assert_eq!(office.run(&format!("item show {back}"))["quarantined"], true, "{name}");
+    }
+    let log = send("VID_0004.log", b"11:00:00 REC\n", "");
+    office.run(&format!("item label {} content=巡查", held.0));
+    office.print("archive-entry U1 --month 2026-03 --field officer.3=陈志远", "巡查 共3项 另有2件资料销毁后再次出现");
+    assert!(office.run("item search VID_0004.log").to_string().contains(&log));
 }
 
 struct Office {
