@@ -61,11 +61,12 @@ pub(super) fn restrict_if_suspect(
     twins::share_secret(decision, id, &item.sent_by)
 }
 
-/// When the retention of these bytes began, if they were disposed of and no first copy of the footage is left.
+/// When the retention of these bytes began, if they were disposed of and no first copy of the footage is left. It begins `now`
+/// beside a copy that two people chose to keep, since that may be held, and may turn out to be lost.
 pub(super) fn first_kept(
     decision: &Decision<'_>,
-    about: &Description,
-    original: &UploadEnd,
+    (about, original): (&Description, &UploadEnd),
+    now: UnixMillis,
 ) -> Result<Option<UnixMillis>, Stop> {
     // A companion or a derived item stays as long as its footage.
     let is_footage = |about: &Description| !about.is_companion() && !about.device.is_desk();
@@ -75,7 +76,9 @@ pub(super) fn first_kept(
     let (rows, mut start) = (&*decision.rows, None);
     for id in bytes::items_with(rows, original.blake3)? {
         match ITEMS.read(rows, &id)? {
-            Some(item) if item.is_sealed_again() || item.was_erased() => start = start.max(Some(item.retention.start)),
+            Some(item) if item.has_returned() => {
+                start = start.max(Some(if item.quarantined { item.retention.start } else { now }));
+            }
             Some(item) if is_footage(&item.description) => return Ok(None),
             Some(_) => {}
             None => match tombstone::tombstone(rows, id)? {

@@ -51,10 +51,10 @@ pub(super) fn seal_item(
     let (version, profile) = profile_of(decision.rows, &description)?;
     let seq = decision.next_seq();
     let device = DEVICES.read(decision.rows, &description.device)?;
-    let first_kept = returned::first_kept(decision, &description, &original)?;
+    let now = clock.start(sealed_at);
+    let first_kept = returned::first_kept(decision, (&description, &original), now)?;
     let takeover = takeover::of(&*decision.rows, station, &description)?;
     let quarantined = (device.is_none() && !description.device.is_desk() && takeover.is_none()) || first_kept.is_some();
-    let now = clock.start(sealed_at);
     let start = first_kept.unwrap_or_else(|| takeover.as_ref().map_or(now, |row| row.start(&description, now)));
     let retention = retention::at_seal(&profile, version, start);
     let undated = undated::of(&*decision.rows, &description, &station.id, sealed_at)?;

@@ -7,7 +7,10 @@ use strongroom_custody::{
         activity,
         device::row::{AtStation, DockDevice, Docking},
     },
-    ingest::upload::{CommitProgress, SealOriginal},
+    ingest::{
+        quarantine::ReleaseQuarantine,
+        upload::{CommitProgress, SealOriginal},
+    },
     item::{Description, ITEMS, bytes::CAUGHT_UP, query::HoldQuery},
     keeping::{
         self, Class, ClassifyItem, RestrictionKind,
@@ -181,6 +184,19 @@ fn disposed_footage_does_not_leave_quarantine_by_coming_back_twice() {
     }
 }
 
+/// The released one may be held, and turn out to be lost.
+#[test]
+fn a_further_copy_of_what_two_people_chose_to_keep_is_not_due_at_once() {
+    let mut cluster = disposals::executed(&[1]);
+    cluster.done("station", again(1, 9, |_| {}));
+    for who in ["custodian", "unit-head"] {
+        cluster.done(who, ReleaseQuarantine { item: item(9), reason: "仍需要".to_owned() }.into());
+    }
+    cluster.done("station", again(1, 10, |about| about.device = id("D8")));
+    assert!(cluster.item(10).quarantined && cluster.item(10).has_returned());
+    cluster.refused("archivist", disposals::propose(&[10]), Reason::RetentionActive);
+}
+
 #[test]
 fn bytes_that_another_first_item_still_keeps_have_not_come_back() {
     let mut cluster = disposals::approved(&[1]);
@@ -223,6 +239,16 @@ fn b10_a_preview_is_as_secret_as_its_film_and_leaves_with_it() {
     let mut cluster = removals::executed(&[1]);
     cluster.done("station", preview(8, 1));
     assert!(is_secret(&cluster, 8));
+}
+
+/// It may be new, or stand for the identical logs of later films.
+#[test]
+fn a_companion_of_a_film_that_came_back_has_a_retention_of_its_own() {
+    let mut cluster = disposals::executed(&[1]);
+    cluster.done("station", again(1, 9, |_| {}));
+    cluster.done("station", preview(8, 9));
+    assert!(!cluster.item(8).quarantined);
+    cluster.refused("archivist", disposals::propose(&[8]), Reason::RetentionActive);
 }
 
 #[test]
