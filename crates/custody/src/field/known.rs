@@ -101,7 +101,7 @@ pub fn untyped(
 }
 
 /// Whether somebody may have to label an item: it never had all its labels, or a case system has taken one back. Reports
-/// still count it as labelled then, since nobody here is at fault.
+/// still count it as labelled then, since nobody here is at fault, and it opens no view.
 pub(crate) fn may_lack(rows: &dyn Rows, item: &ItemRow, times: &ItemTimesRow) -> Result<bool, RowError> {
     let mut blanks =
         item.labels.values().filter_map(|values| values.last()).filter(|it| it.value.is_empty()).peekable();

@@ -19,7 +19,7 @@ use crate::{
 /// How long such a view lasts.
 pub(super) const VIEW_MS: i64 = 2 * 3600 * 1000;
 
-/// Whether the reader recorded or uploaded this item, and it lacks a label that the profile asks for.
+/// Whether the reader recorded or uploaded this item, and it never had all labels that the profile asks for.
 pub(super) fn must_label(
     decision: &Decision<'_>,
     reader: &PrincipalRow,
@@ -35,7 +35,7 @@ pub(super) fn must_label(
         || times.user.as_ref() == Some(&reader.id)
         || activity::own_of(rows, &reader.id, id, item)?.is_some();
     Ok(is_own
-        && known::may_lack(rows, item, &times)?
+        && times.labelled_at.is_none()
         && !known::untyped(rows, &deadline::of_profile(&profile.profile), id, item)?.missing.is_empty())
 }
 

@@ -37,7 +37,7 @@ pub struct Card {
     pub guarded: bool,
     #[n(4)]
     pub quarantined: bool,
-    /// It never had all labels that it must have.
+    /// It never had all labels that it must have, or lacks one since a case system took some back.
     #[n(5)]
     pub unlabelled: bool,
 }

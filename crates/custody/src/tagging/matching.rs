@@ -244,11 +244,14 @@ fn tag(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Result<bool,
         let item = crate::item::sealed(&*decision.rows, id)?;
         let own = matters_of_system(&*decision.rows, (id, &item), &system.id)?;
         let systems = SYSTEMS.read(&*decision.rows, &())?.unwrap_or_default();
-        // A system replaces its own label unless another of its matters says that, and one that any system has blanked.
+        // A system replaces its own label, and one that any system has blanked.
         let is_free = |it: &LabelValue| it.by == system.id || (it.value.is_empty() && systems.contains_key(&it.by));
         for (name, value) in &said.labels {
-            let newest = item.labels.get(name).and_then(|values| values.last());
-            if newest.is_none_or(|it| is_free(it) && it.value != *value && !is_said(&own, name, &it.value)) {
+            let values = item.labels.get(name).map_or(&[][..], Vec::as_slice);
+            // Two matters that differ each write their value once. A hold by query looks at all values.
+            let is_done =
+                |it: &LabelValue| is_said(&own, name, &it.value) && values.iter().any(|was| was.value == *value);
+            if values.last().is_none_or(|it| is_free(it) && it.value != *value && !is_done(it)) {
                 label::label(decision, &LabelItem { item: id, name: name.clone(), value: value.clone() })?;
             }
         }

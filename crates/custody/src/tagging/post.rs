@@ -227,6 +227,7 @@ fn normal(rows: &dyn Rows, system: &PrincipalRow, said: &Matter) -> Result<Matte
             return Err(Refusal::invalid(msg!("matter-label-refused", label = Message::quoted(name))).into());
         }
     }
+    labels.retain(|_, value| !value.trim().is_empty());
     // Nobody should type again what the matter says.
     for field in profile.labels.iter().flat_map(|labels| &labels.required) {
         let value = match field.name.as_str() {
@@ -236,7 +237,9 @@ fn normal(rows: &dyn Rows, system: &PrincipalRow, said: &Matter) -> Result<Matte
             "content" | "inspect_content" => &said.title,
             _ => continue,
         };
-        labels.entry(field.name.clone()).or_insert_with(|| value.clone());
+        if !value.trim().is_empty() {
+            labels.entry(field.name.clone()).or_insert_with(|| value.clone());
+        }
     }
     check_text(msg!("the-activity-kind"), &said.kind)?;
     let case = said.case.as_ref().map(|number| names::registered(rows, &CASES, number));

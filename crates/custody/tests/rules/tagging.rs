@@ -516,13 +516,15 @@ fn two_matters_of_a_recording_do_not_overwrite_each_other() {
     let second = Matter { labels: fields(&[("content", "复查")]), ..matter("M-2", "recorder", START) };
     cluster.done("system", post(&[second], true));
     cluster.done("recorder", attach("M-2", None));
-    assert_eq!(cluster.item(9).labels["content"].len(), 1, "the first value stays");
-    cluster.done("recorder", attach("M-1", Some("不属于")));
-    assert_eq!(newest(&cluster, "content"), "复查");
+    cluster.done("system", post(&[matter("M-3", "recorder", START)], true));
+    let values: Vec<_> = cluster.item(9).labels["content"].iter().map(|label| label.value.clone()).collect();
+    assert_eq!(values, ["现场检查", "复查"], "each is there once, for a hold by query to find");
+    cluster.done("recorder", attach("M-2", Some("不属于")));
+    assert_eq!(newest(&cluster, "content"), "现场检查");
 }
 
 #[test]
-fn the_labels_that_went_with_a_matter_are_asked_for_and_may_be_viewed_for() {
+fn the_labels_that_went_with_a_matter_are_asked_for_but_open_no_view() {
     let (mut cluster, start) = docked();
     cluster.done("custodian", recording(9, "D1", start));
     cluster.done("system", post(&[matter("M-1", "recorder", start)], true));
@@ -534,9 +536,16 @@ fn the_labels_that_went_with_a_matter_are_asked_for_and_may_be_viewed_for() {
     };
     assert_eq!(is_asked(&mut cluster, 1), [false; 2]);
     cluster.done("recorder", attach("M-1", Some("不属于")));
-    assert_eq!(is_asked(&mut cluster, 2), [true; 2]);
+    assert_eq!(is_asked(&mut cluster, 2), [true, false]);
     for name in cluster.item(9).labels.into_keys() {
         cluster.done("recorder", LabelItem { item: item(9), name, value: "巡查".to_owned() }.into());
     }
     assert_eq!(is_asked(&mut cluster, 3), [false; 2]);
+}
+
+#[test]
+fn a_blank_label_of_a_matter_counts_as_none() {
+    let (mut cluster, said) = tagged();
+    cluster.done("system", post(&[Matter { labels: fields(&[("content", ""), ("source", " ")]), ..said }], true));
+    assert_eq!((newest(&cluster, "content").as_str(), cluster.item(9).labels.get("source")), ("占道经营", None));
 }
