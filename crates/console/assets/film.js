@@ -17,6 +17,7 @@ export class Film {
     this.offset = 0;
     /** @type {number | null} A position that is not loaded yet. */
     this.wanted = at;
+    /** Not 0 while a position waits to be loaded. */
     this.timer = 0;
     this.retries = 0;
     /** What the viewer wants: a browser also pauses at an error. */
@@ -27,7 +28,7 @@ export class Film {
       // A browser without a decoder for the picture plays the sound alone, and reports no error.
       if (!this.isConverted && video.videoWidth === 0 && "picture" in video.dataset) return this.convert();
       if (!this.isConverted && this.wanted) video.currentTime = this.wanted;
-      this.wanted = null;
+      if (!this.timer) this.wanted = null;
     });
     video.addEventListener("error", () => {
       const code = video.error?.code;
@@ -92,6 +93,8 @@ export class Film {
   /** @param {number} at */
   load(at) {
     const { video } = this, { address, choice = "" } = video.dataset;
+    clearTimeout(this.timer);
+    this.timer = 0;
     if (!video.error) this.plays = !video.paused;
     video.defaultPlaybackRate = video.playbackRate;
     [this.wanted, this.offset] = [at, this.isConverted ? at : 0];

@@ -61,13 +61,19 @@ impl Desk {
             let event = json!({ "type": kind, "x": at[0], "y": at[1], "button": "left", "clickCount": 1 });
             self.chromium.devtools("Input.dispatchMouseEvent", &event);
         }
+        self.drawn();
+    }
+
+    /// The desk shows a change only in its next frame.
+    fn drawn(&self) {
         self.chromium.value("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))");
     }
 
     fn seek(&self, second: u32) {
         self.chromium.value(&format!("(place.value = {second}, place.oninput())"));
+        self.drawn();
         self.chromium
-            .until(&format!("film.currentSrc.includes('at={second}.') && film.readyState > 1 && loading.hidden"));
+            .until(&format!("film.currentSrc.includes('at={second}.000') && film.readyState > 1 && loading.hidden"));
     }
 
     fn derived(&self) -> Vec<serde_json::Value> {
@@ -150,6 +156,11 @@ fn boxes_stretches_and_the_kept_part_are_dragged_undone_and_taken_up_again() {
     let editor = archivist.get(chromium.value("location.pathname").as_str().expect("a path"));
     let typed = |name: &str| chromium.value(&format!("document.getElementById('field-{name}').value"));
     chromium.until("wave.getContext('2d').getImageData(wave.width - 9, wave.height / 2 - 3, 1, 1).data[3] > 0");
+
+    // An earlier position that arrives late does not take the place of the one that is sought.
+    chromium.value("(place.value = 3, place.oninput(), film.dispatchEvent(new Event('loadedmetadata')))");
+    desk.drawn();
+    assert_eq!(chromium.value("at.value.slice(0, 4)"), "0:03");
 
     desk.seek(2);
     ["#forth", "#forth", "#forth", "#back"].iter().for_each(|button| chromium.click(button));
