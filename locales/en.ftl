@@ -3324,6 +3324,7 @@ held-copy-under-hold = { $copy } may be the only one, and hold { $hold } would c
 hint-release-copy-and-remove = have the hold released; or release the copy, restrict its item at once and remove that, which passes the hold on
 removal-executor-replaced = { $executor } is now the executor of { $removal }
 ingest-quarantined-disposed-before = in quarantine: the same bytes were disposed of. Legal can dispose of it again, or the custodian and the head of the unit release it
+ingest-was-sealed-in-quarantine = it was in quarantine when it was sealed, and may have been released since<cli>: see `strongroom item show { $item }`</cli>
 reencoding-step-not-due = this step of re-encoding volume { $volume } is not due
 reencoding-waits = re-encoding waits until enough nodes answer for the full scheme, their disks are an eighth free, nothing is being rebuilt, and scrubs are not paused
 chunks-moved-meanwhile = these chunks of item { $item } have moved meanwhile, or the item is gone

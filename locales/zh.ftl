@@ -3300,6 +3300,7 @@ held-copy-under-hold = { $copy }可能是仅存的副本，且在暂缓销毁事
 hint-release-copy-and-remove = 请先解除暂缓销毁；或准予上传后立即限制该资料并办理涉密移交，暂缓销毁的义务随之转移
 removal-executor-replaced = { $removal } 的执行人已更换为 { $executor }
 ingest-quarantined-disposed-before = 隔离待核：相同内容的资料已被销毁。可由法制部门再次销毁，或由保管人和部门负责人解除隔离
+ingest-was-sealed-in-quarantine = 该资料入库时为隔离待核，此后可能已解除隔离<cli>：请用 `strongroom item show { $item }` 查看</cli>
 reencoding-step-not-due = 卷 { $volume } 的重新编码尚未到这一步
 reencoding-waits = 重新编码暂停中：须有足够的节点应答以容纳完整的纠删方案，磁盘至少空余八分之一，没有正在重建的分片，且巡检未暂停
 chunks-moved-meanwhile = 资料 { $item } 的这些数据块已另行迁移，或该资料已不在库中

@@ -10,7 +10,7 @@ use strongroom_files::file_name;
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::{columns, keys};
 use strongroom_terminal::output::Output;
-use strongroom_types::msg;
+use strongroom_types::{Message, msg};
 
 use super::options::Ingest;
 
@@ -91,18 +91,15 @@ fn some(output: Output, names: &[String]) -> String {
 
 /// Remarks on an item, each with its remedy.
 fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> {
-    let was_disposed = item.sealed_as.findings.iter().any(|finding| finding == "DISPOSED_BEFORE");
     let remarks = [
         (item.lost_as.is_some(), msg!("ingest-lost-item-resent")),
         (item.recovered, msg!("ingest-lost-item-recovered")),
         (!item.is_read_whole, msg!("ingest-known-by-samples")),
         (item.is_gone, msg!("ingest-erased-item-not-resent")),
-        (was_disposed, msg!("ingest-quarantined-disposed-before")),
-        (!was_disposed && item.sealed_as.quarantined, msg!("ingest-quarantined-unregistered-device")),
         (item.size_bytes == 0, msg!("ingest-empty-file-kept")),
     ];
-    let mut notes: Vec<_> =
-        remarks.iter().filter(|(applies, _)| *applies).map(|(_, note)| output.lang.render(note)).collect();
+    let remarks = remarks.into_iter().filter_map(|(applies, note)| applies.then_some(note));
+    let mut notes: Vec<_> = remarks.chain(quarantine_note(item)).map(|note| output.lang.render(&note)).collect();
     let odd: Vec<_> = item.sealed_as.findings.iter().filter(|name| *name != "UNREGISTERED_DEVICE").collect();
     if !odd.is_empty() && !item.already_ingested {
         let odd = cell::codes("findings", odd).render(output.lang);
@@ -117,6 +114,20 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
         item.copy_of.as_ref().map(|path| format!("{} {path}", output.lang.render(&msg!("ingest-duplicate-of-file")))),
     );
     notes
+}
+
+/// A receipt tells how an item was sealed, so only a new one shows that the item is in quarantine now.
+fn quarantine_note(item: &IngestedItem) -> Option<Message> {
+    let was_disposed = item.sealed_as.findings.iter().any(|finding| finding == "DISPOSED_BEFORE");
+    if item.is_gone || !(was_disposed || item.sealed_as.quarantined) {
+        None
+    } else if item.already_ingested {
+        Some(msg!("ingest-was-sealed-in-quarantine", item = item.item))
+    } else if was_disposed {
+        Some(msg!("ingest-quarantined-disposed-before"))
+    } else {
+        Some(msg!("ingest-quarantined-unregistered-device"))
+    }
 }
 
 /// A value that was given now for an original that was sealed with another.
@@ -168,4 +179,55 @@ fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
 
 fn receipt_path(item: &IngestedItem) -> Option<String> {
     item.receipt_path.as_deref().map(file_name::shown)
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_types::{RecordSeq, UnixMillis};
+
+    use super::*;
+
+    fn sealed(quarantined: bool, finding: &str) -> IngestedItem {
+        IngestedItem {
+            item: "1".repeat(32).parse().expect("an id"),
+            size_bytes: 1,
+            blake3: "2".repeat(64).parse().expect("a digest"),
+            sha256: "3".repeat(64).parse().expect("a digest"),
+            sealed_at: UnixMillis(0),
+            record: RecordSeq(7),
+            sealed_as: SealedAs {
+                device: "D1".parse().expect("a name"),
+                unit: "U1".parse().expect("a name"),
+                activity: None,
+                recorded_start: UnixMillis(0),
+                recorded_end: UnixMillis(0),
+                quarantined,
+                findings: vec![finding.to_owned()],
+                device_proof: None,
+            },
+            receipt: bytes::Bytes::new(),
+            receipt_path: None,
+            already_ingested: false,
+            copy_of: None,
+            lost_as: None,
+            is_gone: false,
+            recovered: false,
+            is_read_whole: true,
+        }
+    }
+
+    #[test]
+    fn only_an_item_that_was_sealed_just_now_is_said_to_be_in_quarantine() {
+        for (finding, note) in [
+            ("UNREGISTERED_DEVICE", msg!("ingest-quarantined-unregistered-device")),
+            ("DISPOSED_BEFORE", msg!("ingest-quarantined-disposed-before")),
+        ] {
+            let new = sealed(true, finding);
+            assert_eq!(quarantine_note(&new), Some(note));
+            let again = IngestedItem { already_ingested: true, ..new };
+            assert_eq!(quarantine_note(&again), Some(msg!("ingest-was-sealed-in-quarantine", item = again.item)));
+            assert_eq!(quarantine_note(&IngestedItem { is_gone: true, ..again }), None);
+        }
+        assert_eq!(quarantine_note(&IngestedItem { already_ingested: true, ..sealed(false, "CLOCK_FAULT") }), None);
+    }
 }
