@@ -888,8 +888,16 @@ import-there-already = there already
 import-rows-still-to-enter = Rows still to enter: { $new_count }
 import-map-words = What do these words mean? Choose once for each.
 import-plan-again-with-these = Plan again with these
-import-sign-for-count-people = Sign for { $count } people
-import-enter-count-rows = Enter { $count } rows
+import-sign-for-count-people =
+    { $count ->
+        [1] Sign for 1 person
+       *[other] Sign for { $count } people
+    }
+import-enter-count-rows =
+    { $count ->
+        [1] Enter 1 row
+       *[other] Enter { $count } rows
+    }
 import-heads = Row|Name|Details|Result
 import-nothing-stands-below-headings = Nothing stands below the headings.
 
@@ -1708,7 +1716,11 @@ search-restricted = restricted
 search-lacks-missing = lacks: { $missing }
 search-list-of-items = List of items
 search-year-missing = Give a year, such as 2026
-search-count-items = { $count } items
+search-count-items =
+    { $count ->
+        [1] 1 item
+       *[other] { $count } items
+    }
 search-b-d = %b %-d
 search-b = %B
 search-calendar-heads = Month|Days

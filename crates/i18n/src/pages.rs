@@ -138,6 +138,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_english_count_of_one_is_singular() {
+        for (id, one, two) in [
+            ("import-enter-count-rows", "Enter 1 row", "Enter 2 rows"),
+            ("import-sign-for-count-people", "Sign for 1 person", "Sign for 2 people"),
+            ("search-count-items", "1 item", "2 items"),
+        ] {
+            let of = |count| Message::phrase(id, vec![("count".into(), Message::Number(count))]);
+            assert_eq!([1, 2].map(|count| sentence(Lang::En, &of(count))), [one, two]);
+        }
+    }
+
+    #[test]
     fn instants_in_a_sentence_are_short() {
         assert_eq!(short_times("自 2026-12-25T15:11:54.317+08:00 起，+08:00"), "自 2026-12-25 15:11:54 起，+08:00");
         let time = Message::Time("2026-12-25T15:11:54.317+08:00".parse().expect("a time"));
