@@ -51,6 +51,8 @@ pub enum ExitKind {
     Usage,
     /// 3: the rules refuse it.
     Refused,
+    /// 4: a check met records that this program is too old to explain.
+    TooOld,
 }
 
 impl ExitKind {
@@ -60,6 +62,7 @@ impl ExitKind {
             Self::Failed => 1,
             Self::Usage => 2,
             Self::Refused => 3,
+            Self::TooOld => 4,
         }
     }
 

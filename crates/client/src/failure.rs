@@ -44,6 +44,11 @@ impl Failure {
         Self::of(ExitKind::Usage, message)
     }
 
+    /// A check can say neither "valid" nor "forged", because a later release wrote the records: exit 4.
+    pub fn too_old(message: Message) -> Self {
+        Self::of(ExitKind::TooOld, message).hint(msg!("hint-get-newer-verifier"))
+    }
+
     fn of(kind: ExitKind, message: Message) -> Self {
         Self {
             kind: Kind::Ended(kind),
@@ -163,6 +168,7 @@ impl Failure {
         }
         let label = match self.kind {
             Kind::Ended(ExitKind::Refused) => lang.render(&msg!("label-failure-refused")),
+            Kind::Ended(ExitKind::TooOld) => lang.render(&msg!("label-failure-undecided")),
             Kind::Ended(ExitKind::Failed | ExitKind::Usage) | Kind::NobodyReads => {
                 lang.render(&msg!("label-failure-error"))
             }

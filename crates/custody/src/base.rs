@@ -9,6 +9,7 @@ pub mod cluster;
 pub mod context;
 pub(crate) mod meter;
 pub mod names;
+pub mod reading;
 pub mod record;
 pub mod rules;
 pub(crate) mod scan;

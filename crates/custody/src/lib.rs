@@ -66,6 +66,7 @@ pub mod inbox;
 pub use apply::{Applied, apply};
 pub use base::{
     context::Context,
+    reading::Reading,
     record::{Actor, Fact, Record, Stamp, Value},
 };
 pub use command::{Answer, Command};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_custody::{Fact, Record, Value};
+use strongroom_custody::{Fact, Reading, Record, Value};
 use strongroom_package::FactsError;
 use strongroom_package::check::{BagFacts, BagRecords};
 use strongroom_profile::act::Act;
@@ -17,15 +17,16 @@ impl BagRecords for CustodyRecords {
     }
 
     fn says(&self, record: &[u8]) -> Option<(BTreeSet<ItemId>, BTreeMap<String, String>)> {
-        done(record).ok().map(|record| (record.items.iter().copied().collect(), says(&record)))
+        let record = Reading::of(record).ok().filter(|record| !record.is_refused)?;
+        Some((record.items.iter().copied().collect(), says(&record)))
     }
 }
 
 /// A record's readable fields in an item's history. The verifier compares them, so they belong to the stored format.
-pub(crate) fn says(record: &Record) -> BTreeMap<String, String> {
+pub(crate) fn says(record: &Reading) -> BTreeMap<String, String> {
     let mut says: BTreeMap<_, _> =
         record.facts.iter().map(|(fact, value)| (fact.name().to_owned(), value.to_string())).collect();
-    says.insert("act".to_owned(), record.act.name().to_owned());
+    says.extend(record.act.map(|act| ("act".to_owned(), act.name().to_owned())));
     says.insert("when".to_owned(), record.wall.to_string());
     says.extend(record.stamp.principal.as_ref().map(|by| ("by".to_owned(), by.to_string())));
     says

@@ -123,5 +123,5 @@ fn history_record(
     if !package::is_shown(&record, request) {
         return Ok(masked);
     }
-    Ok(masked.showing(&stored.record, &stored.salt, bag_records::says(&record)))
+    Ok(masked.showing(&stored.record, &stored.salt, bag_records::says(&record.into())))
 }

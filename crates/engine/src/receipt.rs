@@ -1,6 +1,6 @@
 //! Receipts 入库回执: the record of a seal, its place in the tree, and a checkpoint that the voters cosigned.
 
-use strongroom_custody::{self as custody, Fact, Record, Value};
+use strongroom_custody::{self as custody, Fact, Reading, Record, Value};
 use strongroom_ledger::{Policy, PolicyFingerprint};
 use strongroom_machine::{
     error::{broken, refusal_of},
@@ -8,11 +8,11 @@ use strongroom_machine::{
     policies::{self, evidence_under},
 };
 use strongroom_package::{
-    Evidence, FactsError, Proof, Provable, Receipt, RecordFacts, Records, SealFacts, VoterChangeFacts,
+    Evidence, FactsError, Proof, Provable, Receipt, RecordFacts, Records, SealFacts, UnknownParts, VoterChangeFacts,
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ClusterId, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, msg, rows::Rows,
+    ClusterId, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, Unknown, msg, rows::Rows,
 };
 
 use crate::{catalog::Snapshot, system::Engine};
@@ -23,6 +23,15 @@ pub(crate) const RECEIPT_WAIT_MS: u64 = 10_000;
 /// Reads custody's records for receipts and their verifier.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CustodyRecords;
+
+impl UnknownParts for CustodyRecords {
+    fn unknown(&self, record: &[u8]) -> Vec<Unknown> {
+        // The record of a restore holds those that registered its signers.
+        let order = custody::organisation::restore::order_of(record).ok().flatten();
+        let within = order.iter().flat_map(|order| &order.people).map(|shown| &shown.record[..]);
+        within.chain([record]).flat_map(Reading::of).flat_map(|reading| reading.unknown).collect()
+    }
+}
 
 impl RecordFacts for CustodyRecords {
     fn seal(&self, record: &[u8]) -> Result<SealFacts, FactsError> {
@@ -68,12 +77,17 @@ impl RecordFacts for CustodyRecords {
     }
 
     fn voter_change(&self, record: &[u8]) -> Result<VoterChangeFacts, FactsError> {
-        let next_policy =
-            custody::organisation::voters::next_policy(record).map_err(|why| FactsError(why.english()))?;
+        let next_policy = match of_unknown_act(record).as_ref().and_then(|reading| reading.facts.get(&Fact::Policy)) {
+            Some(Value::Bytes(policy)) => policy.as_slice().try_into().map_err(|_| missing("a policy"))?,
+            _ => custody::organisation::voters::next_policy(record).map_err(|why| FactsError(why.english()))?,
+        };
         Ok(VoterChangeFacts { next_policy: PolicyFingerprint::new(next_policy) })
     }
 
     fn restored(&self, record: &[u8], before: &Policy) -> Result<bool, FactsError> {
+        if of_unknown_act(record).is_some() {
+            return Ok(false);
+        }
         let plan = strongroom_shardstore::restore::restored(record, before).map_err(|why| FactsError(why.english()))?;
         Ok(plan.is_some())
     }
@@ -143,9 +157,14 @@ pub fn evidence(rows: &dyn Rows, seq: RecordSeq, size: u64, note: &[u8]) -> Resu
     evidence_under(rows, seq, size, note, policy.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)
 }
 
-/// Decodes a record, and rejects the record of a refusal.
+/// The record, if it is of an act that was done and that this program does not know.
+fn of_unknown_act(record: &[u8]) -> Option<Reading> {
+    Reading::of(record).ok().filter(|reading| reading.act.is_none() && !reading.is_refused)
+}
+
+/// Decodes what this program knows of a record, and rejects the record of a refusal.
 pub(crate) fn done(bytes: &[u8]) -> Result<Record, FactsError> {
-    let record = Record::from_bytes(bytes).map_err(|error| FactsError(error.to_string()))?;
+    let record = Reading::of(bytes).and_then(Reading::known).map_err(|error| FactsError(error.to_string()))?;
     match record.refused {
         None => Ok(record),
         Some(reason) => Err(FactsError(format!("the record is of a refusal: {reason}"))),

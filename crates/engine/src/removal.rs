@@ -81,7 +81,7 @@ impl Records<Removal> for CustodyRecords {
                 RemovalStep::Approved { role: record.text(Fact::Role).ok_or_else(|| missing("a role"))?.to_owned() }
             }
             Act::SecretSign => RemovalStep::SignedFor { statement: bytes_of(Fact::Statement)? },
-            Act::SecretExecute => RemovalStep::Executed(Box::new(executed(about, &record, bytes)?)),
+            Act::SecretExecute => RemovalStep::Executed(Box::new(executed(about, &record)?)),
             Act::SecretCopy => {
                 RemovalStep::CopyDestroyed { copy: record.number(Fact::Entry).ok_or_else(|| missing("a copy"))? }
             }
@@ -92,8 +92,8 @@ impl Records<Removal> for CustodyRecords {
 }
 
 /// Parses an execution record, and checks that it is a permit: the receiver signed for exactly the erased items.
-fn executed(about: &Removal, record: &Record, bytes: &[u8]) -> Result<RemovalExecution, FactsError> {
-    let permitted = erasure::permitted(bytes).map_err(|error| FactsError(error.to_string()))?;
+fn executed(about: &Removal, record: &Record) -> Result<RemovalExecution, FactsError> {
+    let permitted = erasure::permitted(&record.to_bytes()).map_err(|error| FactsError(error.to_string()))?;
     if permitted.kind != PermitKind::Removal {
         return Err(FactsError(format!("the record permits a {}", permitted.kind.name())));
     }

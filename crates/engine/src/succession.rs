@@ -11,9 +11,11 @@ use strongroom_machine::{
     error::broken,
     policies::{self, PolicyChangeRow},
 };
-use strongroom_package::{Evidence, EvidenceError};
+use strongroom_package::{Evidence, EvidenceError, UnknownParts as _};
 use strongroom_shardstore::{VoterChangeProof, restore::restored};
-use strongroom_types::{RecordSeq, Refusal, msg, rows::Rows};
+use strongroom_types::{RecordSeq, Refusal, Unexplained, msg, rows::Rows};
+
+use crate::receipt::CustodyRecords;
 
 /// A replacement of a voter, not yet verified.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -93,6 +95,18 @@ pub fn history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionErr
     follow(first.clone(), steps.clone())?;
     let later = steps.iter().map(|step| Ok(Policy::parse_canonical(&step.next)?));
     std::iter::once(Ok(first)).chain(later).collect()
+}
+
+/// The parts of those steps' records that [`history`] passes over, or stops at.
+#[must_use]
+pub fn unexplained(steps: &[u8]) -> Unexplained {
+    let mut unexplained = Unexplained::default();
+    for step in minicbor::decode::<Vec<Succession>>(steps).unwrap_or_default() {
+        if let Ok(leaf) = Leaf::parse_canonical(&step.leaf) {
+            unexplained.note(leaf.seq, CustodyRecords.unknown(&step.record));
+        }
+    }
+    unexplained
 }
 
 /// The policy that these replacements lead to from `first`.

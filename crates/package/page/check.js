@@ -32,6 +32,7 @@ async function check(files, advance) {
 
   const record = report.record = await read(PROOF, packageRecord);
   if (!record) return report;
+  report.unknown = [...record.unknown];
   listed.set(TAG_MANIFEST, record.digest);
   for (const manifest of [TAG_MANIFEST, MANIFEST]) {
     await read(manifest, (text) => addLines(listed, text));
@@ -53,7 +54,8 @@ async function check(files, advance) {
 
   // A policy vouches only for those after it: anybody can put one of their own before a chain.
   const policy = await read(POLICY, (text) => {
-    report.policies = record.chain.slice(0, record.chain.map((policy) => policy.text).lastIndexOf(text) + 1).reverse();
+    const all = [...record.unfollowed, ...record.chain];
+    report.policies = all.slice(0, all.map((policy) => policy.text).lastIndexOf(text) + 1).reverse();
     need(report.policies.length, record.earlier.includes(text) ? WRONG.restored : WRONG.disagrees);
     return report.policies[0];
   });
@@ -70,6 +72,7 @@ async function check(files, advance) {
   for (const { item, path, about: said } of items) {
     const seal = await read(`proofs/${item}.receipt`, (text) => sealOf(JSON.parse(text), item, checkpoint));
     if (!seal) continue;
+    report.unknown.push(...seal.unknown);
     await about(path, () => {
       const folder = seal.fact("derivedFrom") ? "data/derived/" : "data/originals/";
       need(path.startsWith(folder) && listed.get(path) === hex(seal.fact("sha256")), WRONG.unsealed);
@@ -101,7 +104,8 @@ async function packageRecord(text) {
   const record = await proved(proof);
   need(record.act === ACT.package && record.checkpoint.origin.endsWith("/" + hex(record.fact("cluster"))), WRONG.disagrees);
   const earlier = proof.voter_changes.map((change) => change.tlog_policy);
-  return { ...record, digest: hex(record.fact("digest")), chain: await chainOf(proof), earlier, tlogProof: proof.tlog_proof };
+  const { chain, unfollowed, unknown } = await chainOf(proof), digest = hex(record.fact("digest"));
+  return { ...record, digest, chain, unfollowed, unknown: [...unknown, ...record.unknown], earlier, tlogProof: proof.tlog_proof };
 }
 
 function addLines(listed, text) {

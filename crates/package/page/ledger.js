@@ -3,6 +3,9 @@
 const ACT = { seal: 4, voters: 185, restore: 247, keys: 273, package: 341, witnesses: 400 };
 const FACT = { size: 1, sha256: 3, device: 4, unit: 5, name: 6, request: 13, bags: 25, digest: 29, cluster: 30, trial: 31,
   finding: 33, start: 7, sealedAt: 35, policy: 38, form: 39, receiver: 91, mediaType: 214, bag: 340, derivedFrom: 360, method: 361 };
+// The highest numbers that this page's release knows. Later releases number on from there.
+const NEWEST = { act: 514, fact: 511 };
+const RECORD_FIELDS = 7, STAMP_FIELDS = 3;
 const EVIDENCE = ["record", "salt", "leaf", "tlog_proof", "tlog_policy"];
 
 // What can be wrong with a file, in Chinese and English.
@@ -31,27 +34,40 @@ async function proved(evidence, policyText = evidence.tlog_policy) {
   const checkpoint = await checkpointOf(note, await policyOf(policyText));
   const seq = await included(evidence, path.split("\n").slice(0, -1), checkpoint);
   need(extra === evidence.leaf && index === String(seq), WRONG.unproved);
-  const [time, [by], act, refused, , items, facts] = cbor(unbase64(evidence.record));
+  const fields = cbor(unbase64(evidence.record)), [time, [by], act, refused, , items, facts] = fields;
   need(refused === null, WRONG.disagrees);
   const fact = (name) => facts.has(FACT[name]) ? facts.get(FACT[name])[1][0] : undefined;
-  return { seq, time, by, act, items: items.map(hex), fact, checkpoint, note };
+  return { seq, time, by, act, items: items.map(hex), fact, checkpoint, note, unknown: unknownIn(fields, seq) };
+}
+
+// The parts of a record that a later release has added, as `custody::Reading` finds them.
+function unknownIn(fields, seq) {
+  const [, stamp, act, , , , facts] = fields;
+  const more = fields.map((_, index) => index).filter((index) => index >= RECORD_FIELDS || index === 1 && stamp.length > STAMP_FIELDS);
+  const of = (part, numbers) => numbers.map((number) => ({ part, number, seq }));
+  return [...of("act", act > NEWEST.act ? [act] : []), ...of("fact", [...facts.keys()].filter((number) => number > NEWEST.fact)), ...of("field", more)];
 }
 
 // The policies that lead to that of `proof`, oldest first. Each change is cosigned by the voters before it. Where a
 // cluster began anew it is signed by two people instead; only `strongroom verify` checks these, so the chain begins there.
+// It also begins after a change by an unknown act. The policies before that one are `unfollowed`.
 async function chainOf(proof) {
   const steps = [...proof.voter_changes, proof];
-  let chain = [await policyOf(steps[0].tlog_policy)], last = -1;
+  const unknown = [];
+  let chain = [await policyOf(steps[0].tlog_policy)], unfollowed = [], last = -1;
   for (const [index, step] of proof.voter_changes.entries()) {
     const next = await policyOf(steps[index + 1].tlog_policy);
     const isRestore = cbor(unbase64(step.record))[2] === ACT.restore;
     const change = await proved(step, isRestore ? next.text : step.tlog_policy);
-    need(isRestore || [ACT.voters, ACT.keys, ACT.witnesses].includes(change.act), WRONG.disagrees);
+    const isUnknown = change.act > NEWEST.act;
+    need(isRestore || isUnknown || [ACT.voters, ACT.keys, ACT.witnesses].includes(change.act), WRONG.disagrees);
     need(hex(change.fact("policy")) === next.fingerprint, WRONG.disagrees);
     need(change.seq > last && next.log.name === chain[0].log.name, WRONG.disagrees);
-    [chain, last] = [isRestore ? [next] : [...chain, next], change.seq];
+    unknown.push(...change.unknown);
+    unfollowed = isRestore ? [] : isUnknown ? [...unfollowed, ...chain] : unfollowed;
+    [chain, last] = [isRestore || isUnknown ? [next] : [...chain, next], change.seq];
   }
-  return chain;
+  return { chain, unfollowed, unknown };
 }
 
 // From a record, if it is shown, to its leaf, and from there to the root (RFC 9162, 2.1.3.2). Answers its position.

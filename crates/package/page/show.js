@@ -84,8 +84,12 @@ function show(report) {
   fill("items", [].concat(...[...visits].map(([activity, rows]) =>
     visits.size > 1 || activity ? [head(items.find(({ said }) => said.activity === activity).said), ...rows] : rows)));
   $("trial").hidden = !record.fact("trial");
+  fill("unknown", report.unknown.map(({ part, number, seq }) =>
+    element("li", {}, both(`存证条目 #${seq} 中的${PARTS[part]} ${number}`, `${part} ${number} in record #${seq}`))));
   compare();
 }
+
+const PARTS = { act: "操作类型", fact: "记载事项", field: "字段" };
 
 const STARTS = {
   content: ["摄录开始（设备时钟）", "start by the device's clock: "], typed: ["摄录开始（人工填写）", "start as somebody typed it: "],
@@ -157,9 +161,10 @@ const TYPED_MIN = 24;
 // Only a fingerprint from elsewhere makes a package trusted.
 function compare() {
   const given = $("given").value.normalize("NFKC").toLowerCase().replace(/[\s:-]/g, "");
-  const fits = shown.policies.some(({ fingerprint }) => given.length >= TYPED_MIN && fingerprint.startsWith(given));
+  const fitting = shown.policies.filter(({ fingerprint }) => given.length >= TYPED_MIN && fingerprint.startsWith(given));
+  $("unfollowed").hidden = fitting.some((policy) => shown.record.chain.includes(policy));
   $("typed").textContent = `${given.length} / ${TYPED_MIN}`;
-  enter(fits ? "trusted" : given.length < TYPED_MIN ? "self-consistent" : "other-policy");
+  enter(fitting.length ? shown.unknown.length ? "too-old" : "trusted" : given.length < TYPED_MIN ? "self-consistent" : "other-policy");
 }
 
 $("language").onclick = () => document.documentElement.lang = document.documentElement.lang === "zh" ? "en" : "zh";

@@ -17,7 +17,7 @@ use strongroom_types::{
 
 use crate::{
     Evidence, Proof, ProofError, Provable,
-    proof::{require, text},
+    proof::{require, require_bound, text},
 };
 
 pub type Certificate = Proof<Disposal>;
@@ -196,7 +196,7 @@ impl Provable for Disposal {
         let (mut story, mut execution) = (Story::default(), None);
         for (evidence, DisposalFacts { batch, by, at, step }) in records {
             let seq = evidence.leaf.seq;
-            require(batch.is_none_or(|of| of == self.batch), msg!("proof-record-of-other-batch", record = seq))?;
+            require_bound(batch.is_none_or(|of| of == self.batch), msg!("proof-record-of-other-batch", record = seq))?;
             match step {
                 DisposalStep::Proposed => story.propose((by, at, seq))?,
                 DisposalStep::Approved { role } => story.approve(role, (by, at, seq))?,
@@ -211,9 +211,9 @@ impl Provable for Disposal {
             return Err(ProofError::Story(msg!("proof-batch-not-executed")));
         };
         let gone = self.items.iter().filter(|item| item.disposed).map(|item| EraseTarget::Item(item.item));
-        let list = EraseList::new(gone).map_err(|error| ProofError::Story(error.to_message()))?;
+        let list = EraseList::new(gone).map_err(|error| ProofError::Unbound(error.to_message()))?;
         let is_list = (list.root(), list.count()) == (root, count);
-        require(is_list, msg!("proof-disposed-items-mismatch"))?;
+        require_bound(is_list, msg!("proof-disposed-items-mismatch"))?;
         story.check(["legal", "head"], &parts, &checkpoint)?;
         let disposed = list.targets().len();
         Ok(CertificateVerdict {

@@ -19,12 +19,14 @@ use sha2::{Digest, Sha256};
 use strongroom_ledger::{
     CosignedBy, InclusionProof, Leaf, PolicyFingerprint, Salt, TreeHead, VerifiedCheckpoint, commitment,
 };
-use strongroom_types::{ClusterId, ItemId, RecordSeq, RequestId, Sha256Digest, ToMessage, TreeHash, UnixMillis};
+use strongroom_types::{
+    ClusterId, ItemId, RecordSeq, RequestId, Sha256Digest, ToMessage, TreeHash, Unexplained, UnixMillis,
+};
 
 use crate::agency::{self, SIGNATURES, SignatureError, Signed, Signer};
 use crate::bag::{self, BagProof, Contents, ContentsItem, History, HistoryRecord};
 use crate::stamp::{self, Authority, Imprint, Stamp, StampError};
-use crate::{FactsError, FileDigests, Receipt, ReceiptError, RecordFacts, SealFacts, Trust};
+use crate::{Evidence, FactsError, FileDigests, Receipt, ReceiptError, RecordFacts, SealFacts, Trust};
 
 pub use folder::Folder;
 
@@ -41,7 +43,7 @@ pub trait BagRecords: RecordFacts {
     /// Reads the record of a package.
     fn bag(&self, record: &[u8]) -> Result<BagFacts, FactsError>;
 
-    /// The items of a record, and the words for it in their histories.
+    /// The items of a record, and the words for its known parts in their histories.
     fn says(&self, record: &[u8]) -> Option<(BTreeSet<ItemId>, BTreeMap<String, String>)>;
 }
 
@@ -93,6 +95,8 @@ pub struct Report {
     /// Time-stamps of a kind that this program cannot check.
     pub unchecked_stamp_count: usize,
     pub trust: Trust,
+    /// What its records say beyond that, in a later release's terms.
+    pub unexplained: Unexplained,
 }
 
 /// The faults of a package, by path.
@@ -144,6 +148,7 @@ pub fn package(
         listed: BTreeMap::new(),
         found: BTreeMap::new(),
         shared: BTreeMap::new(),
+        unexplained: Unexplained::default(),
         faults: Faults::new(),
     };
     let report = check.all(given, reader, advance);
@@ -165,12 +170,14 @@ struct Check<'a> {
     found: BTreeMap<String, FileDigests>,
     /// The items of each shared record that was proved.
     shared: BTreeMap<u64, Option<BTreeSet<ItemId>>>,
+    unexplained: Unexplained,
     faults: Faults,
 }
 
 impl Check<'_> {
     fn all(&mut self, given: Given<'_>, reader: &impl BagRecords, advance: &dyn Fn(u64)) -> Option<Report> {
         let (proof, checkpoint, facts) = self.read(bag::PROOF, |bytes| record(bytes, reader))?;
+        self.note_unknown(proof.voter_changes.iter().chain([&proof.evidence]), reader);
         self.listed.insert(bag::TAG_MANIFEST.to_owned(), facts.digest);
         self.manifest(bag::TAG_MANIFEST)?;
         self.manifest(bag::MANIFEST)?;
@@ -189,7 +196,7 @@ impl Check<'_> {
             let Some(given) = given.policy else { return Ok((policy, Trust::SelfConsistent { policy: own })) };
             let voter_changes = chain.iter().position(|held| held.fingerprint() == given);
             let voter_changes = voter_changes.ok_or(Fault::OtherPolicy { own, given })?;
-            Ok((policy, Trust::Trusted { policy: given, voter_changes }))
+            Ok((policy, Trust::Trusted { policy: given, voter_changes }.across(&proof.voter_changes, reader)))
         })?;
         let items_checkpoint = self.read(bag::CHECKPOINT, |note| policy.verify(note).map_err(|_| Fault::Disagrees))?;
         let contents = self.read(bag::CONTENTS, |bytes| contents(bytes, &facts))?;
@@ -224,6 +231,7 @@ impl Check<'_> {
             stamps,
             unchecked_stamp_count,
             trust,
+            unexplained: std::mem::take(&mut self.unexplained),
         })
     }
 
@@ -296,6 +304,7 @@ impl Check<'_> {
             let under = receipt.verify(reader).map_err(Box::new)?;
             require(under == *checkpoint && receipt.facts().item == item, Fault::Disagrees).map(|()| receipt)
         })?;
+        self.note_unknown(receipt.voter_changes().iter().chain([receipt.seal()]), reader);
         self.compare(&bag::tlog_proof_path(item), &receipt.seal().proof.to_string());
         let path = bag::history_path(item);
         if let Some(history) =
@@ -320,16 +329,23 @@ impl Check<'_> {
     /// Whether a record of a history is proved, and names the item if it is shown.
     fn is_of(&mut self, item: ItemId, entry: &HistoryRecord, head: TreeHead, reader: &impl BagRecords) -> bool {
         if entry.shared && !self.shared.contains_key(&entry.seq) {
-            let items = self.read(&bag::shared_path(entry.seq), |bytes| {
-                let whole: HistoryRecord = serde_json::from_slice(bytes).map_err(|_| Fault::Malformed)?;
-                proved(&whole, head, reader).flatten().filter(|_| whole.seq == entry.seq).ok_or(Fault::Disagrees)
+            let path = bag::shared_path(entry.seq);
+            let whole =
+                self.read(&path, |bytes| serde_json::from_slice::<HistoryRecord>(bytes).map_err(|_| Fault::Malformed));
+            let items = whole.and_then(|whole| {
+                let items = proved(&whole, head, reader, &mut self.unexplained).flatten();
+                self.note(&path, items.filter(|_| whole.seq == entry.seq).ok_or(Fault::Disagrees))
             });
             self.shared.insert(entry.seq, items);
         }
         // A shared record that fails is named by itself, and not by each history.
         let names_it = |items: &Option<BTreeSet<_>>| items.as_ref().is_none_or(|items| items.contains(&item));
-        proved(entry, head, reader).as_ref().is_some_and(names_it)
+        proved(entry, head, reader, &mut self.unexplained).as_ref().is_some_and(names_it)
             && (!entry.shared || names_it(&self.shared[&entry.seq]))
+    }
+
+    fn note_unknown<'e>(&mut self, records: impl Iterator<Item = &'e Evidence>, reader: &impl BagRecords) {
+        records.for_each(|evidence| self.unexplained.note(evidence.leaf.seq, reader.unknown(&evidence.record)));
     }
 
     fn compare(&mut self, path: &str, text: &str) {
@@ -381,7 +397,12 @@ fn contents(bytes: &[u8], facts: &BagFacts) -> Result<Vec<ContentsItem>, Fault> 
 }
 
 /// None unless a record of a history is in the tree, and says what stands beside it. Then its items, unless it is masked.
-fn proved(entry: &HistoryRecord, head: TreeHead, reader: &impl BagRecords) -> Option<Option<BTreeSet<ItemId>>> {
+fn proved(
+    entry: &HistoryRecord,
+    head: TreeHead,
+    reader: &impl BagRecords,
+    unexplained: &mut Unexplained,
+) -> Option<Option<BTreeSet<ItemId>>> {
     let bytes = |text: &str| BASE64_STANDARD.decode(text).ok();
     let leaf = Leaf::parse_canonical(&bytes(&entry.leaf)?).ok()?;
     let hashes = entry.path.iter().map(|hash| TreeHash::try_from(bytes(hash)?.as_slice()).ok());
@@ -390,7 +411,12 @@ fn proved(entry: &HistoryRecord, head: TreeHead, reader: &impl BagRecords) -> Op
     let Some(record) = &entry.record else { return entry.says.is_empty().then_some(None) };
     let (record, salt) = (bytes(record)?, Salt::new(bytes(entry.salt.as_ref()?)?.try_into().ok()?));
     let (items, says) = reader.says(&record)?;
-    (commitment::commit(&salt, &record) == leaf.commitment && says == entry.says).then_some(Some(items))
+    let unknown = reader.unknown(&record);
+    // A later release has a word for each part that is unknown here.
+    let is_said = says.iter().all(|(name, words)| entry.says.get(name) == Some(words))
+        && entry.says.len() <= says.len() + unknown.len();
+    unexplained.note(leaf.seq, unknown);
+    (commitment::commit(&salt, &record) == leaf.commitment && is_said).then_some(Some(items))
 }
 
 /// Whether a file has the place and the ending of a form, a history or a proof. A reader would take any other for an item.

@@ -3,7 +3,9 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde::{Deserialize, Serialize};
 use strongroom_ledger::{Leaf, Policy, ProofError, Salt, TlogProof, VerifiedCheckpoint, commitment};
-use strongroom_types::ToMessage;
+use strongroom_types::{ToMessage, Unexplained};
+
+use crate::UnknownParts;
 
 /// A record, what opens its commitment, its leaf, the way up to a checkpoint, and whom to believe about that.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +37,13 @@ impl Evidence {
         }
         Ok(self.proof.verify(&self.leaf, &self.policy)?)
     }
+}
+
+/// The parts of these records that the reader does not know.
+pub(crate) fn unexplained<'a>(all: impl IntoIterator<Item = &'a Evidence>, reader: &impl UnknownParts) -> Unexplained {
+    let mut unexplained = Unexplained::default();
+    all.into_iter().for_each(|evidence| unexplained.note(evidence.leaf.seq, reader.unknown(&evidence.record)));
+    unexplained
 }
 
 /// A record with its proof as files of several records have it; the policy stands there once.

@@ -1,7 +1,9 @@
 //! The facts in records that receipts need. `custody` owns the records and reads them for us.
 
 use strongroom_ledger::{Policy, PolicyFingerprint};
-use strongroom_types::{ActivityId, ClusterId, DeviceId, ItemDigest, ItemId, Sha256Digest, UnitId, UnixMillis};
+use strongroom_types::{
+    ActivityId, ClusterId, DeviceId, ItemDigest, ItemId, Sha256Digest, UnitId, UnixMillis, Unknown,
+};
 
 /// The facts in a seal's record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,13 +48,19 @@ pub struct VoterChangeFacts {
 #[error("{0}")]
 pub struct FactsError(pub String);
 
-/// Reads record bytes. An implementation takes only a record's canonical bytes, and only those of an act that was
-/// done: the record of a refused seal is no seal.
-pub trait RecordFacts {
+/// Tells what a later release has put into a record. The other readers pass over those parts, so a verifier that does not ask
+/// this would call a record valid that it has only half read.
+pub trait UnknownParts {
+    /// Empty for a record that is known as a whole, and for bytes that are no record.
+    fn unknown(&self, record: &[u8]) -> Vec<Unknown>;
+}
+
+/// Reads record bytes. An implementation takes only those of an act that was done: the record of a refused seal is no seal.
+pub trait RecordFacts: UnknownParts {
     /// Reads a seal's record.
     fn seal(&self, record: &[u8]) -> Result<SealFacts, FactsError>;
 
-    /// Reads a voter change's record.
+    /// Reads a voter change's record, or one of an unknown act that names a policy.
     fn voter_change(&self, record: &[u8]) -> Result<VoterChangeFacts, FactsError>;
 
     /// Whether the record is of a cluster that began anew, by an order of two people whom the voters `before` knew.

@@ -7,6 +7,8 @@
 //!   file with the one spelling that it can have; changing any one bit of receipt, original or policy is found.
 //! - **It says what was proved, and no more.** Without a policy from somewhere else a receipt can only be
 //!   [`Trust::SelfConsistent`]: a forger could have made up the receipt and its keys together.
+//! - **A later release's record is not called forged.** Its bytes are proved like any other's, and the verdict lists the
+//!   parts that this program cannot explain.
 //!
 //! It needs no server, no network and no clock, and reads of the file system only what the caller names. It hashes
 //! with the plain libraries rather than through our own codec, so that it does not share that one's mistakes. What a
@@ -33,8 +35,8 @@ pub use certificate::{Certificate, CertificateVerdict};
 pub use digests::FileDigests;
 pub use draw::{DrawProof, DrawVerdict};
 pub use evidence::{Evidence, EvidenceError};
-pub use facts::{FactsError, RecordFacts, SealFacts, VoterChangeFacts};
-pub use proof::{Proof, ProofError, Provable, Records};
+pub use facts::{FactsError, RecordFacts, SealFacts, UnknownParts, VoterChangeFacts};
+pub use proof::{Proof, ProofError, Provable, Records, Unconcluded};
 pub use receipt::{Receipt, ReceiptError};
 pub use removal::{RemovalCertificate, RemovalVerdict};
 pub use verify::{ReceiptVerdict, Trust, verify_receipt};

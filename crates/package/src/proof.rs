@@ -13,9 +13,12 @@
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use strongroom_ledger::{Policy, VerifiedCheckpoint};
-use strongroom_types::{Message, RecordSeq, ToMessage, msg};
+use strongroom_types::{Message, RecordSeq, ToMessage, Unexplained, Unknown, msg};
 
-use crate::{Evidence, EvidenceError, FactsError, evidence::RecordForm};
+use crate::{
+    Evidence, EvidenceError, FactsError, UnknownParts,
+    evidence::{self, RecordForm},
+};
 
 /// The subject of a proof.
 pub trait Provable: Serialize + DeserializeOwned {
@@ -36,7 +39,7 @@ pub trait Provable: Serialize + DeserializeOwned {
 }
 
 /// Reads records; `custody` owns them.
-pub trait Records<T: Provable> {
+pub trait Records<T: Provable>: UnknownParts {
     /// Reads a record. Fails unless it is a step that was done and binds what `about` lists.
     fn facts(&self, about: &T, record: &[u8]) -> Result<T::Facts, FactsError>;
 }
@@ -70,6 +73,20 @@ pub enum ProofError {
     /// The records do not add up.
     #[message("as-given", message = _0)]
     Story(Message),
+    /// The file lists something else than its records bind. No further record could make up for that.
+    #[message("as-given", message = _0)]
+    Unbound(Message),
+    #[message("as-given", message = _0.problem)]
+    Unconcluded(Box<Unconcluded>),
+}
+
+/// Records that are all proved, and do not add up without those of unknown acts. These may be the steps that are lacking.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unconcluded {
+    /// What the known records lack.
+    pub problem: Message,
+    /// The newest checkpoint of the proofs.
+    pub checkpoint: VerifiedCheckpoint,
 }
 
 impl<T: Provable> Proof<T> {
@@ -117,30 +134,47 @@ impl<T: Provable> Proof<T> {
         &self.policy
     }
 
-    /// Whether the proof holds under its own policy.
+    /// The parts of its records that [`Self::verify`] passes over.
+    pub fn unexplained(&self, reader: &impl UnknownParts) -> Unexplained {
+        evidence::unexplained(&self.records, reader)
+    }
+
+    /// Whether the proof holds under its own policy, as far as the reader knows its records.
     pub fn verify(&self, reader: &impl Records<T>) -> Result<T::Verdict, ProofError> {
         let mut records = Vec::<(&Evidence, T::Facts)>::new();
-        let mut newest = None::<VerifiedCheckpoint>;
+        let (mut newest, mut last) = (None::<VerifiedCheckpoint>, None);
         for evidence in &self.records {
             let seq = evidence.leaf.seq;
             require(evidence.policy == self.policy, msg!("proof-record-policy-mismatch", record = seq))?;
-            let is_next = records.last().is_none_or(|(last, _)| last.leaf.seq < seq);
-            require(is_next, msg!("proof-record-out-of-order", record = seq))?;
+            require(last.replace(seq) < Some(seq), msg!("proof-record-out-of-order", record = seq))?;
             let checkpoint = evidence.verify().map_err(|source| ProofError::NotProved { seq, source })?;
             if newest.as_ref().is_none_or(|newest| newest.head().size < checkpoint.head().size) {
                 newest = Some(checkpoint);
             }
-            let facts = reader.facts(&self.about, &evidence.record);
-            records.push((evidence, facts.map_err(|source| ProofError::Record { seq, source })?));
+            if !reader.unknown(&evidence.record).iter().any(Unknown::is_act) {
+                let facts = reader.facts(&self.about, &evidence.record);
+                records.push((evidence, facts.map_err(|source| ProofError::Record { seq, source })?));
+            }
         }
-        let newest = newest.ok_or_else(|| ProofError::Story(msg!("proof-without-records")))?;
-        self.about.conclude(records, newest)
+        let checkpoint = newest.ok_or_else(|| ProofError::Story(msg!("proof-without-records")))?;
+        let has_unknown_acts = records.len() < self.records.len();
+        match self.about.conclude(records, checkpoint.clone()) {
+            Err(ProofError::Story(problem)) if has_unknown_acts => {
+                Err(ProofError::Unconcluded(Box::new(Unconcluded { problem, checkpoint })))
+            }
+            concluded => concluded,
+        }
     }
 }
 
 /// Refuses a proof with these words if a condition does not hold.
 pub(crate) fn require(holds: bool, otherwise: Message) -> Result<(), ProofError> {
     if holds { Ok(()) } else { Err(ProofError::Story(otherwise)) }
+}
+
+/// Refuses a proof with these words unless its records bind what it lists.
+pub(crate) fn require_bound(holds: bool, otherwise: Message) -> Result<(), ProofError> {
+    if holds { Ok(()) } else { Err(ProofError::Unbound(otherwise)) }
 }
 
 /// The order of the fields is the order in the file.

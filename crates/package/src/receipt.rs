@@ -229,6 +229,11 @@ impl Receipt {
         &self.seal
     }
 
+    /// The changes of the voter set, oldest first.
+    pub(crate) fn voter_changes(&self) -> &[Evidence] {
+        &self.voter_changes
+    }
+
     /// The policies of the chain, oldest first; the last is that of the seal's checkpoint.
     pub fn policies(&self) -> impl DoubleEndedIterator<Item = &Policy> {
         self.voter_changes.iter().chain([&self.seal]).map(|evidence| &evidence.policy)
@@ -258,7 +263,8 @@ impl Receipt {
     }
 }
 
-/// Whether each change leads to the policy of the next one, and the last to `last`.
+/// Whether each change leads to the policy of the next one, and the last to `last`. A change by an unknown act passes if it
+/// is proved and names the next policy; [`crate::Trust::across`] lets no trust cross it.
 pub(crate) fn check_voter_changes(
     changes: &[Evidence],
     last: &Policy,

@@ -5,11 +5,12 @@ use strongroom_ledger::{
     tree,
 };
 use strongroom_types::{
-    ClusterId, DeviceId, ItemDigest, ItemId, NodeId, RecordSeq, Sha256Digest, UnitId, UnixMillis, rows::MemoryRows,
+    ClusterId, DeviceId, ItemDigest, ItemId, NodeId, RecordSeq, Sha256Digest, UnitId, UnixMillis, Unknown,
+    rows::MemoryRows,
 };
 use zeroize::Zeroizing;
 
-use crate::{Evidence, FactsError, FileDigests, RecordFacts, SealFacts, VoterChangeFacts};
+use crate::{Evidence, FactsError, FileDigests, RecordFacts, SealFacts, UnknownParts, VoterChangeFacts};
 
 /// The original of the samples.
 pub(crate) const FILE: &[u8] = b"footage of an enforcement activity";
@@ -53,6 +54,12 @@ enum TestRecord {
 
 /// Reads the records of these samples.
 pub(crate) struct Reader;
+
+impl UnknownParts for Reader {
+    fn unknown(&self, _: &[u8]) -> Vec<Unknown> {
+        Vec::new()
+    }
+}
 
 impl RecordFacts for Reader {
     fn seal(&self, record: &[u8]) -> Result<SealFacts, FactsError> {

@@ -3,9 +3,9 @@
 use std::{fmt, io::Read};
 
 use strongroom_ledger::{Policy, PolicyFingerprint, VerifiedCheckpoint};
-use strongroom_types::{RecordSeq, UnixMillis};
+use strongroom_types::{RecordSeq, Unexplained, UnixMillis, Unknown};
 
-use crate::{FileDigests, Receipt, ReceiptError, RecordFacts, SealFacts};
+use crate::{Evidence, FileDigests, Receipt, ReceiptError, RecordFacts, SealFacts, UnknownParts, evidence};
 
 /// The facts that a receipt proves. Only [`verify_receipt`] makes one.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +23,8 @@ pub struct ReceiptVerdict {
     pub file: Option<FileDigests>,
     /// How far this can be believed.
     pub trust: Trust,
+    /// What its records say beyond that, in a later release's terms.
+    pub unexplained: Unexplained,
 }
 
 /// Whose word a verdict rests on.
@@ -40,6 +42,22 @@ pub enum Trust {
         /// Changes of the voter set between it and the checkpoint, each cosigned by a majority of the set before.
         voter_changes: usize,
     },
+    /// The way from the given policy passes a record of an unknown act. That record is genuine and names the next policy, but
+    /// it may as well propose that policy as put it in force.
+    Unfollowed {
+        /// The given policy.
+        policy: PolicyFingerprint,
+    },
+}
+
+impl Trust {
+    /// What is left of it at the end of these voter changes.
+    pub(crate) fn across(self, changes: &[Evidence], reader: &impl UnknownParts) -> Self {
+        let Self::Trusted { policy, .. } = self else { return self };
+        let mut crossed = changes.iter().skip_while(|change| change.policy.fingerprint() != policy);
+        let is_unknown = crossed.any(|change| reader.unknown(&change.record).iter().any(Unknown::is_act));
+        if is_unknown { Self::Unfollowed { policy } } else { self }
+    }
 }
 
 impl fmt::Display for Trust {
@@ -52,6 +70,7 @@ impl fmt::Display for Trust {
             Self::Trusted { policy, voter_changes } => {
                 write!(f, "trusted under the given policy {policy}, after {voter_changes} changes of the voters")
             }
+            Self::Unfollowed { policy } => write!(f, "not followed from the given policy {policy}"),
         }
     }
 }
@@ -61,7 +80,7 @@ impl fmt::Display for Trust {
 /// file is the sealed original.
 ///
 /// `policy` must have come from somewhere else than the receipt: published, printed on a stamped letter, or kept.
-/// It may be a history of several policies.
+/// It may be a history of several policies. Look at the verdict's `trust` and `unexplained` before you call the receipt valid.
 pub fn verify_receipt(
     receipt: &[u8],
     file: Option<&mut dyn Read>,
@@ -70,10 +89,11 @@ pub fn verify_receipt(
 ) -> Result<ReceiptVerdict, ReceiptError> {
     let receipt = Receipt::parse_canonical(receipt, reader)?;
     let checkpoint = receipt.verify(reader)?;
-    let trust = trust(&receipt, policy)?;
+    let trust = trust(&receipt, policy)?.across(receipt.voter_changes(), reader);
     let file = file.map(|file| check_file(receipt.facts(), file)).transpose()?;
-    let leaf = receipt.seal().leaf;
-    Ok(ReceiptVerdict { facts: receipt.facts().clone(), seq: leaf.seq, clock: leaf.clock, checkpoint, file, trust })
+    let unexplained = evidence::unexplained(receipt.voter_changes().iter().chain([receipt.seal()]), reader);
+    let (facts, leaf) = (receipt.facts().clone(), receipt.seal().leaf);
+    Ok(ReceiptVerdict { facts, seq: leaf.seq, clock: leaf.clock, checkpoint, file, trust, unexplained })
 }
 
 fn trust(receipt: &Receipt, given: Option<&str>) -> Result<Trust, ReceiptError> {

@@ -2,7 +2,7 @@
 //! is left to sign the change, so two people sign it, whose registrations are proved under the previous policy.
 
 use strongroom_custody::{
-    Record,
+    Reading, Record,
     organisation::restore::{RestoreOrder, RestorePlan, ShownRecord, order_of},
 };
 use strongroom_ledger::{Leaf, Policy, Salt, TlogProof, commitment};
@@ -41,6 +41,6 @@ fn proved(shown: &ShownRecord, policy: &Policy) -> Result<(Record, u64), Message
     }
     let proof = TlogProof::parse_canonical(&shown.proof).map_err(Message::prose)?;
     proof.verify(&leaf, policy).map_err(|error| msg!("restore-record-unproved", record = leaf.seq, error))?;
-    let record = Record::from_bytes(&shown.record).map_err(Message::prose)?;
+    let record = Reading::of(&shown.record).and_then(Reading::known).map_err(Message::prose)?;
     Ok((record, leaf.seq.0))
 }

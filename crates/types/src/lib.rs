@@ -34,6 +34,7 @@ pub mod takeover;
 pub mod text;
 pub mod time;
 mod timing;
+mod unexplained;
 
 mod cbor;
 
@@ -59,6 +60,7 @@ pub use signed_decision::{DecisionText, MandateTerms, MistakeTerms, RestoreTerms
 pub use strongroom_derive::ToMessage;
 pub use time::{CHINA, TypedTime, UnixMillis};
 pub use timing::Timing;
+pub use unexplained::{Unexplained, Unknown};
 
 /// Whether a value is the one that stands where nothing was said. A stored field that came later is left out then, so that what
 /// was stored before it keeps its bytes.

@@ -15,10 +15,12 @@ use strongroom_package::certificate::Disposal;
 use strongroom_package::check::{BagRecords, Folder, Given, Report};
 use strongroom_package::removal::Removal;
 use strongroom_package::stamp::Authority;
-use strongroom_package::{CertificateVerdict, FileDigests, Provable, ReceiptVerdict, Records, RemovalVerdict, Trust};
-use strongroom_types::{Message, RecordSeq, Sha256Digest, ToMessage, msg, with_causes};
+use strongroom_package::{
+    CertificateVerdict, FileDigests, Provable, ReceiptVerdict, Records, RemovalVerdict, Trust, Unconcluded,
+};
+use strongroom_types::{Message, RecordSeq, Sha256Digest, ToMessage, Unexplained, msg, with_causes};
 
-use crate::receipts::{self, original_of};
+use crate::receipts::{self, Certified, Conclusion, original_of};
 use crate::{ledger, package};
 
 /// How the name of a certificate ends.
@@ -58,12 +60,26 @@ pub struct Checked {
 }
 
 impl Checked {
+    /// The parts of its records that this program is too old to explain, if it has any. It is then neither valid nor forged.
+    pub fn unexplained(&self) -> Option<&Unexplained> {
+        let unexplained = match self.outcome.as_ref().ok()? {
+            Found::Receipt(verdict) => &verdict.unexplained,
+            Found::Certificate(certified) => &certified.unexplained,
+            Found::Removal(certified) => &certified.unexplained,
+            Found::Unconcluded(certified) => &certified.unexplained,
+            Found::Package(report) => &report.unexplained,
+            Found::Sums(_) | Found::Inclusion(..) => return None,
+        };
+        Some(unexplained).filter(|unexplained| !unexplained.is_empty())
+    }
+
     /// Whether it agrees with itself, and nothing from elsewhere was there to compare it with.
     pub fn is_self_consistent(&self) -> bool {
         let trust = match &self.outcome {
             Ok(Found::Receipt(verdict)) => verdict.trust,
             Ok(Found::Certificate(certified)) => certified.trust,
             Ok(Found::Removal(certified)) => certified.trust,
+            Ok(Found::Unconcluded(certified)) => certified.trust,
             Ok(Found::Package(report)) => report.trust,
             Ok(Found::Sums(_) | Found::Inclusion(..)) | Err(_) => return false,
         };
@@ -71,7 +87,7 @@ impl Checked {
     }
 }
 
-/// A thing that passed its check.
+/// A thing in which no fault was found.
 pub enum Found {
     /// A receipt, with its file or without.
     Receipt(Box<ReceiptVerdict>),
@@ -79,6 +95,8 @@ pub enum Found {
     Certificate(Box<Certified<CertificateVerdict>>),
     /// A certificate of a removal to a classified carrier.
     Removal(Box<Certified<RemovalVerdict>>),
+    /// A certificate of either kind, some of whose steps are unknown.
+    Unconcluded(Box<Certified<Unconcluded>>),
     /// A list of digests, and how many files it names.
     Sums(usize),
     Package(Box<Report>),
@@ -92,17 +110,12 @@ impl Found {
             Self::Receipt(verdict) => vec![&verdict.checkpoint],
             Self::Certificate(certified) => vec![&certified.verdict.checkpoint],
             Self::Removal(certified) => vec![&certified.verdict.checkpoint],
+            Self::Unconcluded(certified) => vec![&certified.verdict.checkpoint],
             Self::Sums(_) => Vec::new(),
             Self::Package(report) => vec![&report.items_checkpoint, &report.checkpoint],
             Self::Inclusion(_, checkpoint) => vec![checkpoint],
         }
     }
-}
-
-/// A certificate that holds, and under whose policy.
-pub struct Certified<V> {
-    pub verdict: V,
-    pub trust: Trust,
 }
 
 impl Verification {
@@ -302,11 +315,16 @@ fn check_certificate(records: &impl Reader, path: &Path, policy: Option<&str>) -
     let name = path.display().to_string();
     let is_removal = serde_json::from_slice::<Value>(&bytes).is_ok_and(|form| form["format"] == Removal::FORMAT);
     if is_removal {
-        let (verdict, trust) = receipts::verify_proof::<Removal>(records, &name, &bytes, policy)?;
-        return Ok(Found::Removal(Box::new(Certified { verdict, trust })));
+        return Ok(found(receipts::verify_proof::<Removal>(records, &name, &bytes, policy)?, Found::Removal));
     }
-    let (verdict, trust) = receipts::verify_proof::<Disposal>(records, &name, &bytes, policy)?;
-    Ok(Found::Certificate(Box::new(Certified { verdict, trust })))
+    Ok(found(receipts::verify_proof::<Disposal>(records, &name, &bytes, policy)?, Found::Certificate))
+}
+
+fn found<V>(conclusion: Conclusion<V>, kind: fn(Box<Certified<V>>) -> Found) -> Found {
+    match conclusion {
+        Conclusion::Reached(certified) => kind(certified),
+        Conclusion::Open(certified) => Found::Unconcluded(certified),
+    }
 }
 
 /// Every receipt in the folder with its file, and the certificates and lists of digests that lie there.

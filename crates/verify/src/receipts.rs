@@ -7,8 +7,23 @@ use std::path::{Path, PathBuf};
 use strongroom_client::{Context, Failure, ReceiptFacts, SealedAs};
 use strongroom_i18n::Lang;
 use strongroom_i18n::text_file;
-use strongroom_package::{Proof, ProofError, Provable, ReceiptVerdict, RecordFacts, Records, Trust, verify_receipt};
-use strongroom_types::{Message, msg, with_causes};
+use strongroom_package::{
+    Proof, ProofError, Provable, ReceiptVerdict, RecordFacts, Records, Trust, Unconcluded, verify_receipt,
+};
+use strongroom_types::{Message, Unexplained, msg, with_causes};
+
+/// What the records of a certificate or a draw prove, and under whose policy.
+pub struct Certified<V> {
+    pub verdict: V,
+    pub trust: Trust,
+    pub unexplained: Unexplained,
+}
+
+/// What came of a proof whose records are all in the ledger.
+pub enum Conclusion<V> {
+    Reached(Box<Certified<V>>),
+    Open(Box<Certified<Unconcluded>>),
+}
 
 /// The name of a file's receipt.
 pub fn path_of(file: &Path) -> PathBuf {
@@ -32,14 +47,17 @@ pub fn policy_of(context: &Context) -> Result<Option<String>, Failure> {
     context.policy.as_deref().map(read_policy).transpose()
 }
 
-/// Accepts only a receipt that verifies under `policy`.
+/// Accepts only a receipt that verifies under `policy`. Unknown facts do not matter to a sender, who compares the digests.
 pub fn verifier(
     records: impl RecordFacts + Send + Sync + 'static,
     policy: Option<String>,
 ) -> impl Fn(&[u8]) -> Result<ReceiptFacts, Message> + Send + Sync + 'static {
     move |receipt| {
-        let ReceiptVerdict { facts, seq: record, .. } =
+        let ReceiptVerdict { facts, seq: record, trust, .. } =
             verify_receipt(receipt, None, policy.as_deref(), &records).map_err(|error| with_causes!(error))?;
+        if let Trust::Unfollowed { policy } = trust {
+            return Err(msg!("trust-unfollowed", policy));
+        }
         Ok(ReceiptFacts {
             cluster: facts.cluster,
             item: facts.item,
@@ -84,20 +102,28 @@ pub fn verify_proof<T: Provable>(
     name: &str,
     bytes: &[u8],
     policy: Option<&str>,
-) -> Result<(T::Verdict, Trust), Failure> {
+) -> Result<Conclusion<T::Verdict>, Failure> {
     let bad = |error: ProofError| Failure::caused_by(msg!("receipt-verification-failed", name), with_causes!(error));
     let proof = Proof::<T>::parse_canonical(bytes).map_err(bad)?;
-    let verdict = proof.verify(records).map_err(bad)?;
+    let verdict = match proof.verify(records) {
+        Err(ProofError::Unconcluded(open)) => Err(*open),
+        verdict => Ok(verdict.map_err(bad)?),
+    };
     let own = proof.policy().fingerprint();
-    match policy {
-        None => Ok((verdict, Trust::SelfConsistent { policy: own })),
+    let trust = match policy {
+        None => Trust::SelfConsistent { policy: own },
         Some(given)
             if strongroom_ledger::Policy::parse_history(given).is_ok_and(|given| given.contains(proof.policy())) =>
         {
-            Ok((verdict, Trust::Trusted { policy: own, voter_changes: 0 }))
+            Trust::Trusted { policy: own, voter_changes: 0 }
         }
-        Some(_) => Err(Failure::failed(msg!("named-receipt-policy-mismatch", name))),
-    }
+        Some(_) => return Err(Failure::failed(msg!("named-receipt-policy-mismatch", name))),
+    };
+    let unexplained = proof.unexplained(records);
+    Ok(match verdict {
+        Ok(verdict) => Conclusion::Reached(Box::new(Certified { verdict, trust, unexplained })),
+        Err(verdict) => Conclusion::Open(Box::new(Certified { verdict, trust, unexplained })),
+    })
 }
 
 /// How far a verdict can be believed, in the reader's language.
@@ -106,13 +132,14 @@ pub fn trust_text(lang: Lang, trust: Trust) -> String {
         Trust::SelfConsistent { policy } => msg!("trust-self-consistent", policy),
         Trust::Trusted { policy, voter_changes: 0 } => msg!("trust-under-policy", policy),
         Trust::Trusted { policy, voter_changes } => msg!("trust-after-voter-changes", policy, count = voter_changes),
+        Trust::Unfollowed { policy } => msg!("trust-unfollowed", policy),
     })
 }
 
 /// Whether a policy from elsewhere was met.
 pub const fn trust_name(trust: Trust) -> &'static str {
     match trust {
-        Trust::SelfConsistent { .. } => "self-consistent",
+        Trust::SelfConsistent { .. } | Trust::Unfollowed { .. } => "self-consistent",
         Trust::Trusted { .. } => "trusted",
     }
 }

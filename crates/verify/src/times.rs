@@ -45,7 +45,9 @@ fn of_one(found: &Found, now: UnixMillis) -> Vec<Message> {
     let seals = match found {
         Found::Receipt(verdict) => vec![&verdict.facts],
         Found::Package(report) => report.items.iter().map(|(_, facts)| facts).collect(),
-        Found::Certificate(_) | Found::Removal(_) | Found::Sums(_) | Found::Inclusion(..) => Vec::new(),
+        Found::Certificate(_) | Found::Removal(_) | Found::Unconcluded(_) | Found::Sums(_) | Found::Inclusion(..) => {
+            Vec::new()
+        }
     };
     // A trial cluster's records can be set ahead on purpose.
     let sealed_at = seals.iter().filter(|facts| !facts.trial).map(|facts| facts.sealed_at).max();

@@ -22,7 +22,7 @@ use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
 use strongroom_types::{DrawId, Message, RecordSeq, UnixMillis, msg};
-use strongroom_verify::receipts;
+use strongroom_verify::receipts::{self, Certified, Conclusion};
 
 use crate::conditions::Conditions;
 use crate::{cells, proofs};
@@ -181,16 +181,25 @@ async fn verify(globals: &Globals, what: Verified, policy: Option<&Path>) -> Res
                 .into(),
         ),
     };
-    let (verdict, trust) =
+    let conclusion =
         receipts::verify_proof::<strongroom_package::draw::Draw>(&CustodyRecords, &name, &bytes, policy.as_deref())?;
     let output = globals.output();
-    output.show(&verdict_json(&name, &verdict, trust), |page| {
-        let told = output.lang.render(&msg!("draw-sample-reproduced"));
-        page.line(output.lang.pair(format!("✓ {name}"), told));
+    let Certified { verdict, trust, unexplained } = match conclusion {
+        Conclusion::Reached(certified) => *certified,
+        Conclusion::Open(open) => {
+            let json = proofs::verified(&name, "unconcluded", open.trust, &open.verdict.checkpoint).json();
+            let json = proofs::answered(json, &open.unexplained);
+            output.show(&json, |page| proofs::show_unconcluded(page, &name, &open))?;
+            return proofs::refuse_unexplained(&open.unexplained);
+        }
+    };
+    output.show(&proofs::answered(verdict_json(&name, &verdict, trust), &unexplained), |page| {
+        proofs::heading(page, &name, msg!("draw-sample-reproduced"), &unexplained);
         verdict_page(page, &verdict);
         page.line(receipts::trust_text(output.lang, trust));
         page.print(msg!("draw-proof-scope"));
-    })
+    })?;
+    proofs::refuse_unexplained(&unexplained)
 }
 
 fn verdict_json(name: &str, verdict: &DrawVerdict, trust: Trust) -> Value {

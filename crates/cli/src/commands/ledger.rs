@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::Failure;
+use strongroom_custody::{Fact, Reading};
+use strongroom_engine::succession;
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::{columns, facts, fields, keys, text_file};
 use strongroom_ledger::SignedCheckpoint;
@@ -188,8 +190,13 @@ async fn prove(globals: &Globals, auditor: &Auditor, seq: RecordSeq, to: Option<
 /// Prints the policies only if each follows from the one before, and both ends are tied to the context's.
 async fn policy_history(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
     let told = auditor.client.ask(FetchPolicyRequest { history: true }).await?;
-    let policies = strongroom_engine::succession::history(parse_policy(&told.first_policy)?, &told.successions)
-        .map_err(|error| Failure::caused_by(msg!("policy-history-unproved"), with_causes!(error)))?;
+    let unexplained = succession::unexplained(&told.successions);
+    let policies = succession::history(parse_policy(&told.first_policy)?, &told.successions);
+    if policies.is_err() && unexplained.parts().any(|(part, ..)| part.is_act()) {
+        return crate::proofs::refuse_unexplained(&unexplained);
+    }
+    let policies =
+        policies.map_err(|error| Failure::caused_by(msg!("policy-history-unproved"), with_causes!(error)))?;
     match auditor.policy.as_ref().map(|own| policies.iter().position(|policy| policy == own)) {
         None | Some(Some(0)) => {}
         Some(None) => {
@@ -201,8 +208,8 @@ async fn policy_history(globals: &Globals, auditor: &Auditor) -> Result<(), Fail
             let (leaf, ..) = newest.prove_inclusion(RecordSeq(0)).await?;
             let request = request!(ListRecordsRequest { page_size: 1 });
             let first = auditor.client.ask(request).await?.records.into_iter().next().unwrap_or_default();
-            let record = strongroom_custody::Record::from_bytes(&first.record).ok();
-            let named = record.as_ref().and_then(|record| record.bytes(strongroom_custody::Fact::Policy));
+            let record = Reading::of(&first.record).and_then(Reading::known).ok();
+            let named = record.as_ref().and_then(|record| record.bytes(Fact::Policy));
             if check_record(&first)? != leaf || named != Some(policies[0].fingerprint().as_bytes()) {
                 return Err(Failure::failed(msg!("policy-history-unproved")));
             }
@@ -213,7 +220,7 @@ async fn policy_history(globals: &Globals, auditor: &Auditor) -> Result<(), Fail
     let output = globals.output();
     output.show(&json!({ "fingerprints": fingerprints, "history": history }), |page| page.line(history.trim_end()))?;
     output.warn(msg!("policy-history-fingerprints", fingerprints = fingerprints.join("\n")));
-    Ok(())
+    crate::proofs::refuse_unexplained(&unexplained)
 }
 
 async fn policy(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {

@@ -18,9 +18,12 @@ use strongroom_package::certificate::{Archives, Holders};
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
-use strongroom_types::{ItemDigest, ItemId, Joint, Message, PrincipalId, RecordSeq, Sha256Digest, UnixMillis, msg};
-use strongroom_verify::paths::{Certified, Checked, Found, Verification};
-use strongroom_verify::{receipts, times};
+use strongroom_types::{
+    ItemDigest, ItemId, Joint, Message, PrincipalId, RecordSeq, Sha256Digest, Unexplained, UnixMillis, msg,
+};
+use strongroom_verify::paths::{Checked, Found, Verification};
+use strongroom_verify::receipts::{self, Certified};
+use strongroom_verify::times;
 
 use crate::proofs;
 use crate::station::StationFolder;
@@ -75,9 +78,13 @@ impl Verify {
         };
         let all = asked.run(&output, &CustodyRecords)?;
         let bad = all.iter().filter(|checked| checked.outcome.is_err()).count();
+        let open = all.iter().filter_map(Checked::unexplained).count();
         let remarks = times::remarks(&all, TlsTime::system().now());
-        let with_remarks = |(checked, remarks): (_, &Vec<_>)| {
+        let with_remarks = |(checked, remarks): (&Checked, &Vec<_>)| {
             let mut json = json(checked);
+            if checked.outcome.is_ok() {
+                json = proofs::answered(json, checked.unexplained().unwrap_or(&Unexplained::default()));
+            }
             json["time_remarks"] = remarks.iter().map(Message::english).collect();
             json
         };
@@ -88,8 +95,11 @@ impl Verify {
                 remarks.iter().for_each(|remark| page.line(format!("! {}", output.lang.render(remark))));
             }
             if all.len() > 1 {
-                let (good, bad) = (all.len() - bad, bad);
-                page.print(msg!("verify-summary-counts", verified = good, failed = bad));
+                let (verified, failed) = (all.len() - bad - open, bad);
+                page.print(match open {
+                    0 => msg!("verify-summary-counts", verified, failed),
+                    undecided => msg!("verify-summary-counts-undecided", verified, failed, undecided),
+                });
             }
             if bad == 0 && asked.checkpoint.is_some() {
                 page.print(msg!("checkpoint-same-ledger"));
@@ -110,32 +120,38 @@ impl Verify {
             }
             page.print(msg!("verify-proof-starts-at-docking"));
         })?;
-        if bad == 0 {
-            Ok(())
-        } else {
-            Err(Failure::failed(msg!("verify-failure-count", count = bad, total = all.len())))
+        match (bad, open) {
+            (0, 0) => Ok(()),
+            (0, count) => Err(Failure::too_old(msg!("verify-too-old-count", count, total = all.len()))),
+            (count, _) => Err(Failure::failed(msg!("verify-failure-count", count, total = all.len()))),
         }
     }
 }
 
 fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
     let (path, lang) = (visible_line(&checked.path.display().to_string()), output.lang);
-    let heading = |page: &mut Page, verdict: Message| page.line(lang.pair(format!("✓ {path}"), lang.render(&verdict)));
+    let unexplained = checked.unexplained().cloned().unwrap_or_default();
+    let heading = |page: &mut Page, valid: Message| proofs::heading(page, &path, valid, &unexplained);
     let ending = |page: &mut Page, trust: Trust| {
         page.line(receipts::trust_text(lang, trust));
         page.line("");
     };
     match &checked.outcome {
-        Ok(Found::Receipt(verdict)) if !whole => {
+        Ok(Found::Receipt(verdict)) if !whole && unexplained.is_empty() => {
             let trust = match verdict.trust {
                 Trust::Trusted { .. } => output.lang.render(&msg!("label-trusted")),
-                Trust::SelfConsistent { .. } => output.lang.render(&msg!("label-self-consistent-only")),
+                Trust::SelfConsistent { .. } | Trust::Unfollowed { .. } => {
+                    output.lang.render(&msg!("label-self-consistent-only"))
+                }
             };
             page.line(format!("✓ {path}  {}  {trust}", verdict.facts.item));
         }
         Ok(Found::Receipt(verdict)) => {
             let has_file = verdict.file.is_some();
             heading(page, if has_file { msg!("verify-original-matches") } else { msg!("verify-receipt-without-file") });
+            if has_file && !unexplained.is_empty() {
+                page.print(msg!("verify-file-is-as-in-receipt"));
+            }
             receipt_facts(page, verdict);
             ending(page, verdict.trust);
         }
@@ -156,8 +172,15 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
             removal_facts(page, output, verdict);
             ending(page, certified.trust);
         }
+        Ok(Found::Unconcluded(certified)) => {
+            proofs::show_unconcluded(page, &path, certified);
+            page.line("");
+        }
         Ok(Found::Package(report)) => {
             heading(page, msg!("verify-package-intact"));
+            if !unexplained.is_empty() {
+                page.print(msg!("verify-package-intact"));
+            }
             package::show(page, output, report);
             ending(page, report.trust);
         }
@@ -295,13 +318,16 @@ fn json(checked: &Checked) -> Value {
             proof.and(disposed).and(outside_json(&verdict.archives, &verdict.holders))
         }
         Ok(Found::Removal(certified)) => return removal_json(&path, certified),
+        Ok(Found::Unconcluded(certified)) => {
+            proofs::verified(&path, "unconcluded", certified.trust, &certified.verdict.checkpoint)
+        }
         Ok(Found::Package(report)) => package::json_fields(&path, report),
         Ok(Found::Inclusion(record, checkpoint)) => keys![
             path, verified: true, kind: "tlog-proof", trust: "trusted", record, checkpoint_size: checkpoint.head().size,
             cosigned_by: proofs::cosigners(checkpoint),
         ],
         Ok(Found::Sums(files)) => keys![path, verified: true, kind: "sums", files],
-        Err(failure) => keys![path, verified: false, error: failure.message()],
+        Err(failure) => keys![path, verified: false, answer: "invalid", error: failure.message()],
     };
     fields.json()
 }

@@ -8,7 +8,7 @@ mod steps;
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ActivityId, BatchId, CaseId, CorrectionId, ItemId, Message, PrincipalId, ProfileName, Reason, RecordSeq, ToMessage,
-    UnixMillis, msg,
+    UnixMillis, Unknown, msg,
     rows::{Key, MemoryRows, RowError, Rows, Table, TableId, encode},
 };
 
@@ -26,6 +26,7 @@ use crate::{
     base::{
         cluster::newest_first,
         record::{Fact, Record, Value},
+        rules::Rules,
     },
     keeping::{
         KeepingRow,
@@ -292,6 +293,17 @@ impl Replay {
             Mistake::Outages(_) => Ok(()),
         }
     }
+}
+
+/// The rules version that this record puts in force, if it is later than this program's. Such rules may keep other rows for
+/// the same records.
+#[must_use]
+pub fn later_rules(record: &Record) -> Option<Unknown> {
+    let state = record.message(Fact::State).filter(|_| record.act == Act::NodeChange && record.refused.is_none())?;
+    state.id().filter(|id| ["state-rules-first", "state-rules-raised"].contains(id))?;
+    let version = |part: &Message| if let Message::Number(number) = part { u64::try_from(*number).ok() } else { None };
+    let newest = state.parts().into_iter().filter_map(version).max()?;
+    (newest > Rules::NEWEST.0.into()).then_some(Unknown::Rules(newest))
 }
 
 /// A record and where it stands.

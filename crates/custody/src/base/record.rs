@@ -563,6 +563,9 @@ pub enum RecordError {
     /// They decode, but are not the one form of that record.
     #[error("these bytes are not the canonical form of their record")]
     NotCanonical,
+    /// Its act or the reason of its refusal is unknown.
+    #[error("this record is of a later release")]
+    OfLaterRelease,
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ use crate::{
         clock::{self, CLOCK},
         cluster::newest_first,
         context::Signature,
+        reading::Reading,
         record::{Fact, Record},
         step::Stop,
     },
@@ -205,7 +206,7 @@ pub fn last(rows: &(impl Rows + ?Sized)) -> Result<Option<RestoreRow>, RowError>
 
 /// The order that a record of a discontinuity holds; none where it is of something else.
 pub fn order_of(record: &[u8]) -> Result<Option<RestoreOrder>, Message> {
-    let record = Record::from_bytes(record).map_err(Message::prose)?;
+    let record = Reading::of(record).and_then(Reading::known).map_err(Message::prose)?;
     if record.act != Act::ClusterRestore || record.refused.is_some() {
         return Ok(None);
     }

@@ -19,7 +19,8 @@ use strongroom_types::{
 use crate::{
     base::{
         check::check_given,
-        record::{Fact, Facts, Record},
+        reading::Reading,
+        record::{Fact, Facts},
         step::Stop,
     },
     registers::{
@@ -226,7 +227,7 @@ pub fn refuse_impossible((old, new): (NodeId, NodeId), wanted: &[NodeId], now: &
 
 /// The fingerprint of the next policy, from the record that approved a replacement, changed the log's key or the witnesses, or began the cluster anew.
 pub fn next_policy(record: &[u8]) -> Result<[u8; 32], Message> {
-    let record = Record::from_bytes(record).map_err(Message::prose)?;
+    let record = Reading::of(record).and_then(Reading::known).map_err(Message::prose)?;
     if !matches!(record.act, Act::VoterApprove | Act::KeysChange | Act::WitnessSet | Act::ClusterRestore)
         || record.refused.is_some()
     {

@@ -2,6 +2,9 @@
 //!
 //! Every record has to open its leaf, the leaves have to be those of the checkpoint, and what the records come to has to have
 //! the digest that each hourly record says. Rows of a node, where they are given, have to be the same one by one.
+//!
+//! A later release's record may change rows in a way that this program cannot follow. A difference after such a record accuses
+//! nobody: it ends the comparison, the remaining records are still proved, and the answer is "too old".
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader, Lines};
@@ -11,19 +14,20 @@ use clap::Args;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use strongroom_client::Failure;
-use strongroom_custody::Record;
-use strongroom_custody::audit::replay::{Compared, Replay, RowDifference};
+use strongroom_custody::audit::replay::{self, Compared, Replay, RowDifference};
 use strongroom_custody::audit::retained;
+use strongroom_custody::{Reading, Record};
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::{fields, keys};
-use strongroom_ledger::{Frontier, Policy, SignedCheckpoint, TreeHead};
+use strongroom_ledger::{Frontier, Leaf, Policy, SignedCheckpoint, TreeHead};
 use strongroom_proto::ledger::LedgerRecord;
 use strongroom_terminal::session::Globals;
 use strongroom_types::rows::TableId;
-use strongroom_types::{Message, RecordSeq, msg, with_causes};
+use strongroom_types::{Message, RecordSeq, Unexplained, Unknown, msg, with_causes};
 use strongroom_verify::auditor::check_record;
 
 use super::export::{HeadLine, RecordLine, RowsLine};
+use crate::proofs;
 
 #[derive(Debug, Args)]
 pub(crate) struct Recompute {
@@ -35,34 +39,41 @@ pub(crate) struct Recompute {
     policy: Option<PathBuf>,
 }
 
-/// The result of an audit that found no difference.
+/// The result of an audit that found no fault.
 struct Found {
     records: u64,
     digests: Vec<Compared>,
-    rows: u64,
+    /// None where the comparison ended early.
+    rows: Option<u64>,
     passkey_signatures: usize,
     compared: Option<u64>,
     checkpoint: u64,
     trust: &'static str,
+    unexplained: Unexplained,
+    difference: Option<Message>,
 }
 
 impl Recompute {
     pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let policy = crate::proofs::policy(globals, self.policy.as_deref())?;
+        let policy = proofs::policy(globals, self.policy.as_deref())?;
         let found = recompute(&self.records, self.rows.as_deref(), policy.as_deref())?;
         let output = globals.output();
-        output.show(&found_json(&found), |page| {
+        output.show(&proofs::answered(found_json(&found), &found.unexplained), |page| {
             let trust = output.lang.in_brackets(output.lang.render(&Message::term(found.trust)));
             page.fields(fields![found;
                 records, checkpoint: format!("{}{trust}", found.checkpoint), digests: found.digests.len(), rows,
                 passkey_signatures: Some(found.passkey_signatures).filter(|count| *count > 0),
                 rows_compared: found.compared,
             ]);
-            page.print(msg!("recompute-digests-match"));
+            page.print(match &found.difference {
+                None => msg!("recompute-digests-match"),
+                Some(difference) => msg!("recompute-ended-early", difference),
+            });
             if found.compared.is_some() {
                 page.print(msg!("recompute-rows-match"));
             }
-        })
+        })?;
+        proofs::refuse_unexplained(&found.unexplained)
     }
 }
 
@@ -75,6 +86,11 @@ struct Audit<'a> {
     digests: Vec<Compared>,
     /// The checkpoint's tree head.
     head: TreeHead,
+    unexplained: Unexplained,
+    /// Rules that this program does not know. They count as unexplained only once something differs.
+    later_rules: Option<(RecordSeq, Unknown)>,
+    /// The difference that ended the comparison.
+    difference: Option<Message>,
 }
 
 fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Result<Found, Failure> {
@@ -92,19 +108,22 @@ fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Resul
     if audit.next < audit.head.size {
         return Err(Failure::failed(msg!("ledger-export-truncated", expected = audit.head.size, count = audit.next)));
     }
-    if let Some(seq) = audit.replay.unmigrated() {
+    let is_whole = audit.difference.is_none();
+    if let Some(seq) = audit.replay.unmigrated().filter(|_| is_whole) {
         return Err(
             Failure::failed(msg!("recompute-migration-missing", record = seq.0)).hint(msg!("hint-migrate-and-export"))
         );
     }
     Ok(Found {
         records: audit.next,
-        rows: audit.replay.sum().rows,
+        rows: Some(audit.replay.sum().rows).filter(|_| is_whole),
         passkey_signatures: audit.replay.passkeys().verified(),
-        compared,
+        compared: compared.filter(|_| is_whole),
         checkpoint: audit.head.size,
         trust: if policy.is_some() { "trusted" } else { "self-consistent" },
         digests: audit.digests,
+        unexplained: audit.unexplained,
+        difference: audit.difference,
     })
 }
 
@@ -128,8 +147,8 @@ impl<'a> Audit<'a> {
                 signed.map_err(|error| unreadable(&error))?.checkpoint().head()
             }
         };
-        let (replay, frontier) = (Replay::default(), Frontier::default());
-        Ok(Self { records, replay, frontier, next: 0, digests: Vec::new(), head })
+        let (replay, frontier, digests, unexplained) = Default::default();
+        Ok(Self { records, replay, frontier, next: 0, digests, head, unexplained, later_rules: None, difference: None })
     }
 
     /// Follows one record; false where there is none left.
@@ -161,12 +180,22 @@ impl<'a> Audit<'a> {
             return Err(Failure::failed(msg!("recompute-record-erased", record = line.seq)));
         }
         self.frontier.push(leaf.hash());
-        let record = Record::from_bytes(&record.record).map_err(|error| {
+        let reading = Reading::of(&record.record).map_err(|error| {
             Failure::caused_by(msg!("ledger-export-record-unreadable", record = line.seq), with_causes!(error))
         })?;
+        self.unexplained.note(leaf.seq, reading.unknown.iter().copied());
+        if let (None, Ok(record)) = (&self.difference, reading.known()) {
+            self.later_rules = self.later_rules.or(replay::later_rules(&record).map(|rules| (leaf.seq, rules)));
+            self.follow(&leaf, &record).or_else(|failure| self.end_comparison(failure))?;
+        }
+        self.next += 1;
+        Ok(true)
+    }
+
+    fn follow(&mut self, leaf: &Leaf, record: &Record) -> Result<(), Failure> {
         let compared = self
             .replay
-            .follow(RecordSeq(line.seq), leaf.clock, &record)
+            .follow(leaf.seq, leaf.clock, record)
             .map_err(|error| Failure::caused_by(msg!("ledger-recompute-failed"), with_causes!(error)))?;
         if let Some(compared) = compared {
             if !compared.agrees() {
@@ -174,8 +203,19 @@ impl<'a> Audit<'a> {
             }
             self.digests.push(compared);
         }
-        self.next += 1;
-        Ok(true)
+        Ok(())
+    }
+
+    /// A difference is a fault, unless something unknown came before it.
+    fn end_comparison(&mut self, difference: Failure) -> Result<(), Failure> {
+        if let Some((seq, rules)) = self.later_rules {
+            self.unexplained.note(seq, [rules]);
+        }
+        if self.unexplained.is_empty() {
+            return Err(difference);
+        }
+        self.difference = Some(difference.message().clone());
+        Ok(())
     }
 
     /// The leaves so far have to be those of the checkpoint, where it is of so many.
@@ -210,10 +250,12 @@ impl<'a> Audit<'a> {
         let (after, last) = (bytes(&page.after)?, page.last.as_deref().map(bytes).transpose()?);
         let rows = page.rows.iter().map(|(key, value)| Ok((bytes(key)?, bytes(value)?)));
         let rows = rows.collect::<Result<Vec<_>, Failure>>()?;
-        match self.replay.first_difference(&after, last.as_deref(), &rows) {
-            None => Ok(rows.len() as u64),
-            Some(difference) => Err(row_differs(&difference, self.next)),
+        if self.difference.is_none()
+            && let Some(difference) = self.replay.first_difference(&after, last.as_deref(), &rows)
+        {
+            self.end_comparison(row_differs(&difference, self.next))?;
         }
+        Ok(rows.len() as u64)
     }
 
     fn differs(&self, compared: &Compared) -> Failure {
@@ -254,7 +296,7 @@ fn found_json(found: &Found) -> Value {
     });
     let fields = keys![found;
         records, checkpoint_size: found.checkpoint, trust: found.trust, digests: digests, rows, passkey_signatures,
-        rows_compared: found.compared,
+        rows_compared: found.compared, difference,
     ];
     fields.json()
 }

@@ -16,7 +16,7 @@ use strongroom_proto::{ingest::FetchReceiptRequest, ledger::FetchPolicyRequest, 
 use strongroom_terminal::session::Globals;
 use strongroom_types::{ClusterId, ItemId, Reason, limits, msg, with_causes};
 use strongroom_verify::{
-    paths::{Found, Verification},
+    paths::{Checked, Found, Verification},
     receipts,
 };
 
@@ -132,7 +132,9 @@ fn files_below(paths: Vec<PathBuf>) -> Result<Vec<PathBuf>, Failure> {
 
 fn proved(globals: &Globals, path: &Path, policy: &str, cluster: ClusterId) -> Result<Proved, Failure> {
     let asked = Verification { paths: vec![path.to_owned()], policy: Some(policy.to_owned()), ..Default::default() };
-    match asked.run(&globals.output(), &CustodyRecords)?.pop().map(|checked| checked.outcome).transpose()? {
+    let checked = asked.run(&globals.output(), &CustodyRecords)?.pop();
+    checked.as_ref().and_then(Checked::unexplained).map_or(Ok(()), crate::proofs::refuse_unexplained)?;
+    match checked.map(|checked| checked.outcome).transpose()? {
         Some(Found::Receipt(verdict)) if verdict.facts.cluster == cluster => {
             Ok(Proved::Sealed(Box::new(verdict.facts)))
         }
