@@ -8,7 +8,7 @@ use strongroom_client::copy_out::outgoing::Outgoing;
 use strongroom_client::report::Reporter;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::text_file;
-use strongroom_ledger::Policy;
+use strongroom_ledger::{Policy, PolicyFingerprint};
 use strongroom_package::bag::{self, BagProof, Contents, ContentsItem, History};
 use strongroom_package::check::{self, BagRecords, Folder, Given};
 use strongroom_package::{FileDigests, Receipt, agency, page, stamp, verify_receipt};
@@ -39,6 +39,12 @@ pub(crate) struct Assembly<'a, R> {
 
 impl<R: BagRecords> Assembly<'_, R> {
     pub(crate) async fn write(&self, part: &Part, folder: PathBuf) -> Result<Made, Failure> {
+        // The policy of the receipts: a later one could not vouch for them.
+        let policy = Policy::parse_canonical(&self.opened.policy).map_err(unproved)?.fingerprint();
+        if let Some(digest) = self.finished(part, &folder, policy) {
+            let record = self.record(part, digest).await?.evidence.leaf.seq;
+            return Ok(Made { folder, digest, policy, record, beside: Vec::new() });
+        }
         let mut files = Files { folder, listed: BTreeMap::new() };
         let mut shared = BTreeSet::new();
         for item in &part.items {
@@ -64,10 +70,20 @@ impl<R: BagRecords> Assembly<'_, R> {
         files.put(bag::TLOG_PROOF, proof.evidence.proof.to_string().as_bytes())?;
         files.put(bag::PROOF, &proof.to_bytes())?;
         check_as_its_receiver(self.records, &files.folder, part)?;
-        // The policy of the receipts: a later one could not vouch for them.
-        let policy = Policy::parse_canonical(&self.opened.policy).map_err(unproved)?.fingerprint();
         let record = proof.evidence.leaf.seq;
         Ok(Made { folder: files.folder, digest, policy, record, beside: Vec::new() })
+    }
+
+    /// The digest of this bag, if an earlier run has finished it. It may be stamped, signed or burnt, and another release or
+    /// template would give it another digest.
+    fn finished(&self, part: &Part, top: &Path, policy: PolicyFingerprint) -> Option<Sha256Digest> {
+        let folder = top.join(bag::PROOF).exists().then(|| Folder::walk(top))?.ok()?;
+        let bar = self.reporter.bytes(&part.name, folder.size_bytes());
+        let given = Given { policy: Some(policy), ..Given::default() };
+        let facts = check::package(&folder, given, self.records, &|bytes| bar.inc(bytes)).ok()?.facts;
+        let items: BTreeSet<_> = part.items.iter().map(|item| item.item).collect();
+        let wanted = (self.request, u64::from(part.number), u64::from(part.count), items);
+        ((facts.request, facts.bag, facts.bags, facts.items) == wanted).then_some(facts.digest)
     }
 
     /// Time of the first assembly.

@@ -100,7 +100,10 @@ impl Package {
                     plan.papers = Some(papers);
                 }
                 let opened = client.ask(opening(session, &plan)?).await?;
-                let plan = Plan::from_bytes(&opened.plan)?;
+                let mut plan = Plan::from_bytes(&opened.plan)?;
+                if let Some(papers) = &mut plan.papers {
+                    papers.complete(&said);
+                }
                 let (request, templates) = (self.request, self.templates.as_deref());
                 let outgoing = &outgoing;
                 let assembly =

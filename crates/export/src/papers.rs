@@ -29,6 +29,12 @@ impl Papers {
         Ok(Self { dossier, said })
     }
 
+    /// Fills what the forms of this release ask for and those of the first run did not.
+    pub(crate) fn complete(&mut self, said: &Said) {
+        let more = self.dossier.complete(&self.said, said);
+        self.said.extend(more);
+    }
+
     /// The fields for the register: those given now, or else those of the first run.
     pub(crate) fn registered(&self, said: &Said) -> Said {
         self.dossier.registered(&self.said.clone().into_iter().chain(said.clone()).collect())

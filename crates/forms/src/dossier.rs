@@ -124,6 +124,23 @@ impl Dossier {
         })
     }
 
+    /// Completes a dossier that was kept with the fields `first`. The release that read it saw to it that its own forms were
+    /// filled, so a field that is empty now is one that it did not ask for. Answers the part of `said` that fills such fields.
+    pub fn complete(&mut self, first: &Values, said: &Values) -> Values {
+        self.name_transcripts();
+        let forms: Vec<_> = self.kinds.iter().map(|kind| self.form(*kind, first)).collect();
+        let is_open = |name: &String| forms.iter().flat_map(Form::to_type).any(|(open, _)| open == name);
+        let fills = |name: &str| self.names(name.split('.').next().unwrap_or(name)).iter().any(is_open);
+        said.clone().into_iter().filter(|(name, _)| fills(name) && !first.contains_key(name)).collect()
+    }
+
+    /// Of the whole request: a transcript may be on another disc than its recording.
+    fn name_transcripts(&mut self) {
+        if let Some(words) = nature::transcripts(&self.facts.rows) {
+            self.facts.usual.entry("transcript".to_owned()).or_insert(words);
+        }
+    }
+
     /// The part of `said` that goes into the register when the session begins.
     pub fn registered(&self, said: &Values) -> Values {
         let entry = |(name, text): (&String, &String)| {
@@ -152,8 +169,6 @@ impl Dossier {
 
         let mut known = of_request(reader, &request, act).await?;
         known.extend(std::mem::take(&mut facts.values).into_iter().filter(|(_, text)| !text.is_empty()));
-        // Of the whole request: a transcript may be on another disc than its recording.
-        facts.usual.extend(nature::transcripts(&facts.rows).map(|words| ("transcript".to_owned(), words)));
         facts.usual.insert("applicant".to_owned(), request.requester.clone());
         // A person without a unit works for the whole agency. Of an applicant from outside, only the register can say
         // that.
@@ -174,7 +189,9 @@ impl Dossier {
             }
         };
         kinds.extend(matches!(act, RequestAct::Transfer | RequestAct::Provide).then_some(Kind::TransferRegister));
-        Ok(Self { facts, kinds, to_register, has_playable_copies: false })
+        let mut dossier = Self { facts, kinds, to_register, has_playable_copies: false };
+        dossier.name_transcripts();
+        Ok(dossier)
     }
 
     /// The facts that fill one of its forms.
@@ -326,6 +343,22 @@ mod tests {
         }
         let refused = transfer(Values::new(), &["receiving_org"]).check(&values! { receiving_org: "陈某" });
         assert!(refused.is_err_and(|why| why.to_string().contains("cannot be 陈某")));
+    }
+
+    #[test]
+    fn a_field_that_an_earlier_release_did_not_ask_for_is_derived_or_typed_later() {
+        let first = values! { purpose_of_proof: "占道经营" };
+        let said = values! { purpose_of_proof: "另一事项", transcript: "见询问笔录" };
+        for (media_type, transcript) in [("video", "未附声音内容的文字记录。"), ("audio", "见询问笔录")]
+        {
+            let mut kept = Dossier { kinds: vec![Kind::ProductionNote], ..transfer(Values::new(), &[]) };
+            kept.facts.rows = vec![values! { media_type: media_type }];
+            let mut all = kept.complete(&first, &said);
+            all.extend(first.clone());
+            let form = kept.form(Kind::ProductionNote, &all);
+            let cell = |wanted| form.cells().find(|(name, _)| *name == wanted).map(|(_, cell)| cell.text.as_str());
+            assert_eq!([cell("transcript"), cell("purpose_of_proof")], [Some(transcript), Some("占道经营")]);
+        }
     }
 
     #[test]
