@@ -9,7 +9,8 @@ Run it once for each release. It overwrites no archive, because the tests have t
     files/           originals with their receipts
     profiles/        the profiles of the release
     items.json       the item of each original
-    out/             a copy-out, a certificate of disposal, a checkpoint, a proof of a draw, a package
+    out/             a copy-out, a certificate of disposal, a checkpoint, a proof of a draw, a package; since
+                     0.2.0 also an auditor's exports of records and rows
     backups/, passkey/, station-state/    where the release had them
     nas/             an archive in a folder, which n1 writes through the link cluster/nodes/n1/nas
     dock/            a station that was killed: it has cleared one card, and holds the only copy of another
@@ -237,6 +238,8 @@ def start_station():
 
 def stop_apart():
     say("ledger checkpoint --to out/checkpoint")
+    say("ledger rows --to out/rows.jsonl")
+    say("ledger export --to out/records.jsonl")
     say("dev kill n3 --dir cluster")
     ingest("late", 70_000)
     if has("archive"):

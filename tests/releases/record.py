@@ -138,6 +138,16 @@ def metrics(release: Release) -> Iterator[str]:
     return release.found(r'"(strongroom_\w+)"', "crates/node/src/metrics.rs")
 
 
+def records(release: Release) -> Iterator[str]:
+    """The numbers in records with their names, which packages hold too."""
+    for kind, pattern, file in [
+        ("act", r'^    (\d+) \w+ "([^"]+)" \[', "declarations/src/table.rs"),
+        ("fact", r'^        (\d+) \w+ = "(\w+)",', "custody/src/base/record.rs"),
+        ("reason", r'^    (\d+) \w+ "(\w+)" \w+;', "types/src/reason.rs"),
+    ]:
+        yield from (f"{kind} {number}: {name}" for number, name in release.found(pattern, f"crates/{file}"))
+
+
 def version(release: Release) -> list[str]:
     return output(release.binary, "--version").splitlines()
 
@@ -156,7 +166,8 @@ def output(*words: str) -> str:
 
 
 def main(commit: str, *names: str) -> None:
-    lists: list[Callable[[Release], Iterable[str]]] = [calls, commands, frozen, keys, metrics, routes, tour, version]
+    lists: list[Callable[[Release], Iterable[str]]]
+    lists = [calls, commands, frozen, keys, metrics, records, routes, tour, version]
     binary = output(str(HERE / "build.sh"), commit).strip()
     folder = HERE / binary.rsplit("-", 1)[1]
     folder.mkdir(exist_ok=True)

@@ -59,6 +59,8 @@ def main() -> None:
                 since_f714812(items[0])
                 station()
                 archive(items[0])
+            if has("takeover"):
+                since_6ccf61a()
             ledger()
             machines(items[0])
         finally:
@@ -329,6 +331,25 @@ def since_f714812(item: str) -> None:
     for line in [
         *["cluster quota", "device numbers D3 A3", "register look-alikes", "--as recorder activity proposed"],
         *["cluster rebalance", "cluster orphans", "cluster samples", "loss list"],
+    ]:
+        run(line)
+
+
+def since_6ccf61a() -> None:
+    Path("matters.csv").write_text(
+        "任务编号,执法人员,执法证号,开始时间,结束时间,类型,地点,当事人\nM-1,recorder,F1,2026/3/2 9:10,2026/3/2 9:47,巡查,北门,某店\n"
+    )
+    Path("old").mkdir()
+    Path("old/a.bin").write_bytes(os.urandom(3000))
+    Path("index.csv").write_text("编号,文件路径,拍摄时间\nZ1,a.bin,2022/3/1 9:30\n")
+    for line in [
+        *["--as system matter import matters.csv --unit U1", "--as system matter import matters.csv --unit U1 --apply"],
+        *["matter doubts", "--as system event list", "holder list", "sso list"],
+        "--as legal takeover open old --system x --custodian custodian",
+        "takeover run old --folder old --index index.csv --unit U1",
+        *["takeover run old --apply", "takeover finish old --report report.csv", "takeover list"],
+        *["cluster maintenance announce n3 --for 1h --reason x", "cluster maintenance"],
+        *["cluster maintenance end n3 --reason x", "passkey set-idle-timeout 15 --reason x"],
     ]:
         run(line)
 

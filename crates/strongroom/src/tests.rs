@@ -13,7 +13,10 @@ use prost_reflect::{DescriptorPool, FieldDescriptor, Kind};
 use prost_types::FileDescriptorSet;
 use sha2::{Digest as _, Sha256};
 use strongroom_console::route;
+use strongroom_custody::Fact;
 use strongroom_i18n::json;
+use strongroom_profile::act::Act;
+use strongroom_types::Reason;
 
 use crate::arguments::Arguments;
 use crate::lang;
@@ -74,6 +77,39 @@ fn this_build_has_a_new_number_and_at_most_one_new_rules_version() {
     let rules = |line: &String| line.split_once("rules version ")?.1.trim_end_matches(')').parse::<u32>().ok();
     let last = released.iter().filter_map(rules).max().expect("a release names its rules");
     assert!(strongroom_machine::rules::NEWEST <= last + 1, "version {} serves until the next release", last + 1);
+}
+
+/// A package's histories hold the names too, and its verifier compares them.
+#[test]
+fn every_released_act_fact_and_reason_keeps_its_number_and_its_name() {
+    let own = record_numbers();
+    assert_kept("records", |released| released.iter().filter(|line| !own.contains(*line)).cloned().collect());
+}
+
+#[test]
+fn the_changelog_names_each_number_at_which_the_verifiers_of_0_2_0_stop() {
+    let (released, changelog) = (list("6ccf61a", "records"), include_str!("../../../CHANGELOG.md"));
+    let is_told = |line: &String| released.contains(line) || changelog.contains(&format!("`{}`", parts(line).1));
+    let untold: Vec<_> = record_numbers().into_iter().filter(|line| !is_told(line)).collect();
+    assert!(untold.is_empty(), "tell courts and auditors of {untold:?}, as docs/dev/releases.md says");
+}
+
+/// The page in a package knows no list. It takes whatever lies above its release's highest number for a later release's.
+#[test]
+fn new_acts_and_facts_are_numbered_above_the_released_ones_and_the_page_knows_the_highest() {
+    let released: BTreeSet<_> = releases().iter().flat_map(|release| list(release, "records")).collect();
+    let page = String::from_utf8(strongroom_package::page::files().swap_remove(0).1).expect("text");
+    let [act, fact] = ["act ", "fact "].map(|kind| {
+        let numbers = |lines: &BTreeSet<String>| -> BTreeSet<u32> {
+            lines.iter().filter_map(|line| parts(line).0.strip_prefix(kind)?.parse().ok()).collect()
+        };
+        let (old, own) = (numbers(&released), numbers(&record_numbers()));
+        let highest = old.last().expect("a release lists its numbers");
+        assert!(own.difference(&old).all(|new| new > highest), "give a new {kind}a number above {highest}");
+        *own.last().expect("there are some")
+    });
+    let line = format!("const NEWEST = {{ act: {act}, fact: {fact} }};");
+    assert!(page.contains(&line), "crates/package/page/ledger.js must say: {line}");
 }
 
 #[test]
@@ -137,6 +173,8 @@ fn list(release: &str, name: &str) -> Vec<String> {
     let text = match fs::read_to_string(format!("{RELEASES}/{release}/{name}.txt")) {
         // The first two releases name no rules version, and have no recorded log.
         Err(_) if ["version", "frozen"].contains(&name) && ["ce1cbef", "9df72f9"].contains(&release) => String::new(),
+        // The next release has every number of these.
+        Err(_) if name == "records" && ["ce1cbef", "9df72f9", "f714812"].contains(&release) => String::new(),
         read => read.expect("reads"),
     };
     let counts = |line: &&str| !SUPERSEDED.iter().any(|(of, start)| *of == release && line.starts_with(start));
@@ -145,6 +183,17 @@ fn list(release: &str, name: &str) -> Vec<String> {
 
 fn parts(line: &str) -> (&str, &str) {
     line.split_once(": ").expect("a subject and what is said of it")
+}
+
+/// As `records.txt` lists them.
+fn record_numbers() -> BTreeSet<String> {
+    fn line(kind: &str, part: impl minicbor::Encode<()>, name: &str) -> String {
+        let number: u32 = minicbor::decode(&strongroom_types::rows::encode(&part)).expect("a number");
+        format!("{kind} {number}: {name}")
+    }
+    let acts = Act::ALL.iter().map(|act| line("act", act, act.name()));
+    let facts = Fact::ALL.iter().map(|fact| line("fact", fact, fact.name()));
+    acts.chain(facts).chain(Reason::ALL.iter().map(|reason| line("reason", reason, reason.name()))).collect()
 }
 
 fn descriptors() -> DescriptorPool {

@@ -7,8 +7,9 @@
 //! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
 //! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. People may view what they must label, approve or attest. Items are copied to off-site archives. Senders and units have quotas. Batches of disposal form series. |
 //! | 5 | A new cluster starts on the version that its genesis file names. A report of a bad shard that arrives after its repair is dropped. Every part goes by one standing of an item: open requests keep it, a secret ends earlier grants and stays out of archives, and its bytes are known again when it is gone. Stations and consoles register their copies. Footage follows its camera's number. People can be replaced in a disposal. Narrow footage is re-encoded. Archives know other histories, drills and decisions that are not off-site. A restore leaves numbers out, and what was erased before it can be quarantined. An announced length must fit its quotas. Maintenance holds a rebuild back. A new node may have the names of a lost one. A jump of most clocks is recorded. A recording that is gone leaves its times, and has no deadline if it comes back. A register takes a blank label for none. Whoever had a camera may view a visit that was confirmed afterwards, or disown a recording. People are registered by the list. Fields of papers are known by their words. A derived item can be withdrawn, and a masked copy has one track of each kind. A later chapter that has only the time of the first is a finding. The idle timeout of logins is a setting. A case system posts matters, which tag recordings. An old store is taken over. People log in through an OpenID provider. Records name source addresses. A package loses its plan with its first item. Time-stamps may use SM2. A read-back counts all damage that is found while it runs. Open tasks have an index, and so has the start of what reports count. |
+//! | 6 | Decides as version 5 does. |
 //!
-//! Versions 1 and 4 were released, and never change. The newest takes every change until the next release.
+//! Versions 1, 4 and 5 were released, and never change. The newest takes every change until the next release.
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -31,7 +32,7 @@ impl Rules {
     }
 
     /// The newest version that this program knows.
-    pub const NEWEST: Self = Self(5);
+    pub const NEWEST: Self = Self(6);
 
     /// Whether these rules know losses, the freeze after a restore, and their commands.
     #[must_use]

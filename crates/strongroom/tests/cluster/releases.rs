@@ -71,7 +71,26 @@ fn a_cluster_of_9df72f9_goes_on() {
 
 #[test]
 fn a_cluster_of_f714812_goes_on_with_its_archive_and_its_station() {
-    let stored = Stored::up(unpack("f714812"));
+    goes_on_with_its_archive_and_its_station("f714812");
+}
+
+#[test]
+fn a_cluster_of_6ccf61a_goes_on_with_its_archive_and_its_station() {
+    goes_on_with_its_archive_and_its_station("6ccf61a");
+}
+
+#[test]
+fn an_archive_of_f714812_passes_a_drill_restores_onto_new_machines_and_goes_on() {
+    its_archive_passes_a_drill_restores_and_goes_on("f714812");
+}
+
+#[test]
+fn an_archive_of_6ccf61a_passes_a_drill_restores_onto_new_machines_and_goes_on() {
+    its_archive_passes_a_drill_restores_and_goes_on("6ccf61a");
+}
+
+fn goes_on_with_its_archive_and_its_station(commit: &str) {
+    let stored = Stored::up(unpack(commit));
     stored.reads();
     stored.say("verify out/package/REQ-4 --policy cluster/policy.tlog-policy");
     stored.backup_loads();
@@ -82,11 +101,10 @@ fn a_cluster_of_f714812_goes_on_with_its_archive_and_its_station() {
     stored.is_whole();
 }
 
-#[test]
-fn an_archive_of_f714812_passes_a_drill_restores_onto_new_machines_and_goes_on() {
+fn its_archive_passes_a_drill_restores_and_goes_on(commit: &str) {
     use crate::archives::site::{Site, words};
 
-    let (stored, untouched) = (Stored::up(unpack("f714812")), extract("f714812"));
+    let (stored, untouched) = (Stored::up(unpack(commit)), extract(commit));
     let (cluster, nas) = (&stored.cluster, format!("{}/nas", untouched.path().display()));
     cluster.on("kill", &NODES);
     let shares = "--share cluster/recovery-shares/share-1.txt --share cluster/recovery-shares/share-2.txt";
@@ -289,6 +307,8 @@ fn extract(commit: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     let mut tar = Command::new("tar");
     tar.arg("xzf").arg(format!("{RELEASES}/{commit}.tar.gz")).arg("-C").arg(folder.path());
+    // A folder archive keeps the end of a lock as the time of the file.
+    tar.arg("--warning=no-timestamp");
     assert!(tar.status().expect("tar runs").success());
     folder
 }
