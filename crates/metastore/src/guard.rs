@@ -25,6 +25,7 @@ use strongroom_types::{ErrorKind, NodeId};
 use crate::{
     durable::{self, FileError},
     encoding::{self, CosignedRow, EncodingError, GuardRow},
+    offline::Guarded,
     raft::{LogId, Vote},
 };
 
@@ -208,11 +209,6 @@ impl Guard {
         })?)
     }
 
-    /// The newest term that this node has voted in or heard of.
-    pub(crate) fn term(&self) -> u64 {
-        self.row().vote.map_or(0, |vote| Vote::from(vote).leader_id.term)
-    }
-
     /// The checkpoint that was cosigned last.
     pub(crate) fn cosigned(&self) -> Option<(u64, [u8; 32])> {
         self.row().cosigned.map(|cosigned| (cosigned.size, cosigned.root))
@@ -253,6 +249,19 @@ fn slot(row: &GuardRow) -> Vec<u8> {
     assert!(copy.len() <= COPY_BYTES, "a row fits into its copy");
     copy.resize(COPY_BYTES, 0);
     copy.repeat(SLOT_COPIES)
+}
+
+/// Reads the guard of a stopped node. Nothing is written, because a failing disk is often read-only by then.
+pub(crate) fn read(path: &Path, node: NodeId) -> Result<Guarded, GuardError> {
+    let bytes = durable::read_file(path)?.ok_or_else(|| GuardError::Missing { node, path: path.to_owned() })?;
+    let row = newest(&bytes)?;
+    if row.node != node.0 {
+        return Err(GuardError::OtherNode { path: path.to_owned(), found: NodeId(row.node), expected: node });
+    }
+    Ok(Guarded {
+        term: row.vote.map_or(0, |vote| Vote::from(vote).leader_id.term),
+        cosigned: row.cosigned.map(|cosigned| (cosigned.size, cosigned.root)),
+    })
 }
 
 /// Reads the checkpoint that a node cosigned last, without writing to its guard.
@@ -320,6 +329,23 @@ mod tests {
                 "{refused}"
             );
         }
+    }
+
+    #[test]
+    fn the_guard_of_a_stopped_node_is_read_without_a_write() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("guard");
+        let guard = Guard::open(&path, NODE, true).unwrap();
+        guard.record_vote(Vote::new(4, 2)).unwrap();
+        guard.record_cosigned(10, [1; 32], None).unwrap();
+        drop(guard);
+        // Root can write to any file, so the test also compares the bytes.
+        std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o400)).unwrap();
+        let before = std::fs::read(&path).unwrap();
+        let guarded = read(&path, NODE).unwrap();
+        assert_eq!((guarded.term, guarded.cosigned), (4, Some((10, [1; 32]))));
+        assert!(std::fs::read(&path).unwrap() == before);
+        assert!(matches!(read(&path, NodeId(4)), Err(GuardError::OtherNode { .. })));
     }
 
     #[test]

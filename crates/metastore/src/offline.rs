@@ -15,7 +15,7 @@ use strongroom_types::{
 use crate::{
     applier::{Applier, EntryPosition, Members},
     config::MetastoreConfig,
-    guard::Guard,
+    guard,
     log_store::LogStore,
     metastore::{Folders, OpenError},
     raft::{Batch, Entry, LogId, Opaque, Payload, PeerNode, RaftMembership, Vote},
@@ -148,11 +148,10 @@ pub struct Guarded {
     pub cosigned: Option<(u64, [u8; 32])>,
 }
 
-/// Opens the guard of a stopped node, which rewrites one of its slots. A missing or damaged guard gives the default.
+/// Reads the guard of a stopped node, also on a read-only disk. A missing or damaged guard gives the default.
 #[must_use]
 pub fn guarded(config: &MetastoreConfig) -> Guarded {
-    let guard = Guard::open(&config.guard_file, config.node, false);
-    guard.map(|guard| Guarded { term: guard.term(), cosigned: guard.cosigned() }).unwrap_or_default()
+    guard::read(&config.guard_file, config.node).unwrap_or_default()
 }
 
 /// Whether a folder holds metadata, even incomplete.
