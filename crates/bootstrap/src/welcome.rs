@@ -214,3 +214,13 @@ impl Welcome {
             .hint(msg!("hint-accept-where-identity-created")))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fingerprint_of_a_key_is_fixed() {
+        assert_eq!(fingerprint(b"key"), "67722 66741 46022 72267 54984 08545", "people have it on paper");
+    }
+}

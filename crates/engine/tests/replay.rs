@@ -7,6 +7,7 @@
 #[expect(dead_code, reason = "the other tests write the notes")]
 #[path = "../../types/tests/recording/mod.rs"]
 mod recording;
+mod signed;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -129,12 +130,17 @@ fn path(name: String) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/replay").join(name)
 }
 
+/// The log that was recorded at this version, if one was.
+fn log(recorded_at: u32) -> Option<Vec<u8>> {
+    let (file, mut log) = (fs::File::open(path(format!("commands-{recorded_at}.gz"))).ok()?, Vec::new());
+    GzDecoder::new(file).read_to_end(&mut log).expect("gzip");
+    Some(log)
+}
+
 /// What the log that was recorded at one version comes to under another; none if there is no such log.
 fn replay(recorded_at: u32, version: u32) -> Option<Vec<Decided>> {
-    let (mut log, mut decided) = (Vec::new(), Vec::new());
-    let file = fs::File::open(path(format!("commands-{recorded_at}.gz"))).ok()?;
-    GzDecoder::new(file).read_to_end(&mut log).expect("gzip");
-    walk(&log, |rows, step| decided.push(decide(rows, step, version)));
+    let mut decided = Vec::new();
+    walk(&log(recorded_at)?, |rows, step| decided.push(decide(rows, step, version)));
     Some(decided)
 }
 

@@ -64,4 +64,12 @@ mod tests {
         recent.push(&after(last));
         assert_eq!([recent.at(0), recent.at(1)], [None, Some(after(1).digest())]);
     }
+
+    #[test]
+    fn the_digest_that_voters_sign_is_fixed() {
+        let applied = Applied { last: Some(LogId::new(CommittedLeaderId::new(2, 1), 7)), ..Applied::default() };
+        // The entry, no members, the field that is no longer used, and the sum of no rows.
+        let form = [b"\x84\x83\x02\x01\x07\x82\xf6\x82\x80\x80\xf6\x59\x08\x00".as_slice(), &[0; 2048]].concat();
+        assert_eq!(applied.digest(), blake3::derive_key("strongroom 2026 state digest", &form));
+    }
 }

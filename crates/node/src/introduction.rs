@@ -176,4 +176,11 @@ mod tests {
             assert_eq!(shown(&row, &key).expect_err(what).reason, Reason::RoleNotAllowed, "{what}");
         }
     }
+
+    #[test]
+    fn the_signed_bytes_are_fixed() {
+        let genesis = genesis(3);
+        let expected = [b"strongroom introduction v1\n".as_slice(), &genesis.digest(), b"row"].concat();
+        assert_eq!(message(&genesis, b"row"), expected);
+    }
 }

@@ -132,8 +132,12 @@ pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey,
     let cluster = genesis.create.cluster.cluster;
     let survey = Survey { cluster, node: config.node, metadata, trouble, known, sealing_key, term };
     let form = encode(&survey);
-    let signature = run::open_clock_key(config, &own)?.sign(&[DOMAIN, &form].concat());
+    let signature = run::open_clock_key(config, &own)?.sign(&message(&form));
     Ok((survey, encode(&Signed { survey: form.into(), signature: signature.into() })))
+}
+
+fn message(survey: &[u8]) -> Vec<u8> {
+    [DOMAIN, survey].concat()
 }
 
 fn ledger(by: String, head: TreeHead) -> KnownLedger {
@@ -291,7 +295,7 @@ fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey
         });
     };
     let key: VerifierKey = row.clock_vkey.parse().context(msg!("restore-registered-key-unreadable").into_error())?;
-    let is_signed = key.verifies_statement(&[DOMAIN, &signed.survey].concat(), &signed.signature);
+    let is_signed = key.verifies_statement(&message(&signed.survey), &signed.signature);
     ensure!(is_signed, msg!("restore-survey-not-signed", node = survey.node).into_error());
     Ok(survey)
 }
@@ -453,4 +457,25 @@ pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: Standing) -> a
 
 fn refused(refusal: Refusal) -> anyhow::Error {
     Joint::Colon.of([refusal.message, refusal.remedy]).into_error().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_signed_bytes_of_a_survey_are_fixed() {
+        let survey = Survey {
+            cluster: ClusterId::new([0xc1; 16]),
+            node: NodeId(2),
+            metadata: Some(Held { end: LogEnd { term: 3, index: 4 }, term: 5, purged: 6, records: 7 }),
+            trouble: String::new(),
+            known: vec![KnownLedger { by: "n2".to_owned(), size: 8, root: TreeHash::new([0xaa; 32]) }],
+            sealing_key: [0x22; 32],
+            term: 9,
+        };
+        let (cluster, root, key) = ("c1".repeat(16), "aa".repeat(32), "22".repeat(32));
+        let cbor = hex::decode(format!("8750{cluster}0284820304050607608183626e32085820{root}5820{key}09"));
+        assert_eq!(message(&encode(&survey)), [b"strongroom survey v1\n".to_vec(), cbor.expect("hex")].concat());
+    }
 }

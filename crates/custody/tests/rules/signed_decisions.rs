@@ -1,7 +1,7 @@
 //! Decisions carry the signature of whoever takes them: without it nothing is decided, and none counts twice
 //! (`docs/dev/design/identity.md`).
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fs, path::Path};
 
 use strongroom_custody::{
     Command, Fact,
@@ -31,6 +31,26 @@ fn the_signed_texts_are_as_they_always_were() {
     };
     let commands = samples::of_clients().into_iter().chain(samples::of_secrets());
     crate::golden::check("signed", commands.filter_map(line).collect());
+}
+
+macro_rules! signed_commands {
+    ($($number:tt $name:ident $_module:tt $_rule:tt $_boxed:tt $_since:tt $_act:tt $_about:tt $_answer:tt $_disk:tt $signed:tt;)*) => {
+        /// Each command's number and name, and what it signs, in brackets.
+        const DECLARED: &[(u16, &str, &str)] = &[$(($number, stringify!($name), stringify!($signed))),*];
+    };
+}
+strongroom_declarations::commands!(signed_commands);
+
+/// `engine/tests/signed` compares the texts, because it has the recorded rows that some are made from.
+#[test]
+fn every_command_that_is_declared_as_signed_has_a_pinned_text() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../engine/tests/signed");
+    let files = fs::read_dir(folder).expect("a folder").map(|file| file.expect("a file").path());
+    let files = files.filter(|file| file.extension().is_some_and(|ending| ending == "txt"));
+    let pinned: String = files.map(|file| fs::read_to_string(file).expect("reads")).collect();
+    let signed = DECLARED.iter().filter(|(.., signs)| signs.contains(char::is_alphabetic));
+    let missing: Vec<_> = signed.filter(|(number, ..)| !pinned.contains(&format!("command {number}: "))).collect();
+    assert!(missing.is_empty(), "record a log in which {missing:?} ask for a signature, and pin the texts");
 }
 
 /// What ends retention or opens footage, or says who may: all of it and nothing else is signed.

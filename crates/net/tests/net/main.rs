@@ -1,4 +1,5 @@
 //! The crate as others use it, on real connections.
 
 mod common;
+mod fixed;
 mod loopback;

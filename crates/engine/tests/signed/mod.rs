@@ -1,0 +1,318 @@
+//! What people and nodes sign stays the same to the byte, and so does what they derive to sign or to compare. Programs of
+//! other releases make the same texts, and old signatures are verified against them.
+//!
+//! `VERSION.txt` has a line for each text that was new in that release. Files of a released version never change.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::{Debug, Display},
+    fs,
+    path::Path,
+    str::FromStr,
+};
+
+use aws_lc_rs::signature::Ed25519KeyPair;
+use strongroom_codec::{
+    seal::ItemKey,
+    wrap::{self, KeyEncryptionKey},
+};
+use strongroom_custody::{
+    Command,
+    base::clock::Reading,
+    disposal::erasure::{self, AttestKeys, NoteErasure},
+    inspection::draw::{self, CommitDraw},
+    organisation::{
+        restore::{RestoreOrder, RestorePlan},
+        rotation::{KeyStep, KeyWork, NewKeys, Rewrap},
+    },
+    registers::{login, provider::AdmitProvider},
+    request::package,
+    signed_decision,
+};
+use strongroom_ledger::tree;
+use strongroom_machine::{
+    Envelope, NodeRequest, genesis::Trusted, key_ring, machine, migration, readings, registrations, restore, rotation,
+};
+use strongroom_topology::Registration;
+use strongroom_types::{
+    ArchiveSettings, BatchId, ClusterId, DecisionText, DiskId, DrawCommitment, DrawId, ItemId, KeyHash, NodeId,
+    RecordSeq, RequestId, Sha256Digest, TreeHash, UnixMillis,
+    rows::{Overlay, encode},
+    signed_decision::login_nonce,
+};
+
+use crate::{
+    NEWEST, log,
+    recording::{Rules, Step},
+    walk,
+};
+
+const CLUSTER: ClusterId = ClusterId::new([0xc1; 16]);
+const NODE: NodeId = NodeId(2);
+const ITEM: ItemId = ItemId::new([0x11; 16]);
+const NOW: UnixMillis = UnixMillis(1_772_328_600_000);
+/// Begins every assent here, and is left out of its line.
+const OPENING: &str = "strongroom assent v1\ncluster c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1\nkey k-1\ntime 1772328600000\n";
+/// Of a longer text, a line has the beginning and a digest.
+const TEXT_BYTES_MAX: usize = 1000;
+
+#[test]
+fn every_signed_text_is_as_it_was_released() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/signed");
+    let files = fs::read_dir(folder).expect("a folder").map(|file| file.expect("a file").path());
+    let files = files.filter(|file| file.extension().is_some_and(|ending| ending == "txt"));
+    let files: Vec<_> = files.map(|file| fs::read_to_string(file).expect("reads")).collect();
+    let pinned: BTreeSet<_> = files.iter().flat_map(|file| file.lines()).map(str::to_owned).collect();
+    let made: BTreeSet<_> =
+        [logged_decisions(), other_decisions(), of_nodes(), digests()].into_iter().flatten().collect();
+
+    let new: Vec<_> = made.difference(&pinned).map(|line| format!("{line}\n")).collect();
+    let listed = Path::new(env!("CARGO_TARGET_TMPDIR")).join("signed-texts.txt");
+    fs::write(&listed, new.concat()).expect("writes");
+    let (listed, version) = (listed.display(), env!("CARGO_PKG_VERSION"));
+    let changed: Vec<_> = pinned.difference(&made).collect();
+    assert!(changed.is_empty(), "other releases sign these, so bring them back. {listed} has today's.\n{changed:#?}");
+    assert!(new.is_empty(), "{} texts are new: add {listed} to tests/signed/{version}.txt", new.len());
+}
+
+/// The text of each command of the recorded logs, with the rows that it met, under the command's number.
+fn logged_decisions() -> Vec<String> {
+    let mut lines = Vec::new();
+    for log in (1..=NEWEST).filter_map(log) {
+        walk(&log, |rows, step| {
+            let Some(command) = custody_command(step) else { return };
+            let Some(text) = signed_decision::asked(rows, &command).expect("reads") else { return };
+            let stored = encode(&command);
+            let mut decoder = minicbor::Decoder::new(&stored);
+            let number = decoder.array().and_then(|_| decoder.u16()).expect("a command begins with its number");
+            lines.push(assent(&format!("command {number}"), &text));
+        });
+    }
+    lines
+}
+
+fn custody_command(step: &Step) -> Option<Command> {
+    let mut decoder = minicbor::Decoder::new(&step.command);
+    match step.rules {
+        Rules::Machine => {
+            let envelope: Envelope = decoder.decode().expect("decodes");
+            if let machine::Command::Custody(command) = envelope.command { Some(command) } else { None }
+        }
+        Rules::Custody => {
+            decoder.array().expect("a context and a command");
+            for _context in 0..4 {
+                decoder.skip().expect("decodes");
+            }
+            Some(decoder.decode().expect("decodes"))
+        }
+        Rules::Topology => None,
+    }
+}
+
+/// The forms that the logs lack, or have only with some of their optional lines.
+fn other_decisions() -> Vec<String> {
+    let (record, nodes) = (RecordSeq(7), [NodeId(1), NodeId(3)]);
+    let folder = ArchiveSettings {
+        place: "/mnt/offsite".to_owned(),
+        region: String::new(),
+        credentials: String::new(),
+        nodes: Vec::new(),
+        key_lock_ms: 1,
+        every_ms: 2,
+        bytes_per_second: 0,
+        bucket_retention_ms: None,
+    };
+    let bucket = ArchiveSettings {
+        place: "https://s3.example/bucket".to_owned(),
+        region: "north".to_owned(),
+        credentials: "/etc/keys".to_owned(),
+        nodes: nodes.to_vec(),
+        bytes_per_second: 3,
+        bucket_retention_ms: Some(4),
+        ..folder.clone()
+    };
+    let batch = |number| DecisionText::series_lines(BatchId(number), [(ITEM, "到期\r\n鉴定")]);
+    let list = DecisionText::series_digest(Some(DecisionText::series_digest(None, &batch(4))), &batch(5));
+    let fields = BTreeMap::from(
+        [("case", "C-1"), ("reason", "复议\r\n案件")].map(|(name, is)| (name.to_owned(), is.to_owned())),
+    );
+    let request = |fields| DecisionText::approve_request(RequestId(1), "张某", "copy", [ITEM], &fields);
+    vec![
+        assent("request with a form", &request(fields)),
+        assent("request without a form", &request(BTreeMap::new())),
+        assent("series", &DecisionText::approve_series(BatchId(4), (2, 3), &["U1", "U2"], "到期", list)),
+        assent("voter replaced", &DecisionText::approve_voter(record, nodes[0], nodes[1])),
+        assent("voters resized", &DecisionText::approve_voters(record, &nodes)),
+        assent("archive in a folder", &DecisionText::approve_archive(record, "offsite", Some(&folder))),
+        assent("archive in a bucket", &DecisionText::approve_archive(record, "offsite", Some(&bucket))),
+        assent("archive removed", &DecisionText::approve_archive(record, "offsite", None)),
+        assent("restore", &plan().assent()),
+        text("package received", &package::statement(&Sha256Digest::new([0x22; 32]), "李 四")),
+    ]
+}
+
+fn of_nodes() -> Vec<String> {
+    let disk = DiskId::new([0xd1; 16]);
+    let (signature, vkey) = (|| vec![0xff_u8].into(), || "not signed".to_owned());
+    let erased =
+        NoteErasure { disk, order: RecordSeq(3), shards: 4, payload_bytes: 5, signature: signature(), vkey: vkey() };
+    let gone = AttestKeys { batch: BatchId(3), purged_to: 4, signature: signature(), vkey: vkey() };
+    let commitment = DrawCommitment::new([0x22; 32]);
+    let commit = CommitDraw { draw: DrawId(3), commitment, signature: signature(), vkey: vkey() };
+    let keys = NewKeys { kek: [0x22; 8], log: [0x33; 32] };
+    let step = |work| rotation::statement(&KeyStep { rotation: RecordSeq(7), keys, work });
+    let whole = Rewrap { after: None, through: None, masked: Vec::new(), damaged_count: 0 };
+    let (after, through) = (Some(ItemId::new([0x10; 16])), Some(ItemId::new([0x12; 16])));
+    let range = Rewrap { after, through, masked: vec![(ITEM, vec![0x44].into())], damaged_count: 5 };
+    let registration = Registration {
+        id: NODE,
+        district: id("d1"),
+        client_address: "a:1".to_owned(),
+        peer_address: "a:2".to_owned(),
+        peer_key: KeyHash::new([0x22; 32]),
+        labels: BTreeMap::from([("rack".to_owned(), "r1".to_owned())]),
+        disks: vec![disk],
+        cosigner_vkey: "cosigner".to_owned(),
+        clock_vkey: "clock".to_owned(),
+    };
+    let mut registered = Vec::new();
+    let update = registrations::signed(CLUSTER, 3, &registration, 5, |message| {
+        registered = message.to_vec();
+        vec![0xff]
+    });
+    // Ed25519 draws nothing, so the signature pins the bytes that it is over.
+    let pair = Ed25519KeyPair::from_seed_unchecked(&[1; 32]).expect("a key");
+    let reading = Reading { node: NODE, boot_id: [0x22; 16], boottime_ms: 3, wall: NOW, tick: 4 };
+    vec![
+        statement("erasure receipt", &erasure::receipt_message(CLUSTER, NODE, &erased)),
+        statement("keys gone", &erasure::keys_message(CLUSTER, NODE, &gone)),
+        statement("draw commit", &draw::commit_message(CLUSTER, NODE, &commit)),
+        statement("key step, change", &step(KeyWork::Change(vec![0x44].into()))),
+        statement("key step, all items", &step(KeyWork::Rewrap(whole))),
+        statement("key step, some items", &step(KeyWork::Rewrap(range))),
+        statement("registration", &registered),
+        bytes("registration with its signature", &update),
+        bytes("clock reading with its signature", &readings::sign(&pair, &reading)),
+    ]
+}
+
+/// What stands in signed texts, or what nodes and people each derive and then compare.
+fn digests() -> Vec<String> {
+    let (token, console) = (Sha256Digest::new([0x22; 32]), KeyHash::new([0x33; 32]));
+    let provider = AdmitProvider {
+        issuer: "https://sso.example".to_owned(),
+        client_id: "console".to_owned(),
+        claim: "sub".to_owned(),
+        name: "市平台".to_owned(),
+    };
+    let trusted = Trusted {
+        cluster: CLUSTER,
+        genesis: [1; 32],
+        policy: [2; 32],
+        clients: KeyHash::new([3; 32]),
+        peers: KeyHash::new([4; 32]),
+    };
+    let request = NodeRequest {
+        version: "0.2.0".to_owned(),
+        district: id("d1"),
+        client_address: "a:1".to_owned(),
+        peer_address: "a:2".to_owned(),
+        disks: vec![DiskId::new([0xd1; 16])],
+        peer_key: vec![1],
+        server_key: vec![2],
+        cosigner_key: [3; 32],
+        clock_key: [4; 32],
+        sealing_key: [5; 32],
+        names: vec!["b".to_owned()],
+    };
+    let (kek, before) = (KeyEncryptionKey::from_bytes([1; 32]), KeyEncryptionKey::from_bytes([2; 32]));
+    let machines = vec![(NODE, vec![1_u8, 2, 3].into())];
+    let order = |plan| RestoreOrder { plan, signatures: Vec::new(), people: Vec::new() };
+    vec![
+        text("key of a login", &login::key(&console, &token)),
+        text("nonce of a sign-on", &login_nonce(CLUSTER, "https://console.example", &token)),
+        text("key of an account", &provider.key_of("zhang")),
+        text("fingerprint of a cluster", &trusted.fingerprint()),
+        text("fingerprint of a node request", &request.fingerprint()),
+        text("fingerprint of new keys", &key_ring::public(&kek).fingerprint()),
+        bytes("item key wrapped anew", &encode(&wrap::wrap_alike(&kek, ITEM, &ItemKey::from_bytes([3; 32])))),
+        bytes("key-encryption key wrapped", &encode(&wrap::wrap_kek(&kek, &before))),
+        bytes("masked row", &wrap::mask(b"before", kek.id(), b"after")),
+        text("key of a restore with new machines", &RestorePlan::key_of(&machines, &plan().root)),
+        bytes("seed of the log's key after a restore", restore::log_seed(&kek, "plan-1").as_slice()),
+        bytes("seed of a restore", &restore::command(&order(plan())).seed),
+        bytes(
+            "seed of a restore with new machines",
+            &restore::command(&order(RestorePlan { machines, ..plan() })).seed,
+        ),
+        text("root after a migration", &migrated_root()),
+    ]
+}
+
+fn plan() -> RestorePlan {
+    RestorePlan {
+        key: id("plan-1"),
+        node: NODE,
+        term: 4,
+        index: 99,
+        size: 30,
+        root: TreeHash::new([0xaa; 32]),
+        known: 32,
+        voters: vec![NODE, NodeId(3), NodeId(5)],
+        before: [0xbb; 32],
+        policy: "policy\n".to_owned(),
+        reason: "火灾".to_owned(),
+        next_term: 6,
+        machines: Vec::new(),
+    }
+}
+
+/// Of the first ledger in the first log. A node that is migrated later than the others must come to their root.
+fn migrated_root() -> TreeHash {
+    let mut root = None;
+    walk(&log(1).expect("the first log"), |rows, _| {
+        if root.is_none() && tree::size(rows).expect("reads") > 0 {
+            let mut migrated = Overlay::new(rows);
+            migration::migrate(&mut migrated, NODE, 7).expect("migrates");
+            root = Some(tree::head(&migrated).expect("reads").root);
+        }
+    });
+    root.expect("a ledger")
+}
+
+fn assent(name: &str, decision: &DecisionText) -> String {
+    let whole = decision.text(CLUSTER, &id("k-1"), NOW);
+    text(name, &whole.strip_prefix(OPENING).expect("an assent begins as it always did"))
+}
+
+/// A line of text, and then CBOR.
+fn statement(name: &str, message: &[u8]) -> String {
+    let (domain, cbor) = message.split_at(message.iter().position(|byte| *byte == b'\n').expect("a line") + 1);
+    text(name, &(String::from_utf8_lossy(domain).into_owned() + &hex(cbor)))
+}
+
+fn bytes(name: &str, bytes: &[u8]) -> String {
+    text(name, &hex(bytes))
+}
+
+/// A line of the file. The escapes are our own, because those of `{:?}` follow Unicode's tables.
+fn text(name: &str, text: &impl Display) -> String {
+    let mut text = text.to_string();
+    if text.len() > TEXT_BYTES_MAX {
+        let digest = blake3::hash(text.as_bytes());
+        text = format!("{}… BLAKE3 {}", text.chars().take(100).collect::<String>(), digest.to_hex());
+    }
+    let escaped = |letter: char| match letter {
+        '\0'..' ' | '\\' | '\x7f' | char::MAX => letter.escape_default().to_string(),
+        _ => letter.to_string(),
+    };
+    format!("{name}: {}", text.chars().map(escaped).collect::<String>())
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat()
+}
+
+fn id<T: FromStr<Err: Debug>>(text: &str) -> T {
+    text.parse().expect("a name")
+}
