@@ -16,6 +16,7 @@ use strongroom_proto::{
         ListItemRecordsRequest, ListItemsRequest, ShowItemRequest, catalog_service_client::CatalogServiceClient,
     },
     cluster::{DiskStatus, ShowStatusRequest, ShowStatusResponse, cluster_service_client::ClusterServiceClient},
+    hold::{PreviewHoldRequest, Scope, hold_service_client::HoldServiceClient},
     ingest::{
         DeviceProof, IngestOriginalRequest, IngestOriginalResponse, OpenUploadRequest, OriginalDescription,
         SealRequest, UploadData, UploadHeader, UploadRequest, ingest_service_client::IngestServiceClient,
@@ -44,6 +45,7 @@ async fn an_original_goes_in_at_one_node_and_comes_out_approved_at_another() {
     let large = bytes_of(limits::CHUNK_BYTES * 2 + 123_457);
     let large_item = ingests_a_large_original_as_a_stream(&mut cluster, &large).await;
     shows_the_catalogue_to_those_who_may(&mut cluster, &item).await;
+    previews_no_hold_on_nothing(&mut cluster, &item).await;
 
     let request = asks_and_approves(&mut cluster, &[&item, &large_item]).await;
     let session = copies_out(&mut cluster, 1, &request, &[(&item, &small), (&large_item, &large)]).await;
@@ -202,6 +204,15 @@ async fn shows_the_catalogue_to_those_who_may(cluster: &mut Cluster, item: &Byte
     let mut station = CatalogServiceClient::new(cluster.channel("station", 2));
     let refused = station.list_items(ListItemsRequest::default()).await.expect_err("a station only writes");
     assert_eq!((refused.code(), reason(&refused)), (Code::PermissionDenied, Reason::RoleNotAllowed));
+}
+
+async fn previews_no_hold_on_nothing(cluster: &mut Cluster, item: &Bytes) {
+    let mut legal = HoldServiceClient::new(cluster.channel("legal", 0));
+    let of = |item_ids| PreviewHoldRequest { scope: Some(Scope { item_ids, only_items: true, ..Scope::default() }) };
+    let counts = legal.preview_hold(of(vec![item.clone()])).await.expect("counted").into_inner().counts;
+    assert_eq!(counts.expect("there").matched, 1);
+    let refused = legal.preview_hold(of(Vec::new())).await.expect_err("placing it would be refused");
+    assert_eq!(reason(&refused), Reason::InvalidArgument);
 }
 
 async fn asks_and_approves(cluster: &mut Cluster, items: &[&Bytes]) -> String {
