@@ -155,6 +155,10 @@ def version(release: Release) -> list[str]:
 def frozen(release: Release) -> Iterator[str]:
     for file in release.sources.glob("crates/engine/tests/replay/*"):
         yield f"{file.relative_to(release.sources)}: {hashlib.sha256(file.read_bytes()).hexdigest()}"
+    # The texts that 0.2.0 signs were written down after it, so these come from the checkout.
+    number = version(release)[0].split()[1]
+    for file in HERE.parents[1].glob(f"crates/engine/tests/signed/{number}.txt"):
+        yield f"{file.relative_to(HERE.parents[1])}: {hashlib.sha256(file.read_bytes()).hexdigest()}"
 
 
 def tour(release: Release) -> list[str]:
