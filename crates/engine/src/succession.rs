@@ -13,7 +13,7 @@ use strongroom_machine::{
 };
 use strongroom_package::{Evidence, EvidenceError, UnknownParts as _};
 use strongroom_shardstore::{VoterChangeProof, restore::restored};
-use strongroom_types::{RecordSeq, Refusal, Unexplained, msg, rows::Rows};
+use strongroom_types::{RecordSeq, Refusal, Unexplained, Unknown, msg, rows::Rows};
 
 use crate::receipt::CustodyRecords;
 
@@ -59,6 +59,9 @@ pub enum SuccessionError {
     Order(RecordSeq),
     #[error("the record does not lead to policy {0}")]
     OtherNext(PolicyFingerprint),
+    /// The previous voters cosigned it, and this program does not know what it does.
+    #[error("record {0} is of an act that this program is too old to follow")]
+    UnknownAct(RecordSeq),
 }
 
 /// Every policy change that has taken effect, oldest first.
@@ -97,7 +100,7 @@ pub fn history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionErr
     std::iter::once(Ok(first)).chain(later).collect()
 }
 
-/// The parts of those steps' records that [`history`] passes over, or stops at.
+/// The parts of those steps' records that [`history`] passes over. This proves nothing, so ask that first.
 #[must_use]
 pub fn unexplained(steps: &[u8]) -> Unexplained {
     let mut unexplained = Unexplained::default();
@@ -118,6 +121,10 @@ pub fn follow(first: Policy, shown: Vec<Succession>) -> Result<Policy, Successio
         if before.replace(seq) >= Some(seq) {
             return Err(SuccessionError::Order(seq));
         }
+        if CustodyRecords.unknown(&record).iter().any(Unknown::is_act) {
+            cosigned(record, salt, leaf, &proof, policy)?;
+            return Err(SuccessionError::UnknownAct(seq));
+        }
         if voters::next_policy(&record).map_err(|why| SuccessionError::Record(why.english()))?
             != *next.fingerprint().as_bytes()
         {
@@ -126,15 +133,16 @@ pub fn follow(first: Policy, shown: Vec<Succession>) -> Result<Policy, Successio
         match restored(&record, &policy).map_err(|why| SuccessionError::Record(why.english()))? {
             Some(plan) if plan.size == seq.0 => {}
             Some(_) => return Err(SuccessionError::Order(seq)),
-            None => {
-                let proof = TlogProof::parse_canonical(&proof)?;
-                let evidence = Evidence { record, salt: Salt::new(salt), leaf, proof, policy };
-                evidence.verify().map_err(|error| SuccessionError::NotProved(seq, error))?;
-            }
+            None => cosigned(record, salt, leaf, &proof, policy)?,
         }
         policy = next;
     }
     Ok(policy)
+}
+
+fn cosigned(record: Vec<u8>, salt: [u8; 32], leaf: Leaf, proof: &str, policy: Policy) -> Result<(), SuccessionError> {
+    let evidence = Evidence { record, salt: Salt::new(salt), leaf, proof: TlogProof::parse_canonical(proof)?, policy };
+    evidence.verify().map(drop).map_err(|error| SuccessionError::NotProved(leaf.seq, error))
 }
 
 /// The proof that leads a disk from the policy `pinned` to the next one. The disk has verified `newest` records. None

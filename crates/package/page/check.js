@@ -69,6 +69,7 @@ async function check(files, advance) {
   // A witness counts only if it saw the receipts' checkpoint too: that could be of a fork.
   report.witnesses = record.checkpoint.cosigners.filter((by) => !by.isVoter && checkpoint.cosigners.some(({ key }) => key === by.key));
   const shared = new Map();
+  const noteUnknown = ({ record, seq }) => report.unknown.push(...unknownIn(cbor(unbase64(record)), seq));
   for (const { item, path, about: said } of items) {
     const seal = await read(`proofs/${item}.receipt`, (text) => sealOf(JSON.parse(text), item, checkpoint));
     if (!seal) continue;
@@ -82,6 +83,7 @@ async function check(files, advance) {
       const { records } = JSON.parse(text), seqs = records.map(({ seq }) => seq);
       need(seqs.includes(seal.seq) && seqs.slice(1).every((seq, before) => seqs[before] < seq), WRONG.disagrees);
       for (const entry of records) need(await included(entry, entry.path, checkpoint) === entry.seq, WRONG.unproved);
+      records.filter((entry) => entry.record).forEach(noteUnknown);
       for (const { seq } of records.filter((entry) => entry.shared)) shared.set(`data/audit/record-${seq}.json`, seq);
     });
   }
@@ -89,6 +91,7 @@ async function check(files, advance) {
     await read(path, async (text) => {
       const whole = JSON.parse(text);
       need(whole.record && await included(whole, whole.path, checkpoint) === seq, WRONG.unproved);
+      noteUnknown({ ...whole, seq });
     });
   }
   const sealed = new Set([...items.map(({ path }) => path), ...items.map(({ item }) => playablePath(item))]);

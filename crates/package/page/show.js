@@ -84,7 +84,9 @@ function show(report) {
   fill("items", [].concat(...[...visits].map(([activity, rows]) =>
     visits.size > 1 || activity ? [head(items.find(({ said }) => said.activity === activity).said), ...rows] : rows)));
   $("trial").hidden = !record.fact("trial");
-  fill("unknown", report.unknown.map(({ part, number, seq }) =>
+  // A seal stands in its receipt and in its history.
+  const unknown = new Map(report.unknown.map((one) => [JSON.stringify(one), one]));
+  fill("unknown", [...unknown.values()].map(({ part, number, seq }) =>
     element("li", {}, both(`存证条目 #${seq} 中的${PARTS[part]} ${number}`, `${part} ${number} in record #${seq}`))));
   compare();
 }

@@ -17,7 +17,7 @@ use strongroom_types::{
 
 use crate::{
     Evidence, Proof, ProofError, Provable,
-    proof::{require, require_bound, text},
+    proof::{require, require_step, text},
 };
 
 pub type Certificate = Proof<Disposal>;
@@ -196,7 +196,7 @@ impl Provable for Disposal {
         let (mut story, mut execution) = (Story::default(), None);
         for (evidence, DisposalFacts { batch, by, at, step }) in records {
             let seq = evidence.leaf.seq;
-            require_bound(batch.is_none_or(|of| of == self.batch), msg!("proof-record-of-other-batch", record = seq))?;
+            require(batch.is_none_or(|of| of == self.batch), msg!("proof-record-of-other-batch", record = seq))?;
             match step {
                 DisposalStep::Proposed => story.propose((by, at, seq))?,
                 DisposalStep::Approved { role } => story.approve(role, (by, at, seq))?,
@@ -211,9 +211,9 @@ impl Provable for Disposal {
             return Err(ProofError::Story(msg!("proof-batch-not-executed")));
         };
         let gone = self.items.iter().filter(|item| item.disposed).map(|item| EraseTarget::Item(item.item));
-        let list = EraseList::new(gone).map_err(|error| ProofError::Unbound(error.to_message()))?;
+        let list = EraseList::new(gone).map_err(|error| ProofError::Story(error.to_message()))?;
         let is_list = (list.root(), list.count()) == (root, count);
-        require_bound(is_list, msg!("proof-disposed-items-mismatch"))?;
+        require(is_list, msg!("proof-disposed-items-mismatch"))?;
         story.check(["legal", "head"], &parts, &checkpoint)?;
         let disposed = list.targets().len();
         Ok(CertificateVerdict {
@@ -343,19 +343,19 @@ impl Story {
         require(people.len() == self.deciders.len(), msg!("proof-steps-same-person"))?;
 
         let disks = self.disks.union(&self.lost_disks).count() as u64;
-        require(disks >= parts.disks, msg!("proof-disks-not-erased"))?;
+        require_step(disks >= parts.disks, msg!("proof-disks-not-erased"))?;
         let replicas = self.replicas.union(&self.lost_replicas).count() as u64;
-        require(replicas >= parts.replicas, msg!("proof-replica-keys-not-erased"))?;
+        require_step(replicas >= parts.replicas, msg!("proof-replica-keys-not-erased"))?;
 
         let mut named: BTreeSet<_> = parts.supervisors.split(" / ").collect();
         for (person, successor) in &self.replaced {
-            require(
+            require_step(
                 named.remove(person.as_str()) && named.insert(successor),
                 msg!("proof-supervisor-signatures-missing"),
             )?;
         }
         let signed: BTreeSet<_> = self.supervisors.iter().map(PrincipalId::as_str).collect();
-        require(self.closed && signed.len() == 2 && signed == named, msg!("proof-supervisor-signatures-missing"))
+        require_step(self.closed && signed.len() == 2 && signed == named, msg!("proof-supervisor-signatures-missing"))
     }
 
     /// Number of disks and replicas that were closed as lost.

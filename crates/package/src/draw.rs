@@ -18,7 +18,7 @@ use strongroom_types::{
 use crate::{
     Evidence, Proof, ProofError, Provable,
     certificate::SignedStatement,
-    proof::{require, require_bound, text, texts},
+    proof::{require, require_step, text, texts},
 };
 
 pub type DrawProof = Proof<Draw>;
@@ -121,7 +121,7 @@ impl Provable for Draw {
     ) -> Result<DrawVerdict, ProofError> {
         let mut story = Story::default();
         for (evidence, facts) in records {
-            require_bound(facts.draw == self.draw, msg!("proof-record-of-other-draw", record = evidence.leaf.seq))?;
+            require(facts.draw == self.draw, msg!("proof-record-of-other-draw", record = evidence.leaf.seq))?;
             story.add(evidence, facts)?;
         }
         story.end(self, checkpoint)
@@ -205,12 +205,12 @@ impl Story {
         };
         let origin = checkpoint.origin().cluster();
         require(origin == Some(recorded.cluster), msg!("draw-proof-cluster-mismatch"))?;
-        require_bound(draw.items.is_sorted_by(|one, next| one < next), msg!("draw-proof-items-unsorted"))?;
+        require(draw.items.is_sorted_by(|one, next| one < next), msg!("draw-proof-items-unsorted"))?;
         let count = draw.items.len() as u64;
         let is_population = (recorded.items, recorded.population) == (count, population(&draw.items));
-        require_bound(is_population, msg!("draw-proof-population-mismatch"))?;
+        require(is_population, msg!("draw-proof-population-mismatch"))?;
         require(self.committed.len() * 2 > recorded.voters.len(), msg!("draw-proof-no-majority"))?;
-        require(self.committed.len() == self.revealed.len(), msg!("draw-proof-reveal-missing"))?;
+        require_step(self.committed.len() == self.revealed.len(), msg!("draw-proof-reveal-missing"))?;
         self.revealed.sort_unstable();
         require(seed == seed_of(digest, &self.revealed), msg!("draw-proof-seed-mismatch"))?;
         let size = (count * recorded.ratio_percent).div_ceil(100).max(1);

@@ -73,9 +73,9 @@ pub enum ProofError {
     /// The records do not add up.
     #[message("as-given", message = _0)]
     Story(Message),
-    /// The file lists something else than its records bind. No further record could make up for that.
+    /// All else holds, and a step is lacking that a later release might record by an act of its own.
     #[message("as-given", message = _0)]
-    Unbound(Message),
+    Incomplete(Message),
     #[message("as-given", message = _0.problem)]
     Unconcluded(Box<Unconcluded>),
 }
@@ -159,7 +159,7 @@ impl<T: Provable> Proof<T> {
         let checkpoint = newest.ok_or_else(|| ProofError::Story(msg!("proof-without-records")))?;
         let has_unknown_acts = records.len() < self.records.len();
         match self.about.conclude(records, checkpoint.clone()) {
-            Err(ProofError::Story(problem)) if has_unknown_acts => {
+            Err(ProofError::Incomplete(problem)) if has_unknown_acts => {
                 Err(ProofError::Unconcluded(Box::new(Unconcluded { problem, checkpoint })))
             }
             concluded => concluded,
@@ -172,9 +172,9 @@ pub(crate) fn require(holds: bool, otherwise: Message) -> Result<(), ProofError>
     if holds { Ok(()) } else { Err(ProofError::Story(otherwise)) }
 }
 
-/// Refuses a proof with these words unless its records bind what it lists.
-pub(crate) fn require_bound(holds: bool, otherwise: Message) -> Result<(), ProofError> {
-    if holds { Ok(()) } else { Err(ProofError::Unbound(otherwise)) }
+/// Like [`require`], for a step that a record of an unknown act may stand for. Ask this last: it must hide no other fault.
+pub(crate) fn require_step(holds: bool, otherwise: Message) -> Result<(), ProofError> {
+    if holds { Ok(()) } else { Err(ProofError::Incomplete(otherwise)) }
 }
 
 /// The order of the fields is the order in the file.

@@ -15,7 +15,7 @@ use strongroom_types::{ItemDigest, ItemId, PrincipalId, RemovalId, Sha256Digest,
 use crate::{
     Evidence, Proof, ProofError, Provable,
     certificate::{ErasureStep, Parts, Step, Story},
-    proof::{require, require_bound, text},
+    proof::{require, require_step, text},
 };
 
 pub type RemovalCertificate = Proof<Removal>;
@@ -130,10 +130,7 @@ impl Provable for Removal {
         let (mut proposed_key, mut signed_for, mut execution) = (None, None, None);
         for (evidence, RemovalFacts { removal, by, at, step }) in records {
             let seq = evidence.leaf.seq;
-            require_bound(
-                removal.is_none_or(|of| of == self.removal),
-                msg!("proof-record-of-other-removal", record = seq),
-            )?;
+            require(removal.is_none_or(|of| of == self.removal), msg!("proof-record-of-other-removal", record = seq))?;
             let taken = (by, at, seq);
             match step {
                 RemovalStep::Proposed { receiver_key } => {
@@ -164,10 +161,10 @@ impl Provable for Removal {
         let is_statement = signed_for.as_ref() == Some(&execution.statement);
         require(is_statement, msg!("removal-proof-statement-mismatch"))?;
         let went = self.items.iter().map(|item| item.item).eq(execution.items.iter().map(|item| item.0));
-        require_bound(went, msg!("removal-proof-items-mismatch"))?;
-        let are_gone = (0..execution.copies).all(|copy| copies.contains(&copy));
-        require(are_gone, msg!("removal-proof-copy-not-destroyed"))?;
+        require(went, msg!("removal-proof-items-mismatch"))?;
         story.check(["secrecy", "head"], &execution.parts, &checkpoint)?;
+        let are_gone = (0..execution.copies).all(|copy| copies.contains(&copy));
+        require_step(are_gone, msg!("removal-proof-copy-not-destroyed"))?;
         Ok(RemovalVerdict {
             removal: self.removal,
             items: self.items.clone(),

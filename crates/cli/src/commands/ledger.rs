@@ -10,7 +10,7 @@ use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_custody::{Fact, Reading};
-use strongroom_engine::succession;
+use strongroom_engine::succession::{self, SuccessionError};
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::{columns, facts, fields, keys, text_file};
 use strongroom_ledger::SignedCheckpoint;
@@ -190,13 +190,14 @@ async fn prove(globals: &Globals, auditor: &Auditor, seq: RecordSeq, to: Option<
 /// Prints the policies only if each follows from the one before, and both ends are tied to the context's.
 async fn policy_history(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
     let told = auditor.client.ask(FetchPolicyRequest { history: true }).await?;
-    let unexplained = succession::unexplained(&told.successions);
-    let policies = succession::history(parse_policy(&told.first_policy)?, &told.successions);
-    if policies.is_err() && unexplained.parts().any(|(part, ..)| part.is_act()) {
-        return crate::proofs::refuse_unexplained(&unexplained);
-    }
-    let policies =
-        policies.map_err(|error| Failure::caused_by(msg!("policy-history-unproved"), with_causes!(error)))?;
+    let first = parse_policy(&told.first_policy)?;
+    // From a first policy of its own, a node could prove any record.
+    let begins_at_own = auditor.policy.as_ref().is_none_or(|own| *own == first);
+    let policies = succession::history(first, &told.successions).map_err(|error| {
+        let is_too_old = begins_at_own && matches!(error, SuccessionError::UnknownAct(_));
+        let message = msg!("policy-history-unproved").because(with_causes!(error));
+        if is_too_old { Failure::too_old(message) } else { Failure::failed(message) }
+    })?;
     match auditor.policy.as_ref().map(|own| policies.iter().position(|policy| policy == own)) {
         None | Some(Some(0)) => {}
         Some(None) => {
@@ -220,7 +221,7 @@ async fn policy_history(globals: &Globals, auditor: &Auditor) -> Result<(), Fail
     let output = globals.output();
     output.show(&json!({ "fingerprints": fingerprints, "history": history }), |page| page.line(history.trim_end()))?;
     output.warn(msg!("policy-history-fingerprints", fingerprints = fingerprints.join("\n")));
-    crate::proofs::refuse_unexplained(&unexplained)
+    crate::proofs::refuse_unexplained(&succession::unexplained(&told.successions))
 }
 
 async fn policy(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {

@@ -1,7 +1,7 @@
 //! Reads a record that a later release may have written, for programs that are not upgraded with the cluster.
 //!
 //! A later release only adds to records: what this one knows of them keeps its meaning (`docs/dev/releases.md`). The rules
-//! and the disks never meet such a record, and use [`Record::from_bytes`].
+//! and the permits to erase take only records that they know as a whole, by [`Record::from_bytes`].
 
 use std::collections::BTreeSet;
 

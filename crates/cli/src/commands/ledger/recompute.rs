@@ -23,7 +23,7 @@ use strongroom_ledger::{Frontier, Leaf, Policy, SignedCheckpoint, TreeHead};
 use strongroom_proto::ledger::LedgerRecord;
 use strongroom_terminal::session::Globals;
 use strongroom_types::rows::TableId;
-use strongroom_types::{Message, RecordSeq, Unexplained, Unknown, msg, with_causes};
+use strongroom_types::{Joint, Message, RecordSeq, Unexplained, Unknown, msg, with_causes};
 use strongroom_verify::auditor::check_record;
 
 use super::export::{HeadLine, RecordLine, RowsLine};
@@ -73,6 +73,10 @@ impl Recompute {
                 page.print(msg!("recompute-rows-match"));
             }
         })?;
+        if found.difference.is_some() {
+            let parts = Joint::Semicolon.of(found.unexplained.lines());
+            return Err(Failure::too_old(msg!("recompute-difference-undecided", parts)));
+        }
         proofs::refuse_unexplained(&found.unexplained)
     }
 }
@@ -206,13 +210,17 @@ impl<'a> Audit<'a> {
         Ok(())
     }
 
-    /// A difference is a fault, unless something unknown came before it.
+    /// A difference is a fault, unless something unknown came before it. Anybody can append a record after the checkpoint, so
+    /// one from there excuses nothing.
     fn end_comparison(&mut self, difference: Failure) -> Result<(), Failure> {
         if let Some((seq, rules)) = self.later_rules {
             self.unexplained.note(seq, [rules]);
         }
         if self.unexplained.is_empty() {
             return Err(difference);
+        }
+        if self.unexplained.parts().all(|(_, first, _)| first.0 >= self.head.size) {
+            return Err(difference.hint(msg!("hint-export-records-after-rows")));
         }
         self.difference = Some(difference.message().clone());
         Ok(())
