@@ -10,7 +10,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_i18n::text_file;
 use strongroom_ledger::{Policy, PolicyFingerprint};
 use strongroom_package::bag::{self, BagProof, Contents, ContentsItem, History};
-use strongroom_package::check::{self, BagRecords, Folder, Given};
+use strongroom_package::check::{self, BagRecords, Fault, Folder, Given};
 use strongroom_package::{FileDigests, Receipt, agency, page, stamp, verify_receipt};
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::package::{FetchItemProofsRequest, OpenPackageResponse, RecordPackageRequest};
@@ -41,7 +41,7 @@ impl<R: BagRecords> Assembly<'_, R> {
     pub(crate) async fn write(&self, part: &Part, folder: PathBuf) -> Result<Made, Failure> {
         // The policy of the receipts: a later one could not vouch for them.
         let policy = Policy::parse_canonical(&self.opened.policy).map_err(unproved)?.fingerprint();
-        if let Some(digest) = self.finished(part, &folder, policy) {
+        if let Some(digest) = self.finished(part, &folder, policy)? {
             let record = self.record(part, digest).await?.evidence.leaf.seq;
             return Ok(Made { folder, digest, policy, record, beside: Vec::new() });
         }
@@ -76,14 +76,26 @@ impl<R: BagRecords> Assembly<'_, R> {
 
     /// The digest of this bag, if an earlier run has finished it. It may be stamped, signed or burnt, and another release or
     /// template would give it another digest.
-    fn finished(&self, part: &Part, top: &Path, policy: PolicyFingerprint) -> Option<Sha256Digest> {
-        let folder = top.join(bag::PROOF).exists().then(|| Folder::walk(top))?.ok()?;
+    fn finished(&self, part: &Part, top: &Path, policy: PolicyFingerprint) -> Result<Option<Sha256Digest>, Failure> {
+        if !top.join(bag::PROOF).exists() {
+            return Ok(None);
+        }
+        let folder = Folder::walk(top).map_err(Failure::file("read", top))?;
         let bar = self.reporter.bytes(&part.name, folder.size_bytes());
         let given = Given { policy: Some(policy), ..Given::default() };
-        let facts = check::package(&folder, given, self.records, &|bytes| bar.inc(bytes)).ok()?.facts;
+        let was_added =
+            |(path, fault): (&String, &Fault)| matches!(fault, Fault::Unlisted) || is_stamp_or_signature(path);
+        let facts = match check::package(&folder, given, self.records, &|bytes| bar.inc(bytes)) {
+            Ok(report) => report.facts,
+            // Only a damaged bag is written again.
+            Err(faults) => match faults.keys().next().filter(|_| faults.iter().all(was_added)) {
+                Some(path) => return Err(foreign(&top.join(path))),
+                None => return Ok(None),
+            },
+        };
         let items: BTreeSet<_> = part.items.iter().map(|item| item.item).collect();
         let wanted = (self.request, u64::from(part.number), u64::from(part.count), items);
-        ((facts.request, facts.bag, facts.bags, facts.items) == wanted).then_some(facts.digest)
+        Ok(((facts.request, facts.bag, facts.bags, facts.items) == wanted).then_some(facts.digest))
     }
 
     /// Time of the first assembly.
@@ -263,14 +275,13 @@ impl Files {
             true => stamp::verify(&bytes, stamp::Imprint::of(&manifest), None, None).is_ok(),
             false => agency::verify(&bytes, &manifest, None).is_ok(),
         };
-        let comes_later = |path: &str| match path.starts_with(check::STAMPS) || path.starts_with(agency::SIGNATURES) {
+        let comes_later = |path: &str| match is_stamp_or_signature(path) {
             true => text_file::read_bytes(self.folder.join(path)).is_ok_and(|bytes| is_of_it(path, bytes)),
             false => [bag::PROOF, bag::TLOG_PROOF].iter().any(|own| path.starts_with(own)),
         };
         match carrier::files(&self.folder)?.keys().find(|path| !self.listed.contains_key(*path) && !comes_later(path)) {
             None => Ok(()),
-            Some(path) => Err(Failure::failed(msg!("package-foreign-file", path = self.folder.join(path).display()))
-                .hint(msg!("hint-move-foreign-file"))),
+            Some(path) => Err(foreign(&self.folder.join(path))),
         }
     }
 }
@@ -288,6 +299,14 @@ fn check_as_its_receiver(records: &impl BagRecords, top: &Path, part: &Part) -> 
         }
         None => Ok(()),
     }
+}
+
+fn foreign(path: &Path) -> Failure {
+    Failure::failed(msg!("package-foreign-file", path = path.display())).hint(msg!("hint-move-foreign-file"))
+}
+
+fn is_stamp_or_signature(path: &str) -> bool {
+    path.starts_with(check::STAMPS) || path.starts_with(agency::SIGNATURES)
 }
 
 fn unproved(error: impl std::error::Error) -> Failure {
