@@ -130,6 +130,16 @@ pub struct HoldScope {
     pub whole_activities: bool,
 }
 
+impl HoldScope {
+    /// A hold on nothing is a mistake, in its preview too.
+    pub fn refuse_empty(&self) -> Result<(), Refusal> {
+        if self.items.is_empty() && self.cases.is_empty() && self.queries.is_empty() {
+            return Err(Refusal::invalid(msg!("hold-scope-empty")));
+        }
+        Ok(())
+    }
+}
+
 /// Places a hold, or widens one that stands.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct PlaceHold {
@@ -445,9 +455,7 @@ fn cover(
 }
 
 fn check_scope(decision: &Decision<'_>, by: &PrincipalRow, scope: &HoldScope) -> Result<(), Stop> {
-    if scope.items.is_empty() && scope.cases.is_empty() && scope.queries.is_empty() {
-        return Err(Refusal::invalid(msg!("hold-scope-empty")).into());
-    }
+    scope.refuse_empty()?;
     if !scope.items.is_empty() {
         case::check_list(&scope.items)?;
     }

@@ -38,9 +38,7 @@ service! { hold_service_server::HoldService, caller, asked;
 async fn preview(caller: Caller, asked: PreviewHoldRequest) -> Result<PreviewHoldResponse, Stop> {
     let scope = scope(asked.scope)?;
     let known = |look: &ReadContext<'_>, scope: &HoldScope| {
-        if scope.items.is_empty() && scope.cases.is_empty() && scope.queries.is_empty() {
-            return Err(Refusal::invalid(msg!("hold-scope-empty")).into());
-        }
+        scope.refuse_empty()?;
         scope.cases.iter().try_for_each(|id| case::read(look.rows, id).map(drop))?;
         scope
             .queries
