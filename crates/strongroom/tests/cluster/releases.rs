@@ -3,7 +3,9 @@
 //!
 //! Their authorities end in December 2046. Ports, certificates and boot ids are set anew for each run.
 
+mod later;
 mod migration;
+mod newer;
 mod rolling;
 mod wording;
 
