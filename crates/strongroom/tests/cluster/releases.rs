@@ -7,6 +7,7 @@ mod later;
 mod migration;
 mod newer;
 mod rolling;
+mod unfinished;
 mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,5 @@
 //! A cluster that the last release started gets today's binary node by node, while clients of both work and are refused.
+//! It has an archive, a station of the last release, and unfinished work.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,21 +13,23 @@ use strongroom_machine::rules;
 use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 use strongroom_types::Reason;
 
+use super::unfinished::Unfinished;
 use super::{RELEASES, all, command, open, replicas_agree, say};
 use crate::BINARY;
 use crate::upgrades::Ends;
 
-const RELEASE: &str = "f714812";
+const RELEASE: &str = "6ccf61a";
 /// The rules that it knows.
-const ITS_RULES: u32 = 4;
+const ITS_RULES: u32 = 5;
+pub(super) const TIMES: &str = "--recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:31:00";
 
-/// Each is refused however often it is said. `HELD` and `FREE` stand for items.
+/// Each is refused however often it is said. `HELD` and `FREE` stand for items. REQ-2 waits, and REQ-3 was rejected.
 const REFUSED: [&str; 14] = [
     "--as station hold place H2 --authority 法院 --reason 诉讼 --item FREE",
-    "--as archivist copy-out REQ-1 --to refused",
-    "--as archivist copy-out REQ-2 --to rejected",
-    "--as legal request approve REQ-1",
-    "--as approver request approve REQ-2",
+    "--as archivist copy-out REQ-2 --to refused",
+    "--as archivist copy-out REQ-3 --to rejected",
+    "--as legal request approve REQ-2",
+    "--as approver request approve REQ-3",
     "--as legal request submit --act publish --item FREE --reason 公开",
     "--as legal request submit --act copy --item FREE",
     "--as archivist disposal propose --item FREE --basis 到期",
@@ -43,6 +46,7 @@ const REFUSED: [&str; 14] = [
 fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
     let world = World::up();
     let (old, new) = (world.old.as_path(), Path::new(BINARY));
+    let mut unfinished = Unfinished::begin(&world);
     let refusals = world.refusals();
     let reasons: BTreeSet<_> = refusals.iter().map(|(_, (_, reason))| reason.name()).collect();
     assert!(reasons.len() >= 8, "only {reasons:?}");
@@ -71,14 +75,15 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
             }
         });
         // So that every mix of releases has had an upload from each station, and every refusal.
-        let work = || {
+        let mut work = || {
+            unfinished.dock_a_card();
             let before = rounds.each_ref().map(|count| count.load(Ordering::Relaxed));
             wait_for("a whole round of work", || {
                 assert!(!office.is_finished() && !stations.iter().any(ScopedJoinHandle::is_finished), "a call failed");
                 rounds.iter().zip(before).all(|(count, before)| count.load(Ordering::Relaxed) > before + 1)
             });
         };
-        world.upgrade(&work);
+        world.upgrade(&mut work);
         drop(shift);
         office.join().expect("every refusal stayed the same");
         stations.map(|station| station.join().expect("no upload failed")).concat()
@@ -86,7 +91,8 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
     eprintln!("{} uploads, {} rounds of {reasons:?}", written.len(), rounds[2].load(Ordering::Relaxed));
 
     world.cluster.wait_until_repaired();
-    world.old_client_works(&written);
+    let others = unfinished.finish();
+    world.old_client_works(&written, others);
     world.say(new, "dev down --dir cluster");
     replicas_agree(&world.cluster);
     for node in world.cluster.names() {
@@ -94,10 +100,10 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
     }
 }
 
-struct World {
+pub(super) struct World {
     /// Its own commands are those of the old binary.
-    cluster: Cluster,
-    old: PathBuf,
+    pub(super) cluster: Cluster,
+    pub(super) old: PathBuf,
 }
 
 impl World {
@@ -118,7 +124,7 @@ impl World {
             "--as legal case open C1 --unit U1 --title 占道经营",
             "--as legal request submit --act copy --item FREE --reason 复议",
             "--as legal request submit --act copy --item FREE --reason 诉讼",
-            "--as approver request reject REQ-2 --reason 无关",
+            "--as approver request reject REQ-3 --reason 无关",
             "ledger checkpoint --to before.checkpoint",
         ] {
             self.say(&self.old, &with_items(line));
@@ -127,11 +133,12 @@ impl World {
     }
 
     /// The leader comes second, so that each release leads the other, and a voter last.
-    fn upgrade(&self, work: &dyn Fn()) {
+    fn upgrade(&self, work: &mut dyn FnMut()) {
         let (old, new) = (self.old.as_path(), Path::new(BINARY));
         let (leader, others) = self.cluster.leader_and_others();
         let [first, last, learners @ ..] = others.as_slice() else { panic!("too few nodes: {others:?}") };
-        let restart = |node: &str, end: &str, binary: &Path| {
+        work();
+        let mut restart = |node: &str, end: &str, binary: &Path| {
             self.say(old, &format!("cluster ok-to-stop {node} --wait 5m"));
             self.say(old, &format!("dev {end} {node} --dir cluster"));
             let version = (end == "stop").then(|| self.rules_of(node));
@@ -139,7 +146,6 @@ impl World {
             work();
             version
         };
-        work();
         for node in [first, &leader].into_iter().chain(learners) {
             restart(node, "stop", new);
         }
@@ -152,20 +158,24 @@ impl World {
         wait_for("the newest rules", || restart(&learners[0], "stop", new) == Some(rules::NEWEST));
     }
 
-    fn old_client_works(&self, written: &[(String, String)]) {
+    fn old_client_works(&self, written: &[(String, String)], others: usize) {
         let say = |line: &str| self.say(&self.old, line);
-        assert_eq!(say("cluster status")["items"], written.len() + 2);
+        assert_eq!(say("cluster status")["items"], written.len() + 2 + others);
         for (file, item) in [written.first(), written.last()].into_iter().flatten() {
             say(&format!("verify {file}"));
             let copy = self.cluster.copy_out(item, &format!("copy-{file}"));
             assert!(fs::read(copy).expect("reads") == fs::read(self.cluster.path(file)).expect("reads"), "{file}");
             say(&format!("verify copy-{file}"));
         }
-        let free = say("--as legal request show REQ-1")["items"][0].as_str().expect("an item").to_owned();
+        let free = say("--as legal request show REQ-2")["items"][0].as_str().expect("an item").to_owned();
         for line in ["item list", "--as legal hold list", "--as legal case list", "--as legal request list"] {
             assert!(!all(&say(line)).is_empty(), "{line}");
         }
         assert!(all(&say(&format!("item history {free}"))).len() > REFUSED.len(), "refusals are in its history");
+        let request = self.cluster.submit(&written[written.len() - 1].1);
+        say(&format!("--as approver request approve {request}"));
+        self.say(BINARY.as_ref(), &format!("--as archivist package make {request} --no-forms --to package"));
+        say("verify package");
         say("ledger checkpoint --since before.checkpoint");
         say("ledger rows --to rows.jsonl");
         say("ledger export --to records.jsonl");
@@ -181,8 +191,7 @@ impl World {
     fn ingest(&self, binary: &Path, number: usize) -> (String, String) {
         let file = format!("clip-{number}");
         fs::write(self.cluster.path(&file), bytes(300_000, number as u64)).expect("writes");
-        let times = "--recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:31:00";
-        let sealed = self.say(binary, &format!("ingest {file} --device D1 --unit U1 {times}"));
+        let sealed = self.say(binary, &format!("ingest {file} --device D1 --unit U1 {TIMES}"));
         (file, sealed[0]["item"].as_str().expect("an item").to_owned())
     }
 
@@ -202,7 +211,7 @@ impl World {
     }
 
     #[track_caller]
-    fn say(&self, binary: &Path, line: &str) -> Value {
+    pub(super) fn say(&self, binary: &Path, line: &str) -> Value {
         say(binary, &self.cluster.path(""), line)
     }
 }

@@ -1,0 +1,155 @@
+//! Work that the last release began before the rolling upgrade, and what its programs make of the upgraded cluster.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use std::process::Stdio;
+
+use serde_json::Value;
+use strongroom_testkit::dock::{Dock, put, sound, sound_name};
+use strongroom_testkit::{bytes, wait_for};
+use strongroom_types::UnixMillis;
+
+use super::rolling::{TIMES, World};
+use super::{all, column, command};
+use crate::BINARY;
+
+const FIELDS: &str = "--field applicant=赵某 --field applicant_unit=某法院 --field category=行政处罚 \
+    --field purpose_of_proof=占道经营 --field witness=陈某 --field case_no=C-1";
+
+/// The last release's station, and what the office has begun.
+pub(super) struct Unfinished<'a> {
+    world: &'a World,
+    dock: Dock<'a>,
+    cards: u32,
+    /// The command that makes a set of two discs, and the digest of the first disc, which is finished.
+    package: (String, String),
+}
+
+impl<'a> Unfinished<'a> {
+    /// Adds an archive and a station, and leaves a disposal without its signatures, a disc set half made and an upload open.
+    pub(super) fn begin(world: &'a World) -> Self {
+        let say = |line: &str| world.say(&world.old, line);
+        fs::create_dir(world.cluster.path("nas")).expect("a folder");
+        let nas = world.cluster.path("nas").display().to_string();
+        let proposal = say(&format!("archive add nas {nas} --every 3s --key-lock 1d --reason 容灾"));
+        say(&format!("archive approve {}", proposal["record"]));
+        say("device add D2 --unit U1 --type bwc");
+        let dock = Dock::new(&world.cluster, "old", 1, "");
+        let mut begun = Self { world, dock, cards: 0, package: Default::default() };
+        begun.dock.start();
+        begun.dock_a_card();
+        begun.execute_a_disposal(&world.old);
+        begun.package = begun.break_off_a_package();
+        begun.break_off_an_upload();
+        begun
+    }
+
+    /// The station seals one more recording, and clears its card.
+    pub(super) fn dock_a_card(&mut self) {
+        self.cards += 1;
+        let card = self.world.cluster.path(&format!("card-{}", self.cards));
+        let start = UnixMillis(1_772_328_600_000 + i64::from(self.cards) * 60_000);
+        put(&card.join(sound_name("D2", start, self.cards)), &sound(2, self.cards.into()));
+        self.dock.plug(1, &card);
+        self.dock.wait(1, "sealed 1/1 -1");
+        self.dock.pull(1);
+        self.dock.wait(1, "idle 0/0 -0");
+    }
+
+    /// Today's program finishes it all, and the last release's verifies what comes of it. Answers how many items it leaves.
+    pub(super) fn finish(self) -> usize {
+        let (world, new) = (self.world, Path::new(BINARY));
+        let resumed = world.say(new, &upload());
+        let copy = world.cluster.copy_out(resumed[0]["item"].as_str().expect("an item"), "copy-long");
+        assert!(fs::read(copy).expect("reads") == fs::read(world.cluster.path("long")).expect("reads"));
+        assert_eq!(world.say(new, "cluster status")["uploads"], 0, "the open upload was resumed");
+
+        let (make, first_digest) = &self.package;
+        let discs = world.say(new, make)["packages"].clone();
+        assert_eq!((all(&discs).len(), &discs[0]["digest"]), (2, &Value::from(first_digest.as_str())), "{discs:#}");
+        self.both_verify("discs");
+
+        self.certify("DSP-1");
+        // All of this one's records are decided by today's rules.
+        self.execute_a_disposal(new);
+        self.certify("DSP-2");
+        let docked = all(&world.say(new, "item list --device D2")).len();
+        assert_eq!(docked + 2, self.cards as usize, "each card gave one item");
+        let kept = world.say(new, "cluster status")["items"].clone();
+        wait_for("everything in the archive", || {
+            world.say(&world.old, "archive status")["archives"][0]["archived"] == kept
+        });
+        assert_eq!(world.say(&world.old, "archive verify nas")["damaged"], 0);
+        docked + 3
+    }
+
+    /// Disposes of a recording from the station.
+    fn execute_a_disposal(&self, binary: &Path) {
+        let say = |line: &str| self.world.say(binary, line);
+        let docked = say("item list --device D2");
+        say("cluster advance-clock --days 200 --reason 演练");
+        let batch = say(&format!("--as archivist disposal propose --item {} --basis 到期", column(&docked, "item")[0]));
+        let batch = batch["batch"].as_str().expect("a number");
+        say("cluster advance-clock --days 8 --reason 演练");
+        for approver in ["legal", "head"] {
+            say(&format!("--as {approver} disposal approve {batch}"));
+        }
+        say(&format!("--as custodian disposal execute {batch} --supervisor inspector --supervisor unit-head"));
+    }
+
+    fn certify(&self, batch: &str) {
+        for line in [
+            format!("--as inspector disposal sign {batch}"),
+            format!("--as unit-head disposal sign {batch}"),
+            format!("disposal certificate {batch} --to {batch}.certificate"),
+        ] {
+            let root = self.world.cluster.path("");
+            wait_for(&line, || command(BINARY.as_ref(), &root, &line).output().expect("runs").status.success());
+        }
+        let verdict = self.both_verify(&format!("{batch}.certificate"));
+        let names = |keys: [&str; 2]| keys.iter().any(|key| verdict[0][key].is_string());
+        assert!(names(["holders_erased", "holders_pending"]), "it names the station: {verdict:#}");
+    }
+
+    /// Answers what the last release says.
+    fn both_verify(&self, path: &str) -> Value {
+        self.world.say(BINARY.as_ref(), &format!("verify {path}"));
+        self.world.say(&self.world.old, &format!("verify {path}"))
+    }
+
+    /// The run fails at the first image, when the first of two discs is recorded.
+    fn break_off_a_package(&self) -> (String, String) {
+        let (world, root) = (self.world, self.world.cluster.path(""));
+        let say = |line: &str| world.say(&world.old, line);
+        let [one, other] = [1, 2].map(|seed| {
+            fs::write(root.join(format!("film-{seed}")), bytes(1_000_000, 2_000_000 + seed)).expect("writes");
+            say(&format!("ingest film-{seed} --device D1 --unit U1 {TIMES}"));
+            format!("--item film-{seed}")
+        });
+        let request = say(&format!("--as legal request submit --act copy {one} {other} --reason 诉讼"));
+        let request = request["request"].as_str().expect("a number");
+        say(&format!("--as approver request approve {request}"));
+        fs::create_dir(root.join("bin")).expect("a folder");
+        symlink("/bin/false", root.join("bin/genisoimage")).expect("links");
+        let make = format!("--as archivist package make {request} --to discs --disc 10MB {FIELDS}");
+        let path = format!("{}:{}", root.join("bin").display(), std::env::var("PATH").expect("a path"));
+        assert!(!command(&world.old, &root, &make).env("PATH", path).output().expect("runs").status.success());
+        let first = say(&format!("verify discs/{request}_1-2"));
+        (make, first[0]["digest"].as_str().expect("a digest").to_owned())
+    }
+
+    fn break_off_an_upload(&self) {
+        let (world, root) = (self.world, self.world.cluster.path(""));
+        fs::write(root.join("long"), bytes(200_000_000, 3_000_000)).expect("writes");
+        let mut sender = command(&world.old, &root, &upload()).stdout(Stdio::null()).spawn().expect("runs");
+        let is_open = || world.say(&world.old, "cluster status")["uploads"] == 1;
+        wait_for("an open upload", is_open);
+        sender.kill().and_then(|()| sender.wait()).expect("ends");
+        assert!(is_open(), "the upload was too quick");
+    }
+}
+
+fn upload() -> String {
+    format!("ingest long --device D1 --unit U1 {TIMES}")
+}
