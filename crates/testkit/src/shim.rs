@@ -6,6 +6,7 @@
 
 use std::ffi::OsString;
 use std::fs;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -81,16 +82,25 @@ impl Shim {
     }
 }
 
-/// Writes the source of a library that is preloaded, and compiles it.
+/// Writes the source of a library that is preloaded, and the library. Compiling takes longer than many a test, so all
+/// tests share the result for one source.
 pub(crate) fn compile(source: &Path, text: &str, library: &Path, more: &[&str]) {
+    const FLAGS: [&str; 7] = ["-std=gnu11", "-O2", "-Wall", "-Wextra", "-Werror", "-fPIC", "-shared"];
     fs::write(source, text).expect("writes the shim's source");
-    let output = Command::new("cc")
-        .args(["-std=gnu11", "-O2", "-Wall", "-Wextra", "-Werror", "-fPIC", "-shared", "-o"])
-        .args([library, source])
-        .args(more)
-        .output()
-        .expect("a C compiler runs");
-    assert!(output.status.success(), "the shim does not compile: {}", String::from_utf8_lossy(&output.stderr));
+    let folder = std::env::home_dir().expect("a home").join(".cache/strongroom/test-shims");
+    let digest = BuildHasherDefault::<DefaultHasher>::default().hash_one((text, FLAGS, more, std::env::consts::ARCH));
+    let shared = folder.join(format!("{digest:016x}.so"));
+    if !shared.exists() {
+        fs::create_dir_all(&folder).expect("a folder");
+        let own = tempfile::tempdir_in(&folder).expect("a folder");
+        let draft = own.path().join("draft.so");
+        let output = Command::new("cc").args(FLAGS).arg("-o").args([&draft, source]).args(more).output();
+        let output = output.expect("a C compiler runs");
+        assert!(output.status.success(), "the shim does not compile: {}", String::from_utf8_lossy(&output.stderr));
+        fs::File::open(&draft).and_then(|file| file.sync_all()).expect("syncs the shim");
+        fs::rename(draft, &shared).expect("shares the shim");
+    }
+    fs::copy(shared, library).expect("copies the shim");
 }
 
 /// What goes wrong on demand.
