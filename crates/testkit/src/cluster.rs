@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::{bytes, damage, wait_for};
+use crate::{bytes, damage, wait, wait_for};
 
 /// A cluster that is in service looks so from every node after this long.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -163,7 +163,7 @@ impl Cluster {
                 return;
             }
             assert!(start.elapsed() < SETTLE_TIMEOUT, "{status:#}");
-            thread::sleep(POLL_INTERVAL);
+            wait::pause(start);
         }
     }
 
@@ -243,7 +243,7 @@ impl Cluster {
                 return;
             }
             assert!(start.elapsed() < REPAIR_TIMEOUT, "shards still wait for repair: {status:#}");
-            thread::sleep(POLL_INTERVAL);
+            wait::pause(start);
         }
     }
 
@@ -300,7 +300,7 @@ impl Cluster {
                 }
             }
             assert!(start.elapsed() < ELECTION_TIMEOUT, "no leader: {output:?}");
-            thread::sleep(POLL_INTERVAL);
+            wait::pause(start);
         }
     }
 
@@ -400,6 +400,8 @@ impl Drop for Cluster {
             let _ = self.run(&["dev", "down", "--dir", &self.dir()]);
             return;
         }
+        // An orderly stop takes up to three seconds, to save what is deleted next. `dev down` ends whatever this misses.
+        let _ = self.command(&["dev", "kill", "--dir", &self.dir()]).args(self.names()).output();
         let output = self.run(&["dev", "down", "--delete", "--dir", &self.dir()]);
         if std::thread::panicking() {
             return;

@@ -17,16 +17,21 @@ pub fn timing() -> Timing {
     Timing::of_trial(std::env::var_os(Timing::VARIABLE)).expect("a speed")
 }
 
-/// Asks until the answer is yes; false after the timeout. Most questions start a process, so the interval grows.
+/// Asks until the answer is yes; false after the timeout.
 pub fn comes_about(mut is_so: impl FnMut() -> bool) -> bool {
     let start = Instant::now();
     while !is_so() {
         if start.elapsed() > TIMEOUT {
             return false;
         }
-        thread::sleep((start.elapsed() / 5).clamp(Duration::from_millis(100), Duration::from_secs(1)));
+        pause(start);
     }
     true
+}
+
+/// Sleeps between two questions of a wait that began at `start`. Most questions start a process, so the pause grows.
+pub(crate) fn pause(start: Instant) {
+    thread::sleep((start.elapsed() / 5).clamp(Duration::from_millis(100), Duration::from_secs(1)));
 }
 
 /// As [`comes_about`].
