@@ -13,6 +13,8 @@ use strongroom_types::Sha256Digest;
 
 use crate::BINARY;
 use crate::leaving::fixture::{self, CASE, FIELDS, Made, naming, say, succeed, words};
+use crate::leaving::forks;
+use crate::leaving::verifying::{says, verify};
 
 /// Unpacks as a program on Chinese Windows does: a name without the UTF-8 flag is in GBK.
 const UNZIP: &str = "import sys, zipfile
@@ -82,6 +84,25 @@ fn check_with_carriers(made: &Made, paper: &str) {
         );
         assert_same(&made.bag, &to.path().join(top));
     }
+}
+
+/// It has no forms, so that it needs no other program.
+#[test]
+fn a_package_verifies_when_its_cluster_is_gone_and_not_with_a_changed_original() {
+    let (cluster, court) = (fixture::cluster(None), tempfile::tempdir().expect("a folder"));
+    let (_, item) = cluster.ingest_bytes("a.mp4", b"what happened");
+    let [bag, policy] = ["bag", "policy"].map(|name| court.path().join(name));
+    fs::rename(forks::package(&cluster, item["item"].as_str().expect("an item"), "out"), &bag).expect("moves");
+    fs::copy(cluster.file("policy.tlog-policy"), &policy).expect("copies");
+    drop(cluster);
+    says(0, verify(&bag).arg("--policy").arg(&policy), "trusted under");
+
+    let contents = read_json(&bag.join("data/contents.json"));
+    let original = contents["items"][0]["path"].as_str().expect("a path");
+    assert_eq!(fs::read(bag.join(original)).expect("reads"), b"what happened");
+    fs::remove_file(bag.join(original)).expect("removes");
+    fs::write(bag.join(original), b"what we'd say").expect("writes");
+    says(1, verify(&bag).arg("--policy").arg(&policy), original);
 }
 
 #[test]
