@@ -30,15 +30,20 @@ LONG := $(WITH_SHIPPED) cargo nextest run $(ALL) --profile soak
 # A test fails where its tool is missing. With WITHOUT=minio, nextest counts those of MinIO as skipped.
 $(if $(filter-out minio,$(WITHOUT)),$(error only WITHOUT=minio is known))
 WANTED := $(if $(WITHOUT),not test(/^archives::.*_a_bucket_/),all())
+# The tests of a filter that `make test` does not run.
+REST = --profile quick --ignore-default-filter --filterset '($(1)) and not default()'
+# Both tiers need one profile for its filter, so each moves its durations to a folder of its own, also after a failure.
+KEEP_DURATIONS = status=$$?; mkdir -p target/nextest/$@; mv target/nextest/quick/junit.xml target/nextest/$@/; exit $$status
 ILLUSTRATED := test(/^(console::(screens|stories|masking)|station::(day|morning)|leaving::page)::/)
+DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test test-rest)))
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev check test soak slowest long stores only crate console pictures whole lives flips faults crashes disasters upgrade build deb dist bundle portable mixed browser ffmpegs installed machines station whisper ceph bench \
+.PHONY: help demo dev test test-rest test-all check soak slowest long stores only crate console pictures whole lives flips faults crashes disasters upgrade build deb dist bundle portable mixed browser ffmpegs installed machines station whisper ceph bench \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
-	@sed -nE 's/^([a-z]+):.*## (.*)/  make \1\t\2/p; s/^## /\n/p' $(MAKEFILE_LIST) | expand -t 18
+	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p; s/^## /\n/p' $(MAKEFILE_LIST) | expand -t 18
 
 ## Try and test
 demo: dev ## the whole story on this machine, told as it goes
@@ -49,25 +54,31 @@ dev: ## the binary for work, in target/debug/strongroom
 	@scripts/bootstrap.sh --demo
 	cargo build $(ALL) --bin strongroom --examples
 
-check: ## lints and the tests that start no cluster
-	@scripts/bootstrap.sh --check
-	$(MAKE) --no-print-directory lint
-	$(NEXTEST) --profile check
+test: ## the tests that run in process, and one through the binary for each promise of the README
+	@scripts/bootstrap.sh --quick
+	$(NEXTEST) --profile quick; $(KEEP_DURATIONS)
 
-test: ## the tests that CI runs, with real processes, disks and browsers; durations in target/nextest/default/junit.xml
+test-rest: ## all other tests, with Chromium, ffmpeg, MinIO, Java and more; without micromamba, add WITHOUT=minio
 	@scripts/bootstrap.sh --test
 	scripts/soak-test.sh
-	$(NEXTEST) --filterset '$(WANTED)'
+	$(NEXTEST) $(call REST,$(WANTED)); $(KEEP_DURATIONS)
+
+test-all: test test-rest ## both, as CI runs them
+
+check: lint ## lints, and the tests that run in process
+	@scripts/bootstrap.sh --quick
+	$(NEXTEST) --profile quick --status-level fail --filterset 'not binary_id(strongroom::cluster)'
 
 soak: root ## before a release, as root: the parts that have not passed on this code; PARTS="docs flips", or PARTS=--list
 	@scripts/soak.sh $(PARTS)
 
-slowest: ## the longest tests of the last `make test` or `make only`, with their seconds
-	@sed -nE 's/.*<testcase name="([^"]*)".* time="([0-9.]*)".*/\2 \1/p' target/nextest/default/junit.xml | sort -nr | head -n 40
+slowest: ## the longest tests of the last `make test` and `make test-rest`; of `make only` with OF=default
+	@sed -nE 's/.*<testcase name="([^"]*)".* time="([0-9.]*)".*/\2 \1/p' $(or $(DURATIONS),$(error run the tests first)) | sort -nr | head -n 40
 
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
 	$(if $(findstring $(OPEN),$(TESTS)),,$(error give a nextest filter, as in: make only TESTS='test(voters::)'))
-	@scripts/bootstrap.sh --test
+	@scripts/bootstrap.sh --quick
+	@rest=$$(cargo nextest list $(ALL) --message-format oneline $(call REST,$(TESTS))) && { [ -z "$$rest" ] || scripts/bootstrap.sh --test; }
 	$(NEXTEST) --filterset '($(TESTS)) and $(WANTED)'
 
 crate: ## the tests of one crate: make crate NAME=engine
@@ -95,7 +106,7 @@ long: build ## tests of clusters with the binary that we ship and production tim
 	$(LONG) --filterset 'binary_id(strongroom::cluster) and ($(or $(TESTS),all()))' $(ARGS)
 
 stores: bootstrap ## the tests of the metadata store, with the RocksDB that we ship
-	@scripts/bootstrap.sh --check
+	@scripts/bootstrap.sh --quick
 	$(SHIPPED) CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/stores" cargo nextest run --locked --package strongroom-metastore --profile soak
 
 lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
@@ -119,7 +130,7 @@ disasters: build ## losses beyond the policy, restores and old disk images: make
 
 upgrade: ## a cluster of the last release, built from the history, is upgraded node by node under load
 	@scripts/bootstrap.sh --dev
-	tests/releases/build.sh f714812
+	tests/releases/build.sh 6ccf61a
 	$(MAKE) --no-print-directory long TESTS='test(releases::rolling::)' ARGS='--run-ignored only'
 
 ## What we ship, and its tests

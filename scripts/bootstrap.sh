@@ -9,8 +9,9 @@
 #                                  footage that plays and, if it need not be compiled, Typst with its font
 #   scripts/bootstrap.sh --forms   also Typst and a Chinese font, which print forms as PDF
 #   scripts/bootstrap.sh --lint    as --dev, and the linters of scripts
-#   scripts/bootstrap.sh --check   as --forms and --lint, and cargo-nextest and poppler, for in-process tests
-#   scripts/bootstrap.sh --test    as --check, and what the tests of clusters run: Chromium, axe-core, ffmpeg, Go, Java and more;
+#   scripts/bootstrap.sh --quick   as --dev, and cargo-nextest, curl, jq, openssl and procps, for `make test`
+#   scripts/bootstrap.sh --check   as --quick and --lint
+#   scripts/bootstrap.sh --test    as --quick and --forms, and what all other tests run: Chromium, axe-core, ffmpeg, Go, Java and more;
 #                                  MinIO needs micromamba, unless WITHOUT=minio leaves its tests out
 #   scripts/bootstrap.sh --dist    as --forms, and rpm, QEMU and Perl for the offline bundle
 #   scripts/bootstrap.sh --machines  for building, and debootstrap, iproute2 and poppler for the tests of the package
@@ -86,19 +87,20 @@ case "${1:-}" in
     --demo) needs=(demo) ;;
     --forms) needs=(forms) ;;
     --lint) needs=(lint) ;;
-    --check) needs=(lint forms check) ;;
-    --test) needs=(lint forms check test) ;;
+    --quick) needs=(quick) ;;
+    --check) needs=(lint quick) ;;
+    --test) needs=(forms quick test) ;;
     --dist) needs=(forms dist) ;;
     --browser) needs=(browser) ;;
     --machines) needs=(machines release) ;;
     --station) needs=(machines station release) ;;
-    --ceph) needs=(lint forms check test ceph) ;;
-    --whisper) needs=(lint forms check test whisper) ;;
-    --bench) needs=(lint forms check test bench) ;;
+    --ceph) needs=(forms quick test ceph) ;;
+    --whisper) needs=(forms quick test whisper) ;;
+    --bench) needs=(forms quick test bench) ;;
     --deny) needs=(deny) ;;
-    --soak) needs=(lint forms check test dist browser machines station ceph whisper deny release) ;;
+    --soak) needs=(lint forms quick test dist browser machines station ceph whisper deny release) ;;
     *)
-        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --lint | --check | --test | --dist | --browser | --machines | --station | --ceph | --whisper | --deny | --bench | --soak]"
+        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --lint | --quick | --check | --test | --dist | --browser | --machines | --station | --ceph | --whisper | --deny | --bench | --soak]"
         exit 2
         ;;
 esac
@@ -122,14 +124,17 @@ elif ! has_libclang || ! has_clang_headers; then
     missing+=(libclang-dev)
 fi
 if needs forms && ! has_font; then missing+=(fonts-noto-cjk); fi
-if needs lint; then
+if needs lint || needs test; then
     if ! has git; then missing+=(git); fi
     if ! has npm; then missing+=(npm); fi
     if ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
 fi
-if needs check; then
-    if ! has pdftotext; then missing+=(poppler-utils); fi
-    if [ -z "$(find /usr/share/fonts -name NotoSerifTibetan-Regular.ttf 2>/dev/null)" ]; then missing+=(fonts-noto-core); fi
+if needs quick; then
+    if ! has openssl; then missing+=(openssl); fi
+    if ! has curl; then missing+=(curl); fi
+    if ! has jq; then missing+=(jq); fi
+    # Tests start the program, and `has` would find the shell's own command.
+    if ! type -P kill >/dev/null; then missing+=(procps); fi
 fi
 
 # The checker of accessibility; crates/strongroom/tests/cluster/console/chromium.rs names the same file.
@@ -137,9 +142,8 @@ axe_version=4.14.1
 axe_sha256=e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
 axe=$HOME/.cache/strongroom/axe-core-$axe_version.js
 if needs test; then
-    if ! has openssl; then missing+=(openssl); fi
-    if ! has curl; then missing+=(curl); fi
-    if ! has jq; then missing+=(jq); fi
+    if ! has pdftotext; then missing+=(poppler-utils); fi
+    if [ -z "$(find /usr/share/fonts -name NotoSerifTibetan-Regular.ttf 2>/dev/null)" ]; then missing+=(fonts-noto-core); fi
     if ! has genisoimage; then missing+=(genisoimage); fi
     if ! has qemu-x86_64; then missing+=(qemu-user); fi
     if ! has 7z; then missing+=(p7zip-full); fi
@@ -276,7 +280,7 @@ if needs lint; then
     if ! scripts/conda.sh && can_install && ! apt-cache show shellcheck >/dev/null 2>&1; then update; fi
     scripts/tools.sh linters >/dev/null
 fi
-if needs check; then cargo_subcommand nextest; fi
+if needs quick; then cargo_subcommand nextest; fi
 if needs deny; then cargo_subcommand deny; fi
 
 if needs test && ! scripts/tools.sh promtool >/dev/null 2>&1; then
@@ -285,7 +289,7 @@ if needs test && ! scripts/tools.sh promtool >/dev/null 2>&1; then
 fi
 
 if needs test && [ "${WITHOUT:-}" != minio ] && ! scripts/tools.sh minio-server >/dev/null; then
-    say "two tests need MinIO. Install micromamba, or skip them: make test WITHOUT=minio"
+    say "two tests need MinIO. Install micromamba, or skip them: make test-all WITHOUT=minio"
     exit 1
 fi
 

@@ -149,7 +149,7 @@ linters() {
     lock "$folder"
     if [ ! -e "$folder/complete" ] || ! runs "$folder/bin/python"; then
         if ! has npm || ! python3 -c 'import ensurepip, venv' 2>/dev/null; then
-            fail "the linters need npm and Python with venv: run scripts/bootstrap.sh --check"
+            fail "the linters need npm and Python with venv: run scripts/bootstrap.sh --lint"
         fi
         say "installing the linters"
         rm -rf "$folder"

@@ -1,4 +1,4 @@
-//! Every test that a page cites as evidence exists.
+//! Every test exists that a page cites as evidence, or that the tiers of tests name.
 
 use std::collections::BTreeSet;
 
@@ -6,6 +6,8 @@ use super::Finding;
 use crate::{SourceFile, requirements};
 
 const PAGES: [&str; 2] = ["SECURITY.md", "docs/dev/fault-testing.md"];
+/// A filter that names a test which is gone matches nothing, and nextest does not say so.
+const TIERS: &str = ".config/nextest.toml";
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
     let tests: BTreeSet<&str> = files.iter().flat_map(requirements::tests_of).map(|test| test.name).collect();
@@ -16,7 +18,29 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
             findings.extend(absent.map(|name| Finding::new(&page.path, number, format!("there is no test {name}"))));
         }
     }
+    for tiers in files.iter().filter(|file| file.path == TIERS) {
+        for (number, line) in (1..).zip(tiers.text.lines()) {
+            let absent = path_in(line).filter(|(module, name)| !has_test(files, module, name));
+            findings.extend(absent.map(|(at, name)| Finding::new(TIERS, number, format!("{at} has no test {name}"))));
+        }
+    }
     findings
+}
+
+/// The module and the name of a test that stands alone in a line of a filter.
+fn path_in(line: &str) -> Option<(&str, &str)> {
+    let path = line.trim_matches([' ', '|']);
+    path.rsplit_once("::").filter(|_| path.chars().all(|c| c.is_ascii_alphanumeric() || "_:".contains(c)))
+}
+
+fn has_test(files: &[SourceFile], module: &str, name: &str) -> bool {
+    let file = |module: &str| format!("/{}.rs", module.replace("::", "/"));
+    let own = [file(module), file(module.trim_end_matches("::tests"))];
+    let is_module = |file: &&SourceFile| {
+        let below_root = ["/src", "/tests/cluster"].iter().find_map(|root| file.path.split_once(root));
+        below_root.is_some_and(|(_, path)| own.iter().any(|own| own == path))
+    };
+    files.iter().filter(is_module).flat_map(requirements::tests_of).any(|test| test.name == name)
 }
 
 /// Code spans that look like a test's name: three or more lower-case words joined by underscores.
@@ -37,5 +61,18 @@ mod tests {
         ];
         let found: Vec<_> = check(&files).iter().map(ToString::to_string).collect();
         assert_eq!(found, ["SECURITY.md:2: there is no test it_held_up"]);
+    }
+
+    #[test]
+    fn a_test_of_a_tier_that_was_renamed_or_moved_is_found() {
+        let test = "#[test]\nfn holds() {\n}\n";
+        let tiers = "binary_id(a::cluster)\n  b::c::holds\n| d::tests::holds\n| d::tests::.*\n| b::c::held\n| c::holds";
+        let files = [
+            SourceFile::new("crates/a/tests/cluster/b/c.rs", test),
+            SourceFile::new("crates/a/src/d.rs", test),
+            SourceFile::new(TIERS, tiers),
+        ];
+        let found: Vec<_> = check(&files).into_iter().map(|finding| finding.what).collect();
+        assert_eq!(found, ["b::c has no test held", "c has no test holds"]);
     }
 }

@@ -37,7 +37,7 @@ impl Place {
         let server = std::env::var(SERVER).unwrap_or_else(|_| {
             assert!(
                 minio().exists(),
-                "there is no MinIO: run scripts/tools.sh minio-server, or make test WITHOUT=minio"
+                "there is no MinIO: run scripts/tools.sh minio-server, or make test-all WITHOUT=minio"
             );
             let address = format!("127.0.0.1:{}", free_ports(Ipv4Addr::LOCALHOST.into()));
             let mut server = Command::new("setpriv");
