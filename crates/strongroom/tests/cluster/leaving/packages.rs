@@ -228,7 +228,24 @@ fn a_disc_set_goes_on_where_it_broke_off(cluster: &Cluster) -> Vec<Value> {
     let root = tsa.root().display().to_string();
     cluster.done(&["cluster", "time-authority", "set", &tsa.url(), "--certificate", &root, "--reason", "agreed"]);
 
-    let discs = say(cluster, &line)["packages"].as_array().expect("discs").clone();
+    // The first disc is whole now, and may be burnt. Other templates must not change it, nor a file that Windows left there.
+    let (templates, finished) = (cluster.path("templates"), fs::read(bag.join("manifest-sha256.txt")).expect("reads"));
+    cluster.done(&["form", "templates", "--to", templates.to_str().expect("UTF-8")]);
+    let note = templates.join("form.typ");
+    fs::write(&note, fs::read_to_string(&note).expect("reads") + "\n另一版式\n").expect("writes");
+    let run = || {
+        let mut command = cluster.command(&words(&line));
+        command.args(["--output", "json"]).env("STRONGROOM_TEMPLATES", &templates).output().expect("runs")
+    };
+    fs::write(bag.join("Thumbs.db"), "").expect("writes");
+    assert!(String::from_utf8_lossy(&run().stderr).contains("Thumbs.db does not belong"));
+    fs::remove_file(bag.join("Thumbs.db")).expect("removes");
+    let made = run();
+    assert!(made.status.success(), "{made:?}");
+    assert!(fs::read(bag.join("manifest-sha256.txt")).expect("reads") == finished, "the finished disc was changed");
+
+    let made: Value = serde_json::from_slice(&made.stdout).expect("JSON");
+    let discs = made["packages"].as_array().expect("discs").clone();
     assert_eq!((discs.len(), uses(cluster)), (3, 3));
     for disc in &discs {
         let bag = Path::new(disc["folder"].as_str().expect("a folder"));
