@@ -32,7 +32,12 @@ use strongroom_types::{
 };
 
 fn footage(len: usize) -> Vec<u8> {
-    (0..len).map(|i| (i.wrapping_mul(2_654_435_761) >> 13).to_le_bytes()[0]).collect()
+    // The bytes repeat after this many, and copying is much quicker than an unoptimised loop.
+    const PERIOD: usize = 1 << 21;
+    let period: Vec<_> = (0..len.min(PERIOD)).map(|i| (i.wrapping_mul(2_654_435_761) >> 13).to_le_bytes()[0]).collect();
+    let mut all = period.repeat(len.div_ceil(PERIOD));
+    all.truncate(len);
+    all
 }
 
 /// Every shard of a chunk, with the node that holds it.
