@@ -337,7 +337,8 @@ def since_f714812(item: str) -> None:
 
 def since_6ccf61a() -> None:
     Path("matters.csv").write_text(
-        "任务编号,执法人员,执法证号,开始时间,结束时间,类型,地点,当事人\nM-1,recorder,F1,2026/3/2 9:10,2026/3/2 9:47,巡查,北门,某店\n"
+        "任务编号,执法人员,执法证号,开始时间,结束时间,类型,地点,当事人\n"
+        "M-1,recorder,F1,2026/3/2 9:10,2026/3/2 9:47,巡查,北门,某店\n"
     )
     Path("old").mkdir()
     Path("old/a.bin").write_bytes(os.urandom(3000))

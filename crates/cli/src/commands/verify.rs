@@ -18,9 +18,7 @@ use strongroom_package::certificate::{Archives, Holders};
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
-use strongroom_types::{
-    ItemDigest, ItemId, Joint, Message, PrincipalId, RecordSeq, Sha256Digest, Unexplained, UnixMillis, msg,
-};
+use strongroom_types::{ItemDigest, ItemId, Joint, Message, PrincipalId, RecordSeq, Sha256Digest, UnixMillis, msg};
 use strongroom_verify::paths::{Checked, Found, Verification};
 use strongroom_verify::receipts::{self, Certified};
 use strongroom_verify::times;
@@ -83,7 +81,7 @@ impl Verify {
         let with_remarks = |(checked, remarks): (&Checked, &Vec<_>)| {
             let mut json = json(checked);
             if checked.outcome.is_ok() {
-                json = proofs::answered(json, checked.unexplained().unwrap_or(&Unexplained::default()));
+                json = proofs::answered(json, &checked.unexplained().cloned().unwrap_or_default());
             }
             json["time_remarks"] = remarks.iter().map(Message::english).collect();
             json

@@ -189,7 +189,7 @@ impl<'a> Audit<'a> {
         })?;
         self.unexplained.note(leaf.seq, reading.unknown.iter().copied());
         if let (None, Ok(record)) = (&self.difference, reading.known()) {
-            self.later_rules = self.later_rules.or(replay::later_rules(&record).map(|rules| (leaf.seq, rules)));
+            self.later_rules = self.later_rules.or_else(|| replay::later_rules(&record).map(|rules| (leaf.seq, rules)));
             self.follow(&leaf, &record).or_else(|failure| self.end_comparison(failure))?;
         }
         self.next += 1;

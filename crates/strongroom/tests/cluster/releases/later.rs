@@ -157,7 +157,7 @@ impl Later {
     fn prove_again(&self, name: &str, size: usize) {
         let mut text = self.text(name);
         let json: Value = serde_json::from_str(&text).expect("JSON");
-        for old in json["records"].as_array().map_or(std::slice::from_ref(&json), Vec::as_slice) {
+        for old in json["records"].as_array().map_or_else(|| std::slice::from_ref(&json), Vec::as_slice) {
             let leaf = BASE64_STANDARD.decode(old["leaf"].as_str().expect("a text")).expect("base64");
             let seq = usize::try_from(Leaf::parse_canonical(&leaf).expect("a leaf").seq.0).expect("few");
             let new = self.evidence(seq, size, &self.policy);
