@@ -124,7 +124,7 @@ fn a_forgery_passes_neither_as_a_plain_folder_nor_beside_the_genuine_package() {
 
 #[test]
 fn the_procedure_by_hand_works_as_it_is_written() {
-    let guide = include_str!("../../../../../docs/verify.md");
+    let (_, guide) = include_str!("../../../../../docs/verify.md").split_once("## By hand").expect("the section");
     let block = |kind: &str| guide.split("```").find_map(|block| block.strip_prefix(kind)).expect("a block");
     for made in [fixture::xiamen(), fixture::qidong()] {
         assert_eq!(fs::read_to_string(made.bag.join("verify/by-hand.py")).expect("reads"), block("python\n"));
