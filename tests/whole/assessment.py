@@ -235,7 +235,9 @@ def key_device(world):
     restart(last)
     require(read_back(world, item) == content and not files_with(new), "the shares and a new device give the key back")
     world.must(None, f"node use-device --none --home c/nodes/{lost}")
-    require(files_with(new) == {keys / "kek"}, "a voter can go back to a file")
+    # While its device was opening the key, the voter may have fetched that key from another voter too.
+    own = {keys / "kek", *keys.glob(f"kek-{name}")}
+    require(files_with(new) == own, "a voter can go back to a file", files_with(new))
 
 
 def audit_centre(world):
