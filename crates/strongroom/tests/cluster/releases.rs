@@ -198,7 +198,9 @@ impl Stored {
         let new = new["item"].as_str().expect("an item");
         assert!(fs::read(self.cluster.copy_out(new, "copy-after")).expect("reads") == fs::read(file).expect("reads"));
 
-        self.say("cluster advance-clock --days 400 --reason 演练");
+        // The time since it was stored is an outage, which compliance time never makes up for.
+        let behind_days = self.say("cluster clock")["behind_ms"].as_i64().expect("a number").max(0) / 86_400_000;
+        self.say(&format!("cluster advance-clock --days {} --reason 演练", 400 + behind_days));
         let of_activity = || ["attached", "statement"].map(|name| self.may_go(name));
         assert_eq!(of_activity(), [true, true]);
         assert!(!self.may_go("form"), "a form stays as long as what it is about");
