@@ -13,7 +13,7 @@ use strongroom_custody::{
         copies::{COPIES, CopyRow, CopyState, Extent, PackRow, QUEUE},
         notes::Note,
     },
-    keeping::retention::Keepers,
+    retention::Keepers,
 };
 use strongroom_engine::last_source;
 use strongroom_machine::StoredChunk;

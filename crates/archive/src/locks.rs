@@ -13,8 +13,8 @@ use strongroom_custody::{
     },
     base::clock,
     item::ITEMS,
-    keeping::retention::Keepers,
     registers::freeze,
+    retention::Keepers,
 };
 use strongroom_types::{
     ItemId, UnixMillis, limits,
@@ -52,7 +52,8 @@ pub(crate) fn wanted(
     let (trial_ms, mut end, mut ahead_ms) = (clock::read(rows)?.trial_ms, now, AHEAD_MS);
     for id in items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
-        for kept in keepers.of(*id, &item)? {
+        // An open question may end tomorrow, and nobody can shorten a lock.
+        for kept in keepers.of(*id, &item)?.into_iter().filter(|kept| !kept.is_waiting()) {
             match kept.until {
                 Some(until) => end = end.max(until.plus_ms(-trial_ms)),
                 None => ahead_ms = AHEAD_OPEN_MS,

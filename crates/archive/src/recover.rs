@@ -13,7 +13,7 @@ use strongroom_custody::{
         ITEMS,
         loss::{LOSSES, LossRow},
     },
-    keeping::retention::Keepers,
+    retention::Keepers,
 };
 use strongroom_types::{ItemId, limits, rows::Rows};
 use tokio::time::Instant;

@@ -13,7 +13,7 @@ use strongroom_custody::{
     },
     base::{clock, rules::Rules},
     item::ITEMS,
-    keeping::retention::Keepers,
+    retention::Keepers,
 };
 use strongroom_engine::{Snapshot, last_source::LastSource};
 use strongroom_machine::{StoredChunk, error::broken};

@@ -8,19 +8,14 @@ use strongroom_types::{
 
 use crate::{
     aliases,
-    archive::{copies, lag},
     audit::digest,
     base::{context::Context, record::Record, step::Stop},
     command::{Answer, Command},
-    holders,
+    indexes::{self, Entry},
     ingest::upload,
-    keeping::standing,
     organisation::place::{self, Place},
-    pending,
-    registers::decision::Decision,
-    request,
-    search::filing,
-    signed_decision, starts, tagging,
+    registers::decision::{Decision, Ledger},
+    request, signed_decision, tagging,
 };
 
 /// The result of a command.
@@ -35,8 +30,19 @@ pub struct Applied {
 /// Decides a command and changes the rows where it is granted.
 /// An error means that state cannot be read: the node must stop.
 pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Result<Applied, RowError> {
+    apply_with_ledger(rows, context, command, |_, _| Ok(None))
+}
+
+/// The same where the rows also hold a ledger, whose earlier records an upgrade needs.
+pub fn apply_with_ledger(
+    rows: &mut dyn Rows,
+    context: &Context,
+    command: &Command,
+    ledger: Ledger,
+) -> Result<Applied, RowError> {
     let mut overlay = Overlay::new(&*rows);
     let mut decision = Decision::new(&mut overlay, context, command.act(), command.about())?;
+    decision.ledger = ledger;
     let signed = signed_decision::asked(&*decision.rows, command)?;
     let place = match &signed {
         Some(assent) => place::of(&*decision.rows, assent.act(), assent.subject(), &assent.roles())?,
@@ -53,31 +59,10 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
     let decided = decided.and_then(|answer| request::package::erase_plans_of_gone(&mut decision).map(|()| answer));
     match decided {
         Ok(answer) => {
-            let (records, wall, has_standings) = (decision.records, decision.wall, decision.rules.knows_standings());
+            let (records, wall, rules) = (decision.records, decision.wall, decision.rules);
             let changes = overlay.into_changes();
             let sum = digest::changed(&*rows, &changes)?;
-            let touched = filing::touched(&*rows, &changes)?;
-            let (items, requests) = match has_standings {
-                true => (standing::touched(&*rows, &changes)?, request::open::touched(&changes)?),
-                false => (copies::touched(&changes), Vec::new()),
-            };
-            let pending = has_standings.then(|| pending::touched(&*rows, &changes)).transpose()?;
-            let starts = has_standings.then(|| starts::touched(&*rows, &changes)).transpose()?;
-            for ((table, key), value) in changes {
-                match value {
-                    Some(value) => rows.write(table, &key, value),
-                    None => rows.remove(table, &key),
-                }
-            }
-            filing::refile(rows, touched)?;
-            pending.unwrap_or_default().file(rows)?;
-            starts.unwrap_or_default().file(rows)?;
-            copies::follow(rows, &items, (context.next_seq, wall))?;
-            if has_standings {
-                holders::follow(rows, &items)?;
-                lag::follow(rows, context.next_seq, &records)?;
-            }
-            requests.iter().try_for_each(|row| request::open::follow(rows, row, wall))?;
+            indexes::write(rows, changes, &Entry { rules, seq: context.next_seq, wall, records: &records })?;
             if let Some(sum) = sum {
                 digest::write(rows, &sum)?;
             }

@@ -382,6 +382,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
     let mut register = Register::read(&*decision.rows)?;
     let Proposal { seq, by: proposer, said } = register.take_proposal(command.proposal)?;
     access::different_person(&by.id, &proposer, msg!("archive-approve-same-person"))?;
+    crate::registers::two_person::refuse_revoked(&*decision.rows, [&proposer])?;
     register.check(&said)?;
     refuse_needed(decision, &register, &said)?;
     let next = said.settings.as_ref().map(|settings| &settings.place);

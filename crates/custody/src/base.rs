@@ -14,3 +14,4 @@ pub mod record;
 pub mod rules;
 pub(crate) mod scan;
 pub mod step;
+pub(crate) mod subtable;

@@ -19,7 +19,7 @@ use crate::{
         bytes::{self, CAUGHT_UP, CaughtUp},
         tombstone::TOMBSTONES,
     },
-    keeping::{asked, standing, twins},
+    keeping::{asked, restriction, standing, twins},
     registers::decision::Decision,
     request::{
         self, REQUESTS_DUE,
@@ -34,7 +34,7 @@ const PLANS_PER_TICK: usize = 32;
 /// Tombstones come first, so that a removed secret is known again as early as possible.
 pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let mut at = CAUGHT_UP.read(&*decision.rows, &())?.unwrap_or(CaughtUp::Tombstones(None));
-    if !decision.rules.knows_standings() || at == CaughtUp::All {
+    if at == CaughtUp::All {
         return Ok(());
     }
     let mut items = BTreeSet::new();
@@ -93,8 +93,11 @@ pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
 /// Earlier rules sealed a removed secret again as an ordinary item, and restricted no twin.
 fn take_in(decision: &mut Decision<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
     let is_telling = bytes::are_telling(item.original.size_bytes, item.description.is_companion());
-    if is_telling && standing::removed_with(&*decision.rows, item.original.blake3)?.is_some() {
+    if is_telling && let Some((removed, _)) = standing::removed_with(&*decision.rows, item.original.blake3)? {
         report::sight(decision, id, &item.sent_by, Some(&item.description.device))?;
+        if decision.rules.protects_recordings() {
+            restriction::suspect(decision, id, &format!("= {removed}"), &item.sent_by)?;
+        }
     }
     bytes::add_sealed(decision.rows, id, item);
     twins::share_secret(decision, id, &item.sent_by)?;

@@ -21,7 +21,7 @@ use crate::{
         draw::{Recording, row::DrawRow},
     },
     item,
-    keeping::{self, hold::HoldRow},
+    keeping::hold::HoldRow,
     organisation,
     registers::decision::{About, Decision},
     request::{self, RequestRow},
@@ -124,6 +124,10 @@ fn rules_of_upload(open: &OpenUpload) -> Rules {
     } else {
         Rules(1)
     }
+}
+
+fn rules_of_hold(place: &PlaceHold) -> Rules {
+    Rules(if place.scope.queries.iter().all(|query| query.text.is_empty()) { 1 } else { 6 })
 }
 
 fn rules_of_docking(DockDevice { docking, .. }: &DockDevice) -> Rules {

@@ -6,7 +6,7 @@
 //!     └────────────────────────────────┴── withdraw ─────────┴──────▶ Withdrawn
 //! ```
 //!
-//! [`refuse_kept`] alone decides which items may go: at the proposal, and again for each item at the execution. The
+//! [`Keepers::refuse`] alone decides which items may go: at the proposal, and again for each item at the execution. The
 //! execution is the point of no return. In one entry it removes the items, their keys and their index rows, and writes
 //! tombstones. Its record commits to the list of what goes: it is the permit that each disk verifies for itself
 //! ([`crate::disposal::erasure`]). More items than a batch holds make a [`series`], which takes the same steps.
@@ -16,6 +16,7 @@ pub mod removal;
 pub mod replacement;
 mod row;
 pub mod series;
+pub mod staying;
 
 use std::collections::BTreeSet;
 
@@ -35,24 +36,24 @@ use crate::{
         record::{Fact, Facts},
         step::{DisposalStepRow, Stop},
     },
-    field::{mark, naming::NAME_NUMBERS, report, strays},
+    field::{naming::NAME_NUMBERS, report, strays},
     holders,
     item::{
-        ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, bytes,
+        ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, bytes, companion,
         derived::{self, DERIVED_ITEMS},
         index, loss, quota,
         recording::{self, RECORDINGS, recording},
-        refuse_quarantined, sealed, sm3,
+        sealed, sm3,
         tombstone::{self, Tombstone},
         trace,
     },
-    keeping::{asked, retention},
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         backups,
         decision::Decision,
-        freeze,
+        freeze, two_person,
     },
+    retention::Keepers,
 };
 
 pub use row::{
@@ -75,16 +76,10 @@ const SUPERVISORS: &[Role] = Act::DisposalSign.roles();
 /// How many supervisors there are.
 pub(crate) const SUPERVISORS_COUNT: usize = 2;
 
-/// Says why an item has to be kept at `now`, where it has to be. Every rule that keeps an item is asked here and
-/// nowhere else; anything that is not certain keeps it.
+/// Says why an item has to be kept at `now`, where it has to be. For many items, load [`Keepers`] once.
 /// Refuses with the reason that keeps it: the rule, the record and the date.
 pub fn refuse_kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<(), Stop> {
-    if !item.has_returned() {
-        refuse_quarantined(id, item)?;
-    }
-    mark::refuse_open(rows, id)?;
-    retention::refuse_kept(rows, id, item, &retention::kept(rows, id, item)?, now)?;
-    asked::refusal(rows, id, now)?.map_or(Ok(()), |refusal| Err(refusal.into()))
+    Keepers::load(rows)?.refuse(id, item, now)
 }
 
 /// The time by which expiry is judged (rule C2), where the clock can be trusted.
@@ -104,10 +99,21 @@ pub fn check_proposed(
     id: ItemId,
     now: UnixMillis,
 ) -> Result<ItemRow, Stop> {
+    check_with(&Keepers::load(rows)?, principal, id, now)
+}
+
+/// The same for one of many.
+pub fn check_with(
+    keepers: &Keepers<'_, impl Rows + ?Sized>,
+    principal: &PrincipalRow,
+    id: ItemId,
+    now: UnixMillis,
+) -> Result<ItemRow, Stop> {
+    let rows = keepers.rows();
     let item = sealed(rows, id)?;
     within_unit(principal, &item.description.unit)?;
     refuse_in_batch(rows, id)?;
-    refuse_kept(rows, id, &item, now)?;
+    keepers.refuse(id, &item, now)?;
     Ok(item)
 }
 
@@ -143,8 +149,9 @@ fn propose_in(
     check_form(command)?;
     let (now, mut units) = (now(&*decision.rows)?, BTreeSet::new());
     let mut row = BatchRow { series, ..empty(decision, proposer, &command.basis)? };
-    for proposed in &command.items {
-        let item = check_proposed(&*decision.rows, proposer, proposed.item, now)?;
+    let keepers = Keepers::load(&*decision.rows)?;
+    let checked = command.items.iter().map(|proposed| check_with(&keepers, proposer, proposed.item, now));
+    for (proposed, item) in command.items.iter().zip(checked.collect::<Result<Vec<_>, _>>()?) {
         let basis = if proposed.basis.trim().is_empty() { &command.basis } else { &proposed.basis };
         let unit = item.description.unit;
         units.insert(unit.clone());
@@ -208,6 +215,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
         return Err(role_refused(&approver, what.clone(), &[role], "C4").into());
     }
     check_person(&approver, &row)?;
+    two_person::refuse_revoked(&*decision.rows, row.approvals.iter().map(|step| &step.by))?;
     freeze::refuse_frozen(&*decision.rows)?;
     let now = now(&*decision.rows)?;
     if now < row.not_before {
@@ -327,7 +335,8 @@ fn execute_now(
     facts.insert(Fact::Supervisors, names(&command.supervisors).into());
     facts.extend(backups::holding_keys(decision)?);
     erasure::order(decision.rows, seq, Some(row.id), list);
-    let items = judged.going.into_iter().map(|(id, ..)| id).collect();
+    let items: Vec<_> = judged.going.into_iter().map(|(id, ..)| id).collect();
+    facts.extend(staying::facts(decision, &items)?);
     decision.record(Act::DisposalExecute, "C4", items, facts);
     for (id, _, refusal) in judged.dropped {
         let facts = facts!(Batch = row.id);
@@ -513,9 +522,9 @@ struct Judged {
 
 fn judge(decision: &Decision<'_>, batch: BatchId, now: UnixMillis) -> Result<Judged, Stop> {
     let mut judged = Judged { going: Vec::new(), dropped: Vec::new() };
+    let keepers = Keepers::load(&*decision.rows)?;
     for (id, listed) in items(&*decision.rows, batch)? {
-        let checked =
-            sealed(&*decision.rows, id).and_then(|item| refuse_kept(&*decision.rows, id, &item, now).map(|()| item));
+        let checked = sealed(&*decision.rows, id).and_then(|item| keepers.refuse(id, &item, now).map(|()| item));
         match checked {
             Ok(item) => judged.going.push((id, item, listed)),
             Err(Stop::Refused(refusal)) => judged.dropped.push((id, listed, refusal)),
@@ -562,6 +571,12 @@ pub(crate) fn take_out(
         }
         item.description.activity.iter().for_each(|activity| tombstone::SENT_WITH.write(decision.rows, &id, activity));
         decision.gone.insert(id, (item.original.size_bytes, item.original.blake3));
+    }
+    if decision.rules.protects_recordings() {
+        companion::forget(decision.rows, id, item)?;
+        if let Some(whole) = derived::source(&*decision.rows, &item.description)? {
+            derived::tie(decision.rows, whole, id);
+        }
     }
     let mut counters = COUNTERS.read(&*decision.rows, &())?.unwrap_or_default();
     counters.items -= 1;

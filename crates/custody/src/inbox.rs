@@ -11,6 +11,7 @@ mod copies;
 mod decisions;
 mod discs;
 mod docking;
+mod restrictions;
 mod work;
 
 use std::ops::Bound;
@@ -90,6 +91,7 @@ const LISTS: &[(&str, Act, List)] = &[
     ("losses", Act::LossWriteOff, decisions::losses),
     ("disposals", Act::DisposalResume, decisions::frozen),
     ("removals", Act::HolderRelease, copies::sightings),
+    ("removals", Act::ItemUnrestrict, restrictions::undecided),
     ("copies", Act::HolderErase, copies::held),
     ("copies", Act::HolderClose, copies::closings),
     ("disposals", Act::DisposalReplace, copies::replacements),

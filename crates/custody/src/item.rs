@@ -1,6 +1,7 @@
 //! Sealed items 资料: what is stored of each. Its original cannot be touched, and its first words stay.
 
 pub mod bytes;
+pub(crate) mod companion;
 pub mod derived;
 pub mod index;
 pub mod loss;
@@ -11,19 +12,24 @@ pub mod recording;
 pub mod sm3;
 pub mod tombstone;
 pub mod trace;
+pub mod words;
 
 use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
-    ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, RecordSeq, Refusal, Sha256Digest, UnitId,
+    ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnitId,
     UnixMillis,
     media_facts::{Finding, MediaFacts, Pause},
     msg,
     rows::{RowError, Rows, Table},
 };
 
-use crate::{base::step::Stop, rulebook::minimum_retention::Retention};
+use crate::{
+    base::{rules::Rules, step::Stop},
+    item::recording::{Kin, Recording},
+    rulebook::minimum_retention::Retention,
+};
 
 pub const ITEMS: Table<ItemId, ItemRow> = Table::new(8, "items");
 
@@ -276,24 +282,47 @@ pub fn unit_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<UnitI
 
 /// Refuses acts on an item that is still in quarantine (`QUARANTINED`).
 pub fn refuse_quarantined(id: ItemId, item: &ItemRow) -> Result<(), Refusal> {
-    if !item.quarantined {
-        return Ok(());
+    if item.quarantined { Err(quarantine_refusal(id, item)) } else { Ok(()) }
+}
+
+/// Whether nobody may read an item for its own quarantine, or for that of another member of its recording.
+pub fn is_quarantined(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<bool, RowError> {
+    Ok(item.quarantined || quarantine_beside(rows, id)?.is_some())
+}
+
+/// The refusal for the quarantine of an item's film, or of a copy whose erasure a restore has undone. An unknown camera's
+/// copy of admitted footage does not count: any sender could shut evidence away with it.
+pub(crate) fn quarantine_beside(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Refusal>, RowError> {
+    if !Rules::read(rows)?.protects_recordings() {
+        return Ok(None);
     }
+    let own = trace::read(rows, id)?.map(|own| derived::wholes(rows, id, &own)).transpose()?.unwrap_or_default();
+    let (mut shut, mut is_admitted) = (None, false);
+    for (other, _) in Recording::of(rows, id)?.iter().filter(|(other, it)| *other != id && it.kin != Kin::Part) {
+        let Some(row) = ITEMS.read(rows, &other)? else { continue };
+        if row.was_erased() {
+            return Ok(Some(quarantine_refusal(other, &row)));
+        }
+        match (own.contains(&other), row.quarantined) {
+            (true, true) => shut = Some(quarantine_refusal(other, &row)),
+            (true, false) => is_admitted = true,
+            (false, _) => {}
+        }
+    }
+    Ok(shut.filter(|_| !is_admitted))
+}
+
+pub(crate) fn quarantine_refusal(id: ItemId, item: &ItemRow) -> Refusal {
     if item.has_returned() {
         let message = match item.was_erased() {
             true => msg!("item-erased-before-restore", item = id),
             false => msg!("item-quarantined-disposed-before", item = id),
         };
-        let remedy = msg!("hint-dispose-or-release");
-        refuse!(Quarantined, "C4", message, remedy);
+        return Refusal::new(Reason::Quarantined, "C4", message, msg!("hint-dispose-or-release"));
     }
-    refuse!(
-        Quarantined,
-        "C1",
-        match item.filed_before.first() {
-            Some(number) => msg!("item-quarantined-device-was-unknown", item = id, number),
-            None => msg!("item-quarantined-device-unregistered", item = id, device = item.description.device),
-        },
-        msg!("hint-release-quarantine")
-    )
+    let message = match item.filed_before.first() {
+        Some(number) => msg!("item-quarantined-device-was-unknown", item = id, number),
+        None => msg!("item-quarantined-device-unregistered", item = id, device = item.description.device),
+    };
+    Refusal::new(Reason::Quarantined, "C1", message, msg!("hint-release-quarantine"))
 }

@@ -12,7 +12,8 @@ pub mod hold;
 pub mod jump;
 pub mod outage;
 pub mod paper;
-pub mod retention;
+pub(crate) mod protection;
+pub mod restriction;
 pub mod shared;
 pub mod standing;
 pub mod transfer;
@@ -33,7 +34,7 @@ use crate::{
         record::{Fact, Facts},
         step::Stop,
     },
-    item::{ITEMS, ItemRow, derived, sealed},
+    item::{ItemRow, sealed},
     keeping::transfer::within_item,
     registers::{
         access::{self, PrincipalRow},
@@ -41,6 +42,9 @@ use crate::{
     },
     rulebook::in_force::newest_profile,
 };
+
+pub use protection::{Protection, in_effect};
+pub use restriction::{LiftRestriction, RestrictItem};
 
 /// The keeping of each item.
 pub const KEEPING: Table<ItemId, KeepingRow> = Table::new(20, "keeping");
@@ -54,22 +58,28 @@ pub struct KeepingRow {
     /// Long-term triggers, oldest first.
     #[n(1)]
     pub triggers: Vec<TriggerRow>,
-    /// Present while the item is restricted.
+    /// What the newest record about its restrictions says under `after`. Auditors of every release recompute this. Before
+    /// rules version 6, it was the only restriction.
     #[n(2)]
-    pub restriction: Option<RestrictionRow>,
+    pub last_restriction: Option<RestrictionRow>,
     /// Its class; none was set where absent.
     #[n(3)]
     pub class: Option<ClassRow>,
     /// Present once a derived item is withdrawn.
     #[n(4)]
     pub withdrawal: Option<withdrawal::WithdrawalRow>,
+    /// Absent until a restriction changes under rules version 6.
+    #[n(5)]
+    pub restrictions: Option<restriction::Restrictions>,
 }
 
 impl KeepingRow {
-    /// Whether what people wrote about the item is only for those who pass [`sees_restricted`].
+    /// The item's own restrictions, whichever rules stored them. [`in_effect`] gives all that count for it.
     #[must_use]
-    pub fn is_guarded(&self) -> bool {
-        self.restriction.is_some() || self.class.as_ref().is_some_and(|set| set.class == Class::StateSecret)
+    pub fn restricted(&self) -> restriction::Restrictions {
+        let only =
+            || restriction::Restrictions { own: self.last_restriction.iter().cloned().collect(), ..Default::default() };
+        self.restrictions.clone().unwrap_or_else(only)
     }
 }
 
@@ -190,18 +200,6 @@ pub struct TriggerItem {
     pub whole_activity: bool,
 }
 
-/// Restricts an item, or ends its restriction.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RestrictItem {
-    #[n(0)]
-    pub item: ItemId,
-    /// None ends the restriction.
-    #[n(1)]
-    pub kind: Option<RestrictionKind>,
-    #[n(2)]
-    pub reason: String,
-}
-
 /// Sets the class of an item.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ClassifyItem {
@@ -218,50 +216,6 @@ pub fn read(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow, Row
     Ok(KEEPING.read(rows, &item)?.unwrap_or_default())
 }
 
-/// The same, with the restriction and the class that a derived item or a companion has from its original, also after that is gone. A lower class of
-/// its own counts only if it was set later: the legal office may find that a masked copy shows nothing private.
-pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow, RowError> {
-    let own = read(rows, item)?;
-    let source = ITEMS.read(rows, &item)?.map(|row| derived::source(rows, &row.description)).transpose()?;
-    let Some(source) = source.flatten() else { return Ok(own) };
-    let original = read(rows, source)?;
-    let wins =
-        |theirs: &ClassRow| own.class.as_ref().is_none_or(|own| own.seq < theirs.seq && own.class < theirs.class);
-    let class = original.class.filter(wins).or(own.class);
-    Ok(KeepingRow { class, restriction: own.restriction.or(original.restriction), ..own })
-}
-
-pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Result<RecordSeq, Stop> {
-    let (by, item, mut row) = subject(decision, Act::ItemExtend, command.item)?;
-    check_given(msg!("the-reason"), &command.reason, "C1")?;
-    let dated = retention::kept(decision.rows, command.item, &item)?.into_iter().filter_map(|kept| kept.until).max();
-    if let Some(latest) = dated.filter(|latest| command.until <= *latest) {
-        refuse!(
-            RetentionShortenRefused,
-            "G3",
-            msg!(
-                "retention-extension-not-later",
-                item = command.item,
-                current_end = latest,
-                requested_end = command.until
-            ),
-            msg!("hint-give-later-retention-date")
-        );
-    }
-    room(row.extensions.len(), "extensions")?;
-    let seq = decision.next_seq();
-    row.extensions.push(ExtensionRow {
-        until: command.until,
-        by: by.id,
-        reason: command.reason.clone(),
-        seq,
-        corrected: None,
-    });
-    KEEPING.write(decision.rows, &command.item, &row);
-    let facts = facts!(Until = command.until, ReasonGiven = &command.reason);
-    Ok(decision.record(Act::ItemExtend, "C1", vec![command.item], facts))
-}
-
 /// Sets a long-term trigger. It has no end.
 pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Result<RecordSeq, Stop> {
     let (by, item, mut row) = subject(decision, Act::ItemTrigger, command.item)?;
@@ -275,6 +229,9 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
         false => BTreeSet::new(),
     };
     if activities.is_empty() {
+        if !command.whole_activity && decision.rules.protects_recordings() {
+            shared::ONLY_THIS.write(decision.rows, (command.item, trigger.seq), &());
+        }
         shared::add_trigger(&mut row.triggers, trigger, msg!("the-item", item = command.item))?;
         KEEPING.write(decision.rows, &command.item, &row);
     } else {
@@ -315,32 +272,6 @@ pub(crate) fn check_trigger(profile: &Profile, code: &str, basis: &str) -> Resul
     )
 }
 
-/// Restricts an item or ends its restriction, at once.
-pub(crate) fn restrict(decision: &mut Decision<'_>, command: &RestrictItem) -> Result<RecordSeq, Stop> {
-    let act = restrict_act(command);
-    let (by, _, mut row) = subject(decision, act, command.item)?;
-    check_given(msg!("the-reason"), &command.reason, "C1")?;
-    if row.restriction.is_none() && command.kind.is_none() {
-        refuse!(WrongState, "C1", msg!("item-not-restricted", item = command.item), msg!("hint-no-action-needed"));
-    }
-    let before = row.restriction.as_ref().map_or("none", |restriction| restriction.kind.name());
-    let after = command.kind.map_or("none", RestrictionKind::name);
-    let facts = facts!(Before = before, After = after, ReasonGiven = &command.reason);
-    let seq = decision.record(act, "C1", vec![command.item], facts);
-    row.restriction =
-        command.kind.map(|kind| RestrictionRow { kind, reason: command.reason.clone(), by: by.id.clone(), seq });
-    KEEPING.write(decision.rows, &command.item, &row);
-    if command.kind == Some(RestrictionKind::SuspectedSecret) {
-        twins::share_secret(decision, command.item, &by.id)?;
-    }
-    Ok(seq)
-}
-
-/// Which act a [`RestrictItem`] is.
-pub(crate) const fn restrict_act(command: &RestrictItem) -> Act {
-    if command.kind.is_some() { Act::ItemRestrict } else { Act::ItemUnrestrict }
-}
-
 /// Sets a class. Only the legal office lowers one.
 pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> Result<RecordSeq, Stop> {
     let (by, _, mut row) = subject(decision, Act::ItemClassify, command.item)?;
@@ -352,8 +283,21 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
     }
     let facts = facts!(Before = before.name(), After = command.class.name(), Basis = &command.basis);
     let seq = decision.record(Act::ItemClassify, "G11", vec![command.item], facts);
+    let lowers_own = row.class.is_some_and(|own| command.class < own.class);
     row.class = Some(ClassRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     KEEPING.write(decision.rows, &command.item, &row);
+    // A copy with the same bytes keeps its class, so this command would change nothing.
+    if let Some(higher) =
+        in_effect(&*decision.rows, command.item)?.class.filter(|it| it.class > command.class && !lowers_own)
+    {
+        let message = msg!(
+            "class-is-of-copy",
+            item = command.item,
+            class = Message::term(higher.class.name()),
+            record = higher.seq
+        );
+        refuse!(WrongState, "G11", message, msg!("hint-lower-class-of-copy"));
+    }
     if command.class == Class::StateSecret {
         twins::share_secret(decision, command.item, &by.id)?;
     }
@@ -362,7 +306,8 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
 
 /// Refuses what no lawful chain asks for on an item that is restricted (`RESTRICTED`).
 pub fn refuse_restricted(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
-    let Some(restriction) = in_effect(rows, item)?.restriction else { return Ok(()) };
+    let protection = in_effect(rows, item)?;
+    let Some(restriction) = protection.cited() else { return Ok(()) };
     refuse!(
         Restricted,
         "C1",
@@ -412,7 +357,11 @@ fn standing<'a, T>(
 }
 
 /// The caller, the item, and its keeping so far.
-fn subject(decision: &mut Decision<'_>, act: Act, id: ItemId) -> Result<(PrincipalRow, ItemRow, KeepingRow), Stop> {
+pub(crate) fn subject(
+    decision: &mut Decision<'_>,
+    act: Act,
+    id: ItemId,
+) -> Result<(PrincipalRow, ItemRow, KeepingRow), Stop> {
     let by = decision.authorize(act)?;
     let item = sealed(decision.rows, id)?;
     within_item(decision.rows, &by, id, &item)?;
@@ -420,7 +369,7 @@ fn subject(decision: &mut Decision<'_>, act: Act, id: ItemId) -> Result<(Princip
     Ok((by, item, row))
 }
 
-fn room(count: usize, what: &str) -> Result<(), Refusal> {
+pub(crate) fn room(count: usize, what: &str) -> Result<(), Refusal> {
     if count < limits::ITEM_MARKS_MAX {
         return Ok(());
     }

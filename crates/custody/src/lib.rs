@@ -21,11 +21,15 @@ pub mod archive;
 
 pub mod field;
 
+pub mod inspection;
+
+pub mod selector;
+
+pub mod retention;
+
 pub mod holders;
 
 pub mod disposal;
-
-pub mod inspection;
 
 pub mod request;
 
@@ -50,6 +54,8 @@ pub mod audit;
 pub mod migration;
 
 mod catch_up;
+
+pub mod indexes;
 
 pub mod tick;
 

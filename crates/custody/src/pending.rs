@@ -250,7 +250,7 @@ fn recent(rows: &dyn Rows, id: &ActivityId) -> Result<Option<ActivityRow>, RowEr
 /// Lists the next page of the rows that no command has listed. Every tick does.
 pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
     let mut at = FILED.read(rows, &())?.unwrap_or_default();
-    if at == Filed::ALL || !Rules::read(rows)?.knows_standings() {
+    if at == Filed::ALL {
         return Ok(());
     }
     let mut touched = Touched::default();

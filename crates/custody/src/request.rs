@@ -54,6 +54,7 @@ use crate::{
     registers::{
         access::{self, PrincipalRow, role_refused},
         decision::Decision,
+        two_person,
     },
     request::{
         approval::ApprovalRow,
@@ -156,7 +157,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveRequest) -> 
         paper: None,
         oral: None,
     };
-    grant(decision, &mut row, &rule, Act::RequestApprove, approval);
+    grant(decision, &mut row, &rule, Act::RequestApprove, approval)?;
     Ok(row)
 }
 
@@ -167,7 +168,8 @@ pub(crate) fn grant(
     rule: &ActRule,
     act: Act,
     approval: ApprovalRow,
-) -> RecordSeq {
+) -> Result<RecordSeq, Stop> {
+    refuse_revoked(&*decision.rows, row)?;
     let mut facts = facts(row);
     approval.tell(act, &mut facts);
     let items = row.items.iter().copied().chain(approval.paper.as_ref().map(|paper| paper.form)).collect();
@@ -176,7 +178,11 @@ pub(crate) fn grant(
     facts.insert(Fact::State, standing(row, rule, decision.wall).name().into());
     step(decision, row, act);
     write(decision.rows, row);
-    decision.record(act, &rule.source.rule, items, facts)
+    Ok(decision.record(act, &rule.source.rule, items, facts))
+}
+
+fn refuse_revoked(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<(), Stop> {
+    two_person::refuse_revoked(rows, row.approvals.iter().map(|approval| &approval.approver))
 }
 
 fn grant_if_complete(decision: &mut Decision<'_>, row: &mut RequestRow, rule: &ActRule, facts: &mut Facts) {

@@ -8,25 +8,27 @@ pub mod due;
 pub mod filing;
 mod merge;
 pub mod visits;
-mod word;
 
 use std::ops::Bound;
 
 use strongroom_types::{
-    CaseId, DeviceId, ItemDigest, ItemId, Refusal, UnitId, UnixMillis, limits, msg,
+    CaseId, DeviceId, ItemDigest, ItemId, UnitId, UnixMillis, limits,
     rows::{Key, RowError, Rows, encode},
     time::{CHINA_MS, DAY_MS},
 };
 
 use self::{
-    card::{Card, Field, Line, Position},
+    card::{Card, Field, Position},
     filing::{CARDS, DAYS, POSTINGS, TEXTS, Term},
     merge::Merge,
-    word::Word,
 };
 use crate::{
     base::{check::every, clock, meter::Meter, names, step::Stop},
-    item::{ITEMS, bytes, index::Period},
+    item::{
+        ITEMS, bytes,
+        index::Period,
+        words::{self, Wanted, ids_beginning},
+    },
     keeping::{self, case, correction, transfer::reaches_item},
     registers::{
         access::{PrincipalRow, within_unit},
@@ -34,9 +36,6 @@ use crate::{
         unit::{self, UNITS},
     },
 };
-
-/// Fewer digits of an id would be met by chance.
-const ID_DIGITS_MIN: usize = 8;
 
 /// A search for items that meet every condition.
 #[derive(Clone, Debug, Default)]
@@ -216,7 +215,7 @@ pub(crate) fn naming(
     (from, to): (UnixMillis, UnixMillis),
     limit: usize,
 ) -> Result<Vec<ItemId>, RowError> {
-    let term = Term::listed(&card::line(Field::User, name).text);
+    let term = Term::listed(&words::line(Field::User, name).text);
     let (first, end) = ((term, Position::first_of(to)).to_bytes(), (term, Position::first_of(from)).to_bytes());
     let mut items = Vec::new();
     for (key, unit) in rows.scan(POSTINGS.id, &first, Bound::Excluded(&end), limit)? {
@@ -230,7 +229,7 @@ pub(crate) fn naming(
 /// None if they are more than a page, or not all items are filed yet.
 pub fn called(rows: &dyn Rows, name: &str) -> Result<Option<Vec<ItemId>>, RowError> {
     let (max, mut items) = (limits::PAGE_ROWS_MAX, Vec::new());
-    for (key, unit) in POSTINGS.scan(rows, &Term::whole(&card::line(Field::File, name).text), None, max)? {
+    for (key, unit) in POSTINGS.scan(rows, &Term::whole(&words::line(Field::File, name).text), None, max)? {
         let Some(position) = Position::ending(&key) else { continue };
         items.extend(CARDS.read(rows, &(unit, position))?.map(|card| card.item));
     }
@@ -239,11 +238,6 @@ pub fn called(rows: &dyn Rows, name: &str) -> Result<Option<Vec<ItemId>>, RowErr
         items.extend(found.iter().filter_map(|(key, _)| ItemId::try_from(key.as_slice()).ok()));
     }
     Ok((items.len() < max && filing::is_whole(rows)?).then_some(items))
-}
-
-/// The first and the last id that begin with these digits.
-fn ids_beginning(digits: &str) -> Option<[ItemId; 2]> {
-    Some([format!("{digits:0<32}").parse().ok()?, format!("{digits:f<32}").parse().ok()?])
 }
 
 /// Midnight in Beijing at which the day of an instant began.
@@ -256,16 +250,6 @@ struct Search<'a> {
     query: &'a Query,
     units: Vec<UnitId>,
     words: Vec<Wanted>,
-}
-
-/// A word, and where it has to be.
-struct Wanted {
-    word: Word,
-    fields: &'static [Field],
-    /// The first and the last id that begin with it.
-    ids: Option<[ItemId; 2]>,
-    /// The items that have it as a digest.
-    digested: Vec<ItemId>,
 }
 
 /// The entry at a position.
@@ -416,14 +400,7 @@ impl Search<'_> {
 
 impl Wanted {
     fn is_on(&self, card: &Card) -> bool {
-        self.ids.is_some_and(|[first, last]| (first..=last).contains(&card.item))
-            || self.digested.contains(&card.item)
-            || card.lines.iter().any(|line| self.is_in(line))
-    }
-
-    fn is_in(&self, Line { field, text }: &Line) -> bool {
-        self.fields.contains(field)
-            && if field.is_found_whole() { self.word.is_all_of(text) } else { self.word.is_in(text) }
+        self.names(card.item) || card.lines.iter().any(|line| self.is_in(line))
     }
 
     fn add_ids(&self, rows: &dyn Rows, list: &mut Merge) -> Result<(), RowError> {
@@ -442,24 +419,12 @@ impl Wanted {
 fn wanted(rows: &dyn Rows, query: &Query) -> Result<Vec<Wanted>, Stop> {
     let typed: [(&str, &'static [Field]); 4] = [
         (&query.text, &Field::ALL),
-        (&query.officer, &[Field::Officer, Field::User, Field::Certificate]),
+        (&query.officer, Field::OF_OFFICER),
         (&query.party, &[Field::Party]),
         (&query.place, &[Field::Place]),
     ];
-    let (mut words, max) = (Vec::new(), limits::SEARCH_WORDS_MAX);
-    for (text, fields) in typed {
-        let text = text.replace(strongroom_types::text::is_invisible, "");
-        for typed in text.split(|c: char| c.is_whitespace() || matches!(c, '，' | '、')).filter(|word| !word.is_empty())
-        {
-            if words.len() == max {
-                return Err(Refusal::invalid(msg!("search-too-many-words", max)).into());
-            }
-            let word = Word::new(typed)?;
-            let digits = Some(word.text()).filter(|text| text.len() >= ID_DIGITS_MIN && fields == Field::ALL);
-            let digested = bytes::items_with_digest(rows, digits.as_deref().unwrap_or_default())?;
-            words.push(Wanted { word, fields, ids: digits.as_deref().and_then(ids_beginning), digested });
-        }
-    }
+    let mut words = words::wanted(rows, &typed)?;
+    words.iter_mut().for_each(|one| one.word.remember());
     Ok(words)
 }
 

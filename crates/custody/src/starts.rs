@@ -10,7 +10,6 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::rules::Rules,
     field::{
         activity::{self, ACTIVITIES, row::ActivityRow},
         unassigned,
@@ -108,8 +107,8 @@ impl Touched {
 pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
     let after = match FILED.read(rows, &())? {
         Some(Indexed::Through(key)) => Some(Vec::from(key)),
-        None if Rules::read(rows)?.knows_standings() => None,
-        Some(Indexed::All) | None => return Ok(()),
+        None => None,
+        Some(Indexed::All) => return Ok(()),
     };
     let page = ACTIVITIES.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
     page.iter().for_each(|(_, row)| STARTS.write(rows, &of_activity(row), &()));

@@ -1,29 +1,22 @@
 //! A tick of the compliance clock, and everything that comes due with it.
 
 use strongroom_profile::act::Act;
-use strongroom_types::{
-    RecordSeq, Refusal, UnixMillis, limits, msg,
-    rows::{RowError, Rows},
-};
+use strongroom_types::{RecordSeq, Refusal, UnixMillis, limits, msg};
 
 use crate::{
     audit::digest,
     base::{
         check::check_given,
         clock::{self, Reading},
-        names::{self, Register},
-        rules::Rules,
         step::Stop,
     },
-    field::activity::ACTIVITIES,
+    indexes,
     inspection::{self, draw},
-    item::{index, quota},
-    keeping::{case::CASES, hold::HOLDS, jump, outage},
+    keeping::{jump, outage},
     organisation::{lapsed, leave, proposal, unit_change},
     pending,
-    registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
+    registers::decision::Decision,
     request,
-    search::filing,
 };
 
 /// Advances the compliance clock. `strongroom_machine` has verified the signatures and counted the voters.
@@ -67,37 +60,12 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     lapsed::sweep(decision.rows)?;
     draw::pass(decision)?;
     inspection::come_due(decision)?;
-    index::catch_up(decision.rows)?;
-    quota::catch_up(decision.rows)?;
-    filing::catch_up(decision.rows)?;
-    file_names(decision.rows)?;
-    crate::archive::copies::catch_up(decision)?;
-    crate::catch_up::next_page(decision)?;
+    indexes::fill(decision, indexes::OF_CATALOGUE)?;
     crate::field::strays::refile_page(decision)?;
     crate::tagging::settle(decision)?;
-    crate::starts::catch_up(decision.rows)?;
-    pending::catch_up(decision.rows)?;
+    indexes::fill(decision, indexes::OF_WORK)?;
     pending::check_activities(decision.rows)?;
     Ok(clock::read(decision.rows)?.t)
-}
-
-/// Files the next page of each register's older names.
-fn file_names(rows: &mut dyn Rows) -> Result<(), RowError> {
-    if !Rules::read(rows)?.folds_names() {
-        return Ok(());
-    }
-    for register in Register::ALL {
-        let table = match register {
-            Register::Case => CASES.id,
-            Register::Device => DEVICES.id,
-            Register::Unit => UNITS.id,
-            Register::Principal => PRINCIPALS.id,
-            Register::Activity => ACTIVITIES.id,
-            Register::Hold => HOLDS.id,
-        };
-        names::catch_up(rows, register, table)?;
-    }
-    Ok(())
 }
 
 /// Lets time pass. Only a cluster that is a trial from its genesis on takes this: everything it ever proves says so.

@@ -243,16 +243,17 @@ declare! {
            call cluster::SteerScrubRequest { rest_ms, reason };
     /// Keeps an item until a later date.
     41 ItemExtend "item.extend" [Custodian Legal]
-        => 21 keeping::{ExtendItem, extend} since 1 about [item]
+        => 21 retention::extension::{ExtendItem, extend} since 1 about [item]
            call catalog::ExtendItemRequest { item = item_id, until = until_unix_ms, reason };
     /// Keeps an item without end, for one of the profile's reasons.
     42 ItemTrigger "item.trigger" [Custodian UnitHead Legal]
         => 22 keeping::{TriggerItem, trigger} since 1 about [item];
     /// Leaves an item to lawful chains only.
     43 ItemRestrict "item.restrict" [Custodian Legal Secrecy]
-        => 23 keeping::{RestrictItem, restrict} since 1 act {restrict => keeping::restrict_act(restrict)} about [item];
-    /// Ends the restriction of an item.
-    44 ItemUnrestrict "item.unrestrict" [Custodian Legal];
+        => 23 keeping::restriction::{RestrictItem, restrict} since 1 act {restrict => restrict.act()} about [item];
+    /// Lifts one restriction of an item.
+    44 ItemUnrestrict "item.unrestrict" [Custodian Legal Secrecy]
+        => 511 keeping::restriction::{LiftRestriction, lift} since 6 about [item];
     /// Sets the confidentiality of an item.
     45 ItemClassify "item.classify" [Custodian UnitHead Legal Secrecy]
         => 24 keeping::{ClassifyItem, classify} since 1 about [item];
@@ -287,8 +288,8 @@ declare! {
     53 CaseList "case.list" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Auditor];
     /// Places or widens a hold.
     54 HoldPlace "hold.place" [Custodian UnitHead Legal Head]
-        => 31 keeping::hold::{PlaceHold, place} in Box since 1 about [scope.items ..BATCH_ITEMS_MAX, Hold hold]
-           answers hold runs on_full_disk;
+        => 31 keeping::hold::{PlaceHold, place} in Box since {place => rules_of_hold(place)}
+           about [scope.items ..BATCH_ITEMS_MAX, Hold hold] answers hold runs on_full_disk;
     /// Takes one of the two steps that release a hold.
     55 HoldRelease "hold.release" [Legal Head]
         => 32 keeping::hold::{ReleaseHold, release} since 1 about [Hold hold] answers hold

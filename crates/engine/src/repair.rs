@@ -16,7 +16,7 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use strongroom_custody::{Actor, item::ITEMS, keeping::retention::Keepers, loss::NoteLoss};
+use strongroom_custody::{Actor, item::ITEMS, loss::NoteLoss, retention::Keepers};
 use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_shardstore::{DiskKeeper, PutError, ShardHeader, crc32c};
 use strongroom_topology::{

@@ -386,7 +386,7 @@ fn decide_custody(
     };
     let command = filled.as_ref().unwrap_or(command);
     let context = Context { signed: signed(rows, envelope, command)?, ..context_of(rows, envelope)? };
-    let mut applied = strongroom_custody::apply(rows, &context, command)?;
+    let mut applied = strongroom_custody::apply::apply_with_ledger(rows, &context, command, crate::removal::record)?;
     sources::name(rows, envelope, &mut applied.records)?;
     append(rows, &envelope.seed, &applied.records)?;
     if let Ok(answer) = &applied.outcome {

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     Fact, Record,
-    base::cluster::newest_first,
+    base::{cluster::newest_first, rules::Rules},
     disposal::removal::{self as removals, CopyAt},
-    item::RECORDS_BY_ITEM,
+    item::{RECORDS_BY_ITEM, recording::Recording},
+    keeping::standing::{self, Limit, Standing},
     registers::backups,
-    request::REQUESTS,
+    request::{REQUESTS, register},
 };
 use strongroom_ledger::tree;
 use strongroom_profile::act::Act;
@@ -20,7 +21,18 @@ use strongroom_types::{
 /// The copies of a removal's items that the ledger shows, oldest first: the sending station's spool, copy-outs, and the
 /// carriers of other removals. Backups follow, because they hold labels and keys. People must report any other copy.
 pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
-    let items: Vec<ItemId> = removals::items(rows, id)?.into_iter().map(|(item, _)| item).collect();
+    let rules = Rules::read(rows)?;
+    let mut items: BTreeSet<ItemId> = removals::items(rows, id)?.into_iter().map(|(item, _)| item).collect();
+    // What was handed out of a member that has been disposed of since shows the secret too.
+    for item in items.clone().into_iter().filter(|_| rules.protects_recordings()) {
+        for member in Recording::of(rows, item)?.members() {
+            if matches!(standing::of(rows, member)?, Some(Standing::Disposed(_)))
+                && matches!(standing::limit(rows, member)?, Limit::Secret(_))
+            {
+                items.insert(member);
+            }
+        }
+    }
     let mut seqs = BTreeSet::new();
     for item in &items {
         let mut after = None::<Vec<u8>>;
@@ -36,10 +48,9 @@ pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
     }
     let (mut found, mut places) = (Vec::new(), BTreeSet::new());
     for seq in seqs {
-        let Some(stored) = tree::record(rows, seq).map_err(|error| corrupt(&error.to_string()))? else { continue };
-        let record = Record::from_bytes(&stored.record).map_err(|error| corrupt(&error.to_string()))?;
+        let Some(record) = record(rows, seq)? else { continue };
         if let Some(copy) = told_by(rows, &record, seq, id)?
-            && places.insert(copy.place.clone())
+            && places.insert((copy.place.clone(), rules.protects_recordings().then(|| copy.keeper.clone())))
         {
             found.push(copy);
         }
@@ -49,6 +60,12 @@ pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
         found.push(CopyAt { place, keeper: row.by.to_string(), seq: Some(row.begun.seq) });
     }
     Ok(found)
+}
+
+/// A record of the ledger; none if it was erased.
+pub(crate) fn record(rows: &dyn Rows, seq: RecordSeq) -> Result<Option<Record>, RowError> {
+    let stored = tree::record(rows, seq).map_err(|error| corrupt(&error.to_string()))?;
+    stored.map(|stored| Record::from_bytes(&stored.record).map_err(|error| corrupt(&error.to_string()))).transpose()
 }
 
 /// The copy that a record shows, if any.
@@ -79,7 +96,12 @@ fn told_by(rows: &dyn Rows, record: &Record, seq: RecordSeq, own: RemovalId) -> 
             let named = |names: &[&str]| {
                 names.iter().find_map(|name| row.fields.get(*name)).filter(|text| !text.trim().is_empty()).cloned()
             };
-            let to = named(&["receiving_org", "viewer_org", "receiver"]);
+            let (rules, lines) = (Rules::read(rows)?, record.text(Fact::Form).unwrap_or_default().lines());
+            let registered =
+                lines.filter_map(|line| line.split_once('=')).map(|(name, text)| (name.into(), text.into()));
+            let receiver = register::receiver(rules, &row, &registered.collect());
+            let receiver = receiver.filter(|text| rules.protects_recordings() && !text.trim().is_empty());
+            let to = receiver.or_else(|| named(&["receiving_org", "viewer_org", "receiver"]));
             let act = Message::term(row.act.name());
             let place = match named(&["disc_no"]) {
                 Some(disc) => msg!("the-copy-on-disc", person = who, request, act, disc),

@@ -64,5 +64,6 @@ named! {
         58 CloseHolder = "close-holder",
         59 ReplacePerson = "replace-person",
         60 ConfirmMatches = "confirm-matches",
+        61 DecideRestriction = "decide-restriction",
     }
 }

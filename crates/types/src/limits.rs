@@ -43,7 +43,7 @@ pub const CASE_ARCHIVES_MAX: usize = 100;
 /// Most cases, and most queries, in the scope of one hold.
 pub const HOLD_SCOPES_MAX: usize = 100;
 /// Most holds by query that stand at once: each is asked about every item that is looked at.
-pub const QUERY_HOLDS_MAX: usize = 200;
+pub const QUERY_HOLDS_MAX: usize = 2000;
 /// A first of two steps waits this long for the second.
 pub const SECOND_STEP_MS: i64 = 30 * 24 * 3600 * 1000;
 /// An approved correction can be withdrawn for this long, by the compliance clock.

@@ -327,6 +327,11 @@ pub fn of_row(table: TableId, bytes: &[u8]) -> Result<Option<Vec<u8>>, RowError>
         n if n == DISPOSAL_ITEMS.id.0 => Some(encode(&fate(&disposal::DISPOSAL_ITEMS.decode(bytes)?))),
         n if n == TOMBSTONES.id.0 => tombstone(&tombstone::TOMBSTONES.decode(bytes)?).map(|kept| encode(&kept)),
         n if n == CASE_TRANSFERS.id.0 => transfer(&transfer::CASE_TRANSFERS.decode(bytes)?).map(|kept| encode(&kept)),
+        // Auditors of earlier releases know only the newest restriction, and must come to the same digest.
+        n if n == KEEPING.id.0 => match KEEPING.decode(bytes)? {
+            KeepingRow { restrictions: None, .. } => Some(bytes.to_vec()),
+            row => Some(encode(&KeepingRow { restrictions: None, ..row })),
+        },
         // These count whole.
         _ if counts(table) => Some(bytes.to_vec()),
         _ => None,

@@ -15,11 +15,11 @@ use strongroom_types::{
 use crate::base::{check::sha256, rules::Rules, step::Stop};
 
 /// The spellings of each normal form.
-const SPELLINGS: Table<Form, Vec<String>> = Table::new(134, "name_spellings");
+pub(crate) const SPELLINGS: Table<Form, Vec<String>> = Table::new(134, "name_spellings");
 /// The normal forms that have several.
-const LOOK_ALIKES: Table<Form, Register> = Table::new(135, "look_alikes");
+pub(crate) const LOOK_ALIKES: Table<Form, Register> = Table::new(135, "look_alikes");
 /// For each register, the key up to which its older names are filed; none when all are.
-const FILED: Table<u64, Option<ByteVec>> = Table::new(136, "names_filed");
+pub(crate) const FILED: Table<u64, Option<ByteVec>> = Table::new(136, "names_filed");
 
 type Form = (u64, NameDigest);
 

@@ -6,8 +6,50 @@
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
 //! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
 //! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. People may view what they must label, approve or attest. Items are copied to off-site archives. Senders and units have quotas. Batches of disposal form series. |
-//! | 5 | A new cluster starts on the version that its genesis file names. A report of a bad shard that arrives after its repair is dropped. Every part goes by one standing of an item: open requests keep it, a secret ends earlier grants and stays out of archives, and its bytes are known again when it is gone. Stations and consoles register their copies. Footage follows its camera's number. People can be replaced in a disposal. Narrow footage is re-encoded. Archives know other histories, drills and decisions that are not off-site. A restore leaves numbers out, and what was erased before it can be quarantined. An announced length must fit its quotas. Maintenance holds a rebuild back. A new node may have the names of a lost one. A jump of most clocks is recorded. A recording that is gone leaves its times, and has no deadline if it comes back. A register takes a blank label for none. Whoever had a camera may view a visit that was confirmed afterwards, or disown a recording. People are registered by the list. Fields of papers are known by their words. A derived item can be withdrawn, and a masked copy has one track of each kind. A later chapter that has only the time of the first is a finding. The idle timeout of logins is a setting. A case system posts matters, which tag recordings. An old store is taken over. People log in through an OpenID provider. Records name source addresses. A package loses its plan with its first item. Time-stamps may use SM2. A read-back counts all damage that is found while it runs. Open tasks have an index, and so has the start of what reports count. |
-//! | 6 | Decides as version 5 does. |
+//!
+//! Version 5:
+//!
+//! - A new cluster starts on the version that its genesis file names.
+//! - A report of a bad shard that arrives after its repair is dropped.
+//! - Every part goes by one standing of an item: open requests keep it, a secret ends earlier grants and stays out of archives, and its bytes are known again when it is gone.
+//! - Stations and consoles register their copies.
+//! - Footage follows its camera's number.
+//! - People can be replaced in a disposal.
+//! - Narrow footage is re-encoded.
+//! - Archives know other histories, drills and decisions that are not off-site.
+//! - A restore leaves numbers out, and what was erased before it can be quarantined.
+//! - An announced length must fit its quotas.
+//! - Maintenance holds a rebuild back.
+//! - A new node may have the names of a lost one.
+//! - A jump of most clocks is recorded.
+//! - A recording that is gone leaves its times, and has no deadline if it comes back.
+//! - A register takes a blank label for none.
+//! - Whoever had a camera may view a visit that was confirmed afterwards, or disown a recording.
+//! - People are registered by the list.
+//! - Fields of papers are known by their words.
+//! - A derived item can be withdrawn, and a masked copy has one track of each kind.
+//! - A later chapter that has only the time of the first is a finding.
+//! - The idle timeout of logins is a setting.
+//! - A case system posts matters, which tag recordings.
+//! - An old store is taken over.
+//! - People log in through an OpenID provider.
+//! - Records name source addresses.
+//! - A package loses its plan with its first item.
+//! - Time-stamps may use SM2.
+//! - A read-back counts all damage that is found while it runs.
+//! - Open tasks have an index, and so has the start of what reports count.
+//!
+//! Version 6:
+//!
+//! - What keeps or restricts one member of a recording does so for all, and a removal names them all.
+//! - A companion that comes without its film is tied to it by name. A part shares its film's quarantine.
+//! - Restrictions add up, and each kind has its offices. Those that were overwritten are restored.
+//! - A hold matches all that the catalogue has shown, by the search's words. More holds by query can stand.
+//! - A hold or a trigger on an item reaches an activity that is named later.
+//! - Open questions keep an item. An execution's record names the members that stay.
+//! - A removal lists the copies of members that are gone, and names their receivers.
+//! - A unit that takes a case over reaches the parts of its evidence. A proposed correction ends no view.
+//! - A waiting signature ends with its signer's access.
 //!
 //! Versions 1, 4 and 5 were released, and never change. The newest takes every change until the next release.
 
@@ -158,6 +200,18 @@ impl Rules {
     #[must_use]
     pub const fn takes_sm2(self) -> bool {
         self.0 >= 5
+    }
+
+    /// Whether a recording is kept and restricted as a whole, restrictions add up, and open questions keep items.
+    #[must_use]
+    pub const fn protects_recordings(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether a signature that waits for a second one ends with its signer's access.
+    #[must_use]
+    pub const fn drops_revoked_signatures(self) -> bool {
+        self.0 >= 6
     }
 
     /// The version by which the cluster decides now.

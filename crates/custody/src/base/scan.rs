@@ -29,12 +29,13 @@ pub(crate) fn keyed_after<K: Key, V>(
 where
     V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
 {
-    let mut page = Vec::new().into_iter();
+    let (mut page, mut is_last) = (Vec::new().into_iter(), false);
     std::iter::from_fn(move || {
-        if page.as_slice().is_empty() {
+        if page.as_slice().is_empty() && !is_last {
             match table.scan(rows, prefix, after.as_deref(), limits::PAGE_ROWS_MAX) {
                 Ok(next) => {
                     after = Some(next.last()?.0.clone());
+                    is_last = next.len() < limits::PAGE_ROWS_MAX;
                     page = next.into_iter();
                 }
                 Err(error) => return Some(Err(error)),

@@ -305,12 +305,12 @@ pub(crate) fn close_lost(decision: &mut Decision<'_>, command: &CloseLost) -> Re
         refuse!(WrongState, "C4", msg!("lost-target-not-awaited", target = keeper), msg!("hint-close-only-awaited"));
     }
     let row = match LOST.read(&*decision.rows, &keeper)? {
-        None => LostRow { reason: command.reason.clone(), first: step, second: None },
         Some(row) if row.second.is_some() => row,
-        Some(row) => {
+        Some(row) if crate::registers::two_person::signer_counts(&*decision.rows, &row.first.by)? => {
             different_person(&step.by, &row.first.by, msg!("lost-closure-same-person"))?;
             LostRow { second: Some(step), ..row }
         }
+        Some(_) | None => LostRow { reason: command.reason.clone(), first: step, second: None },
     };
     LOST.write(decision.rows, &keeper, &row);
     let closed = if row.second.is_some() { close_pending(decision.rows, keeper, seq)? } else { 0 };

@@ -26,7 +26,8 @@ use std::collections::BTreeSet;
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, HoldId, ItemId, Message, PrincipalId, Reason, Refusal, RemovalId, Role, UnitId, UnixMillis, limits, msg,
+    BatchId, HoldId, ItemId, Joint, Message, PrincipalId, Reason, Refusal, RemovalId, Role, UnitId, UnixMillis, limits,
+    msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -35,6 +36,7 @@ use crate::{
         check::{check_reason, names, refuse_future},
         cluster::newest_first,
         record::{Fact, Facts},
+        rules::Rules,
         step::{DisposalStepRow, Stop},
     },
     disposal::{
@@ -46,14 +48,20 @@ use crate::{
     },
     holders,
     item::{
-        ItemRow, bytes, derived, sealed,
+        ItemRow, bytes, derived,
+        recording::Recording,
+        sealed,
         tombstone::{RemovedItem, Tombstone},
     },
-    keeping::{self, Class, RestrictionKind, twins},
+    keeping::{
+        self, Class, RestrictionKind,
+        standing::{self, Limit},
+        twins,
+    },
     registers::{
         access::{PrincipalRow, different_person, role_refused, within_unit},
         decision::Decision,
-        freeze,
+        freeze, two_person,
     },
 };
 
@@ -88,10 +96,10 @@ pub fn check_proposed(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id:
 pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
     let said = keeping::in_effect(rows, id)?;
     let refuse = |message, remedy: Message| Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
-    let Some(restriction) = said.restriction else {
+    let Some(restriction) = said.cited() else {
         return refuse(msg!("removal-item-not-restricted", item = id), msg!("hint-restrict-before-removal"));
     };
-    let class = said.class.map_or(Class::Open, |set| set.class);
+    let class = said.class.as_ref().map_or(Class::Open, |set| set.class);
     if restriction.kind == RestrictionKind::SuspectedSecret || class == Class::StateSecret {
         return Ok(());
     }
@@ -109,6 +117,21 @@ pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), 
 /// An item that was made of a secret, or has its bytes, shows it too, and must not be forgotten here. Another removal
 /// or a disposal that is only pending does not count: it can be withdrawn.
 fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Result<(), Stop> {
+    if Rules::read(rows)?.protects_recordings() {
+        let mut omitted = Vec::new();
+        for member in Recording::of(rows, original)?.stored() {
+            if REMOVAL_ITEMS.read(rows, &(id, member))?.is_none()
+                && matches!(standing::limit(rows, member)?, Limit::Secret(_))
+            {
+                omitted.push(Message::text(member));
+            }
+        }
+        if !omitted.is_empty() {
+            let message = msg!("removal-members-omitted", item = original, others = Joint::Comma.of(omitted));
+            refuse!(WrongState, "B10", message, msg!("hint-include-or-release-members"));
+        }
+        return Ok(());
+    }
     for made in derived::showing(rows, original)? {
         if REMOVAL_ITEMS.read(rows, &(id, made))?.is_none() {
             let message = msg!("removal-derived-item-omitted", derived_item = made, original_item = original);
@@ -223,6 +246,7 @@ fn approve(
         return Err(role_refused(by, what.clone(), &[role], "B10").into());
     }
     check_person(&by.id, row)?;
+    two_person::refuse_revoked(&*decision.rows, row.approvals.iter().map(|step| &step.by))?;
     different_person(&by.id, &row.executor, msg!("removal-executor-is-approver"))?;
     items.iter().try_for_each(|item| refuse_not_secret(&*decision.rows, *item))?;
     row.approvals.push(decision.disposal_step(&by.id));
@@ -362,7 +386,9 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     let bound = obligations_digest(listed.iter().map(|(id, of)| (*id, of.obligations.clone())));
     facts.insert(Fact::Obligations, bound.as_slice().into());
     erasure::order_removal(decision.rows, seq, row.id, list);
-    decision.record(Act::SecretExecute, "B10", going.into_iter().map(|(id, _)| id).collect(), facts);
+    let gone: Vec<_> = going.into_iter().map(|(id, _)| id).collect();
+    facts.extend(disposal::staying::facts(decision, &gone)?);
+    decision.record(Act::SecretExecute, "B10", gone, facts);
     Ok(row)
 }
 

@@ -44,10 +44,10 @@ pub(crate) fn replace(decision: &mut Decision<'_>, command: &ReplacePerson) -> R
     check_reason(&command.reason)?;
     different_person(&by.id, &command.successor, msg!("replacement-names-decider"))?;
     let key = (command.matter, command.person.clone());
-    let first = PROPOSED.read(&*decision.rows, &key)?.and_then(|(said, first)| {
-        let stands = first.stands(decision.wall);
-        (stands && said.successor == command.successor).then_some(first)
-    });
+    let first = match PROPOSED.read(&*decision.rows, &key)?.filter(|(said, _)| said.successor == command.successor) {
+        Some((_, first)) => two_person::counts(&*decision.rows, &first, decision.wall)?.then_some(first),
+        None => None,
+    };
     let (seq, mut signatures) = (decision.next_seq(), Vec::from_iter(first.clone()));
     let decided = two_person::sign(decision, &by, &mut signatures)?;
     let facts = facts!(..decided, Before = &command.person, After = &command.successor, ReasonGiven = &command.reason);

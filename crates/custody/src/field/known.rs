@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_types::{
-    ItemId,
+    ItemId, UnixMillis,
     rows::{RowError, Rows},
     takeover,
 };
@@ -27,17 +27,15 @@ use crate::{
 /// The word in labels and registers for an end or a length that nobody knows.
 pub const UNKNOWN: &str = "不明";
 
+/// The labels that follow from a start and an end.
+pub(crate) const OF_SPAN: [&str; 3] = ["inspect_date", "rec_start", "rec_end"];
+
 /// The known labels of an item, under the names that profiles have for them.
 pub fn of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTreeMap<&'static str, String>, RowError> {
     let (about, times) = (&item.description, activity::times(rows, id)?);
-    let [start, end] = [about.recorded_start, about.recorded_end].map(|at| times.corrected(at).to_string());
-    let day = start.chars().take("2026-03-01".len()).collect();
-    let mut known = BTreeMap::from([
-        ("device_no", about.device.to_string()),
-        ("inspect_date", day),
-        ("rec_start", start),
-        ("rec_end", end),
-    ]);
+    let mut known: BTreeMap<_, _> =
+        of_span([about.recorded_start, about.recorded_end].map(|at| times.corrected(at))).collect();
+    known.insert("device_no", about.device.to_string());
     if let Some(unit) = UNITS.read(rows, &about.unit)? {
         known.insert("department", unit.full_name);
     }
@@ -63,6 +61,11 @@ pub fn of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTr
         known.insert("cert_numbers", each(|officer| officer.certificate.clone()));
     }
     Ok(known)
+}
+
+pub(crate) fn of_span(span: [UnixMillis; 2]) -> impl Iterator<Item = (&'static str, String)> {
+    let [start, end] = span.map(|at| at.to_string());
+    OF_SPAN.into_iter().zip([start.chars().take("2026-03-01".len()).collect(), start, end])
 }
 
 /// Required labels of an item that were not typed.

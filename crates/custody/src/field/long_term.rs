@@ -133,6 +133,19 @@ pub fn prompts_of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityId) -
     told_all(rows, waiting(rows, Some(activity), None)?)
 }
 
+/// The notices with such prompts, of an activity or of an item alone.
+pub(crate) fn unanswered(
+    rows: &(impl Rows + ?Sized),
+    activity: Option<&ActivityId>,
+    item: Option<ItemId>,
+) -> Result<Vec<RecordSeq>, RowError> {
+    let mut notices = Vec::new();
+    for (notice, question) in waiting(rows, activity, item)? {
+        notices.extend((!unset(rows, &question)?.is_empty()).then_some(notice.seq));
+    }
+    Ok(notices)
+}
+
 /// The questions of a notice that are not answered.
 pub fn told(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<Vec<Prompt>, Stop> {
     told_all(rows, notice.questions().into_iter().map(|question| (notice.clone(), question)).collect())

@@ -5,7 +5,6 @@
 use strongroom_types::{
     ItemId, RecordSeq,
     media_facts::Finding,
-    msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -46,11 +45,4 @@ pub(crate) fn set(decision: &mut Decision<'_>, (id, item): (ItemId, &mut ItemRow
 /// The notice about the item's mark, while it waits for an answer.
 pub(crate) fn open(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
     OPEN_MARKS.read(rows, &item)
-}
-
-/// Refuses to end an item whose mark waits for an answer.
-pub(crate) fn refuse_open(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
-    let Some(notice) = open(rows, item)? else { return Ok(()) };
-    let (message, remedy) = (msg!("mark-not-answered", item, notice), msg!("hint-answer-mark"));
-    refuse!(RetentionActive, "G7", message, remedy)
 }

@@ -1,5 +1,5 @@
 //! Notices 待办提示: findings that a regulation wants the head of a unit to be told of. A notice stays on the list until the
-//! head confirms that they have seen it. Only that of an important mark blocks anything.
+//! head confirms that they have seen it. An important mark and a long-term question keep their items meanwhile.
 
 use strongroom_profile::{
     act::Act,

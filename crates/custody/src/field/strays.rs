@@ -111,7 +111,7 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
         {
             RECORDINGS.write(rows, &digest, id);
         }
-        let times = activity::times(rows, *id)?;
+        let times = activity::times(rows, *id)?.remembering(decision.rules, &item.description);
         let user = history::holder_at(rows, device, times.corrected(item.description.recorded_start))?;
         ITEM_TIMES.write(rows, id, &ItemTimesRow { user: user.filter(|_| !item.description.is_taken_over()), ..times });
         refiled.push(*id);

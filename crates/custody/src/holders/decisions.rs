@@ -130,6 +130,11 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
         let message = msg!("holder-closed-already", holder = row.id.to_string());
         refuse!(WrongState, "C4", message, msg!("hint-no-action-needed"));
     }
+    if let [first] = &row.closed_by[..]
+        && !two_person::signer_counts(&*decision.rows, &first.by)?
+    {
+        row.closed_by.clear();
+    }
     match row.closed_by.first() {
         Some(first) => access::different_person(&by.id, &first.by, msg!("lost-closure-same-person"))?,
         None => row.reason.clone_from(&command.reason),
@@ -156,6 +161,7 @@ fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Me
         };
         query.activity.is_none()
             && query.labels.is_empty()
+            && query.text.is_empty()
             && query.device.as_ref().is_none_or(is_camera)
             && query.unit.as_ref().zip(holder.unit.as_ref()).is_none_or(|(held, own)| held == own)
     };
@@ -181,9 +187,9 @@ pub(crate) fn disown(rows: &mut dyn Rows, holder: &HolderId, step: RecordSeq) ->
 }
 
 /// Takes one of the two steps. An office that signed long ago has to sign again.
-fn sign_erasure(decision: &Decision<'_>, by: &PrincipalRow, copy: &mut CopyRow) -> Result<(), Refusal> {
+fn sign_erasure(decision: &Decision<'_>, by: &PrincipalRow, copy: &mut CopyRow) -> Result<(), Stop> {
     let act = Act::HolderErase;
-    let Some(first) = copy.erasure_begun.take().filter(|first| first.stands(decision.wall)) else {
+    let Some(first) = two_person::counting(&*decision.rows, copy.erasure_begun.take(), decision.wall)? else {
         copy.erasure_begun = Some(decision.role_step(&by.id, by.role_for(act)));
         return Ok(());
     };

@@ -12,6 +12,7 @@ use crate::{
     holders::{COPIES, HOLDERS, ORDERED, Order, decisions::CloseHolder, report::SIGHTINGS},
     inbox::{Desk, Entry, TYPED},
     keeping::standing,
+    registers::two_person,
 };
 
 /// No step ends a sighting, so it is shown for so long.
@@ -46,7 +47,7 @@ pub(super) fn held(desk: &mut Desk<'_>) -> Result<(), Stop> {
         let mut entry = Entry { unit: holder.unit, ..Entry::new(Kind::DecideCopies, &holder.id) };
         desk.each(&ORDERED, &holder.id, |desk, _, blake3| {
             let Some(copy) = COPIES.read(desk.rows, &(holder.id.clone(), blake3))? else { return Ok(()) };
-            let is_mine = match copy.erasure_begun.filter(|first| first.stands(desk.now)) {
+            let is_mine = match two_person::counting(desk.rows, copy.erasure_begun, desk.now)? {
                 Some(first) => {
                     first.by != desk.who.id
                         && Act::HolderErase.roles().iter().any(|role| *role != first.role && desk.has(*role))
@@ -85,7 +86,7 @@ pub(super) fn closings(desk: &mut Desk<'_>) -> Result<(), Stop> {
 pub(super) fn replacements(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.each(&PROPOSED, &(), |desk, _, (said, first)| {
         let due = first.at.plus_ms(limits::SECOND_STEP_MS);
-        if desk.now >= due {
+        if !two_person::counts(desk.rows, &first, desk.now)? {
             return Ok(());
         }
         let matter = removal::numbered(desk.rows, said.matter)?

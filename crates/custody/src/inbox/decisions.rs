@@ -13,7 +13,7 @@ use crate::{
         removal::{ExecuteRemoval, REMOVALS, RemovalState, RemovalStep, StepRemoval},
     },
     inbox::{Desk, Entry, LIST_COST_MAX, TYPED, name_in},
-    ingest::quarantine::{QUARANTINE_RELEASES, ReleaseQuarantine},
+    ingest::quarantine::{ReleaseQuarantine, first_release},
     item::{
         ITEMS,
         loss::{LOSSES, OPEN_LOSSES},
@@ -36,6 +36,7 @@ use crate::{
     pending::{self, Group},
     registers::access::whole_agency,
     registers::freeze,
+    registers::two_person,
     request::{
         self, ApproveRequest, REQUESTS_DUE, RequestRow, RequestState, Standing,
         approval::{self, AttestPaper, ConfirmOral},
@@ -153,7 +154,7 @@ pub(super) fn holds(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.each_open(&HOLDS, (None, &()), |desk, _, row| {
         let HoldState::Releasing(first, text) = row.state else { return Ok(()) };
         let due = first.at.plus_ms(limits::SECOND_STEP_MS);
-        if desk.now >= due {
+        if !two_person::counts(desk.rows, &first, desk.now)? {
             return Ok(());
         }
         let entry = Entry::new(Kind::ReleaseHold, &row.id).begun(&first.by, first.at, first.seq);
@@ -279,7 +280,7 @@ pub(super) fn quarantine(desk: &mut Desk<'_>) -> Result<(), Stop> {
         }
         let mut entry =
             Entry { text: card.texts(Field::Device).collect(), ..Entry::new(Kind::ReleaseQuarantine, &card.item) };
-        if let Some(first) = QUARANTINE_RELEASES.read(desk.rows, &card.item)? {
+        if let Some(first) = first_release(desk.rows, card.item)? {
             entry = Entry {
                 roles: others(Act::QuarantineRelease, first.role),
                 ..entry.begun(&first.by, first.at, first.seq)

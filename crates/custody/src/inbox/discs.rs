@@ -6,11 +6,11 @@ use strongroom_profile::{act::Act, inbox::Kind, parts::Medium, words::DISC};
 use strongroom_types::{ActivityId, ItemId, Role};
 
 use crate::{
-    base::step::Stop,
+    base::{clock, step::Stop},
     inbox::{Desk, Entry, name_in},
     item::ITEMS,
     keeping::{
-        KEEPING, TriggerRow,
+        self, KEEPING, TriggerRow,
         shared::{ACTIVITY_ITEMS, ACTIVITY_KEEPING},
         transfer::within_item,
     },
@@ -21,16 +21,17 @@ pub(super) fn to_burn(desk: &mut Desk<'_>) -> Result<(), Stop> {
     if !desk.has(Role::Custodian) {
         return Ok(());
     }
-    let standing = |triggers: Vec<TriggerRow>| triggers.into_iter().find(|set| set.corrected.is_none());
+    let (rows, t) = (desk.rows, clock::read(desk.rows)?.t);
+    let standing = |all: Vec<TriggerRow>| keeping::triggers(rows, &all, t).map(|set| set.first().copied().cloned());
     let mut seen = BTreeSet::new();
     let mut look = |desk: &mut Desk<'_>, key: &[u8], set: &TriggerRow| {
         // The keys of both tables end with the item.
         let id = key.last_chunk().map(|bytes| ItemId::new(*bytes)).filter(|id| seen.insert(*id));
         id.map_or(Ok(()), |id| task(desk, id, set))
     };
-    desk.each(&KEEPING, &(), |desk, key, row| standing(row.triggers).map_or(Ok(()), |set| look(desk, key, &set)))?;
+    desk.each(&KEEPING, &(), |desk, key, row| standing(row.triggers)?.map_or(Ok(()), |set| look(desk, key, &set)))?;
     desk.each(&ACTIVITY_KEEPING, &(), |desk, key, row| {
-        let Some((activity, set)) = name_in::<ActivityId>(key).zip(standing(row.triggers)) else { return Ok(()) };
+        let Some((activity, set)) = name_in::<ActivityId>(key).zip(standing(row.triggers)?) else { return Ok(()) };
         desk.each(
             &ACTIVITY_ITEMS,
             &activity,

@@ -38,7 +38,7 @@ pub(crate) fn release_quarantine(decision: &mut Decision<'_>, command: &ReleaseQ
         let message = msg!("item-not-quarantined", item = command.item);
         refuse!(WrongState, "C1", message, msg!("hint-no-action-needed"));
     }
-    let first = QUARANTINE_RELEASES.read(decision.rows, &command.item)?;
+    let first = first_release(&*decision.rows, command.item)?;
     let offices = (Act::QuarantineRelease.roles(), first.as_ref());
     let step = two_person::office_step(decision, &by, offices, msg!("quarantine-release-same-person"), |_| {
         let spoken = first.as_ref().map_or("", |first| first.role.name());
@@ -63,7 +63,13 @@ pub fn release_missing(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<
     if !ITEMS.read(rows, &item)?.is_some_and(|row| row.quarantined) {
         return Ok(Vec::new());
     }
-    let first = QUARANTINE_RELEASES.read(rows, &item)?;
+    let first = first_release(rows, item)?;
     let missing = two_person::open_offices(Act::QuarantineRelease.roles(), first.as_ref());
     Ok(missing.map(|role| msg!("the-release-by-role", role = Message::term(role))).collect())
+}
+
+/// The first office's step, while it counts.
+pub(crate) fn first_release(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RoleStepRow>, RowError> {
+    let Some(first) = QUARANTINE_RELEASES.read(rows, &item)? else { return Ok(None) };
+    Ok(two_person::signer_counts(rows, &first.by)?.then_some(first))
 }

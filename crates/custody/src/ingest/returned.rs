@@ -10,10 +10,12 @@ use crate::{
     field::device::{self, row::Place},
     holders::report,
     item::{
-        Description, ITEMS, ItemRow, UploadEnd, bytes,
+        Description, ITEMS, ItemRow, UploadEnd, bytes, derived,
+        recording::Recording,
         tombstone::{self, Tombstone},
     },
     keeping::{
+        restriction,
         standing::{self, Standing},
         twins,
     },
@@ -56,7 +58,7 @@ pub(super) fn restrict_if_suspect(
         }
     };
     if let Some(reason) = reason {
-        twins::suspect(decision, id, &reason, &item.sent_by)?;
+        restriction::suspect(decision, id, &reason, &item.sent_by)?;
     }
     twins::share_secret(decision, id, &item.sent_by)
 }
@@ -85,6 +87,31 @@ pub(super) fn first_kept(
                 Some(Tombstone::Disposed(was)) => start = start.max(Some(was.retention.start)),
                 Some(Tombstone::Removed(_) | Tombstone::Expired(..)) | None => {}
             },
+        }
+    }
+    Ok(start)
+}
+
+/// When the retention of a companion began that comes back with its film. A new term would keep that film as long.
+pub(super) fn with_film(
+    decision: &Decision<'_>,
+    about: &Description,
+    original: &UploadEnd,
+) -> Result<Option<UnixMillis>, Stop> {
+    let rows = &*decision.rows;
+    let film = derived::recording_of(about).filter(|_| about.is_companion() && decision.rules.protects_recordings());
+    let Some(film) = film else { return Ok(None) };
+    let is_back = |row: ItemRow| {
+        row.is_sealed_again() && row.description.device == about.device && row.description.unit == about.unit
+    };
+    let mut start = None;
+    if ITEMS.read(rows, &film)?.is_some_and(is_back) {
+        for member in Recording::of(rows, film)?.members() {
+            if let Some(Tombstone::Disposed(was)) = tombstone::tombstone(rows, member)?
+                && was.original == *original
+            {
+                start = start.max(Some(was.retention.start));
+            }
         }
     }
     Ok(start)

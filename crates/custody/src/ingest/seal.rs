@@ -23,18 +23,19 @@ use crate::{
     },
     ingest::{derivation, returned, takeover, upload::count},
     item::{
-        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RETURNED, UploadEnd, bytes, derived,
-        index, quota,
+        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RETURNED, UploadEnd, bytes, companion,
+        derived, index, quota,
         recording::{self, RECORDINGS, recording},
         sm3,
     },
-    keeping::{paper, retention},
+    keeping::paper,
     registers::{
         access::PrincipalRow,
         decision::Decision,
         equipment::{DEVICES, DeviceRow},
         unit,
     },
+    retention,
     rulebook::in_force::{ProfileRow, newest_profile},
 };
 
@@ -55,7 +56,9 @@ pub(super) fn seal_item(
     let first_kept = returned::first_kept(decision, (&description, &original), now)?;
     let takeover = takeover::of(&*decision.rows, station, &description)?;
     let quarantined = (device.is_none() && !description.device.is_desk() && takeover.is_none()) || first_kept.is_some();
-    let start = first_kept.unwrap_or_else(|| takeover.as_ref().map_or(now, |row| row.start(&description, now)));
+    let start = first_kept
+        .or(returned::with_film(decision, &description, &original)?)
+        .unwrap_or_else(|| takeover.as_ref().map_or(now, |row| row.start(&description, now)));
     let retention = retention::at_seal(&profile, version, start);
     let undated = undated::of(&*decision.rows, &description, &station.id, sealed_at)?;
     let mut findings = findings(&description, &clock, sealed_at, device.as_ref());
@@ -109,6 +112,9 @@ pub(super) fn seal_item(
     if decision.rules.knows_standings() {
         bytes::add_sealed(decision.rows, item, &row);
         strays::note(decision.rows, item, &row)?;
+    }
+    if decision.rules.protects_recordings() {
+        companion::tie_by_name(decision.rows, item, &row.description)?;
     }
     naming::number(decision.rows, item, &row, &profile.profile)?;
     ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);

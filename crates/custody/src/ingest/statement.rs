@@ -74,7 +74,12 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
     index::add(decision.rows, id, &item);
     if item.description.recorded_start != before.recorded_start {
         let ItemTimesRow { clock, user, .. } = activity::times_at_seal(decision.rows, &item.description)?;
-        let times = ItemTimesRow { clock, user, undated_at: None, ..activity::times(decision.rows, id)? };
+        let times = ItemTimesRow {
+            clock,
+            user,
+            undated_at: None,
+            ..activity::times(decision.rows, id)?.remembering(decision.rules, &before)
+        };
         ITEM_TIMES.write(decision.rows, &id, &times);
         let (_, profile) = newest_profile(decision.rows, &item.retention.profile)?;
         naming::number(decision.rows, id, &item, &profile.profile)?;

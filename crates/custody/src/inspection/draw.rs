@@ -32,6 +32,7 @@ use crate::{
         cluster::newest_first,
         record::Fact,
         step::Stop,
+        subtable::{Number, Subtable},
     },
     inspection::draw::{
         count::{CountRow, Counted},
@@ -74,6 +75,10 @@ pub const DRAWS_BY_ITEM: Table<(ItemId, DrawId), DrawId> = Table::new(30, "draws
 
 /// Targeted inspections, newest first: [`newest_first`] of the record's sequence.
 pub const TARGETS: Table<u64, TargetRow> = Table::new(86, "inspection_targets");
+
+/// The same by their items, from rules version 6 on.
+pub(crate) const TARGETS_BY_ITEM: Subtable<(ItemId, RecordSeq), RecordSeq> =
+    Subtable::new(Number::TargetsByItem, "targets_by_item");
 
 const COMMIT_DOMAIN: &[u8] = b"strongroom draw commit 1\n";
 

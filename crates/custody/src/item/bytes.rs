@@ -7,16 +7,23 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::{
+        rules::Rules,
+        step::Stop,
+        subtable::{Number, Subtable},
+    },
     item::derived,
 };
 
 /// No row is removed. Empty items have none.
-const ITEMS_BY_BYTES: Table<(ItemDigest, ItemId), ItemId> = Table::new(195, "items_by_bytes");
+pub(crate) const ITEMS_BY_BYTES: Table<(ItemDigest, ItemId), ItemId> = Table::new(195, "items_by_bytes");
 /// The same, for people who know only the digest that a court cites. No rule reads it.
-const ITEMS_BY_SHA256: Table<(Sha256Digest, ItemId), ItemId> = Table::new(239, "items_by_sha256");
+pub(crate) const ITEMS_BY_SHA256: Table<(Sha256Digest, ItemId), ItemId> = Table::new(239, "items_by_sha256");
 /// How far `catch_up` is with what was stored before rules version 5. Absent: at its beginning.
 pub const CAUGHT_UP: Table<(), CaughtUp> = Table::new(196, "caught_up");
+
+/// The same for the index of recordings, of rules version 6.
+pub(crate) const FILLED: Subtable<(), Filled> = Subtable::new(Number::Filled, "recordings_filled");
 
 /// Bytes that a station has withheld as a suspected state secret: true until the secrecy office releases them. They stay
 /// suspect when that copy is erased.
@@ -42,6 +49,15 @@ pub enum CaughtUp {
     All,
 }
 
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub(crate) enum Filled {
+    /// So many tables are done, and the next one up to this key.
+    #[n(0)]
+    Before(#[n(0)] u8, #[n(1)] ByteVec),
+    #[n(1)]
+    All,
+}
+
 /// Whether two files with the same bytes are the same recording.
 #[must_use]
 pub const fn are_telling(size_bytes: u64, is_companion: bool) -> bool {
@@ -50,11 +66,19 @@ pub const fn are_telling(size_bytes: u64, is_companion: bool) -> bool {
 
 /// The items that have or had these bytes; at most a page.
 pub fn items_with(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<ItemId>, RowError> {
-    Ok(ITEMS_BY_BYTES.scan(rows, &blake3, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, item)| item).collect())
+    first_with(rows, blake3, limits::PAGE_ROWS_MAX)
+}
+
+pub(super) fn first_with(
+    rows: &(impl Rows + ?Sized),
+    blake3: ItemDigest,
+    limit: usize,
+) -> Result<Vec<ItemId>, RowError> {
+    Ok(ITEMS_BY_BYTES.scan(rows, &blake3, None, limit)?.into_iter().map(|(_, item)| item).collect())
 }
 
 /// The same for a BLAKE3 or a SHA-256 in hexadecimal; none for any other text.
-pub(crate) fn items_with_digest(rows: &dyn Rows, text: &str) -> Result<Vec<ItemId>, RowError> {
+pub(crate) fn items_with_digest(rows: &(impl Rows + ?Sized), text: &str) -> Result<Vec<ItemId>, RowError> {
     let (Ok(blake3), Ok(sha256)) = (text.parse(), text.parse::<Sha256Digest>()) else { return Ok(Vec::new()) };
     let by_sha256 = ITEMS_BY_SHA256.scan(rows, &sha256, None, limits::PAGE_ROWS_MAX)?;
     Ok(items_with(rows, blake3)?.into_iter().chain(by_sha256.into_iter().map(|(_, item)| item)).collect())
@@ -77,7 +101,10 @@ pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, original: &super::UploadEnd
 
 /// Refuses an erasure while the cluster cannot tell yet what keeps an item, or where its copies are.
 pub(crate) fn refuse_behind(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
-    if Rules::read(rows)?.knows_standings() && CAUGHT_UP.read(rows, &())? != Some(CaughtUp::All) {
+    let rules = Rules::read(rows)?;
+    if (rules.knows_standings() && CAUGHT_UP.read(rows, &())? != Some(CaughtUp::All))
+        || (rules.protects_recordings() && FILLED.read(rows, ())? != Some(Filled::All))
+    {
         return Err(behind().into());
     }
     Ok(())

@@ -9,13 +9,23 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::{base::rules::Rules, item::Description};
+use crate::{
+    base::{
+        rules::Rules,
+        scan,
+        subtable::{Number, Subtable},
+    },
+    item::{Description, trace::Counted},
+};
 
 /// The items derived from each original, as long as it is kept.
 pub const DERIVED_ITEMS: Table<(ItemId, ItemId), ItemId> = Table::new(35, "derived_items");
 
-/// The logs and previews of each recording, from rules version 5 on.
+/// The logs and previews of each recording, from rules version 5 on. From version 6 on, also all its parts that are gone.
 pub(crate) const COMPANIONS: Table<(ItemId, ItemId), ItemId> = Table::new(216, "companions");
+
+/// The film or original of a part whose description does not name it: it was tied after its seal, or is gone.
+const WHOLES: Subtable<(ItemId, ItemId), ItemId> = Subtable::new(Number::Wholes, "wholes");
 
 /// Of what an item was made, and how. Method and tool are its maker's word.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -56,4 +66,26 @@ pub(crate) fn source(rows: &(impl Rows + ?Sized), about: &Description) -> Result
 /// The recording that a companion belongs to.
 pub(crate) fn recording_of(about: &Description) -> Option<ItemId> {
     about.facts.as_ref()?.companion_of
+}
+
+/// Every companion and derived item of a film, stored or gone.
+pub(super) fn parts(rows: &(impl Rows + ?Sized), whole: ItemId) -> Result<Vec<ItemId>, RowError> {
+    Ok([scan::values(&DERIVED_ITEMS, rows, &whole)?, scan::values(&COMPANIONS, rows, &whole)?].concat())
+}
+
+/// The films or the original of a part; none for any other item.
+pub(crate) fn wholes(rows: &(impl Rows + ?Sized), id: ItemId, counted: &Counted) -> Result<Vec<ItemId>, RowError> {
+    let about = &counted.item.description;
+    // A correction can have made a companion an ordinary item.
+    let may_be_tied = about.is_companion() || counted.gone.is_some() || !counted.item.statements.is_empty();
+    match source(rows, about)? {
+        None if may_be_tied => WHOLES.values(rows, &id),
+        named => Ok(named.into_iter().collect()),
+    }
+}
+
+/// Ties a part to its film or original for good.
+pub(crate) fn tie(rows: &mut dyn Rows, whole: ItemId, part: ItemId) {
+    COMPANIONS.write(rows, &(whole, part), &part);
+    WHOLES.write(rows, (part, whole), &whole);
 }

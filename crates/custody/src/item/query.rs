@@ -11,7 +11,10 @@ use strongroom_types::{
 
 use crate::{
     base::{check::check_text, names, rules::Rules, step::Stop},
-    item::{ItemRow, LabelValue, index},
+    item::{
+        ItemRow, LabelValue, index,
+        words::{Field, wanted},
+    },
     registers::{
         access::{PrincipalRow, within_unit},
         equipment::DEVICES,
@@ -41,6 +44,10 @@ pub struct HoldQuery {
     /// Recorded or sealed before this instant.
     #[n(5)]
     pub to: Option<UnixMillis>,
+    /// Found by these words, as a search takes them. Only [`crate::selector`] knows them.
+    #[n(6)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub text: String,
 }
 
 impl HoldQuery {
@@ -49,9 +56,9 @@ impl HoldQuery {
         self.matches(rows, item, item.description.activity.iter(), str::eq)
     }
 
-    /// Whether it covers an item of these activities. Where clocks disagree about when it was recorded, or a name or a label
+    /// Whether it covers an item of these activities before rules version 6. Where clocks disagree about when it was recorded, or a name or a label
     /// is spelled in another way, it does.
-    pub fn covers_within<'a>(
+    pub(crate) fn covers_within<'a>(
         &self,
         rows: &(impl Rows + ?Sized),
         item: &ItemRow,
@@ -65,24 +72,11 @@ impl HoldQuery {
         &self,
         rows: &(impl Rows + ?Sized),
         item: &ItemRow,
-        mut activities: impl Iterator<Item = &'a ActivityId>,
+        activities: impl Iterator<Item = &'a ActivityId>,
         same: Same,
     ) -> Result<bool, RowError> {
-        let about = &item.description;
-        let others = item.statements.iter().flat_map(|statement| [statement.start, statement.end]);
-        let times = others.chain([about.recorded_start, about.recorded_end]);
-        let (earliest, latest) =
-            times.fold((item.sealed_at, item.sealed_at), |(min, max), at| (min.min(at), max.max(at)));
-        let covers = self.unit.as_ref().is_none_or(|unit| about.unit == *unit)
-            && self.device.as_ref().is_none_or(|device| {
-                item.filed_before.iter().chain([&about.device]).any(|own| same(own.as_str(), device.as_str()))
-            })
-            && self
-                .activity
-                .as_ref()
-                .is_none_or(|wanted| activities.any(|activity| same(activity.as_str(), wanted.as_str())))
-            && self.from.is_none_or(|from| latest >= from)
-            && self.to.is_none_or(|to| earliest < to);
+        let covers = self.unit.as_ref().is_none_or(|unit| item.description.unit == *unit)
+            && self.fits(item, span(item, []), activities, same);
         if !covers {
             return Ok(false);
         }
@@ -94,16 +88,39 @@ impl HoldQuery {
         Ok(true)
     }
 
+    /// Whether device, activity and time fit.
+    pub(crate) fn fits<'a>(
+        &self,
+        item: &ItemRow,
+        (earliest, latest): (UnixMillis, UnixMillis),
+        activities: impl IntoIterator<Item = &'a ActivityId>,
+        same: Same,
+    ) -> bool {
+        let (mut devices, mut activities) =
+            (item.filed_before.iter().chain([&item.description.device]), activities.into_iter());
+        self.from.is_none_or(|from| latest >= from)
+            && self.to.is_none_or(|to| earliest < to)
+            && self.device.as_ref().is_none_or(|wanted| devices.any(|own| same(own.as_str(), wanted.as_str())))
+            && self.activity.as_ref().is_none_or(|wanted| activities.any(|own| same(own.as_str(), wanted.as_str())))
+    }
+
     fn is_empty(&self) -> bool {
         *self == Self::default()
     }
+}
+
+/// The earliest and the latest of an item's seal, all that was stated of its times, and `more`.
+pub(crate) fn span(item: &ItemRow, more: impl IntoIterator<Item = UnixMillis>) -> (UnixMillis, UnixMillis) {
+    let others = item.statements.iter().flat_map(|statement| [statement.start, statement.end]);
+    let times = others.chain([item.description.recorded_start, item.description.recorded_end]).chain(more);
+    times.fold((item.sealed_at, item.sealed_at), |(min, max), at| (min.min(at), max.max(at)))
 }
 
 /// How two texts are compared.
 type Same = fn(&str, &str) -> bool;
 
 /// Whether an item was ever labelled so, under this name or another that its agency has for the same.
-fn is_labelled(
+pub(crate) fn is_labelled(
     rows: &(impl Rows + ?Sized),
     item: &ItemRow,
     (name, text): (&str, &str),
@@ -149,8 +166,12 @@ pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Re
     }
 }
 
-/// Refuses a unit or a device that neither the register nor any footage knows: a hold on it would keep nothing.
+/// Refuses a unit or a device that neither the register nor any footage knows, and words that no search takes.
 pub fn check_names(rows: &dyn Rows, query: &HoldQuery) -> Result<(), Stop> {
+    check_text(msg!("the-search-words"), &query.text)?;
+    if !query.text.is_empty() && wanted(rows, &[(&query.text, &Field::ALL)])?.is_empty() {
+        return Err(Refusal::invalid(msg!("query-condition-missing")).into());
+    }
     if let Some(unit) = &query.unit {
         unit::known(rows, unit)?;
     }
@@ -181,6 +202,9 @@ pub fn told(query: &HoldQuery) -> String {
     }
     for (name, text) in &query.labels {
         part(&format!("label:{name}"), text.clone());
+    }
+    if !query.text.is_empty() {
+        part("text", query.text.clone());
     }
     if let Some(from) = query.from {
         part("from", from.to_string());

@@ -1,11 +1,15 @@
 //! Recordings that come again: how the cluster knows that an original is an item already.
 
+mod members;
+
 use strongroom_types::{
     ItemId, RecordingDigest,
     rows::{Table, encode},
 };
 
 use crate::item::{Description, UploadEnd};
+
+pub use members::{Kin, Member, Recording};
 
 const RECORDING_DOMAIN: &[u8] = b"strongroom recording 1\n";
 const CONTENT_DOMAIN: &[u8] = b"strongroom content 1\n";

@@ -23,6 +23,7 @@ use crate::{
         check::check_given,
         clock, names,
         record::{Fact, Facts, Value},
+        rules::Rules,
         scan,
         step::Stop,
     },
@@ -355,7 +356,11 @@ pub fn own_of(rows: &(impl Rows + ?Sized), who: &PrincipalId, item: ItemId) -> R
     for (_, id) in CASES_BY_ITEM.scan(rows, &item, None, limits::PAGE_ROWS_MAX)? {
         let binding = CASE_ITEMS.read(rows, &(id.clone(), item))?;
         let case = CASES.read(rows, &id)?;
-        let bound = match binding.filter(|binding| binding.by != *who && binding.corrected.is_none()) {
+        let corrected = binding.as_ref().and_then(|binding| binding.corrected);
+        let is_taken_back = corrected.is_some()
+            && (!Rules::read(rows)?.protects_recordings()
+                || correction::in_force(rows, corrected, clock::read(rows)?.t)?);
+        let bound = match binding.filter(|binding| binding.by != *who && !is_taken_back) {
             Some(binding) => !access::is_system(rows, &binding.by)?,
             None => false,
         };

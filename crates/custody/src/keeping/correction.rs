@@ -196,6 +196,25 @@ pub fn read(rows: &(impl Rows + ?Sized), id: CorrectionId) -> Result<CorrectionR
         .ok_or_else(|| Refusal::not_found(msg!("the-correction", correction = id)).into())
 }
 
+/// What the correction that a row names does to that row now. Naming one proves nothing: a proposal is named at once.
+#[derive(Clone, Debug)]
+pub enum Effect {
+    None,
+    /// The row counts as it is, while this waits for its approval or for its seven days.
+    Proposed(Box<CorrectionRow>),
+    InForce(CorrectionId),
+}
+
+pub fn effect(rows: &(impl Rows + ?Sized), named: Option<CorrectionId>) -> Result<Effect, RowError> {
+    let row = named.map(|id| CORRECTIONS.read(rows, &newest_first(id.0))).transpose()?;
+    let Some(row) = row.flatten() else { return Ok(Effect::None) };
+    Ok(match standing(&row, clock::read(rows)?.t) {
+        Standing::Proposed | Standing::Approved => Effect::Proposed(Box::new(row)),
+        Standing::InForce => Effect::InForce(row.id),
+        Standing::Withdrawn => Effect::None,
+    })
+}
+
 /// Whether the correction that a row names takes effect at `t`. In doubt it does not, and the row goes on keeping.
 pub(crate) fn in_force(rows: &(impl Rows + ?Sized), id: Option<CorrectionId>, t: UnixMillis) -> Result<bool, RowError> {
     Ok(in_force_row(rows, id, t)?.is_some())
@@ -266,6 +285,7 @@ pub(crate) fn approve(
     if row.approved.is_some() || row.withdrawn.is_some() {
         return Err(wrong_state(decision, &row, msg!("hint-approve-only-proposed-correction"))?.into());
     }
+    two_person::refuse_revoked(&*decision.rows, [&row.proposed.by])?;
     let offices = (&LEGAL_AND_HEAD[..], Some(&row.proposed));
     let step = two_person::office_step(decision, &by, offices, msg!("correction-approve-same-person"), |open| {
         let message = msg!("correction-approve-same-office", correction = row.id, role = row.proposed.role);

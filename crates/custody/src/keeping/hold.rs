@@ -2,11 +2,11 @@
 //!
 //! A hold covers items, with everything of their activities, cases and queries. What it covers is looked up when an
 //! item is read, and never written into each item. So a hold on a case of a hundred thousand items is one row. It is in
-//! force when it is answered, and also covers items that are bound or sealed later. A query matches the description
-//! that an item was sealed with and every label that it ever had, so that no later label takes an item out of a hold.
+//! force when it is answered, and also covers items that are bound or sealed later. [`crate::selector`] says
+//! what a query matches, and [`crate::retention`] carries a hold to the whole recording.
 //! One person places a hold, two offices release it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -24,7 +24,6 @@ use crate::{
         step::{RoleStepRow, Stop},
     },
     item::{
-        ItemRow,
         query::{HoldQuery, check_names, check_query, told},
         sealed,
     },
@@ -49,6 +48,11 @@ pub const HOLDS_BY_ACTIVITY: Table<(ActivityId, HoldId), HoldId> = Table::new(38
 
 /// Holds by query that stand.
 pub const QUERY_HOLDS: Table<HoldId, HoldId> = Table::new(27, "query_holds");
+
+const QUERY_HOLDS_BEFORE_6_MAX: usize = 200;
+
+/// How the names of holds begin that a rule places on what a request has handed out.
+pub(crate) const OF_REQUEST: &str = "REQ-";
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct HoldRow {
@@ -179,49 +183,32 @@ pub fn by_query(rows: &(impl Rows + ?Sized)) -> Result<Vec<HoldRow>, RowError> {
     ids.into_iter().map(|(_, id)| listed(rows, &id)).collect()
 }
 
-/// Holds that stand over an item of these activities and cases.
-pub fn over(
+/// Holds that stand and name an item, one of these activities, or one of these cases.
+pub(crate) fn naming<'a>(
     rows: &(impl Rows + ?Sized),
-    by_query: &[HoldRow],
-    (id, item): (ItemId, &ItemRow),
+    id: ItemId,
     activities: &BTreeSet<ActivityId>,
-    cases: impl Iterator<Item = CaseId>,
+    cases: impl IntoIterator<Item = &'a CaseId>,
 ) -> Result<Vec<HoldRow>, RowError> {
-    let mut holds = BTreeMap::<HoldId, HoldRow>::new();
-    for hold in by_query {
-        if any_covers(rows, &hold.queries, item, activities)? {
-            holds.insert(hold.id.clone(), hold.clone());
-        }
-    }
-    let mut named = scan::values(&HOLDS_BY_ITEM, rows, &id)?;
+    let mut named = BTreeSet::from_iter(scan::values(&HOLDS_BY_ITEM, rows, &id)?);
     for activity in activities {
         named.extend(scan::values(&HOLDS_BY_ACTIVITY, rows, activity)?);
     }
     for case in cases {
-        named.extend(scan::values(&HOLDS_BY_CASE, rows, &case)?);
+        named.extend(scan::values(&HOLDS_BY_CASE, rows, case)?);
     }
-    for id in named {
-        if let std::collections::btree_map::Entry::Vacant(place) = holds.entry(id) {
-            let hold = listed(rows, place.key())?;
-            place.insert(hold);
-        }
-    }
-    Ok(holds.into_values().filter(HoldRow::stands).collect())
+    let holds = named.iter().map(|id| listed(rows, id)).collect::<Result<Vec<_>, _>>()?;
+    Ok(holds.into_iter().filter(HoldRow::stands).collect())
 }
 
-/// Whether one of these queries covers an item of these activities.
-pub fn any_covers(
-    rows: &(impl Rows + ?Sized),
-    queries: &[HoldQuery],
-    item: &ItemRow,
-    activities: &BTreeSet<ActivityId>,
-) -> Result<bool, RowError> {
-    for query in queries {
-        if query.covers_within(rows, item, activities)? {
-            return Ok(true);
+/// A hold without a first signature of its release that no longer counts. The release and all readers go by this.
+pub fn as_it_counts(rows: &(impl Rows + ?Sized), row: HoldRow, now: UnixMillis) -> Result<HoldRow, RowError> {
+    Ok(match &row.state {
+        HoldState::Releasing(first, _) if !two_person::counts(rows, first, now)? => {
+            HoldRow { state: HoldState::Standing, ..row }
         }
-    }
-    Ok(false)
+        HoldState::Standing | HoldState::Releasing(..) | HoldState::Released(..) => row,
+    })
 }
 
 fn listed(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, RowError> {
@@ -235,7 +222,7 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
     check_given(msg!("the-hold-authority"), &command.authority, "G3")?;
     check_given(msg!("the-reason"), &command.reason, "G3")?;
     check_text(msg!("the-document"), &command.document)?;
-    if command.hold.as_str().starts_with("REQ-") {
+    if command.hold.as_str().starts_with(OF_REQUEST) {
         let message = msg!("hold-name-reserved", hold = command.hold);
         return Err(Refusal::invalid(message).into());
     }
@@ -304,14 +291,14 @@ fn standing(command: &PlaceHold, by: &PrincipalId, unit: Option<UnitId>, decisio
 pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Result<(HoldRow, RecordSeq), Stop> {
     let by = decision.authorize(Act::HoldRelease)?;
     check_given(msg!("the-reason"), &command.reason, "C1")?;
-    let mut row = read(decision.rows, &command.hold)?;
+    let mut row = as_it_counts(&*decision.rows, read(decision.rows, &command.hold)?, decision.wall)?;
     reaches(&by, &row)?;
     let seq = decision.next_seq();
     row.state = match row.state {
         HoldState::Released(..) => {
             refuse!(WrongState, "C1", msg!("hold-already-released", hold = row.id), msg!("hint-other-holds-remain"));
         }
-        HoldState::Releasing(first, why) if first.stands(decision.wall) => {
+        HoldState::Releasing(first, why) => {
             let offices = (&LEGAL_AND_HEAD[..], Some(&first));
             let second = two_person::office_step(decision, &by, offices, msg!("hold-release-same-person"), |open| {
                 let message = msg!("hold-release-same-office", role = first.role, hold = row.id);
@@ -320,8 +307,7 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Res
             })?;
             HoldState::Released(first, second, why)
         }
-        // An office that asked so long ago has to ask again.
-        HoldState::Standing | HoldState::Releasing(..) => {
+        HoldState::Standing => {
             HoldState::Releasing(two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD), command.reason.clone())
         }
     };
@@ -423,6 +409,11 @@ fn cover(
         if HOLDS_BY_ITEM.read(decision.rows, &key)?.is_none() {
             HOLDS_BY_ITEM.write(decision.rows, &key, &row.id);
             row.items += 1;
+            if !scope.whole_activities && decision.rules.protects_recordings() {
+                shared::ONLY_THIS.write(decision.rows, (*item, row.seq), &());
+            }
+        } else if scope.whole_activities && decision.rules.protects_recordings() {
+            shared::ONLY_THIS.remove(decision.rows, (*item, row.seq));
         }
     }
     for case in &scope.cases {
@@ -442,8 +433,9 @@ fn cover(
         return Err(Refusal::invalid(msg!("hold-scope-too-large", max)).into());
     }
     if first_query && !row.queries.is_empty() {
-        let standing = QUERY_HOLDS.scan(decision.rows, &(), None, limits::QUERY_HOLDS_MAX)?.len();
-        if standing >= limits::QUERY_HOLDS_MAX {
+        let max = if decision.rules.protects_recordings() { limits::QUERY_HOLDS_MAX } else { QUERY_HOLDS_BEFORE_6_MAX };
+        let standing = QUERY_HOLDS.scan(decision.rows, &(), None, max)?.len();
+        if standing >= max {
             let message = msg!("hold-by-query-limit", count = standing);
             let remedy = msg!("hint-avoid-hold-by-query");
             refuse!(Overloaded, "G3", message, remedy);

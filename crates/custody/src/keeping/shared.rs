@@ -12,8 +12,12 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{scan, step::Stop},
-    item::ItemRow,
+    base::{
+        scan,
+        step::Stop,
+        subtable::{Number, Subtable},
+    },
+    item::{ItemRow, recording::Recording, trace},
     keeping::{self, TriggerRow},
 };
 
@@ -25,6 +29,13 @@ pub const ACTIVITY_ITEMS: Table<(ActivityId, ItemId), AttachedRow> = Table::new(
 
 /// The keeping of whole activities.
 pub const ACTIVITY_KEEPING: Table<ActivityId, ActivityKeepingRow> = Table::new(37, "activity_keeping");
+
+/// Items with a hold or a trigger of their own, under each activity of their recording.
+pub(crate) const NAMED_BY_ACTIVITY: Subtable<(ActivityId, ItemId), ItemId> =
+    Subtable::new(Number::NamedByActivity, "named_by_activity");
+
+/// Holds and triggers, by their first record, that were meant for an item without its activities.
+pub(crate) const ONLY_THIS: Subtable<(ItemId, RecordSeq), ()> = Subtable::new(Number::OnlyThis, "only_this");
 
 /// People's decisions about the keeping of one activity; absent until somebody sets something.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -74,6 +85,17 @@ pub fn activities_of(
 ) -> Result<BTreeSet<ActivityId>, RowError> {
     let attached = scan::values(&ACTIVITIES_BY_ITEM, rows, &id)?;
     Ok(item.description.activity.iter().cloned().chain(attached).collect())
+}
+
+/// The same of every member of an item's recording.
+pub fn activities_of_recording(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<BTreeSet<ActivityId>, RowError> {
+    let mut activities = BTreeSet::new();
+    for member in Recording::of(rows, id)?.members() {
+        if let Some(counted) = trace::read(rows, member)? {
+            activities.extend(activities_of(rows, member, &counted.item)?);
+        }
+    }
+    Ok(activities)
 }
 
 /// Activities that an item is in now: those that it was sent with or attached to, and not taken out of.

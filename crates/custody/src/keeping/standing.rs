@@ -12,7 +12,7 @@ use strongroom_types::{
 
 use crate::{
     item::{
-        ITEMS, ItemRow, bytes, derived,
+        ITEMS, bytes, derived,
         loss::LOSSES,
         tombstone::{self, Tombstone},
     },
@@ -43,8 +43,8 @@ pub enum Limit {
 
 /// None for an id that was never sealed.
 pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Standing>, RowError> {
-    if let Some(item) = ITEMS.read(rows, &id)? {
-        let limit = limit(rows, id, &item)?;
+    if ITEMS.read(rows, &id)?.is_some() {
+        let limit = limit(rows, id)?;
         return Ok(Some(if LOSSES.read(rows, &id)?.is_some() {
             Standing::Lost(limit)
         } else {
@@ -81,12 +81,9 @@ pub(crate) fn removed_with(
 }
 
 /// An item that is made of a secret, or lies beside it, is one too, whatever restriction it has of its own.
-pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Limit, RowError> {
-    let (said, original) = match derived::source(rows, &item.description)? {
-        Some(source) => (keeping::in_effect(rows, id)?, keeping::read(rows, source)?.restriction),
-        None => (keeping::read(rows, id)?, None),
-    };
-    let restricted = said.restriction.into_iter().chain(original).map(|restriction| match restriction.kind {
+pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Limit, RowError> {
+    let said = keeping::in_effect(rows, id)?;
+    let restricted = said.restrictions.iter().map(|(_, restriction)| match restriction.kind {
         RestrictionKind::SuspectedSecret => Limit::Secret(restriction.seq),
         RestrictionKind::PersonalInformation | RestrictionKind::NonDuty => Limit::Restricted,
     });
@@ -94,7 +91,7 @@ pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<
     Ok(restricted.chain(classed).max().unwrap_or(Limit::None))
 }
 
-/// The items whose standing these changes may alter.
+/// The items whose standing these changes may alter under rules version 5.
 pub(crate) fn touched(
     before: &dyn Rows,
     changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,

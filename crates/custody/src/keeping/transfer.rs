@@ -19,10 +19,11 @@ use crate::{
         check::{check_given, check_text},
         clock,
         record::{Fact, Facts},
+        rules::Rules,
         scan,
         step::{RoleStepRow, Stop},
     },
-    item::ItemRow,
+    item::{ItemRow, derived, trace},
     keeping::{
         case::{self, CASES, CaseRow},
         correction,
@@ -230,6 +231,7 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
         None => {
             within_unit(&who, &row.to)?;
             different_person(&who.id, &row.offered.by, msg!("case-transfer-same-person"))?;
+            two_person::refuse_revoked(&*decision.rows, [&row.offered.by])?;
             let receiver = unit::current(decision.rows, &row.to)?;
             let (version, _) = newest_profile(decision.rows, &receiver.profile)?;
             facts.insert(Fact::Count, case.items.into());
@@ -310,10 +312,16 @@ pub fn reaches_item(
     }
 }
 
-/// Whether the item is evidence of a case that was handed to this person's unit.
+/// Whether the item, or its film or original, is evidence of a case that was handed to this person's unit.
 fn handles(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) -> Result<bool, RowError> {
     let t = clock::read(rows)?.t;
-    for (case, binding) in case::ever_of_item(rows, id)? {
+    let mut cases = case::ever_of_item(rows, id)?;
+    if let (true, Some(counted)) = (Rules::read(rows)?.protects_recordings(), trace::read(rows, id)?) {
+        for whole in derived::wholes(rows, id, &counted)? {
+            cases.extend(case::ever_of_item(rows, whole)?);
+        }
+    }
+    for (case, binding) in cases {
         if principal.covers(&case.unit) && !correction::in_force(rows, binding.corrected, t)? {
             let changed_hands = of_case(rows, &case.id)?.iter().any(|transfer| transfer.state.receipt().is_some());
             if changed_hands {

@@ -1,4 +1,6 @@
 //! Items with the same bytes, sealed under other names or labels. If one is a state secret, all are.
+//!
+//! Only rules version 5 copies that from item to item. Later ones look at the whole recording.
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -14,7 +16,8 @@ use crate::{
     },
     item::{ITEMS, ItemRow, bytes},
     keeping::{
-        self, Class, ClassRow, KEEPING, RestrictionKind, RestrictionRow,
+        self, Class, ClassRow, KEEPING, RestrictionKind,
+        restriction::suspect,
         standing::{self, Standing},
     },
     registers::decision::Decision,
@@ -37,13 +40,16 @@ pub(crate) fn with(rows: &dyn Rows, id: ItemId) -> Result<Vec<(ItemId, ItemRow)>
 /// Gives an item and its twins the restriction and the class of a state secret that any item with their bytes has or had. Each
 /// gets a record that names that item.
 pub(crate) fn share_secret(decision: &mut Decision<'_>, id: ItemId, by: &PrincipalId) -> Result<(), Stop> {
+    if decision.rules.protects_recordings() {
+        return Ok(());
+    }
     let twins = with(&*decision.rows, id)?;
     let Some(blake3) = twins.last().map(|(_, row)| row.original.blake3) else { return Ok(()) };
     let all = bytes::items_with(&*decision.rows, blake3)?;
     for source in all.iter().filter(|_| all.len() > 1) {
         let said = keeping::in_effect(&*decision.rows, *source)?;
-        let is_classed = said.class.is_some_and(|set| set.class == Class::StateSecret);
-        let is_suspected = said.restriction.is_some_and(|set| set.kind == RestrictionKind::SuspectedSecret);
+        let is_classed = said.class.as_ref().is_some_and(|set| set.class == Class::StateSecret);
+        let is_suspected = said.cited().is_some_and(|set| set.kind == RestrictionKind::SuspectedSecret);
         let is_removed = matches!(standing::of(&*decision.rows, *source)?, Some(Standing::Removed(_)));
         let reason = format!("= {source}");
         for (twin, _) in twins.iter().filter(|(twin, _)| twin != source) {
@@ -54,23 +60,6 @@ pub(crate) fn share_secret(decision: &mut Decision<'_>, id: ItemId, by: &Princip
                 suspect(decision, *twin, &reason, by)?;
             }
         }
-    }
-    Ok(())
-}
-
-/// Restricts an item as a suspected state secret, unless it is already.
-pub(crate) fn suspect(decision: &mut Decision<'_>, id: ItemId, reason: &str, by: &PrincipalId) -> Result<(), Stop> {
-    let (mut row, kind) = (keeping::read(&*decision.rows, id)?, RestrictionKind::SuspectedSecret);
-    let before = row.restriction.map(|restriction| restriction.kind);
-    if before != Some(kind) {
-        let said = [
-            (Fact::Before, before.map_or("none", RestrictionKind::name)),
-            (Fact::After, kind.name()),
-            (Fact::ReasonGiven, reason),
-        ];
-        let seq = decision.record(Act::ItemRestrict, "B10", vec![id], facts(said, by));
-        row.restriction = Some(RestrictionRow { kind, reason: reason.to_owned(), by: by.clone(), seq });
-        KEEPING.write(decision.rows, &id, &row);
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use strongroom_types::{BatchId, ItemId, Refusal, RemovalId, limits, msg};
 use crate::{
     base::{record::Fact, step::Stop},
     item::{ERASED, ITEMS},
-    keeping::twins,
+    keeping::{restriction, twins},
     registers::{access, decision::Decision, freeze},
 };
 
@@ -70,7 +70,7 @@ pub(crate) fn quarantine(decision: &mut Decision<'_>, command: &QuarantineErased
     }
     if let (Proof::Removal(_), Some((name, by))) = (command.shown_by, &certificate) {
         for id in &found {
-            twins::suspect(decision, *id, &format!("= {name}"), &by.id)?;
+            restriction::suspect(decision, *id, &format!("= {name}"), &by.id)?;
             twins::share_secret(decision, *id, &by.id)?;
         }
     }

@@ -184,9 +184,16 @@ pub(super) fn sign<T: minicbor::Encode<()>>(
     check_given(msg!("the-reason"), reason, "C3")?;
     let (key, digest) = (signed_key(act), sha256(&encode(&list)));
     let mut facts = facts!(ReasonGiven = reason);
-    let Some((first, _)) = FIRST_SIGNED.read(&*decision.rows, &key)?.filter(|(_, signed)| *signed == digest) else {
-        FIRST_SIGNED.write(decision.rows, &key, &(by.id, digest));
-        return Ok((false, facts));
+    let first = match FIRST_SIGNED.read(&*decision.rows, &key)? {
+        Some((first, signed))
+            if signed == digest && crate::registers::two_person::signer_counts(&*decision.rows, &first)? =>
+        {
+            first
+        }
+        Some(_) | None => {
+            FIRST_SIGNED.write(decision.rows, &key, &(by.id, digest));
+            return Ok((false, facts));
+        }
     };
     let steps = match act {
         Act::DiskTransfer => msg!("disk-transfer-needs-two-people"),

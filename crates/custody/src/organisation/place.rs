@@ -148,7 +148,9 @@ fn first_step(rows: &dyn Rows, act: Act, subject: &str) -> Result<Option<RecordS
         Act::PasskeyRegister => named(subject, |key| PASSKEYS.read(rows, &key))?.map(|row| row.invited),
         Act::HoldRelease => match named(subject, |id| HOLDS.read(rows, &id))?.map(|row| row.state) {
             // No command's time is before the clock's, so a step that has lapsed here has lapsed for the hold too.
-            Some(HoldState::Releasing(first, _)) => first.stands(clock::read(rows)?.now()).then_some(first.seq),
+            Some(HoldState::Releasing(first, _)) => {
+                crate::registers::two_person::counts(rows, &first, clock::read(rows)?.now())?.then_some(first.seq)
+            }
             Some(HoldState::Standing | HoldState::Released(..)) | None => None,
         },
         _ => None,

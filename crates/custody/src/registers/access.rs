@@ -107,11 +107,20 @@ pub struct LeftRow {
 /// The principal whose key this is, where it may do `act`.
 /// Refuses with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `ROLE_NOT_ALLOWED`.
 pub fn authorize(rows: &(impl Rows + ?Sized), key: &KeyHash, act: Act) -> Result<PrincipalRow, Stop> {
+    authorize_among(rows, key, act, act.roles())
+}
+
+pub(super) fn authorize_among(
+    rows: &(impl Rows + ?Sized),
+    key: &KeyHash,
+    act: Act,
+    roles: &[Role],
+) -> Result<PrincipalRow, Stop> {
     let principal = identify(rows, key)?;
-    if principal.roles.iter().any(|role| act.roles().contains(role)) {
+    if principal.roles.iter().any(|role| roles.contains(role)) {
         Ok(principal)
     } else {
-        Err(role_refused(&principal, Message::term(act.name()), act.roles(), "C5").into())
+        Err(role_refused(&principal, Message::term(act.name()), roles, "C5").into())
     }
 }
 

@@ -30,6 +30,9 @@ use crate::{
 /// The longest assent that a record holds. A longer one lists many items, which the record names anyway.
 const DECISION_TEXT_BYTES_MAX: usize = 16 << 10;
 
+/// Reads an earlier record. Its table belongs to the ledger, which this crate does not know.
+pub type Ledger = fn(&dyn Rows, RecordSeq) -> Result<Option<Record>, RowError>;
+
 /// Items and facts that a command names.
 pub(crate) type About = (Vec<ItemId>, Facts);
 
@@ -40,6 +43,7 @@ pub(crate) struct Decision<'a> {
     /// Wall time of the command, near the voters' median.
     pub(crate) wall: UnixMillis,
     pub(crate) rules: Rules,
+    pub(crate) ledger: Ledger,
     context: &'a Context,
     stamp: Stamp,
     /// The system in whose name steps are taken, whatever their roles.
@@ -82,6 +86,7 @@ impl<'a> Decision<'a> {
         };
         Ok(Self {
             rules: Rules::read(&*rows)?,
+            ledger: |_, _| Ok(None),
             rows,
             wall,
             context,
@@ -192,9 +197,14 @@ impl Decision<'_> {
 
     /// The principal that asks, where the table lets it do `act`.
     pub(crate) fn authorize(&self, act: Act) -> Result<PrincipalRow, Stop> {
+        self.authorize_among(act, act.roles())
+    }
+
+    /// The same for an act that had other roles under earlier rules.
+    pub(crate) fn authorize_among(&self, act: Act, roles: &[Role]) -> Result<PrincipalRow, Stop> {
         match (&self.system, &self.context.actor) {
             (Some(system), _) => Ok(system.clone()),
-            (None, Actor::Client(key)) => access::authorize(&*self.rows, key, act),
+            (None, Actor::Client(key)) => access::authorize_among(&*self.rows, key, act, roles),
             (None, Actor::Node(node)) => Err(only_people(*node, act).into()),
         }
     }

@@ -13,7 +13,7 @@
 use strongroom_profile::act::Act;
 use strongroom_types::{
     Message, PrincipalId, RecordSeq, Refusal, Role, UnixMillis, msg,
-    rows::{Rows, Table},
+    rows::{RowError, Rows, Table},
 };
 
 use crate::{
@@ -22,10 +22,11 @@ use crate::{
         clock,
         cluster::newest_first,
         record::Facts,
+        rules::Rules,
         step::{RoleStepRow, Stop},
     },
     registers::{
-        access::{PrincipalRow, different_person, role_refused},
+        access::{PRINCIPALS, PrincipalRow, different_person, role_refused},
         decision::Decision,
     },
 };
@@ -92,6 +93,45 @@ pub struct ProposalApproval {
     pub effective_at: UnixMillis,
 }
 
+/// Whether a first signature that lapses can still be followed by the second.
+pub fn counts(rows: &(impl Rows + ?Sized), first: &RoleStepRow, now: UnixMillis) -> Result<bool, RowError> {
+    Ok(first.stands(now) && signer_counts(rows, &first.by)?)
+}
+
+/// The first signature, if it [`counts`].
+pub fn counting(rows: &dyn Rows, first: Option<RoleStepRow>, now: UnixMillis) -> Result<Option<RoleStepRow>, RowError> {
+    first.map_or(Ok(None), |first| Ok(counts(rows, &first, now)?.then_some(first)))
+}
+
+/// Whether this person's waiting signature counts. A key may have been revoked because it was stolen.
+pub fn signer_counts(rows: &(impl Rows + ?Sized), signer: &PrincipalId) -> Result<bool, RowError> {
+    Ok(!Rules::read(rows)?.drops_revoked_signatures()
+        || PRINCIPALS.read(rows, signer)?.is_none_or(|row| row.revoked_at.is_none()))
+}
+
+/// Refuses to complete a decision that a revoked person has signed.
+pub(crate) fn refuse_revoked<'a>(
+    rows: &(impl Rows + ?Sized),
+    signers: impl IntoIterator<Item = &'a PrincipalId>,
+) -> Result<(), Stop> {
+    for person in signers {
+        if !signer_counts(rows, person)? {
+            refuse!(ApprovalMissing, "C5", msg!("signer-revoked", person), msg!("hint-withdraw-and-begin-again"));
+        }
+    }
+    Ok(())
+}
+
+/// Drops a revoked person's first signature, so that the next one is the first again.
+pub(crate) fn drop_revoked(rows: &dyn Rows, signatures: &mut Vec<RoleStepRow>) -> Result<(), RowError> {
+    if let [first] = &signatures[..]
+        && !signer_counts(rows, &first.by)?
+    {
+        signatures.clear();
+    }
+    Ok(())
+}
+
 /// The proposal of this record, or `NOT_FOUND`.
 pub(crate) fn read<P: Proposal>(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<P, Stop> {
     P::TABLE.read(rows, &newest_first(seq.0))?.ok_or_else(|| Refusal::not_found(P::name(seq)).into())
@@ -120,6 +160,7 @@ pub(crate) fn approve<P: Proposal>(
     let mut row: P = read(&*decision.rows, seq)?;
     row.check_open(act)?;
     different_person(&by.id, row.proposed().1, same_person)?;
+    refuse_revoked(&*decision.rows, [row.proposed().1])?;
     let more = facts!(..check(&row)?, Proposal = &seq);
     row.close(End { by: by.id, at: decision.wall, seq: decision.next_seq(), withdrawn: None });
     Ok(save(decision, act, &row, more))
@@ -158,6 +199,7 @@ pub(crate) fn delayed_approval(
     same_person: Message,
 ) -> Result<ProposalApproval, Stop> {
     different_person(&by.id, proposer, same_person)?;
+    refuse_revoked(&*decision.rows, [proposer])?;
     let (role, effective_at) = (by.role_for(act), clock::read(&*decision.rows)?.t.plus_ms(WITHDRAWABLE_MS));
     Ok(ProposalApproval { approver: by.id, role, at: decision.wall, seq: decision.next_seq(), effective_at })
 }
@@ -196,7 +238,8 @@ pub(crate) fn sign(
     decision: &Decision<'_>,
     by: &PrincipalRow,
     signatures: &mut Vec<RoleStepRow>,
-) -> Result<Facts, Refusal> {
+) -> Result<Facts, Stop> {
+    drop_revoked(&*decision.rows, signatures)?;
     let (offices, same_person) = ((&LEGAL_AND_HEAD[..], signatures.first()), msg!("decision-needs-legal-and-head"));
     let no_office = |open: &[Role]| role_refused(by, msg!("to-sign-for-other-office"), open, "C5");
     signatures.push(office_step(decision, by, offices, same_person, no_office)?);

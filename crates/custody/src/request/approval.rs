@@ -247,7 +247,7 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestPaper) -> Resu
         paper: Some(PaperApproval { form: paper.form, filed_by: paper.filed_by, attested_by: who.id }),
         oral: None,
     };
-    request::grant(decision, &mut row, &rule, Act::PaperAttest, approval);
+    request::grant(decision, &mut row, &rule, Act::PaperAttest, approval)?;
     Ok(row)
 }
 
@@ -289,7 +289,7 @@ pub(crate) fn enter_oral(decision: &mut Decision<'_>, command: &EnterOral) -> Re
             confirmed: None,
         }),
     };
-    request::grant(decision, &mut row, &rule, Act::OralEnter, approval);
+    request::grant(decision, &mut row, &rule, Act::OralEnter, approval)?;
     Ok(row)
 }
 

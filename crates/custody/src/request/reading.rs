@@ -1,15 +1,18 @@
 //! The one decision on whether an item may be read now. The beginning of a session asks it, and so does every read.
 
-use strongroom_types::{ItemId, Reason, RecordSeq, Refusal, msg, rows::Rows};
+use strongroom_types::{
+    ItemId, Reason, RecordSeq, Refusal, msg,
+    rows::{RowError, Rows},
+};
 
 use crate::{
     base::{rules::Rules, step::Stop},
-    item::{refuse_quarantined, sealed},
+    item::{quarantine_beside, refuse_quarantined, sealed},
     keeping::{
         self, Class,
         standing::{self, Limit},
     },
-    request::{self, RequestRow},
+    request::{self, RequestRow, RequestState, session},
 };
 
 /// By what right an item is read.
@@ -39,6 +42,7 @@ pub fn check(rows: &(impl Rows + ?Sized), way: Way<'_>, id: ItemId) -> Result<()
             keeping::withdrawal::refuse(rows, id)?;
         }
     }
+    quarantine_beside(rows, id)?.map_or(Ok(()), Err)?;
     let has_class = keeping::in_effect(rows, id)?.class.is_some_and(|set| set.class != Class::Open);
     if has_class && matches!(way, Way::Duty) {
         let (message, remedy) = (msg!("duty-view-classified"), msg!("hint-submit-view-request"));
@@ -47,14 +51,13 @@ pub fn check(rows: &(impl Rows + ?Sized), way: Way<'_>, id: ItemId) -> Result<()
     if !Rules::read(rows)?.knows_standings() {
         return Ok(());
     }
-    match (standing::limit(rows, id, &item)?, way) {
+    match (standing::limit(rows, id)?, way) {
         (Limit::Secret(record), Way::Standing | Way::Duty) => {
             let (message, remedy) = (msg!("item-is-secret", item = id, record), msg!("hint-request-restricted-item"));
             Err(Refusal::new(Reason::Restricted, "B10", message, remedy).into())
         }
         (Limit::Secret(since), Way::Grant(row)) if !was_approved_since(row, since) => {
-            let message = msg!("grant-older-than-secret", request = row.id, item = id, record = since);
-            Err(Refusal::new(Reason::GrantEnded, "B10", message, msg!("hint-resubmit-if-still-needed")).into())
+            Err(older_than_secret(row, id, since).into())
         }
         (Limit::None | Limit::Restricted | Limit::Secret(_), Way::Grant(row)) if has_class => {
             check_class(rows, row, id)
@@ -64,6 +67,41 @@ pub fn check(rows: &(impl Rows + ?Sized), way: Way<'_>, id: ItemId) -> Result<()
             Way::Standing | Way::Duty | Way::Grant(_) | Way::Removal,
         ) => Ok(()),
     }
+}
+
+/// Why a request that its row calls pending or approved can no longer be used. A quarantine only holds it up.
+pub fn ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Option<Refusal>, RowError> {
+    let usable = |id: &ItemId| match (&row.state, row.approvals.is_empty()) {
+        (RequestState::Approved(_), _) => match check(rows, Way::Grant(row), *id) {
+            Err(Stop::Refused(refusal)) if refusal.reason == Reason::Quarantined => Ok(()),
+            checked => checked,
+        },
+        (_, true) => Ok(()),
+        (_, false) => match standing::limit(rows, *id)? {
+            Limit::Secret(since) if !was_approved_since(row, since) && Rules::read(rows)?.knows_standings() => {
+                Err(older_than_secret(row, *id, since).into())
+            }
+            Limit::None | Limit::Restricted | Limit::Secret(_) => Ok(()),
+        },
+    };
+    let people = match row.state {
+        RequestState::Approved(_) => session::check_requester(rows, row),
+        RequestState::Pending => request::refuse_revoked(rows, row),
+        RequestState::Rejected(..)
+        | RequestState::Withdrawn(..)
+        | RequestState::Revoked(..)
+        | RequestState::Lapsed(_) => return Ok(None),
+    };
+    match people.and_then(|()| row.items.iter().try_for_each(usable)) {
+        Ok(()) => Ok(None),
+        Err(Stop::Refused(refusal)) => Ok(Some(refusal)),
+        Err(Stop::Rows(error)) => Err(error),
+    }
+}
+
+fn older_than_secret(row: &RequestRow, item: ItemId, since: RecordSeq) -> Refusal {
+    let message = msg!("grant-older-than-secret", request = row.id, item, record = since);
+    Refusal::new(Reason::GrantEnded, "B10", message, msg!("hint-resubmit-if-still-needed"))
 }
 
 /// Whether somebody approved it, and all who did could know of the secret.

@@ -301,10 +301,7 @@ pub(crate) fn keep_copy(
     session: &SessionRow,
 ) -> Result<(), Stop> {
     let said = |name: &str| [&session.registered, &request.fields].into_iter().find_map(|form| form.get(name)).cloned();
-    let receivers = ["receiving_org", "viewer_org", "viewer_dept", "applicant_unit", RECIPIENT_KIND];
-    let approved = ["receiving_org", "recipient"].into_iter().find_map(|name| request.fields.get(name));
-    let approved = approved.filter(|_| decision.rules.holds_for_approved_receiver());
-    let authority = approved.cloned().or_else(|| receivers.into_iter().find_map(said));
+    let authority = receiver(decision.rules, request, &session.registered);
     // One hold for each request. If its release was asked for already, later footage gets a new hold: that release was not about it.
     for number in 1_u32.. {
         let name = if number == 1 { request.id.to_string() } else { format!("{}.{number}", request.id) };
@@ -322,4 +319,17 @@ pub(crate) fn keep_copy(
         return hold::place_by_rule(decision, &session.principal, &command, &rule.source.rule);
     }
     Ok(())
+}
+
+/// Who got what a session handed out, as its request or its entry in the register names them.
+#[must_use]
+pub fn receiver(
+    rules: crate::base::rules::Rules,
+    request: &RequestRow,
+    registered: &BTreeMap<String, String>,
+) -> Option<String> {
+    let said = |name: &str| [registered, &request.fields].into_iter().find_map(|form| form.get(name));
+    let receivers = ["receiving_org", "viewer_org", "viewer_dept", "applicant_unit", RECIPIENT_KIND];
+    let approved = ["receiving_org", "recipient"].into_iter().find_map(|name| request.fields.get(name));
+    approved.filter(|_| rules.holds_for_approved_receiver()).or_else(|| receivers.into_iter().find_map(said)).cloned()
 }

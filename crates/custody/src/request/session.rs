@@ -315,7 +315,7 @@ fn revoked(request: &RequestRow, by: &PrincipalId, why: &str) -> Refusal {
 
 /// The executor hands footage to the requester, for whom it was approved. If the requester's access has ended, nothing
 /// is handed out.
-fn check_requester(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
+pub(super) fn check_requester(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
     let ended = PRINCIPALS.read(rows, &request.requester)?.and_then(|requester| requester.revoked_at);
     let Some(at) = ended else { return Ok(()) };
     refuse!(

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use strongroom_types::named;
 use strongroom_types::{
     ActivityId, ItemId, PrincipalId, RecordSeq, UnixMillis, limits,
     rows::{Key, RowError, Rows},
@@ -11,17 +10,17 @@ use strongroom_types::{
 use crate::{
     base::{cluster::newest_first, step::Stop},
     field::{
-        activity::{
-            self, ACTIVITIES,
-            row::{ActivityRow, ItemTimesRow},
-        },
+        activity::{self, ACTIVITIES, row::ItemTimesRow},
         deadline, known, matter,
     },
-    item::ItemRow,
+    item::{ItemRow, words::line},
     keeping::{self, case::CASES_BY_ITEM, shared},
     registers::unit,
     rulebook::in_force::newest_profile,
+    selector::{lines_of, own_lines},
 };
+
+pub use crate::item::words::{Field, Line};
 
 /// The terms that an item can be found by.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -42,59 +41,9 @@ pub struct Card {
     pub unlabelled: bool,
 }
 
-/// One text of a card.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode)]
-pub struct Line {
-    #[n(0)]
-    pub field: Field,
-    #[n(1)]
-    pub text: String,
-}
-
-named! {
-    /// The kind of a line. A card with too many lines loses those of the last fields.
-    pub enum Field {
-        0 Device = "device",
-        1 File = "file",
-        2 Case = "case",
-        3 Activity = "activity",
-        4 Party = "party",
-        5 Place = "place",
-        6 Matter = "matter",
-        7 Officer = "officer",
-        /// Who had the device.
-        8 User = "user",
-        9 Certificate = "certificate",
-        /// Any other label.
-        10 Label = "label",
-    }
-}
-
 /// Where an item stands in an index: the latest instant first, then the newest seal. It is also the token of a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position(u128);
-
-impl Field {
-    /// Nearly every item has another such text. They are found only as a whole, which keeps the list of texts short.
-    pub(super) const fn is_found_whole(self) -> bool {
-        matches!(self, Self::File | Self::Activity)
-    }
-
-    /// Whether the catalogue shows it of a restricted item too.
-    pub(super) const fn is_never_guarded(self) -> bool {
-        matches!(self, Self::Device)
-    }
-
-    fn of_label(name: &str) -> Self {
-        match name {
-            "officer" | "officers" | "执法人员" | strongroom_types::takeover::OFFICER => Self::Officer,
-            "party" | "当事人" => Self::Party,
-            "place" | "地点" => Self::Place,
-            "content" | "inspect_content" | "摄录内容" => Self::Matter,
-            _ => Self::Label,
-        }
-    }
-}
 
 impl Card {
     /// The texts of one field.
@@ -190,24 +139,6 @@ impl Key for Position {
     }
 }
 
-/// The lines that an activity adds to the cards of its items.
-pub(super) fn lines_of(activity: &ActivityRow) -> Vec<Line> {
-    let said = [(Field::Party, &activity.party), (Field::Place, &activity.place), (Field::Matter, &activity.matter)];
-    let officers = activity.officers.iter();
-    let officers = officers.flat_map(|one| [(Field::Officer, &one.name), (Field::Certificate, &one.certificate)]);
-    said.into_iter().chain(officers).map(|(field, text)| line(field, text)).collect()
-}
-
-fn own_lines(item: &ItemRow, times: &ItemTimesRow) -> BTreeSet<Line> {
-    let about = &item.description;
-    let mut lines = BTreeSet::from([line(Field::Device, about.device.as_str()), line(Field::File, &about.file_name)]);
-    lines.extend(times.user.iter().map(|user| line(Field::User, user.as_str())));
-    for (name, values) in &item.labels {
-        lines.extend(values.last().map(|label| line(Field::of_label(name), &label.value)));
-    }
-    lines
-}
-
 fn activity_lines(rows: &dyn Rows, id: &ActivityId, item: &ItemRow) -> Result<Vec<Line>, RowError> {
     let mut lines = vec![line(Field::Activity, id.as_str())];
     // A station can name any number. That must not show one unit the words of another.
@@ -226,8 +157,4 @@ fn lacks_labels(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<bool, Row
         Err(Stop::Refused(_)) => Ok(false),
         Err(Stop::Rows(error)) => Err(error),
     }
-}
-
-pub(super) fn line(field: Field, text: &str) -> Line {
-    Line { field, text: text.trim_ascii().chars().take(limits::CARD_LINE_CHARS_MAX).collect() }
 }

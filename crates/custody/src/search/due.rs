@@ -10,11 +10,9 @@ use strongroom_types::{ItemId, ProfileName, UnitId, UnixMillis, rows::Rows};
 use crate::{
     base::{check::every, meter::Meter, step::Stop},
     disposal::DISPOSAL_BY_ITEM,
-    field::mark,
     item::{self, ItemRow},
-    keeping::asked,
-    keeping::retention::{Keepers, Kept},
     registers::unit::UNITS,
+    retention::{self, Keepers, Kept},
     rulebook::minimum_retention,
     search::{DAY_MS, Page, card::Position, day_of, filing::ITEMS_BY_AGE, merge::Merge},
 };
@@ -22,7 +20,7 @@ use crate::{
 /// The time that an office has to extend an item or propose its disposal.
 const APPRAISAL_MS: i64 = 30 * DAY_MS;
 
-/// An item at its end, which is in no batch and no open request, and is not in quarantine for its camera.
+/// An item at its end, which is in no batch and waits for nothing.
 #[derive(Debug)]
 pub struct Due {
     pub id: ItemId,
@@ -50,7 +48,7 @@ pub fn list(
 ) -> Result<(Vec<Due>, Option<Position>), Stop> {
     let mut old = Merge::of(ITEMS_BY_AGE.id);
     oldest_part(rows, by)?.iter().for_each(|(profile, from)| old.add(profile, *from));
-    let (now, rows) = (crate::base::clock::read(rows)?.now(), &Meter::new(rows));
+    let rows = &Meter::new(rows);
     let (keepers, mut due, mut at) = (Keepers::<dyn Rows>::load(rows)?, Vec::new(), page.from);
     while let Some(head) = old.first_from(rows, at)? {
         let position = head.position;
@@ -59,13 +57,14 @@ pub fn list(
         }
         at = position.next();
         let (unit, id) = ITEMS_BY_AGE.decode(head.value)?;
-        if !units.contains(&unit) || DISPOSAL_BY_ITEM.read(rows, &id)?.is_some() || mark::open(rows, id)?.is_some() {
+        if !units.contains(&unit) || DISPOSAL_BY_ITEM.read(rows, &id)?.is_some() {
             continue;
         }
         let item = item::sealed(rows as &dyn Rows, id)?;
-        if let Some(kept) = keepers.of(id, &item)?.into_iter().max_by_key(|kept| (kept.until.is_none(), kept.until))
-            && let Some(until) = kept.until.filter(|until| *until <= by && (!item.quarantined || item.has_returned()))
-            && asked::refusal(rows as &dyn Rows, id, by.min(now))?.is_none()
+        let all = keepers.of(id, &item)?;
+        if retention::is_due(&all, by)
+            && let Some(kept) = all.into_iter().max_by_key(|kept| kept.until)
+            && let Some(until) = kept.until
         {
             due.push(Due { id, item, position, until, kept });
         }

@@ -20,12 +20,14 @@ use crate::{
     item::{
         ITEMS, ItemRow, derived,
         index::{self, Indexed},
+        words,
     },
     keeping::{KEEPING, case::CASES_BY_ITEM, shared::ACTIVITY_ITEMS},
     search::{
-        card::{self, Card, Line, Position},
-        day_of, word,
+        card::{Card, Line, Position},
+        day_of,
     },
+    selector,
 };
 
 /// The card of each item.
@@ -85,7 +87,7 @@ impl Key for Term {
 
 impl Text {
     fn of(text: &str) -> Self {
-        Self(text.chars().map(word::plain).collect())
+        Self(text.chars().map(words::plain).collect())
     }
 }
 
@@ -116,7 +118,8 @@ pub(crate) fn touched(
             ids.extend(key.last_chunk::<16>());
         } else if let Some(value) = value.as_ref().filter(|_| *table == ACTIVITIES.id) {
             let row = ACTIVITIES.decode(value)?;
-            if ACTIVITIES.read(before, &row.id)?.is_none_or(|was| card::lines_of(&was) != card::lines_of(&row)) {
+            if ACTIVITIES.read(before, &row.id)?.is_none_or(|was| selector::lines_of(&was) != selector::lines_of(&row))
+            {
                 let attached = ACTIVITY_ITEMS.scan(before, &row.id, None, limits::ACTIVITY_ITEMS_MAX)?;
                 ids.extend(attached.iter().filter_map(|(key, _)| key.last_chunk::<16>()));
             }
@@ -192,6 +195,12 @@ pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowErr
         }
     }
     Ok(())
+}
+
+/// Files items again whose own rows have not changed.
+pub(crate) fn refresh(rows: &mut dyn Rows, items: &BTreeSet<ItemId>) -> Result<(), RowError> {
+    let touched = items.iter().map(|id| placed(rows, *id, ITEMS.read(rows, id)?)).collect::<Result<_, _>>()?;
+    refile(rows, touched)
 }
 
 /// Files the next page of items that were sealed before these tables existed. Every tick does.

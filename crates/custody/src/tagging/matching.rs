@@ -223,7 +223,7 @@ impl Recording {
             (!self.overlaps(said) || !self.is_within(said), Doubt::Outside),
             (is_of_other_case, Doubt::OtherCase),
             (is_ended, Doubt::CaseEnded),
-            (is_unbound && keeping::in_effect(rows, self.id)?.restriction.is_some(), Doubt::Restricted),
+            (is_unbound && keeping::in_effect(rows, self.id)?.strongest().is_some(), Doubt::Restricted),
         ];
         Ok(doubts.into_iter().find_map(|(applies, doubt)| applies.then_some(doubt)))
     }

@@ -660,6 +660,7 @@ fn rows_of_activities_are_stored_as_they_always_were() {
     };
     let clock = ClockOffset { offset_ms: -9, measured_at: START, against: "station".to_owned(), entry: 2 };
     let times = ItemTimesRow {
+        earlier: Vec::new(),
         clock: Some(clock),
         labelled_at: Some(START),
         labelled_seq: Some(RecordSeq(3)),

@@ -9,8 +9,8 @@ use strongroom_custody::{
         },
         correction::{Mistake, ProposeCorrection},
         hold::{HoldScope, PlaceHold},
-        retention::{self, Keeper},
     },
+    retention::{self, Keeper},
 };
 use strongroom_types::{Reason, UnixMillis, limits};
 

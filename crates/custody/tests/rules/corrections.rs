@@ -6,8 +6,8 @@ use strongroom_custody::{
         self, ExtendItem, TriggerItem,
         case::{Archive, Term},
         correction::{self, ApproveCorrection, Mistake, ProposeCorrection, WithdrawCorrection},
-        retention::{self, Keeper},
     },
+    retention::{self, Keeper},
 };
 use strongroom_types::{CorrectionId, Reason, RecordSeq, UnixMillis, limits};
 

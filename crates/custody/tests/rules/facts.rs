@@ -12,7 +12,7 @@ use strongroom_custody::{
     },
     ingest::statement::CorrectItem,
     item::{Description, query::HoldQuery},
-    keeping::retention::Keeper,
+    retention::Keeper,
     search::filing::CARDS,
 };
 use strongroom_profile::act::Act;

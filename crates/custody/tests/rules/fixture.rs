@@ -22,13 +22,13 @@ use strongroom_custody::{
         Description, ITEMS, ItemRow, UploadEnd,
         manifest::{ChunkEntry, ManifestRun, ManifestStep},
     },
-    keeping::retention::{self, Kept},
     organisation::{
         genesis::CreateCluster,
         register::{AddDevice, AddUnit, RegisterPrincipal},
     },
     registers::access::{PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow},
     request::{ApproveRequest, RequestRow, SubmitRequest, mandate::MandateKind, session::Under},
+    retention::{self, Kept},
     rulebook::in_force::PROFILES,
     tick::{AdvanceClock, Tick},
 };

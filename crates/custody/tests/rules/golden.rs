@@ -241,7 +241,8 @@ fn said() -> KeepingRow {
             seq: RecordSeq(4),
             corrected: Some(CorrectionId(2)),
         }],
-        restriction: Some(RestrictionRow {
+        restrictions: None,
+        last_restriction: Some(RestrictionRow {
             kind: RestrictionKind::SuspectedSecret,
             reason: "a map".to_owned(),
             by: id("legal"),
@@ -289,6 +290,7 @@ fn hold(state: HoldState) -> HoldRow {
         items: 3,
         cases: vec![id("C-1")],
         queries: vec![HoldQuery {
+            text: String::new(),
             unit: Some(unit("U1")),
             device: Some(id("D1")),
             activity: Some(id("A-7")),

@@ -4,10 +4,8 @@ use strongroom_custody::{
     Answer, Command,
     ingest::label::LabelItem,
     item::query::HoldQuery,
-    keeping::{
-        hold::{self, HoldRow, HoldScope, HoldState, PlaceHold, ReleaseHold},
-        retention::Keeper,
-    },
+    keeping::hold::{self, HoldRow, HoldScope, HoldState, PlaceHold, ReleaseHold},
+    retention::Keeper,
 };
 use strongroom_types::{Reason, limits};
 
@@ -107,6 +105,7 @@ fn a_hold_by_query_covers_what_is_sealed_later() {
 #[test]
 fn conditions_of_a_query_must_all_be_met() {
     let all = HoldQuery {
+        text: String::new(),
         unit: Some(id("U1")),
         device: Some(id("D1")),
         activity: Some(id("A-7")),

@@ -8,11 +8,9 @@ use strongroom_custody::{
         DeviceProof, ITEMS, ItemRow,
         index::{self, INDEXED, ITEMS_BY_DEVICE, ITEMS_BY_TIME, Period, Recorded},
     },
-    keeping::{
-        case::{BindCase, OpenCase},
-        retention,
-    },
+    keeping::case::{BindCase, OpenCase},
     organisation::register::AddDevice,
+    retention,
 };
 use strongroom_profile::equipment::DeviceType;
 use strongroom_types::{ItemId, MediaType, Reason, RecordSeq, UnixMillis, limits};

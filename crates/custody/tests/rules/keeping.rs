@@ -13,9 +13,9 @@ use strongroom_custody::{
         self, Class, ClassifyItem, ExtendItem, KEEPING, RestrictItem, RestrictionKind, TriggerItem,
         case::{BindCase, OpenCase},
         correction::{ApproveCorrection, Mistake, ProposeCorrection, WithdrawCorrection},
-        retention::{self, KeepReason, Keeper},
     },
     request::session::{BeginSession, Under},
+    retention::{self, KeepReason, Keeper},
 };
 use strongroom_types::{CorrectionId, Reason, UnitId, UnixMillis, limits};
 

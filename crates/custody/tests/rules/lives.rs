@@ -25,9 +25,10 @@ use strongroom_custody::{
         correction::{ApproveCorrection, CORRECTIONS, Mistake, ProposeCorrection, WithdrawCorrection},
         hold::{HoldScope, PlaceHold, ReleaseHold},
         outage::{OUTAGES, RightOutage},
-        retention, shared,
+        shared,
     },
     request::session::{BeginSession, EndSession, Under},
+    retention,
     tick::{AdvanceClock, Tick},
 };
 use strongroom_types::{
@@ -530,7 +531,7 @@ impl World {
         if !self.model.items.contains_key(&number) {
             return;
         }
-        let was_restricted = keeping::read(self.rows(), item(number)).expect("reads").restriction.is_some();
+        let was_restricted = keeping::read(self.rows(), item(number)).expect("reads").last_restriction.is_some();
         let removal =
             RemovalId(REMOVALS.scan(self.rows(), &(), None, 1).expect("reads").first().map_or(1, |row| row.1.id.0 + 1));
         let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("a key");

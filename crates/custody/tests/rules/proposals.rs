@@ -3,13 +3,13 @@
 use strongroom_custody::{
     Answer, Command, Fact, Record,
     item::ITEMS,
-    keeping::retention,
     organisation::{
         proposal::{
             ApproveProfile, Effects, PROPOSALS, PROPOSALS_DUE, Preview, ProposeProfile, WithdrawProfile, waiting,
         },
         register::{AddUnit, RegisterPrincipal},
     },
+    retention,
     rulebook::{
         in_force::{PROFILES, newest_profile},
         minimum_retention::PROFILE_VERSIONS,

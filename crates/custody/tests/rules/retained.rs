@@ -17,9 +17,9 @@ use strongroom_custody::{
         case::{ArchiveCase, BindCase, CASE_ITEMS, CASES, CASES_BY_ITEM, OpenCase, Term},
         correction::{CORRECTIONS, Mistake, ProposeCorrection},
         hold::{HOLDS, HOLDS_BY_ITEM, HoldScope, PlaceHold},
-        retention,
     },
     registers::unit::UNITS,
+    retention,
     rulebook::{in_force::PROFILES, minimum_retention::PROFILE_VERSIONS},
 };
 use strongroom_profile::act::Act;

@@ -7,13 +7,13 @@ use strongroom_custody::{
     keeping::{
         case::{self, ArchiveCase, CloseCase, Outcome, Term},
         hold::{HoldScope, PlaceHold},
-        retention::{self, Keeper, TakenWith},
         transfer::{AnswerCase, CASE_OFFERS, OfferCase, Receipt, TransferRow, TransferState, of_case},
     },
     organisation::{
         register::RegisterPrincipal,
         unit_change::{ApproveUnitChange, ProposeUnitChange, UnitChange},
     },
+    retention::{self, Keeper, TakenWith},
 };
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{Reason, RecordSeq, Role, limits};

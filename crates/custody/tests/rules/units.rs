@@ -8,10 +8,7 @@ use strongroom_custody::{
         keeper::NameKeeper,
     },
     ingest::label::LabelItem,
-    keeping::{
-        case::{CASES, CloseCase, Outcome},
-        retention::{self, Keeper},
-    },
+    keeping::case::{CASES, CloseCase, Outcome},
     organisation::{
         proposal::ProposalApproval,
         register::{AddUnit, RegisterPrincipal, RevokePrincipal},
@@ -25,6 +22,7 @@ use strongroom_custody::{
         equipment::DEVICES,
         unit::{self, FormerName, UNITS, UnitEnd, UnitRow},
     },
+    retention::{self, Keeper},
 };
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{Reason, RecordSeq, Role, UnixMillis};

@@ -16,12 +16,12 @@ use strongroom_custody::{
     },
     keeping::{
         self, Class, RestrictionKind,
-        retention::{self, KeepReason, Keeper, Keepers},
         shared::{self, ACTIVITY_ITEMS},
         transfer::{reaches_item, within_item},
         withdrawal,
     },
     registers::equipment::DEVICES,
+    retention::{self, KeepReason, Keeper, Keepers},
     search::{
         self,
         card::Position,
@@ -450,7 +450,7 @@ pub(super) fn item_message(
         sent_by: row.sent_by.to_string(),
         findings: row.findings.clone(),
         hold_ids: kept.iter().filter_map(|kept| hold_of(&kept.by)).collect(),
-        restriction: text(said.restriction.map(|restriction| restriction.kind.name())),
+        restriction: text(said.strongest().map(|kind| kind.name())),
         class: text(said.class.map(|set| set.class.name())),
         display_name: named.display_name.filter(|_| !hides).unwrap_or_default(),
         folders: if hides { Vec::new() } else { named.folders },

@@ -5,15 +5,17 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     aliases,
+    base::rules::Rules,
     disposal::removal,
-    item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery},
+    item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery, recording::Recording},
     keeping::{
         case::{self, CASE_ITEMS},
         hold::{self, HOLDS, HoldRow, HoldScope, HoldState},
-        retention::Keepers,
         shared::{self, ACTIVITY_ITEMS},
     },
     registers::access::PrincipalRow,
+    retention::Keepers,
+    selector::Selector,
 };
 use strongroom_engine::Snapshot;
 use strongroom_machine::error::broken;
@@ -124,6 +126,7 @@ struct Count<'a> {
     keepers: Keepers<'a, dyn Rows + 'a>,
     /// Only items of this principal's unit are counted; `None` counts all.
     who: Option<&'a PrincipalRow>,
+    has_recordings: bool,
     seen: BTreeSet<ItemId>,
     counts: Counts,
 }
@@ -135,11 +138,22 @@ impl<'a> Count<'a> {
         who: Option<&'a PrincipalRow>,
     ) -> Result<Counts, Stop> {
         let (seen, counts) = (BTreeSet::new(), Counts::default());
-        let mut count = Self { rows, keepers: Keepers::load(rows)?, who, seen, counts };
+        let mut count = Self {
+            rows,
+            keepers: Keepers::load(rows)?,
+            who,
+            seen,
+            counts,
+            has_recordings: Rules::read(rows)?.protects_recordings(),
+        };
         for item in &scope.items {
             count.item(*item)?;
         }
-        for activity in &hold::activities_of(rows, scope)? | of_gone {
+        let mut activities = &hold::activities_of(rows, scope)? | of_gone;
+        for item in scope.items.iter().filter(|_| scope.whole_activities && count.has_recordings) {
+            activities.extend(shared::activities_of_recording(rows, *item)?);
+        }
+        for activity in activities {
             for (key, _) in ACTIVITY_ITEMS.scan(rows, &activity, None, limits::ACTIVITY_ITEMS_MAX)? {
                 count.item(ItemId::new(key_end(&ACTIVITY_ITEMS, &key)?))?;
             }
@@ -161,14 +175,17 @@ impl<'a> Count<'a> {
         Ok(count.counts)
     }
 
+    /// Counts an item, which may be gone, with its recording.
     fn item(&mut self, id: ItemId) -> Result<(), RowError> {
-        match ITEMS.read(self.rows, &id)? {
-            Some(row) => self.add(id, &row),
-            None => Ok(()),
+        let members = if self.has_recordings { Recording::of(self.rows, id)?.stored().collect() } else { vec![id] };
+        for member in members {
+            ITEMS.read(self.rows, &member)?.map_or(Ok(()), |row| self.add(member, &row))?;
         }
+        Ok(())
     }
 
     fn matching(&mut self, queries: &[HoldQuery]) -> Result<(), RowError> {
+        let selector = Selector::new(self.rows, queries.iter().cloned())?;
         let (mut after, mut looked) = (None::<Vec<u8>>, 0_u64);
         loop {
             let page = ITEMS_BY_UNIT.scan(self.rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
@@ -182,9 +199,9 @@ impl<'a> Count<'a> {
                 looked += 1;
                 if let Some(row) = ITEMS.read(self.rows, &id)?
                     && let activities = shared::activities_of(self.rows, id, &row)?
-                    && hold::any_covers(self.rows, queries, &row, &activities)?
+                    && !selector.selecting(self.rows, (id, &row), &activities)?.is_empty()
                 {
-                    self.add(id, &row)?;
+                    self.item(id)?;
                 }
             }
         }
@@ -222,6 +239,7 @@ pub(super) fn query(query: Query) -> Result<HoldQuery, Refusal> {
         labels: query.labels,
         from: convert::optional_instant("from_unix_ms", query.from_unix_ms)?,
         to: convert::optional_instant("to_unix_ms", query.to_unix_ms)?,
+        text: String::new(),
     })
 }
 

@@ -6,9 +6,10 @@ use strongroom_custody::{
         self, ItemRow,
         loss::{self, LOSSES, LossRow},
     },
-    keeping::{self, case, hold, retention::Keepers, transfer::within_item},
+    keeping::{self, case, hold, transfer::within_item},
     organisation::erased::Proof,
     registers::{freeze, unit::UNITS},
+    retention::Keepers,
 };
 use strongroom_proto::loss::*;
 use strongroom_topology::read;

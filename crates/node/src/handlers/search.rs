@@ -7,8 +7,8 @@ use strongroom_custody::{
     field::naming::Names,
     ingest::upload::UPLOADS,
     item::{self, index::Period},
-    keeping::retention::{self, Keepers},
     registers::access,
+    retention::{self, Keepers},
     search::{
         self, Page, Query,
         card::{Field, Position},

@@ -210,7 +210,7 @@ fn receive_package(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> 
 fn restrict(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let item = said.item()?;
     let mut row = replay.keeping(item)?;
-    row.restriction = match said.text(Fact::After)? {
+    row.last_restriction = match said.text(Fact::After)? {
         "none" => None,
         name => Some(RestrictionRow {
             kind: RestrictionKind::from_name(name)

@@ -9,12 +9,14 @@ use crate::{
     base::check,
     disposal::removal::row::Obligation,
     item::ItemRow,
-    keeping::retention::{self, KeepReason, Keeper},
+    retention::{self, KeepReason, Keeper},
 };
 
 /// Everything that keeps an item, as it would follow the bytes.
 pub fn obligations(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<Obligation>, RowError> {
-    let kept = retention::kept(rows, id, item)?;
+    let mut kept = retention::kept(rows, id, item)?;
+    // Open questions are ours, and do not pass to the receiver.
+    kept.retain(|one| !one.is_waiting());
     let named: Vec<_> = kept.iter().map(|one| name_of(&one.by).frozen()).collect();
     let told = retention::explain(rows, item, kept)?;
     let obligation = |(by, told): (String, KeepReason)| Obligation {
@@ -36,7 +38,8 @@ fn name_of(by: &Keeper) -> Message {
         Keeper::OpenCase(case) | Keeper::ArchivedCase(case) => msg!("the-case", case),
         Keeper::Hold(hold, _) => msg!("the-hold", hold),
         Keeper::Taken(_, profile) => msg!("the-profile", profile),
-        Keeper::Footage(_, by) => name_of(by),
+        Keeper::Footage(_, by) | Keeper::Recording(_, by) => name_of(by),
+        Keeper::Waiting(..) => Message::none(),
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RecordSeq, UnitId, UnixMillis, named};
 
-use crate::field::device::row::ClockOffset;
+use crate::{base::rules::Rules, field::device::row::ClockOffset, item::Description};
 
 /// The finding, and the notice to the head of the unit, while a reason for delay is not answered.
 pub(crate) const DELAY_TO_CONFIRM: &str = "DELAY_TO_CONFIRM";
@@ -228,9 +228,20 @@ pub struct ItemTimesRow {
     /// When it came, if the device's time cannot be true.
     #[n(4)]
     pub undated_at: Option<UnixMillis>,
+    /// The user, and start and end in corrected time, before each correction or refiling. Holds still match them.
+    #[n(5)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub earlier: Vec<(Option<PrincipalId>, [UnixMillis; 2])>,
 }
 
 impl ItemTimesRow {
+    /// Notes what the catalogue shows of an item, before that changes.
+    pub(crate) fn remembering(mut self, rules: Rules, about: &Description) -> Self {
+        let span = [about.recorded_start, about.recorded_end].map(|at| self.corrected(at));
+        self.earlier.extend(rules.protects_recordings().then(|| (self.user.clone(), span)));
+        self
+    }
+
     /// The device's time, corrected by the measured offset of its clock 推算时间.
     #[must_use]
     pub fn corrected(&self, device_time: UnixMillis) -> UnixMillis {

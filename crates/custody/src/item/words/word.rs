@@ -1,7 +1,7 @@
 //! A word of a search, and what it stands for: `鑫禾`, `xinhe`, `xh` and `鑫h` are all in 鑫禾餐饮店.
 //!
-//! Every reading of a character counts, so 单 is found by `dan` and by `shan`. Only searches ask for readings. Nothing that is stored
-//! depends on them, so nodes with different tables of readings still have the same rows.
+//! Every reading of a character counts, so 单 is found by `dan` and by `shan`. Holds match by readings too, so the
+//! table of readings is part of the rules.
 
 use std::cell::Cell;
 
@@ -16,18 +16,36 @@ const REMEMBERED: usize = 0xa000;
 
 /// A word that is looked for.
 #[derive(Clone, Debug)]
-pub(super) struct Word {
+pub(crate) struct Word {
     /// As stored keys have it.
     whole: String,
     /// Without what people do not see or type.
     letters: Vec<char>,
+    needs: Letters,
     may_be_pinyin: bool,
     /// For each character that was met, what it matches of the word's beginning, and bit 0. A reading has at most six letters.
     beginnings: Vec<Cell<u8>>,
 }
 
+/// The characters and readings of a text, hashed into bits. It rules most of a thousand holds out at once.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Letters(u128);
+
+impl Letters {
+    pub(crate) fn of(text: &str) -> Self {
+        Self::from(significant(text).flat_map(|(_, character)| {
+            let read = character.to_pinyin_multi().into_iter().flatten().flat_map(|reading| reading.plain().chars());
+            read.flat_map(|letter| [plain(letter), if letter == 'ü' { 'u' } else { letter }]).chain([character])
+        }))
+    }
+
+    fn from(characters: impl Iterator<Item = char>) -> Self {
+        Self(characters.fold(0, |bits, character| bits | 1 << (u32::from(character) % u128::BITS)))
+    }
+}
+
 impl Word {
-    pub(super) fn new(typed: &str) -> Result<Self, Refusal> {
+    pub(crate) fn new(typed: &str) -> Result<Self, Refusal> {
         // `.mp4` is in `a.mp4`, whose dot does not count.
         let letters: Vec<_> = significant(typed.trim_start_matches(['.', '-'])).map(|(_, letter)| letter).collect();
         if letters.is_empty() {
@@ -36,25 +54,35 @@ impl Word {
         if letters.len() > LETTERS_MAX {
             return Err(Refusal::invalid(msg!("search-word-too-long", max = LETTERS_MAX)));
         }
-        let beginnings = vec![Cell::new(0); REMEMBERED];
+        let (beginnings, needs) = (Vec::new(), Letters::from(letters.iter().copied()));
         let whole = typed.chars().map(plain).collect();
-        Ok(Self { whole, may_be_pinyin: letters.iter().any(char::is_ascii_lowercase), letters, beginnings })
+        Ok(Self { whole, may_be_pinyin: letters.iter().any(char::is_ascii_lowercase), letters, needs, beginnings })
     }
 
-    pub(super) fn text(&self) -> String {
+    /// Spends 40 KiB to be quicker in a million texts.
+    pub(crate) fn remember(&mut self) {
+        self.beginnings = vec![Cell::new(0); REMEMBERED];
+    }
+
+    /// False only if it is not in a text that has these letters.
+    pub(crate) const fn may_be_in(&self, letters: Letters) -> bool {
+        self.needs.0 & !letters.0 == 0
+    }
+
+    pub(crate) fn text(&self) -> String {
         self.whole.clone()
     }
 
-    pub(super) fn is_all_of(&self, text: &str) -> bool {
+    pub(crate) fn is_all_of(&self, text: &str) -> bool {
         text.chars().map(plain).eq(self.whole.chars())
     }
 
-    pub(super) fn is_in(&self, text: &str) -> bool {
+    pub(crate) fn is_in(&self, text: &str) -> bool {
         self.end_in(text).is_some()
     }
 
     /// The first part of `text` that it stands for.
-    pub(super) fn part_of<'a>(&self, text: &'a str) -> Option<&'a str> {
+    pub(crate) fn part_of<'a>(&self, text: &'a str) -> Option<&'a str> {
         let text = &text[..self.end_in(text)?];
         text.char_indices().rev().map(|(start, _)| &text[start..]).find(|part| self.is_in(part))
     }
@@ -127,7 +155,7 @@ fn spellings(reading: &str, typed: &[char]) -> Matched {
 
 /// A character without what keyboards differ in: case, width, the kind of bracket. Stored keys are made with this, so it is a part
 /// of the format, and asks no table of Unicode.
-pub(super) fn plain(character: char) -> char {
+pub(crate) fn plain(character: char) -> char {
     let narrow = match character {
         '！'..='～' => char::from_u32(u32::from(character) - 0xfee0).unwrap_or(character),
         _ => character,

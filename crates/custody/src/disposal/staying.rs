@@ -1,0 +1,134 @@
+//! What stays when items go: the rest of their recordings, activities and cases. Those who sign a disposal or a removal see it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_types::{
+    ItemId, Refusal, named,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::{
+        check, clock,
+        record::{Fact, Facts},
+        scan,
+        step::Stop,
+    },
+    disposal::{self, erasure::last_item},
+    item::{ITEMS, recording::Recording, trace},
+    keeping::{
+        case::{self, CASE_ITEMS},
+        correction,
+        shared::{self, ACTIVITY_ITEMS},
+    },
+    registers::decision::Decision,
+    retention::Keepers,
+};
+
+/// A longer list is cut, and says so.
+const LISTED_MAX: usize = 500;
+
+/// A stored item that is not among those that go.
+#[derive(Clone, Debug)]
+pub struct Staying {
+    pub item: ItemId,
+    /// The item that goes.
+    pub beside: ItemId,
+    pub tie: Tie,
+    /// None if it may go too, and nobody has proposed it.
+    pub why: Option<Refusal>,
+}
+
+named! {
+    /// What an item that stays shares with one that goes.
+    pub enum Tie {
+        0 Recording = "recording",
+        1 Activity = "activity",
+        2 Case = "case",
+    }
+}
+
+/// What stays beside these items, which may be gone already, the closest ties first. Also says whether the list is cut.
+pub fn of(rows: &dyn Rows, going: &[ItemId]) -> Result<(Vec<Staying>, bool), RowError> {
+    let mut list = List::of_recordings(rows, going)?;
+    let (mut activities, mut cases, t) = (BTreeMap::new(), BTreeMap::new(), clock::read(rows)?.t);
+    for id in going {
+        let Some(counted) = trace::read(rows, *id)? else { continue };
+        activities.extend(shared::current_activities(rows, *id, &counted.item)?.into_iter().map(|it| (it, *id)));
+        for (case, binding) in case::ever_of_item(rows, *id)? {
+            cases.extend((!correction::in_force(rows, binding.corrected, t)?).then_some((case.id, *id)));
+        }
+    }
+    for (activity, beside) in &activities {
+        for row in scan::keyed(&ACTIVITY_ITEMS, rows, activity) {
+            let (key, attached) = row?;
+            if attached.detached.is_none()
+                && !list.add(last_item(ACTIVITY_ITEMS.name, &key)?, *beside, Tie::Activity)?
+            {
+                return Ok((list.found, true));
+            }
+        }
+    }
+    for (case, beside) in &cases {
+        for row in scan::keyed(&CASE_ITEMS, rows, case) {
+            let (key, binding) = row?;
+            let is_bound = !correction::in_force(rows, binding.corrected, t)?;
+            if is_bound && !list.add(last_item(CASE_ITEMS.name, &key)?, *beside, Tie::Case)? {
+                return Ok((list.found, true));
+            }
+        }
+    }
+    Ok((list.found, list.is_cut))
+}
+
+/// What the record of an execution says of the recordings' members that stay, so that a certificate proves it too.
+pub(super) fn facts(decision: &Decision<'_>, gone: &[ItemId]) -> Result<Facts, RowError> {
+    if !decision.rules.protects_recordings() {
+        return Ok(Facts::new());
+    }
+    let list = List::of_recordings(&*decision.rows, gone)?;
+    let line = |one: &Staying| {
+        (format!("stays.{}", one.item), one.why.as_ref().map_or("not-proposed", |why| why.reason.name()).to_owned())
+    };
+    let cut = list.is_cut.then(|| ("stays.more".to_owned(), "yes".to_owned()));
+    Ok(Fact::Form.optional(check::form(&list.found.iter().map(line).chain(cut).collect())).into_iter().collect())
+}
+
+struct List<'a> {
+    rows: &'a dyn Rows,
+    keepers: Keepers<'a, dyn Rows + 'a>,
+    seen: BTreeSet<ItemId>,
+    found: Vec<Staying>,
+    is_cut: bool,
+}
+
+impl<'a> List<'a> {
+    fn of_recordings(rows: &'a dyn Rows, going: &[ItemId]) -> Result<Self, RowError> {
+        let seen = going.iter().copied().collect();
+        let mut list = Self { rows, keepers: Keepers::load(rows)?, seen, found: Vec::new(), is_cut: false };
+        for id in going {
+            let recording: std::rc::Rc<Recording> = list.keepers.recording(*id)?;
+            recording.stored().try_for_each(|member| list.add(member, *id, Tie::Recording).map(drop))?;
+        }
+        Ok(list)
+    }
+
+    /// False once the list is full.
+    fn add(&mut self, item: ItemId, beside: ItemId, tie: Tie) -> Result<bool, RowError> {
+        if self.seen.insert(item)
+            && let Some(row) = ITEMS.read(self.rows, &item)?
+        {
+            self.is_cut = self.found.len() == LISTED_MAX;
+            if !self.is_cut {
+                let kept = self.keepers.refuse(item, &row, self.keepers.now());
+                let why = match kept.and_then(|()| disposal::refuse_in_batch(self.rows, item)) {
+                    Ok(()) => None,
+                    Err(Stop::Refused(refusal)) => Some(refusal),
+                    Err(Stop::Rows(error)) => return Err(error),
+                };
+                self.found.push(Staying { item, beside, tie, why });
+            }
+        }
+        Ok(!self.is_cut)
+    }
+}

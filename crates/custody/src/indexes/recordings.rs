@@ -1,0 +1,149 @@
+//! What follows for the other members of a recording when one is restricted, held or attached, or when one arrives.
+//!
+//! Filling reads only the tables of people's decisions, and not the catalogue, so an upgrade holds disposal up briefly.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Bound,
+};
+
+use strongroom_types::{
+    ItemId, RecordSeq, UnixMillis,
+    rows::{RowError, Rows, TableId},
+};
+
+use super::{Changes, Update};
+use crate::{
+    archive::copies,
+    base::{rules::Rules, step::Stop},
+    holders,
+    inspection::draw::{TARGETS, TARGETS_BY_ITEM, row::TargetRow},
+    item::{
+        ITEMS,
+        bytes::{CAUGHT_UP, CaughtUp, FILLED, Filled},
+        derived::{COMPANIONS, DERIVED_ITEMS},
+        recording::Recording,
+    },
+    keeping::{
+        self, KEEPING, RestrictionKind,
+        hold::HOLDS_BY_ITEM,
+        restriction::{TO_DECIDE, overwritten},
+        shared::{self, ACTIVITIES_BY_ITEM, NAMED_BY_ACTIVITY},
+    },
+    registers::decision::Decision,
+    search::filing,
+};
+
+/// The tables that filling reads, in this order.
+const SOURCES: [TableId; 3] = [KEEPING.id, HOLDS_BY_ITEM.id, TARGETS.id];
+
+/// A row of [`KEEPING`] takes all records of its item.
+const ROWS_PER_TICK: usize = 500;
+
+/// Whose protection a change to an item may alter.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reach {
+    Nobody,
+    Itself,
+    Recording,
+}
+
+#[derive(Default)]
+struct Touched {
+    items: BTreeMap<ItemId, Reach>,
+    targets: Vec<TargetRow>,
+}
+
+pub(super) fn follow(_: &dyn Rows, changes: &Changes, _: Rules) -> Result<Update, RowError> {
+    let mut touched = Touched::default();
+    for ((table, key), value) in changes {
+        value.iter().try_for_each(|value| touched.note(*table, key, value))?;
+    }
+    Ok(Box::new(|rows, entry| touched.file(rows, (entry.seq, entry.wall))))
+}
+
+pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
+    let mut at = FILLED.read(&*decision.rows, ())?.unwrap_or_else(|| Filled::Before(0, Vec::new().into()));
+    // A recording is known only once its items are filed by their bytes.
+    if at == Filled::All || CAUGHT_UP.read(&*decision.rows, &())? != Some(CaughtUp::All) {
+        return Ok(());
+    }
+    let (mut touched, mut left) = (Touched::default(), ROWS_PER_TICK);
+    while let (Filled::Before(source, from), 1..) = (&at, left) {
+        let table = SOURCES[usize::from(*source)];
+        let page = decision.rows.scan(table, from, Bound::Unbounded, left)?;
+        for (key, value) in &page {
+            if let Some(item) = key.first_chunk().filter(|_| table == KEEPING.id) {
+                overwritten::restore(decision, ItemId::new(*item))?;
+            }
+            touched.note(table, key, value)?;
+        }
+        left -= page.len();
+        at = match page.last() {
+            Some((last, _)) if left == 0 => Filled::Before(*source, [last.as_slice(), &[0]].concat().into()),
+            Some(_) | None if usize::from(*source) + 1 == SOURCES.len() => Filled::All,
+            Some(_) | None => Filled::Before(source + 1, Vec::new().into()),
+        };
+    }
+    FILLED.write(decision.rows, (), &at);
+    let now = (decision.next_seq(), decision.wall);
+    Ok(touched.file(decision.rows, now)?)
+}
+
+impl Touched {
+    fn note(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), RowError> {
+        let (item, reach) = if [KEEPING.id, COMPANIONS.id, DERIVED_ITEMS.id].contains(&table) {
+            (key.last_chunk(), Reach::Recording)
+        } else if table == ITEMS.id {
+            (key.first_chunk(), Reach::Itself)
+        } else if [HOLDS_BY_ITEM.id, ACTIVITIES_BY_ITEM.id].contains(&table) {
+            (key.first_chunk(), Reach::Nobody)
+        } else {
+            self.targets.extend((table == TARGETS.id).then(|| TARGETS.decode(value)).transpose()?);
+            return Ok(());
+        };
+        if let Some(item) = item {
+            let noted = self.items.entry(ItemId::new(*item)).or_insert(reach);
+            *noted = reach.max(*noted);
+        }
+        Ok(())
+    }
+
+    fn file(self, rows: &mut dyn Rows, now: (RecordSeq, UnixMillis)) -> Result<(), RowError> {
+        for row in &self.targets {
+            row.items.iter().for_each(|item| TARGETS_BY_ITEM.write(rows, (*item, row.seq), &row.seq));
+        }
+        let (mut members, mut protected) = (BTreeSet::new(), BTreeSet::new());
+        for (id, reach) in self.items {
+            let recording = Recording::of(rows, id)?;
+            members.extend(recording.members());
+            let mut is_decided = false;
+            for member in recording.members() {
+                is_decided = is_decided || KEEPING.read(rows, &member)?.is_some();
+            }
+            let is_reached = |member: &ItemId| reach == Reach::Recording || (reach == Reach::Itself && *member == id);
+            protected.extend(recording.stored().filter(|member| is_decided && is_reached(member)));
+        }
+        members.into_iter().try_for_each(|member| list(rows, member))?;
+        filing::refresh(rows, &protected)?;
+        copies::follow(rows, &protected, now)?;
+        holders::follow(rows, &protected)
+    }
+}
+
+/// Lists an item for what people have decided about it.
+fn list(rows: &mut dyn Rows, id: ItemId) -> Result<(), RowError> {
+    let said = keeping::read(rows, id)?;
+    let set = said.restricted();
+    if !set.restored.is_empty() || set.own.iter().any(|own| own.kind == RestrictionKind::SuspectedSecret) {
+        TO_DECIDE.write(rows, id, &id);
+    } else if said.restrictions.is_some() {
+        TO_DECIDE.remove(rows, id);
+    }
+    if !said.triggers.is_empty() || !HOLDS_BY_ITEM.scan(rows, &id, None, 1)?.is_empty() {
+        for activity in shared::activities_of_recording(rows, id)? {
+            NAMED_BY_ACTIVITY.write(rows, (activity, id), &id);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,120 @@
+//! The items that make up one recording (`docs/dev/design/keeping.md`). Keeping, restriction and removal all ask here.
+//!
+//! ```text
+//!  film ═══ same bytes ═══ film (gone)         wholes
+//!   ├─ log                  └─ transcript      parts
+//!   └─ clip ═══ same bytes ═══ clip
+//! ```
+//! The walk goes up to the wholes, and then only down. So two films that happen to have the same log stay two recordings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_types::{
+    ItemDigest, ItemId, limits,
+    rows::{RowError, Rows},
+};
+
+use crate::item::{bytes, derived, trace};
+
+/// A part whose bytes more items have says nothing of its film: a black preview, or an empty transcript.
+const SAME_PARTS_MAX: usize = 16;
+
+/// An item with every item that shows the same content, stored or gone.
+#[derive(Clone, Debug, Default)]
+pub struct Recording(BTreeMap<ItemId, Member>);
+
+#[derive(Clone, Copy, Debug)]
+pub struct Member {
+    pub kin: Kin,
+    pub is_stored: bool,
+}
+
+/// What a member is to the item that was asked about, the nearest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kin {
+    /// The item itself, or one with its bytes.
+    Same,
+    /// Its film or original, so many steps up.
+    Whole(usize),
+    /// A companion or a derived item of any of those.
+    Part,
+}
+
+impl Recording {
+    /// Empty for an id that was never sealed.
+    pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Self, RowError> {
+        let mut walk = Walk::default();
+        walk.add(rows, id, Kin::Same)?;
+        for steps in 1.. {
+            let wholes = std::mem::take(&mut walk.wholes);
+            if wholes.is_empty() {
+                break;
+            }
+            wholes.into_iter().try_for_each(|whole| walk.add(rows, whole, Kin::Whole(steps)))?;
+        }
+        while let Some(whole) = walk.unopened.pop() {
+            derived::parts(rows, whole)?.into_iter().try_for_each(|part| walk.add(rows, part, Kin::Part))?;
+        }
+        Ok(walk.found)
+    }
+
+    /// All of them by id, the item itself included.
+    pub fn members(&self) -> impl Iterator<Item = ItemId> {
+        self.0.keys().copied()
+    }
+
+    /// The members that are not gone.
+    pub fn stored(&self) -> impl Iterator<Item = ItemId> {
+        self.iter().filter(|(_, member)| member.is_stored).map(|(id, _)| id)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (ItemId, Member)> {
+        self.0.iter().map(|(id, member)| (*id, *member))
+    }
+
+    #[must_use]
+    pub fn member(&self, id: ItemId) -> Option<Member> {
+        self.0.get(&id).copied()
+    }
+}
+
+#[derive(Default)]
+struct Walk {
+    found: Recording,
+    /// The bytes whose items are found already.
+    digests: BTreeSet<ItemDigest>,
+    /// The next step up.
+    wholes: Vec<ItemId>,
+    /// Members whose parts are not found yet.
+    unopened: Vec<ItemId>,
+}
+
+impl Walk {
+    /// Adds an item and those with its bytes.
+    fn add(&mut self, rows: &(impl Rows + ?Sized), first: ItemId, kin: Kin) -> Result<(), RowError> {
+        let (mut open, mut is_common) = (vec![first], false);
+        while let Some(id) = open.pop() {
+            if self.found.0.contains_key(&id) {
+                continue;
+            }
+            let Some(counted) = trace::read(rows, id)? else { continue };
+            let (original, is_companion) = (counted.item.original, counted.item.description.is_companion());
+            let wholes = derived::wholes(rows, id, &counted)?;
+            let is_part = is_companion || !wholes.is_empty();
+            let is_telling = bytes::are_telling(original.size_bytes, is_companion);
+            if id != first && (!is_telling || (is_part && is_common)) {
+                continue;
+            }
+            if is_telling && self.digests.insert(original.blake3) {
+                let limit = if is_part { SAME_PARTS_MAX + 1 } else { limits::PAGE_ROWS_MAX };
+                let same = bytes::first_with(rows, original.blake3, limit)?;
+                is_common = same.len() > SAME_PARTS_MAX;
+                open.extend(same.into_iter().filter(|_| !(is_part && is_common)));
+            }
+            self.found.0.insert(id, Member { kin, is_stored: counted.gone.is_none() });
+            self.wholes.extend(wholes);
+            self.unopened.push(id);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,100 @@
+//! The restrictions and the class that count for an item: its own, and those of its whole recording.
+//!
+//! They are looked up and never copied, so the order in which items and decisions arrive does not matter.
+
+use std::cmp::Reverse;
+
+use strongroom_types::{
+    ItemId,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::rules::Rules,
+    item::{
+        ITEMS, derived,
+        recording::{Kin, Member, Recording},
+        tombstone::{self, Tombstone},
+    },
+    keeping::{self, Class, ClassRow, KEEPING, KeepingRow, RestrictionKind, RestrictionRow},
+};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Protection {
+    /// Each with the item that it was set on. A refusal cites the first.
+    pub restrictions: Vec<(ItemId, RestrictionRow)>,
+    pub class: Option<ClassRow>,
+    is_removed: bool,
+}
+
+impl Protection {
+    /// Whether what people wrote about the item is only for those who pass [`keeping::sees_restricted`].
+    #[must_use]
+    pub fn is_guarded(&self) -> bool {
+        let is_secret = self.class.as_ref().is_some_and(|set| set.class == Class::StateSecret);
+        !self.restrictions.is_empty() || is_secret || self.is_removed
+    }
+
+    #[must_use]
+    pub fn strongest(&self) -> Option<RestrictionKind> {
+        self.restrictions.iter().map(|(_, restriction)| restriction.kind).max()
+    }
+
+    pub(crate) fn cited(&self) -> Option<&RestrictionRow> {
+        self.restrictions.first().map(|(_, restriction)| restriction)
+    }
+}
+
+/// The protection of an item, also of one that is gone.
+pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Protection, RowError> {
+    if !Rules::read(rows)?.protects_recordings() {
+        return with_original(rows, item);
+    }
+    let recording = Recording::of(rows, item)?;
+    let is_stored = recording.member(item).is_some_and(|own| own.is_stored);
+    Ok(Protection { is_removed: !is_stored && is_removed(rows, item)?, ..within(rows, &recording)? })
+}
+
+/// The protection of the item whose recording this is.
+pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<Protection, RowError> {
+    let mut said = Vec::<(ItemId, Member, KeepingRow)>::new();
+    for (id, member) in recording.iter() {
+        said.extend(KEEPING.read(rows, &id)?.map(|row| (id, member, row)));
+    }
+    let (mut restrictions, mut classes) = (Vec::new(), Vec::new());
+    for (id, source, row) in &said {
+        // Only a decision about an item between the source and this one can narrow what comes from the source.
+        let is_between = |other: &Member| {
+            other.kin != Kin::Part && (other.kin < source.kin || (other.kin == source.kin && !source.is_stored))
+        };
+        let between = || said.iter().filter(|(_, other, _)| is_between(other)).map(|(.., row)| row);
+        for restriction in row.restricted().own {
+            if !between().any(|row| row.restricted().released_from.contains(&restriction.seq)) {
+                restrictions.push((*id, restriction));
+            }
+        }
+        let is_overruled = |set: &ClassRow| between().flat_map(|row| &row.class).any(|later| later.seq > set.seq);
+        let reaches = |set: &ClassRow| source.kin != Kin::Part || set.class == Class::StateSecret;
+        classes.extend(row.class.iter().filter(|set| reaches(set) && !is_overruled(set)));
+    }
+    restrictions.sort_by_key(|(_, restriction)| Reverse((restriction.kind, restriction.seq)));
+    let class = classes.into_iter().max_by_key(|set| (set.class, set.seq)).cloned();
+    Ok(Protection { restrictions, class, is_removed: false })
+}
+
+/// Before rules version 6, only a stored part had anything from another item, and only from its original.
+fn with_original(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Protection, RowError> {
+    let (own, stored) = (keeping::read(rows, item)?, ITEMS.read(rows, &item)?);
+    let is_removed = stored.is_none() && is_removed(rows, item)?;
+    let source = stored.map(|row| derived::source(rows, &row.description)).transpose()?.flatten();
+    let original = source.map(|source| keeping::read(rows, source)).transpose()?.unwrap_or_default();
+    let wins =
+        |theirs: &ClassRow| own.class.as_ref().is_none_or(|own| own.seq < theirs.seq && own.class < theirs.class);
+    let class = original.class.filter(wins).or(own.class);
+    let restrictions = Some(item).zip(own.last_restriction).into_iter().chain(source.zip(original.last_restriction));
+    Ok(Protection { restrictions: restrictions.collect(), class, is_removed })
+}
+
+fn is_removed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<bool, RowError> {
+    Ok(matches!(tombstone::tombstone(rows, item)?, Some(Tombstone::Removed(_))))
+}

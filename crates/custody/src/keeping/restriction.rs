@@ -1,0 +1,228 @@
+//! Restrictions 限制处理 add up: each has its own reason and record, and is lifted alone, by an office that may lift its kind.
+//!
+//! [`keeping::in_effect`] says which of them reach an item.
+
+pub(crate) mod overwritten;
+
+use strongroom_profile::{act::Act, derived::Method};
+use strongroom_types::{ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Role, UnixMillis, msg};
+
+use crate::{
+    base::{
+        check::{check_given, form},
+        record::{Fact, Facts},
+        step::Stop,
+        subtable::{Number, Subtable},
+    },
+    item::{
+        recording::{Kin, Member, Recording},
+        sealed,
+    },
+    keeping::{self, KEEPING, RestrictionKind, RestrictionRow, protection, transfer::within_item, twins},
+    registers::{access, decision::Decision},
+};
+
+/// Items with a suspicion of their own, or with a restriction that an upgrade has restored.
+pub(crate) const TO_DECIDE: Subtable<ItemId, ItemId> =
+    Subtable::new(Number::RestrictionsToDecide, "restrictions_to_decide");
+
+const CUSTODIAN_AND_LEGAL: [Role; 2] = [Role::Custodian, Role::Legal];
+
+/// What people have decided about the restrictions of one item.
+#[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Restrictions {
+    /// Those that were set on this item and stand, oldest first.
+    #[n(0)]
+    pub own: Vec<RestrictionRow>,
+    /// The records of other members' restrictions that an office has found not to concern this item.
+    #[n(1)]
+    pub released_from: Vec<RecordSeq>,
+    /// The records by which an upgrade has put overwritten ones in force again, and when.
+    #[n(2)]
+    pub restored: Vec<(RecordSeq, UnixMillis)>,
+}
+
+/// Restricts an item, or ends its restriction.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RestrictItem {
+    #[n(0)]
+    pub item: ItemId,
+    /// None ends its only restriction.
+    #[n(1)]
+    pub kind: Option<RestrictionKind>,
+    #[n(2)]
+    pub reason: String,
+}
+
+/// Lifts the one restriction that fits what is given.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct LiftRestriction {
+    #[n(0)]
+    pub item: ItemId,
+    #[n(1)]
+    pub kind: Option<RestrictionKind>,
+    /// The record that set it. Only with this is an item released from a restriction that stays on another member.
+    #[n(2)]
+    pub record: Option<RecordSeq>,
+    #[n(3)]
+    pub reason: String,
+}
+
+impl RestrictionKind {
+    /// The offices that may lift it. Legal also lowers the class of a state secret, so it may clear a suspicion.
+    #[must_use]
+    pub const fn lifted_by(self) -> &'static [Role] {
+        match self {
+            Self::PersonalInformation | Self::NonDuty => &CUSTODIAN_AND_LEGAL,
+            Self::SuspectedSecret => &[Role::Secrecy, Role::Legal],
+        }
+    }
+}
+
+impl RestrictItem {
+    pub(crate) const fn act(&self) -> Act {
+        if self.kind.is_some() { Act::ItemRestrict } else { Act::ItemUnrestrict }
+    }
+}
+
+pub(crate) fn restrict(decision: &mut Decision<'_>, command: &RestrictItem) -> Result<RecordSeq, Stop> {
+    let RestrictItem { item, kind, reason } = command.clone();
+    let Some(kind) = kind else { return lift(decision, &LiftRestriction { item, kind: None, record: None, reason }) };
+    let (by, _, row) = keeping::subject(decision, Act::ItemRestrict, item)?;
+    check_given(msg!("the-reason"), &reason, "C1")?;
+    // Each kind has room of its own, so that nothing stands in the way of a first suspicion.
+    keeping::room(row.restricted().own.iter().filter(|own| own.kind == kind).count(), "restrictions")?;
+    let seq = add(decision, item, kind, Said { by: &by.id, reason: &reason, rule: "C1", facts: Facts::new() })?;
+    if kind == RestrictionKind::SuspectedSecret {
+        twins::share_secret(decision, item, &by.id)?;
+    }
+    Ok(seq)
+}
+
+/// Restricts an item by a rule as a suspected state secret, unless it is already.
+pub(crate) fn suspect(decision: &mut Decision<'_>, id: ItemId, reason: &str, by: &PrincipalId) -> Result<(), Stop> {
+    let kind = RestrictionKind::SuspectedSecret;
+    if keeping::read(&*decision.rows, id)?.restricted().own.iter().all(|own| own.kind != kind) {
+        // The record of a tick has no person of its own.
+        add(decision, id, kind, Said { by, reason, rule: "B10", facts: facts!(Principal = by) })?;
+    }
+    Ok(())
+}
+
+pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Result<RecordSeq, Stop> {
+    if !decision.rules.protects_recordings() {
+        decision.authorize_among(Act::ItemUnrestrict, &CUSTODIAN_AND_LEGAL)?;
+    }
+    let id = command.item;
+    let (by, item, row) = keeping::subject(decision, Act::ItemUnrestrict, id)?;
+    check_given(msg!("the-reason"), &command.reason, "C1")?;
+    let said = Said { by: &by.id, reason: &command.reason, rule: "C1", facts: Facts::new() };
+    if !decision.rules.protects_recordings() {
+        let only = row.last_restriction.ok_or_else(|| not_restricted(id))?;
+        return save(decision, id, Restrictions::default(), (Act::ItemUnrestrict, Some(only.kind), None), said);
+    }
+
+    let recording = Recording::of(&*decision.rows, id)?;
+    let (source, lifted) = chosen(command, &recording, protection::within(&*decision.rows, &recording)?.restrictions)?;
+    if !by.roles.iter().any(|role| lifted.kind.lifted_by().contains(role)) {
+        let what = msg!("to-lift-restriction", kind = Message::term(lifted.kind.name()));
+        return Err(access::role_refused(&by, what, lifted.kind.lifted_by(), "B10").into());
+    }
+    let is_masked = item.description.derived.is_some_and(|derived| derived.method == Method::Masked);
+    let (on, set) = match recording.member(source).expect("a restriction comes from a member") {
+        Member { kin: Kin::Same, is_stored: true } => {
+            within_item(&*decision.rows, &by, source, &sealed(&*decision.rows, source)?)?;
+            let mut set = keeping::read(&*decision.rows, source)?.restricted();
+            set.own.retain(|own| own.seq != lifted.seq);
+            set.restored.retain(|(seq, _)| *seq != lifted.seq);
+            (source, set)
+        }
+        Member { kin: Kin::Whole(_), is_stored: true } if !is_masked => {
+            let message = msg!("restriction-is-of-original", item = id, original = source);
+            refuse!(WrongState, "C1", message, msg!("hint-lift-on-original", original = source));
+        }
+        Member { kin: Kin::Same | Kin::Whole(_) | Kin::Part, .. } => {
+            let mut set = row.restricted();
+            keeping::room(set.released_from.len(), "restrictions")?;
+            set.released_from.push(lifted.seq);
+            (id, set)
+        }
+    };
+    let step = (Act::ItemUnrestrict, Some(lifted.kind), set.own.iter().map(|own| own.kind).max());
+    save(decision, on, set, step, Said { facts: facts!(Entry = lifted.seq.0), ..said })
+}
+
+/// The restriction that a command means. Nothing is guessed: where several fit, or none, the refusal lists them all.
+fn chosen(
+    command: &LiftRestriction,
+    recording: &Recording,
+    all: Vec<(ItemId, RestrictionRow)>,
+) -> Result<(ItemId, RestrictionRow), Refusal> {
+    let is_own = |source| recording.member(source).is_some_and(|member| member.kin == Kin::Same && member.is_stored);
+    let mut fitting = all.iter().filter(|(source, one)| {
+        command.kind.is_none_or(|kind| kind == one.kind)
+            && command.record.map_or_else(|| is_own(*source), |record| record == one.seq)
+    });
+    if let (Some(only), None) = (fitting.next(), fitting.next()) {
+        return Ok(only.clone());
+    }
+    if all.is_empty() {
+        return Err(not_restricted(command.item));
+    }
+    let told = |(item, one): (ItemId, RestrictionRow)| {
+        msg!("the-restriction-on-item", kind = Message::term(one.kind.name()), item, record = one.seq)
+    };
+    let restrictions = Joint::Semicolon.of(all.into_iter().map(told));
+    let message = msg!("restriction-not-named", item = command.item, restrictions);
+    refuse!(WrongState, "C1", message, msg!("hint-name-restriction"))
+}
+
+fn not_restricted(item: ItemId) -> Refusal {
+    let (message, remedy) = (msg!("item-not-restricted", item), msg!("hint-no-action-needed"));
+    Refusal::new(strongroom_types::Reason::WrongState, "C1", message, remedy)
+}
+
+/// Who changes a restriction, and what else the record says.
+struct Said<'a> {
+    by: &'a PrincipalId,
+    reason: &'a str,
+    rule: &'a str,
+    facts: Facts,
+}
+
+/// The same kind for the same reason is one restriction, said again.
+fn add(decision: &mut Decision<'_>, id: ItemId, kind: RestrictionKind, said: Said<'_>) -> Result<RecordSeq, Stop> {
+    let mut set = keeping::read(&*decision.rows, id)?.restricted();
+    let before = set.own.iter().map(|own| own.kind).max();
+    set.own.retain(|own| own.kind != kind || own.reason != said.reason);
+    set.own.push(RestrictionRow {
+        kind,
+        reason: said.reason.to_owned(),
+        by: said.by.clone(),
+        seq: decision.next_seq(),
+    });
+    save(decision, id, set, (Act::ItemRestrict, before, Some(kind)), said)
+}
+
+fn save(
+    decision: &mut Decision<'_>,
+    id: ItemId,
+    set: Restrictions,
+    (act, before, after): (Act, Option<RestrictionKind>, Option<RestrictionKind>),
+    said: Said<'_>,
+) -> Result<RecordSeq, Stop> {
+    let name = |kind: Option<RestrictionKind>| kind.map_or("none", RestrictionKind::name);
+    let mut facts = facts!(..said.facts, Before = name(before), After = name(after), ReasonGiven = said.reason);
+    let mut row = keeping::read(&*decision.rows, id)?;
+    if decision.rules.protects_recordings() {
+        let standing = set.own.iter().map(|own| (format!("restriction.{}", own.seq.0), own.kind.name().to_owned()));
+        facts.extend(Fact::Form.optional(form(&standing.collect()).filter(|_| set.own.len() > 1)));
+        facts.insert(Fact::Count, (set.own.len() as u64).into());
+        row.restrictions = Some(set);
+    }
+    let seq = decision.record(act, said.rule, vec![id], facts);
+    row.last_restriction =
+        after.map(|kind| RestrictionRow { kind, reason: said.reason.to_owned(), by: said.by.clone(), seq });
+    KEEPING.write(decision.rows, &id, &row);
+    Ok(seq)
+}

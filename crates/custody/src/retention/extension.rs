@@ -1,0 +1,45 @@
+//! Extensions: an office keeps an item until a later date than its own terms do.
+
+use strongroom_profile::act::Act;
+use strongroom_types::{RecordSeq, msg};
+
+use crate::{
+    base::{check::check_given, step::Stop},
+    keeping::{self, ExtensionRow, KEEPING},
+    registers::decision::Decision,
+    retention::Keepers,
+};
+
+pub use crate::keeping::ExtendItem;
+
+pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Result<RecordSeq, Stop> {
+    let (by, item, mut row) = keeping::subject(decision, Act::ItemExtend, command.item)?;
+    check_given(msg!("the-reason"), &command.reason, "C1")?;
+    let dated =
+        Keepers::load(&*decision.rows)?.terms(command.item, &item)?.into_iter().filter_map(|kept| kept.until).max();
+    if let Some(latest) = dated.filter(|latest| command.until <= *latest) {
+        refuse!(
+            RetentionShortenRefused,
+            "G3",
+            msg!(
+                "retention-extension-not-later",
+                item = command.item,
+                current_end = latest,
+                requested_end = command.until
+            ),
+            msg!("hint-give-later-retention-date")
+        );
+    }
+    keeping::room(row.extensions.len(), "extensions")?;
+    let seq = decision.next_seq();
+    row.extensions.push(ExtensionRow {
+        until: command.until,
+        by: by.id,
+        reason: command.reason.clone(),
+        seq,
+        corrected: None,
+    });
+    KEEPING.write(decision.rows, &command.item, &row);
+    let facts = facts!(Until = command.until, ReasonGiven = &command.reason);
+    Ok(decision.record(Act::ItemExtend, "C1", vec![command.item], facts))
+}

@@ -1,0 +1,107 @@
+//! The terms of one item: its profile's minimum, extensions, long-term triggers and cases.
+
+use std::collections::BTreeSet;
+
+use strongroom_types::{
+    ActivityId, CaseId, ItemId, ProfileName, RecordSeq, UnixMillis,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    item::ItemRow,
+    keeping::{
+        self, TriggerRow,
+        case::{self, BindingRow, CaseRow, CaseState},
+        correction, shared, transfer,
+    },
+    registers::unit,
+    retention::{Keeper, Kept, TakenWith},
+    rulebook::minimum_retention::{self, Retention},
+};
+
+/// The terms at compliance time `t` of an item that was ever in these activities and cases. The minimum comes first.
+pub(super) fn of(
+    rows: &(impl Rows + ?Sized),
+    (id, item): (ItemId, &ItemRow),
+    activities: &BTreeSet<ActivityId>,
+    cases: &[(CaseRow, BindingRow)],
+    t: UnixMillis,
+) -> Result<Vec<Kept>, RowError> {
+    let mut kept = vec![floor_of(rows, item)?];
+    for end in unit::ends(rows, &item.description.unit)? {
+        if let Some(by) = end.successors.into_iter().next().map(TakenWith::Unit) {
+            kept.extend(taken(rows, item, by, end.profile, end.version, end.seq)?);
+        }
+    }
+    let said = keeping::read(rows, id)?;
+    for one in keeping::extensions(rows, &said, t)? {
+        let by = Keeper::Extension(one.by.clone(), one.reason.clone());
+        kept.push(Kept { by, until: Some(one.until), seq: one.seq });
+    }
+    let mut keep = |triggers: &[TriggerRow], activity: Option<&ActivityId>| -> Result<(), RowError> {
+        for one in keeping::triggers(rows, triggers, t)? {
+            let by = Keeper::Trigger(one.code.clone(), one.basis.clone(), activity.cloned());
+            kept.push(Kept { by, until: None, seq: one.seq });
+        }
+        Ok(())
+    };
+    keep(&said.triggers, None)?;
+    for activity in activities {
+        keep(&shared::read(rows, activity)?.triggers, Some(activity))?;
+    }
+    for (case, binding) in cases {
+        if correction::in_force(rows, binding.corrected, t)? {
+            continue;
+        }
+        kept.extend(with_case(rows, item, &case.id)?);
+        let (by, seq) = match (&case.state, case.archives.last()) {
+            (CaseState::Archived, Some(archived)) => (Keeper::ArchivedCase(case.id.clone()), archived.seq),
+            (CaseState::Archived | CaseState::Open(_) | CaseState::Closed(..), _) => {
+                (Keeper::OpenCase(case.id.clone()), binding.seq)
+            }
+        };
+        kept.push(Kept { by, until: case::until(rows, case, t)?, seq });
+    }
+    Ok(kept)
+}
+
+/// The floor of an item: of the version that sealed it, or of a later one that is higher.
+fn floor_of(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<Kept, RowError> {
+    let governing = minimum_retention::governing(rows, &item.retention)?;
+    // The record that set this floor: the seal, or the activation of a later version.
+    let sealing = governing.version.version == item.retention.version;
+    let seq = if sealing { item.seq } else { governing.version.seq };
+    Ok(Kept { by: Keeper::Floor, until: governing.until, seq })
+}
+
+/// The floors of every profile that a case came under when it changed hands.
+fn with_case(rows: &(impl Rows + ?Sized), item: &ItemRow, case: &CaseId) -> Result<Vec<Kept>, RowError> {
+    let mut kept = Vec::new();
+    for transfer in transfer::of_case(rows, case)? {
+        let Some(receipt) = transfer.state.receipt() else { continue };
+        let with = || TakenWith::Case(case.clone());
+        kept.extend(taken(rows, item, with(), receipt.profile.clone(), receipt.version, receipt.taken.seq)?);
+        for end in unit::ends(rows, &transfer.to)? {
+            kept.extend(taken(rows, item, with(), end.profile, end.version, end.seq)?);
+        }
+    }
+    Ok(kept)
+}
+
+/// The floor of a profile that an item came under with something else: the longer one counts, so that nothing that
+/// changes hands is kept for less (G3). Its own profile keeps it anyhow.
+fn taken(
+    rows: &(impl Rows + ?Sized),
+    item: &ItemRow,
+    by: TakenWith,
+    profile: ProfileName,
+    version: u64,
+    seq: RecordSeq,
+) -> Result<Option<Kept>, RowError> {
+    if profile == item.retention.profile {
+        return Ok(None);
+    }
+    let under = Retention { start: item.retention.start, profile, version, floor_until: None };
+    let until = minimum_retention::until(rows, &under)?;
+    Ok(Some(Kept { by: Keeper::Taken(by, under.profile), until, seq }))
+}

@@ -1,0 +1,325 @@
+//! The reasons to keep an item, in words: as an explanation, and as the refusal of its disposal.
+
+use strongroom_profile::{Source, topic};
+use strongroom_types::{
+    Cite, ItemId, Joint, Message, RecordSeq, Refusal, ToMessage, UnixMillis, msg,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::step::Stop,
+    item::{ITEMS, ItemRow, trace},
+    retention::{Keeper, Kept, TakenWith, Wait, strength},
+    rulebook::{in_force::PROFILES, minimum_retention},
+};
+
+/// One reason to keep an item, in words.
+/// Removals store these words and sign them, so they change only with the rules.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeepReason {
+    /// Rule or article id.
+    pub rule: String,
+    pub text_zh: String,
+    pub text_en: String,
+    /// The same for readers, which is not stored.
+    pub message: Message,
+    /// Until when; none where it has no end.
+    pub until: Option<UnixMillis>,
+    /// Record that set it.
+    pub seq: RecordSeq,
+    /// Whether it is an open question, and no term. No removal stores those, so only `message` says them in Chinese.
+    pub waits: bool,
+}
+
+/// Refuses what would end an item that something keeps at `now`, by the strongest reason.
+/// Refuses with `HOLD_ACTIVE`, `FLOOR_UNSPECIFIED` or `RETENTION_ACTIVE`.
+pub fn refuse_kept(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+    kept: &[Kept],
+    now: UnixMillis,
+) -> Result<(), Stop> {
+    use strongroom_types::Reason::{FloorUnspecified, HoldActive, RetentionActive};
+    let refuse = |reason, cite: Cite<'_>, why: Message, remedy: Message| {
+        Err(Refusal::new(reason, cite, msg!("item-still-retained", item = id, reason = why), remedy).into())
+    };
+    let standing = || kept.iter().filter(|one| one.until.is_none_or(|until| now < until));
+    let is_first = |one: &&Kept| matches!(one.by, Keeper::Waiting(of, Wait::Quarantine | Wait::Mark) if of == id);
+    // Among equals it says first what is known of the item itself.
+    let term = standing().filter(|one| !one.is_waiting()).max_by_key(|one| (strength(one), *one.by.root() == one.by));
+    let Some(one) = standing().find(is_first).or(term).or_else(|| standing().next()) else { return Ok(()) };
+    let until =
+        one.until.map_or_else(|| msg!("retention-indefinite"), |until| msg!("retention-until-date", time = until));
+    let since = msg!("the-ledger-record", record = one.seq);
+    match &one.by {
+        Keeper::Hold(hold, authority) => refuse(
+            HoldActive,
+            "G3".into(),
+            msg!("disposal-blocked-by-hold", hold, authority, record = since),
+            msg!("hint-release-hold-jointly"),
+        ),
+        Keeper::Floor => {
+            let (source, _, told) = told_floor(rows, item, one.until)?;
+            let why = msg!("disposal-blocked-by-minimum", basis = told, until, record = since);
+            match one.until {
+                Some(_) => refuse(RetentionActive, (&source).into(), why, msg!("hint-wait-for-retention-end")),
+                None => refuse(FloorUnspecified, (&source).into(), why, msg!("hint-set-minimum-retention")),
+            }
+        }
+        Keeper::Extension(by, _) => refuse(
+            RetentionActive,
+            "C1".into(),
+            msg!("disposal-blocked-by-extension", person = by, until, record = since),
+            msg!("hint-correct-mistaken-extension"),
+        ),
+        Keeper::Trigger(code, ..) => {
+            let cited = cited(rows, item, &one.by, "G7")?;
+            refuse(
+                RetentionActive,
+                (&cited).into(),
+                msg!(
+                    "disposal-blocked-by-trigger",
+                    trigger = Message::term(code),
+                    until,
+                    record = since,
+                    article = words(&cited.article)
+                ),
+                msg!("hint-correct-mistaken-trigger"),
+            )
+        }
+        Keeper::OpenCase(case) => {
+            let cited = cited(rows, item, &one.by, "G6")?;
+            refuse(
+                RetentionActive,
+                (&cited).into(),
+                msg!(
+                    "disposal-blocked-by-unarchived-case",
+                    case,
+                    until,
+                    record = since,
+                    article = words(&cited.article)
+                ),
+                msg!("hint-archive-case"),
+            )
+        }
+        Keeper::ArchivedCase(case) => {
+            let cited = cited(rows, item, &one.by, "G6")?;
+            refuse(
+                RetentionActive,
+                (&cited).into(),
+                msg!("disposal-blocked-by-case-file", case, until, record = since, article = words(&cited.article)),
+                msg!("hint-item-follows-case-file"),
+            )
+        }
+        Keeper::Taken(with, profile) => refuse(
+            if one.until.is_some() { RetentionActive } else { FloorUnspecified },
+            "G3".into(),
+            msg!("disposal-blocked-by-inherited-profile", profile, transfer = with, until, record = since),
+            msg!("hint-longest-retention-applies"),
+        ),
+        Keeper::Waiting(of, wait) => Err(wait.refusal((*of, &listed(rows, *of)?), one).into()),
+        Keeper::Footage(footage, by) | Keeper::Recording(footage, by) => {
+            let kept = Kept { by: (**by).clone(), ..one.clone() };
+            match refuse_kept(rows, *footage, &listed(rows, *footage)?, &[kept], now) {
+                Err(Stop::Refused(refusal)) => {
+                    let message = if matches!(one.by, Keeper::Footage(..)) {
+                        msg!("disposal-blocked-by-footage", item = id, footage, reason = refusal.message)
+                    } else {
+                        msg!("disposal-blocked-by-recording", item = id, other = footage, reason = refusal.message)
+                    };
+                    Err(Refusal { message, ..refusal }.into())
+                }
+                other => other,
+            }
+        }
+    }
+}
+
+/// Explains why the item is kept, in words.
+pub fn explain(rows: &(impl Rows + ?Sized), item: &ItemRow, kept: Vec<Kept>) -> Result<Vec<KeepReason>, RowError> {
+    kept.into_iter().map(|one| told(rows, item, one)).collect()
+}
+
+/// An item that a reason names. It may be gone.
+fn listed(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<ItemRow, RowError> {
+    let missing = || RowError::Corrupt { table: ITEMS.name, detail: format!("item {id} is kept but is not there") };
+    Ok(trace::read(rows, id)?.ok_or_else(missing)?.item)
+}
+
+/// The rule by which the item's profile explains this keeper, in its newest version; `or` if the profile says nothing.
+fn cited(rows: &(impl Rows + ?Sized), item: &ItemRow, by: &Keeper, or: &str) -> Result<Source, RowError> {
+    let name = &item.retention.profile;
+    let newest = minimum_retention::versions(rows, name)?.newest().map(|newest| newest.version);
+    let row = newest.map(|version| PROFILES.read(rows, &(name.clone(), version))).transpose()?.flatten();
+    let source = row.as_ref().and_then(|row| match by {
+        Keeper::Trigger(code, ..) => {
+            let mut triggers = row.profile.long_term.iter().flat_map(|long_term| &long_term.triggers);
+            triggers.find(|trigger| trigger.code == *code).map(|trigger| &trigger.source)
+        }
+        Keeper::OpenCase(_) | Keeper::ArchivedCase(_) => row.profile.evidence.as_ref().map(|evidence| &evidence.source),
+        Keeper::Floor
+        | Keeper::Extension(..)
+        | Keeper::Hold(..)
+        | Keeper::Taken(..)
+        | Keeper::Footage(..)
+        | Keeper::Recording(..)
+        | Keeper::Waiting(..) => None,
+    });
+    Ok(source.filter(|source| !source.rule.is_empty()).cloned().unwrap_or_else(|| Cite::from(or).into()))
+}
+
+/// An article that is quoted behind a sentence.
+fn words(article: &str) -> Message {
+    if article.is_empty() { Message::none() } else { Joint::Semicolon.of(["", article]) }
+}
+
+fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: Kept) -> Result<KeepReason, RowError> {
+    let or = if matches!(one.by, Keeper::Trigger(..)) { "G7" } else { "G6" };
+    let cited = cited(rows, item, &one.by, or)?;
+    let (citation, words) = (words(&cited.article), words(&cited.article).frozen());
+    let (rule, text_zh, text_en) = match one.by {
+        Keeper::Floor => {
+            let (source, text_zh, text_en) = told_floor(rows, item, one.until)?;
+            return Ok(KeepReason {
+                rule: source.rule,
+                text_zh,
+                text_en: text_en.frozen(),
+                message: text_en,
+                until: one.until,
+                seq: one.seq,
+                waits: false,
+            });
+        }
+        Keeper::Extension(by, why) => {
+            ("C1", format!("{by} 延长了保存期限：{why}"), msg!("retention-by-extension", person = by, reason = why))
+        }
+        Keeper::Trigger(code, basis, None) => (
+            cited.rule.as_str(),
+            format!("符合长期留存情形 {code}，长期保存。依据：{basis}{words}"),
+            msg!("retention-by-trigger", trigger = Message::term(code), basis, citation),
+        ),
+        Keeper::Trigger(code, basis, Some(activity)) => (
+            cited.rule.as_str(),
+            format!("执法活动 {activity} 符合长期留存情形 {code}，其全部资料长期保存。依据：{basis}{words}"),
+            msg!("retention-by-activity-trigger", trigger = code, activity, basis, citation),
+        ),
+        Keeper::OpenCase(case) => (
+            cited.rule.as_str(),
+            format!("案件 {case} 尚未归档，归档前一律保存{words}"),
+            msg!("retention-by-unarchived-case", case, citation),
+        ),
+        Keeper::ArchivedCase(case) => (
+            cited.rule.as_str(),
+            format!("随案件 {case} 的案卷保存期限保存{words}"),
+            msg!("retention-by-case-file", case, citation),
+        ),
+        Keeper::Hold(hold, authority) => {
+            ("G3", format!("暂缓销毁事项 {hold}（{authority}）未解除"), msg!("retention-by-hold", hold, authority))
+        }
+        Keeper::Taken(with, profile) => (
+            "G3",
+            format!("随{}纳入管理制度 {profile}，从其较长的保存期限", with.told_zh()),
+            msg!("retention-by-inherited-profile", profile, transfer = with),
+        ),
+        Keeper::Waiting(of, ref wait) => {
+            let Refusal { rule, message, .. } = wait.refusal((of, &listed(rows, of)?), &one);
+            let (text_zh, text_en) = (String::new(), message.english());
+            return Ok(KeepReason { rule, text_zh, text_en, message, until: one.until, seq: one.seq, waits: true });
+        }
+        Keeper::Recording(other, by) => {
+            let kept = told(rows, &listed(rows, other)?, Kept { by: *by, until: one.until, seq: one.seq })?;
+            let text_zh = if kept.waits {
+                String::new()
+            } else {
+                format!("与同一记录或同一执法活动的资料 {other} 一并保存：{}", kept.text_zh)
+            };
+            let text_en =
+                format!("kept together with item {other}, of the same recording or activity: {}", kept.text_en);
+            let message = msg!("retention-by-recording", other, reason = kept.message);
+            return Ok(KeepReason { text_zh, text_en, message, ..kept });
+        }
+        Keeper::Footage(footage, by) => {
+            let kept = told(rows, &listed(rows, footage)?, Kept { by: *by, until: one.until, seq: one.seq })?;
+            let message = msg!("retention-by-footage", footage, reason = kept.message);
+            return Ok(KeepReason {
+                text_zh: format!("与所涉资料 {footage} 同期保存：{}", kept.text_zh),
+                text_en: message.frozen(),
+                message,
+                ..kept
+            });
+        }
+    };
+    Ok(KeepReason {
+        rule: rule.to_owned(),
+        text_zh,
+        text_en: text_en.frozen(),
+        message: text_en,
+        until: one.until,
+        seq: one.seq,
+        waits: false,
+    })
+}
+
+/// The basis of the floor, and its wording in Chinese and in English.
+fn told_floor(
+    rows: &(impl Rows + ?Sized),
+    item: &ItemRow,
+    until: Option<UnixMillis>,
+) -> Result<(Source, String, Message), RowError> {
+    let retention = &item.retention;
+    let version = minimum_retention::governing(rows, retention)?.version.version;
+    let profile = PROFILES.read(rows, &(retention.profile.clone(), version))?;
+    let floor = profile.as_ref().and_then(|row| row.profile.floor.as_ref());
+    let named = format!("{}@{version}", retention.profile);
+    let by_profile = floor.map(|floor| retention.start.plus_months_rounded_up(floor.months));
+    Ok(match (floor, until) {
+        (Some(_), Some(_)) if item.description.is_taken_over() && until > by_profile => (
+            Cite::from("C1").into(),
+            "自原系统接管的资料，接管后90日内一律保存".to_owned(),
+            msg!("retention-by-takeover"),
+        ),
+        (Some(floor), Some(_)) => (
+            floor.source.clone(),
+            format!(
+                "管理制度 {named} 规定保存不少于{}个月，自 {} 起算。{}",
+                floor.months, retention.start, floor.source.article
+            ),
+            msg!(
+                "retention-by-profile-minimum",
+                profile = named,
+                months = floor.months,
+                start = retention.start,
+                article = floor.source.article
+            ),
+        ),
+        (Some(_) | None, _) => {
+            let open = profile.as_ref().and_then(|row| row.profile.open.get("floor"));
+            let citation = open.map_or_else(Message::none, |source| words(&source.article));
+            let words = citation.frozen();
+            (
+                topic::cited(open, "G2").into(),
+                format!("管理制度 {named} 未规定保存期限：在规定之前一律保存{words}"),
+                msg!("retention-minimum-unspecified", profile = named, citation),
+            )
+        }
+    })
+}
+
+impl ToMessage for TakenWith {
+    fn to_message(&self) -> Message {
+        match self {
+            Self::Unit(unit) => msg!("the-unit-with-successor", successor = unit),
+            Self::Case(case) => msg!("the-transferred-case", case),
+        }
+    }
+}
+
+impl TakenWith {
+    fn told_zh(&self) -> String {
+        match self {
+            Self::Unit(unit) => format!("单位并入 {unit} "),
+            Self::Case(case) => format!("案件 {case} 移交"),
+        }
+    }
+}
