@@ -47,6 +47,7 @@ use crate::{
         tombstone::{self, Tombstone},
         trace,
     },
+    keeping,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         backups,
@@ -573,9 +574,13 @@ pub(crate) fn take_out(
         decision.gone.insert(id, (item.original.size_bytes, item.original.blake3));
     }
     if decision.rules.protects_recordings() {
-        companion::forget(decision.rows, id, item)?;
         if let Some(whole) = derived::source(&*decision.rows, &item.description)? {
             derived::tie(decision.rows, whole, id);
+        }
+        // With many copies, asking for each one's protection would take long, so any copy counts as a possible restriction.
+        let has_copies = bytes::first_with(&*decision.rows, item.original.blake3, 2)?.len() == 2;
+        if !has_copies && !keeping::in_effect(&*decision.rows, id)?.is_guarded() {
+            companion::forget(decision.rows, id, item);
         }
     }
     let mut counters = COUNTERS.read(&*decision.rows, &())?.unwrap_or_default();

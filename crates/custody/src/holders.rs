@@ -166,12 +166,15 @@ pub fn stations(rows: &(impl Rows + ?Sized), now: UnixMillis) -> Result<Vec<Stat
 
 /// Gives the copies of these items the orders that follow from their standing.
 pub(crate) fn follow(rows: &mut dyn Rows, items: &BTreeSet<ItemId>) -> Result<(), RowError> {
+    let mut done = BTreeSet::new();
     for id in items {
         let original = match ITEMS.read(rows, id)? {
             Some(item) => Some(item.original),
             None => tombstone::tombstone(rows, *id)?.and_then(|was| was.original()),
         };
-        let Some(blake3) = original.map(|original| original.blake3) else { continue };
+        let Some(blake3) = original.map(|original| original.blake3).filter(|blake3| done.insert(*blake3)) else {
+            continue;
+        };
         for holder in of_bytes(rows, blake3)? {
             if let (Some(mut row), Some(copy)) = (HOLDERS.read(rows, &holder)?, COPIES.read(rows, &(holder, blake3))?) {
                 put(rows, &mut row, blake3, Some(copy))?;

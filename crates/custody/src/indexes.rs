@@ -24,7 +24,7 @@ use crate::{
     catch_up,
     field::activity::ACTIVITIES,
     holders,
-    item::{bytes, index, quota},
+    item::{bytes, companion, index, quota},
     keeping::{case::CASES, hold::HOLDS, standing},
     pending,
     registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
@@ -125,6 +125,13 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         ],
         follow: Some(recordings::follow),
         fill: recordings::fill,
+    },
+    Index {
+        name: "namesakes",
+        since: Rules(6),
+        rows: &[(SHARED.id, &[Number::NamesakesFiled as u8])],
+        follow: None,
+        fill: |decision| Ok(companion::catch_up(decision.rows)?),
     },
 ];
 

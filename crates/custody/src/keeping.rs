@@ -68,7 +68,7 @@ pub struct KeepingRow {
     /// Present once a derived item is withdrawn.
     #[n(4)]
     pub withdrawal: Option<withdrawal::WithdrawalRow>,
-    /// Absent until a restriction changes under rules version 6.
+    /// Absent until a restriction changes or the class is lowered under rules version 6.
     #[n(5)]
     pub restrictions: Option<restriction::Restrictions>,
 }
@@ -237,6 +237,13 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
     } else {
         let set = shared::set_triggers(decision.rows, activities, &trigger)?;
         facts.insert(Fact::Activity, shared::lines(&set).into());
+        if let Some(activity) = set.first().filter(|_| decision.rules.protects_recordings()) {
+            shared::TRIGGERED_THROUGH.write(
+                decision.rows,
+                (command.item, trigger.seq),
+                &(trigger.seq, activity.clone()),
+            );
+        }
     }
     Ok(decision.record(Act::ItemTrigger, &rule, vec![command.item], facts))
 }
@@ -283,6 +290,10 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
     }
     let facts = facts!(Before = before.name(), After = command.class.name(), Basis = &command.basis);
     let seq = decision.record(Act::ItemClassify, "G11", vec![command.item], facts);
+    if command.class < before && decision.rules.protects_recordings() {
+        restriction::within_copies(&*decision.rows, &by, command.item)?;
+        row.restrictions = Some(restriction::Restrictions { class_lowered: Some(seq), ..row.restricted() });
+    }
     let lowers_own = row.class.is_some_and(|own| command.class < own.class);
     row.class = Some(ClassRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     KEEPING.write(decision.rows, &command.item, &row);

@@ -2,6 +2,7 @@
 //!
 //! Everything that keeps an item is looked up when it is asked, from the rows that decide it: there is no second copy
 //! that could be older than a hold. [`Keepers::of`] gives the one list that explanations, due lists and disposals share.
+//! `retention/tables.txt` says of every table whether its rows keep footage.
 
 pub mod extension;
 mod keepers;

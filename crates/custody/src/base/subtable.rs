@@ -11,11 +11,13 @@ pub(crate) const SHARED: Table<(), ()> = Table::new(228, "subtables");
 pub(crate) enum Number {
     Filled = 0,
     Wholes = 1,
-    LooseCompanions = 2,
+    Namesakes = 2,
     OnlyThis = 3,
     NamedByActivity = 4,
     TargetsByItem = 5,
     RestrictionsToDecide = 6,
+    NamesakesFiled = 7,
+    TriggeredThrough = 8,
 }
 
 pub(crate) struct Subtable<K, V> {

@@ -230,7 +230,9 @@ pub(super) fn inspections(desk: &mut Desk<'_>) -> Result<(), Stop> {
         Ok(())
     })?;
     desk.each(&TARGETS, &(), |desk, _, row| {
-        if row.inspector == desk.who.id {
+        // It keeps its items until they have results, so somebody else must take it over.
+        let is_left = access::principal(desk.rows, &row.inspector)?.is_some_and(|it| it.revoked_at.is_some());
+        if row.inspector == desk.who.id || (is_left && access::reaches(desk.who, row.unit.as_ref()).is_ok()) {
             own.push((row.seq, InspectionOf::Target(row.seq), row.recorded_at, row.reason));
         }
         Ok(())

@@ -15,7 +15,7 @@ use strongroom_types::{
 use super::{Changes, Update};
 use crate::{
     archive::copies,
-    base::{rules::Rules, step::Stop},
+    base::{rules::Rules, step::Stop, subtable::SHARED},
     holders,
     inspection::draw::{TARGETS, TARGETS_BY_ITEM, row::TargetRow},
     item::{
@@ -28,14 +28,15 @@ use crate::{
         self, KEEPING, RestrictionKind,
         hold::HOLDS_BY_ITEM,
         restriction::{TO_DECIDE, overwritten},
-        shared::{self, ACTIVITIES_BY_ITEM, NAMED_BY_ACTIVITY},
+        shared::{self, ACTIVITIES_BY_ITEM, NAMED_BY_ACTIVITY, TRIGGERED_THROUGH},
     },
     registers::decision::Decision,
     search::filing,
 };
 
 /// The tables that filling reads, in this order.
-const SOURCES: [TableId; 3] = [KEEPING.id, HOLDS_BY_ITEM.id, TARGETS.id];
+const SOURCES: [(TableId, &[u8]); 4] =
+    [(KEEPING.id, &[]), (HOLDS_BY_ITEM.id, &[]), (TARGETS.id, &[]), (SHARED.id, &[TRIGGERED_THROUGH.number as u8])];
 
 /// A row of [`KEEPING`] takes all records of its item.
 const ROWS_PER_TICK: usize = 500;
@@ -70,8 +71,9 @@ pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
     }
     let (mut touched, mut left) = (Touched::default(), ROWS_PER_TICK);
     while let (Filled::Before(source, from), 1..) = (&at, left) {
-        let table = SOURCES[usize::from(*source)];
-        let page = decision.rows.scan(table, from, Bound::Unbounded, left)?;
+        let (table, prefix) = SOURCES[usize::from(*source)];
+        let mut page = decision.rows.scan(table, prefix.max(from), Bound::Unbounded, left)?;
+        page.retain(|(key, _)| key.starts_with(prefix));
         for (key, value) in &page {
             if let Some(item) = key.first_chunk().filter(|_| table == KEEPING.id) {
                 overwritten::restore(decision, ItemId::new(*item))?;
@@ -98,6 +100,8 @@ impl Touched {
             (key.first_chunk(), Reach::Itself)
         } else if [HOLDS_BY_ITEM.id, ACTIVITIES_BY_ITEM.id].contains(&table) {
             (key.first_chunk(), Reach::Nobody)
+        } else if let Some(key) = key.strip_prefix(&[TRIGGERED_THROUGH.number as u8]).filter(|_| table == SHARED.id) {
+            (key.first_chunk(), Reach::Nobody)
         } else {
             self.targets.extend((table == TARGETS.id).then(|| TARGETS.decode(value)).transpose()?);
             return Ok(());
@@ -114,12 +118,15 @@ impl Touched {
             row.items.iter().for_each(|item| TARGETS_BY_ITEM.write(rows, (*item, row.seq), &row.seq));
         }
         let (mut members, mut protected) = (BTreeSet::new(), BTreeSet::new());
+        let (mut recording, mut is_decided) = (Recording::default(), false);
         for (id, reach) in self.items {
-            let recording = Recording::of(rows, id)?;
-            members.extend(recording.members());
-            let mut is_decided = false;
-            for member in recording.members() {
-                is_decided = is_decided || KEEPING.read(rows, &member)?.is_some();
+            if !recording.is_of(id) {
+                (recording, is_decided) = (Recording::of(rows, id)?, false);
+                members.extend(recording.members());
+                for member in recording.members() {
+                    let row = keeping::read(rows, member)?;
+                    is_decided |= row.restrictions.is_some() || row.last_restriction.is_some() || row.class.is_some();
+                }
             }
             let is_reached = |member: &ItemId| reach == Reach::Recording || (reach == Reach::Itself && *member == id);
             protected.extend(recording.stored().filter(|member| is_decided && is_reached(member)));
@@ -140,7 +147,7 @@ fn list(rows: &mut dyn Rows, id: ItemId) -> Result<(), RowError> {
     } else if said.restrictions.is_some() {
         TO_DECIDE.remove(rows, id);
     }
-    if !said.triggers.is_empty() || !HOLDS_BY_ITEM.scan(rows, &id, None, 1)?.is_empty() {
+    if !shared::triggers_through(rows, id)?.is_empty() || !HOLDS_BY_ITEM.scan(rows, &id, None, 1)?.is_empty() {
         for activity in shared::activities_of_recording(rows, id)? {
             NAMED_BY_ACTIVITY.write(rows, (activity, id), &id);
         }

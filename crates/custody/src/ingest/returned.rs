@@ -10,7 +10,7 @@ use crate::{
     field::device::{self, row::Place},
     holders::report,
     item::{
-        Description, ITEMS, ItemRow, UploadEnd, bytes, derived,
+        Description, ITEMS, ItemRow, UploadEnd, bytes, companion, derived,
         recording::Recording,
         tombstone::{self, Tombstone},
     },
@@ -99,13 +99,11 @@ pub(super) fn with_film(
     original: &UploadEnd,
 ) -> Result<Option<UnixMillis>, Stop> {
     let rows = &*decision.rows;
-    let film = derived::recording_of(about).filter(|_| about.is_companion() && decision.rules.protects_recordings());
+    let film = derived::recording_of(about).filter(|_| decision.rules.protects_recordings());
     let Some(film) = film else { return Ok(None) };
-    let is_back = |row: ItemRow| {
-        row.is_sealed_again() && row.description.device == about.device && row.description.unit == about.unit
-    };
     let mut start = None;
-    if ITEMS.read(rows, &film)?.is_some_and(is_back) {
+    if companion::may_accompany(rows, about, film)? && ITEMS.read(rows, &film)?.is_some_and(|row| row.is_sealed_again())
+    {
         for member in Recording::of(rows, film)?.members() {
             if let Some(Tombstone::Disposed(was)) = tombstone::tombstone(rows, member)?
                 && was.original == *original

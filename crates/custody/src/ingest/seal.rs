@@ -114,7 +114,7 @@ pub(super) fn seal_item(
         strays::note(decision.rows, item, &row)?;
     }
     if decision.rules.protects_recordings() {
-        companion::tie_by_name(decision.rows, item, &row.description)?;
+        companion::tie(decision.rows, item, &row.description, film)?;
     }
     naming::number(decision.rows, item, &row, &profile.profile)?;
     ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);
@@ -227,14 +227,11 @@ fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<Facts, Stop> {
 
 /// Keeps a companion as long as its recording. A link to anything but a recording of the same device is dropped.
 fn tie_companion(rows: &mut dyn Rows, id: ItemId, description: &mut Description) -> Result<(), RowError> {
-    let Some(facts) = &mut description.facts else { return Ok(()) };
-    let Some(film) = facts.companion_of.take().filter(|_| facts.is_companion) else { return Ok(()) };
-    let about = ITEMS.read(rows, &film)?.map(|row| row.description);
-    if about.is_some_and(|about| {
-        about.device == description.device && about.unit == description.unit && !about.is_companion()
-    }) {
-        facts.companion_of = Some(film);
+    let Some(film) = derived::recording_of(description) else { return Ok(()) };
+    if companion::may_accompany(rows, description, film)? {
         paper::about_items(rows, id, &[film]);
+    } else if let Some(facts) = &mut description.facts {
+        facts.companion_of = None;
     }
     Ok(())
 }

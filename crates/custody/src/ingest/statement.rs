@@ -20,7 +20,7 @@ use crate::{
         mark, naming,
     },
     item::{
-        DEVICE_TIME_MIN, Description, ITEMS, ItemRow, Statement, UploadEnd, index,
+        DEVICE_TIME_MIN, Description, ITEMS, ItemRow, Statement, UploadEnd, companion, index,
         recording::{self, RECORDINGS},
         sealed,
     },
@@ -159,6 +159,9 @@ pub(super) fn note_repeat(
     said: &Description,
     by: &PrincipalId,
 ) -> Result<(), Stop> {
+    if decision.rules.protects_recordings() {
+        companion::tie_repeated(decision.rows, id, said)?;
+    }
     let (is_known, brings_mark) = (is_known(&item, said), mark::is_on(said, decision.rules) && !mark::is_set(&item));
     if is_known && !brings_mark {
         return Ok(());

@@ -18,58 +18,89 @@ use crate::{
     },
     item::{
         Description, ITEMS, ItemRow, derived,
-        index::{ITEMS_BY_DEVICE, Period, Recorded},
+        index::{self, Indexed, Recorded},
+        recording::SAME_PARTS_MAX,
+        trace,
     },
 };
 
-/// Companions that came without their film, by [`name_of`] and their start.
-const LOOSE: Subtable<(NameDigest, UnixMillis, ItemId), ItemId> =
-    Subtable::new(Number::LooseCompanions, "loose_companions");
+/// Films, and companions that came without one, by [`name_of`] and their start. Restricted ones stay when they are gone.
+const NAMESAKES: Subtable<(NameDigest, UnixMillis, ItemId), Recorded> = Subtable::new(Number::Namesakes, "namesakes");
+
+const FILED: Subtable<(), Indexed> = Subtable::new(Number::NamesakesFiled, "namesakes_filed");
 
 /// A companion often has only the time of its file, which may be in another zone.
 const APART_MS_MAX: i64 = DAY_MS;
 
-/// So many of a camera's newest items are looked through for a companion's film.
-const LOOKED_MAX: usize = 5000;
-
-/// Done at the seal of an item.
-pub(crate) fn tie_by_name(rows: &mut dyn Rows, id: ItemId, about: &Description) -> Result<(), RowError> {
+/// Done at the seal of an item. `named` is the film that its sender gave.
+pub(crate) fn tie(rows: &mut dyn Rows, id: ItemId, about: &Description, named: Option<ItemId>) -> Result<(), RowError> {
     if about.device.is_desk() || derived::recording_of(about).is_some() {
         return Ok(());
     }
-    let (name, from) = (name_of(about), about.recorded_start.plus_ms(-APART_MS_MAX));
-    if about.is_companion() {
-        LOOSE.write(rows, (name, about.recorded_start, id), &id);
-        let near = Period { from: Some(from), to: Some(about.recorded_start.plus_ms(APART_MS_MAX + 1)) };
-        let newest = ITEMS_BY_DEVICE.scan(rows, &(&about.device, &about.unit), None, LOOKED_MAX)?;
-        for (_, Recorded { item: film, .. }) in newest.into_iter().filter(|(_, recorded)| near.overlaps(recorded)) {
-            let fits = |row: ItemRow| !row.description.is_companion() && stem(&row.description) == stem(about);
-            if ITEMS.read(rows, &film)?.is_some_and(fits) {
-                derived::tie(rows, film, id);
-            }
+    if let Some(film) = named
+        && trace::read(rows, film)?.is_some_and(|gone| fits(about, &gone.item.description))
+    {
+        derived::tie(rows, film, id);
+    }
+    let (own, is_companion) =
+        (Recorded { item: id, start: about.recorded_start, end: about.recorded_end }, about.is_companion());
+    NAMESAKES.write(rows, (name_of(about, is_companion), own.start, id), &own);
+    // A film may itself last a day.
+    let [first, last] = [-2, 2].map(|days| {
+        (NAMESAKES.number, name_of(about, !is_companion), own.start.plus_ms(days * APART_MS_MAX)).to_bytes()
+    });
+    for (_, other) in rows.scan(NAMESAKES.table.id, &first, Bound::Excluded(&last), limits::PAGE_ROWS_MAX)? {
+        let other = NAMESAKES.table.decode(&other)?;
+        let (film, companion) = if is_companion { (other, own) } else { (own, other) };
+        let near = film.start.plus_ms(-APART_MS_MAX)..=film.end.max(film.start).plus_ms(APART_MS_MAX);
+        if near.contains(&companion.start) && other.item != id {
+            derived::tie(rows, film.item, companion.item);
         }
-        return Ok(());
-    }
-    let to = about.recorded_end.max(about.recorded_start).plus_ms(APART_MS_MAX + 1);
-    let [first, end] = [from, to].map(|at| (LOOSE.number, name, at).to_bytes());
-    for (_, companion) in rows.scan(LOOSE.table.id, &first, Bound::Excluded(&end), limits::PAGE_ROWS_MAX)? {
-        derived::tie(rows, id, LOOSE.table.decode(&companion)?);
     }
     Ok(())
 }
 
-/// Done when an item goes, since even the digest of a name must not stay.
-pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+/// Ties the next page of the items that earlier rules sealed. Disposal does not wait for this, as it reads the whole catalogue.
+pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
+    let page = index::next_page(rows, &FILED.table, &(FILED.number, ()))?;
+    page.iter().try_for_each(|(id, item)| tie(rows, *id, &item.as_sealed(), None))
+}
+
+/// Done when the bytes of a stored companion come again. They make no new item, so this one stands beside the other film too.
+pub(crate) fn tie_repeated(rows: &mut dyn Rows, id: ItemId, said: &Description) -> Result<(), RowError> {
+    let (Some(film), Some(own)) = (derived::recording_of(said), trace::read(rows, id)?) else { return Ok(()) };
+    let films = derived::wholes(rows, id, &own)?;
+    if own.item.description.is_companion()
+        && !films.contains(&film)
+        && films.len() < SAME_PARTS_MAX
+        && may_accompany(rows, said, film)?
+    {
+        derived::tie(rows, film, id);
+    }
+    Ok(())
+}
+
+/// Whether a sender can name this item as the film of a companion: it is stored, and of the same camera and unit.
+pub(crate) fn may_accompany(rows: &dyn Rows, said: &Description, film: ItemId) -> Result<bool, RowError> {
+    Ok(ITEMS.read(rows, &film)?.is_some_and(|row| fits(said, &row.description)))
+}
+
+/// Done when an item goes that has no restriction to pass on. A correction may have changed its kind.
+pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) {
     let about = item.as_sealed();
-    let key = (name_of(&about), about.recorded_start, id);
-    if LOOSE.read(rows, key)?.is_some() {
-        LOOSE.remove(rows, key);
+    for is_companion in [false, true] {
+        NAMESAKES.remove(rows, (name_of(&about, is_companion), about.recorded_start, id));
     }
-    Ok(())
 }
 
-fn name_of(about: &Description) -> NameDigest {
-    NameDigest::new(sha256(&encode(&(&about.device, &about.unit, stem(about)))))
+fn fits(companion: &Description, film: &Description) -> bool {
+    companion.is_companion()
+        && !film.is_companion()
+        && (&film.device, &film.unit) == (&companion.device, &companion.unit)
+}
+
+fn name_of(about: &Description, is_companion: bool) -> NameDigest {
+    NameDigest::new(sha256(&encode(&(&about.device, &about.unit, stem(about), is_companion))))
 }
 
 fn stem(about: &Description) -> String {

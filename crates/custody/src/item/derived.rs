@@ -78,10 +78,8 @@ pub(crate) fn wholes(rows: &(impl Rows + ?Sized), id: ItemId, counted: &Counted)
     let about = &counted.item.description;
     // A correction can have made a companion an ordinary item.
     let may_be_tied = about.is_companion() || counted.gone.is_some() || !counted.item.statements.is_empty();
-    match source(rows, about)? {
-        None if may_be_tied => WHOLES.values(rows, &id),
-        named => Ok(named.into_iter().collect()),
-    }
+    let tied = if may_be_tied { WHOLES.values(rows, &id)? } else { Vec::new() };
+    Ok(source(rows, about)?.into_iter().chain(tied).collect())
 }
 
 /// Ties a part to its film or original for good.

@@ -112,23 +112,24 @@ pub(crate) fn remove(rows: &mut dyn Rows, item: ItemId, row: &ItemRow) {
 
 /// Adds the next page of items that were sealed before the indexes existed. Every tick does.
 pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
-    next_page(rows, &INDEXED)?.iter().for_each(|(item, row)| add(rows, *item, row));
+    next_page(rows, &INDEXED, &())?.iter().for_each(|(item, row)| add(rows, *item, row));
     Ok(())
 }
 
 /// The next items that an index lacks. From now on, `progress` says that it has them.
-pub(crate) fn next_page(
+pub(crate) fn next_page<K: Key>(
     rows: &mut dyn Rows,
-    progress: &Table<(), Indexed>,
+    progress: &Table<K, Indexed>,
+    key: &K,
 ) -> Result<Vec<(ItemId, ItemRow)>, RowError> {
-    let after = match progress.read(rows, &())? {
+    let after = match progress.read(rows, key)? {
         Some(Indexed::All) => return Ok(Vec::new()),
         Some(Indexed::Through(key)) => Some(Vec::from(key)),
         None => None,
     };
     let page = ITEMS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
     let last = page.get(limits::PAGE_ROWS_MAX - 1);
-    progress.write(rows, &(), &last.map_or(Indexed::All, |(key, _)| Indexed::Through(key.clone().into())));
+    progress.write(rows, key, &last.map_or(Indexed::All, |(key, _)| Indexed::Through(key.clone().into())));
     let named = |(key, row): (Vec<u8>, ItemRow)| match ItemId::try_from(key.as_slice()) {
         Ok(item) => Ok((item, row)),
         Err(error) => Err(RowError::Corrupt { table: ITEMS.name, detail: error.to_string() }),

@@ -313,7 +313,7 @@ pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
     if !Rules::read(rows)?.knows_quotas() {
         return Ok(());
     }
-    index::next_page(rows, &COUNTED)?.iter().try_for_each(|(_, item)| count(rows, item, u64::saturating_add))
+    index::next_page(rows, &COUNTED, &())?.iter().try_for_each(|(_, item)| count(rows, item, u64::saturating_add))
 }
 
 /// An item that [`catch_up`] has yet to reach is left to it.

@@ -9,6 +9,7 @@ use strongroom_types::{
 
 use crate::item::{Description, UploadEnd};
 
+pub(crate) use members::SAME_PARTS_MAX;
 pub use members::{Kin, Member, Recording};
 
 const RECORDING_DOMAIN: &[u8] = b"strongroom recording 1\n";

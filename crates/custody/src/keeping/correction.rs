@@ -8,7 +8,7 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg, named,
+    CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg, named,
     rows::{RowError, Rows, Table},
 };
 
@@ -18,9 +18,10 @@ use crate::{
         clock,
         cluster::newest_first,
         record::{Fact, Facts},
+        rules::Rules,
         step::{RoleStepRow, Stop},
     },
-    item::sealed,
+    item::{sealed, tombstone},
     keeping::{
         self, KEEPING, KeepingRow,
         case::{self, Archive, CASE_ITEMS, CASES, CaseRow},
@@ -463,6 +464,11 @@ fn unset(what: &str, seq: RecordSeq) -> Refusal {
 /// Refuses to correct a mistake outside the caller's unit. The clock belongs to the whole agency.
 fn reaches(rows: &dyn Rows, by: &PrincipalRow, mistake: &Mistake) -> Result<(), Stop> {
     let unit = match mistake {
+        Mistake::Extension(item, seq) | Mistake::Trigger(item, seq)
+            if let Some(unit) = set_on_gone(rows, *item, *seq)? =>
+        {
+            unit
+        }
         Mistake::Trigger(item, seq) => {
             refuse_others_trigger(rows, by, *item, *seq)?;
             sealed(rows, *item)?.description.unit
@@ -472,6 +478,14 @@ fn reaches(rows: &dyn Rows, by: &PrincipalRow, mistake: &Mistake) -> Result<(), 
         Mistake::Outages(_) => return Ok(whole_agency(by)?),
     };
     Ok(within_unit(by, &unit)?)
+}
+
+/// The unit of an item that is gone, if this record set something on it that still keeps the rest of its recording.
+fn set_on_gone(rows: &dyn Rows, item: ItemId, seq: RecordSeq) -> Result<Option<UnitId>, RowError> {
+    let row = keeping::read(rows, item)?;
+    let mut set = row.extensions.iter().map(|one| one.seq).chain(row.triggers.iter().map(|one| one.seq));
+    let keeps = set.any(|set| set == seq) && Rules::read(rows)?.protects_recordings();
+    Ok(tombstone::tombstone(rows, item)?.filter(|_| keeps).map(|was| was.unit().clone()))
 }
 
 /// A station may name an activity of another unit. A trigger of that activity can be taken back only by people whose

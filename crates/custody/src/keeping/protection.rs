@@ -73,7 +73,13 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
                 restrictions.push((*id, restriction));
             }
         }
-        let is_overruled = |set: &ClassRow| between().flat_map(|row| &row.class).any(|later| later.seq > set.seq);
+        let mut lowered = between().filter_map(|row| row.restricted().class_lowered).max();
+        // Earlier rules did not note a lowering. They knew one only as the later class of a part.
+        for (part, _, row) in said.iter().filter(|(_, other, _)| row.class.is_some() && is_between(other)) {
+            let original = ITEMS.read(rows, part)?.map(|part| derived::source(rows, &part.description)).transpose()?;
+            lowered = lowered.max(row.class.as_ref().filter(|_| original == Some(Some(*id))).map(|set| set.seq));
+        }
+        let is_overruled = |set: &ClassRow| lowered > Some(set.seq);
         let reaches = |set: &ClassRow| source.kin != Kin::Part || set.class == Class::StateSecret;
         classes.extend(row.class.iter().filter(|set| reaches(set) && !is_overruled(set)));
     }

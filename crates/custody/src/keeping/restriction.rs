@@ -5,7 +5,7 @@
 pub(crate) mod overwritten;
 
 use strongroom_profile::{act::Act, derived::Method};
-use strongroom_types::{ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Role, UnixMillis, msg};
+use strongroom_types::{ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Role, UnixMillis, msg, rows::Rows};
 
 use crate::{
     base::{
@@ -19,7 +19,10 @@ use crate::{
         sealed,
     },
     keeping::{self, KEEPING, RestrictionKind, RestrictionRow, protection, transfer::within_item, twins},
-    registers::{access, decision::Decision},
+    registers::{
+        access::{self, PrincipalRow},
+        decision::Decision,
+    },
 };
 
 /// Items with a suspicion of their own, or with a restriction that an upgrade has restored.
@@ -40,6 +43,9 @@ pub struct Restrictions {
     /// The records by which an upgrade has put overwritten ones in force again, and when.
     #[n(2)]
     pub restored: Vec<(RecordSeq, UnixMillis)>,
+    /// The last record that lowered its class, and so overrules the earlier classes of other members.
+    #[n(3)]
+    pub class_lowered: Option<RecordSeq>,
 }
 
 /// Restricts an item, or ends its restriction.
@@ -142,6 +148,7 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
             refuse!(WrongState, "C1", message, msg!("hint-lift-on-original", original = source));
         }
         Member { kin: Kin::Same | Kin::Whole(_) | Kin::Part, .. } => {
+            within_copies(&*decision.rows, &by, id)?;
             let mut set = row.restricted();
             keeping::room(set.released_from.len(), "restrictions")?;
             set.released_from.push(lifted.seq);
@@ -150,6 +157,13 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
     };
     let step = (Act::ItemUnrestrict, Some(lifted.kind), set.own.iter().map(|own| own.kind).max());
     save(decision, on, set, step, Said { facts: facts!(Entry = lifted.seq.0), ..said })
+}
+
+/// A decision that narrows an item's protection counts for its copies too, so it takes rights over all of them.
+pub(super) fn within_copies(rows: &dyn Rows, by: &PrincipalRow, id: ItemId) -> Result<(), Stop> {
+    let recording = Recording::of(rows, id)?;
+    let mut copies = recording.stored().filter(|copy| recording.is_of(*copy));
+    copies.try_for_each(|copy| within_item(rows, by, copy, &sealed(rows, copy)?))
 }
 
 /// The restriction that a command means. Nothing is guessed: where several fit, or none, the refusal lists them all.

@@ -37,6 +37,10 @@ pub(crate) const NAMED_BY_ACTIVITY: Subtable<(ActivityId, ItemId), ItemId> =
 /// Holds and triggers, by their first record, that were meant for an item without its activities.
 pub(crate) const ONLY_THIS: Subtable<(ItemId, RecordSeq), ()> = Subtable::new(Number::OnlyThis, "only_this");
 
+/// Triggers that were set on an item and are stored with its activities, each with one of those.
+pub(crate) const TRIGGERED_THROUGH: Subtable<(ItemId, RecordSeq), (RecordSeq, ActivityId)> =
+    Subtable::new(Number::TriggeredThrough, "triggered_through");
+
 /// People's decisions about the keeping of one activity; absent until somebody sets something.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ActivityKeepingRow {
@@ -116,6 +120,15 @@ pub fn current_activities(
 /// The keeping of an activity; empty if nothing was set.
 pub fn read(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<ActivityKeepingRow, RowError> {
     Ok(ACTIVITY_KEEPING.read(rows, activity)?.unwrap_or_default())
+}
+
+/// The triggers that were set on an item, whether they are stored with it or with its activities.
+pub(crate) fn triggers_through(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<TriggerRow>, RowError> {
+    let mut triggers = keeping::read(rows, id)?.triggers;
+    for (seq, activity) in TRIGGERED_THROUGH.values(rows, &id)? {
+        triggers.extend(read(rows, &activity)?.triggers.into_iter().find(|one| one.seq == seq));
+    }
+    Ok(triggers)
 }
 
 /// Sets a trigger on a whole activity.

@@ -11,9 +11,11 @@ use strongroom_types::{
 };
 
 use crate::{
+    base::rules::Rules,
     item::{
         ITEMS, bytes, derived,
         loss::LOSSES,
+        recording::Recording,
         tombstone::{self, Tombstone},
     },
     keeping::{self, Class, KEEPING, RestrictionKind},
@@ -43,8 +45,16 @@ pub enum Limit {
 
 /// None for an id that was never sealed.
 pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Standing>, RowError> {
+    with_limit(rows, id, || limit(rows, id))
+}
+
+fn with_limit(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    limit: impl FnOnce() -> Result<Limit, RowError>,
+) -> Result<Option<Standing>, RowError> {
     if ITEMS.read(rows, &id)?.is_some() {
-        let limit = limit(rows, id)?;
+        let limit = limit()?;
         return Ok(Some(if LOSSES.read(rows, &id)?.is_some() {
             Standing::Lost(limit)
         } else {
@@ -60,9 +70,17 @@ pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Standing>, R
 
 /// The standing of some bytes, with the item that has it. None for bytes that were never sealed.
 pub fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Option<(Standing, ItemId)>, RowError> {
-    let mut greatest = None;
+    let (mut greatest, mut last) = (None, (Recording::default(), Limit::None));
+    let has_recordings = Rules::read(rows)?.protects_recordings();
     for id in bytes::items_with(rows, blake3)? {
-        greatest = greatest.max(of(rows, id)?.map(|standing| (standing, id)));
+        // Copies share their limit, and finding it reads them all.
+        let shared = || {
+            if !last.0.is_of(id) {
+                last = (if has_recordings { Recording::of(rows, id)? } else { Recording::default() }, limit(rows, id)?);
+            }
+            Ok(last.1)
+        };
+        greatest = greatest.max(with_limit(rows, id, shared)?.map(|standing| (standing, id)));
     }
     Ok(greatest)
 }

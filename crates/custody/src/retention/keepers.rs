@@ -100,9 +100,8 @@ impl<'a, R: Rows + ?Sized> Keepers<'a, R> {
         self.now
     }
 
-    /// A faulty camera can write the same bytes a thousand times, and all of those items have one recording.
     pub(crate) fn recording(&self, id: ItemId) -> Result<Rc<Recording>, RowError> {
-        if self.last_recording.borrow().member(id).is_none_or(|member| member.kin != Kin::Same) {
+        if !self.last_recording.borrow().is_of(id) {
             self.last_recording.replace(Rc::new(Recording::of(self.rows, id)?));
         }
         Ok(self.last_recording.borrow().clone())
@@ -221,7 +220,7 @@ impl<'a, R: Rows + ?Sized> Keepers<'a, R> {
                     (!hold.id.as_str().starts_with(hold::OF_REQUEST) && reaches(hold.seq)?).then(|| held(&hold)),
                 );
             }
-            for one in keeping::triggers(rows, &keeping::read(rows, id)?.triggers, self.t)? {
+            for one in keeping::triggers(rows, &shared::triggers_through(rows, id)?, self.t)? {
                 let by = Keeper::Recording(id, Box::new(Keeper::Trigger(one.code.clone(), one.basis.clone(), None)));
                 kept.extend(reaches(one.seq)?.then_some(Kept { by, until: None, seq: one.seq }));
             }

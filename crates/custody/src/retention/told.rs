@@ -243,8 +243,12 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: Kept) -> Result<KeepRe
             let kept = told(rows, &listed(rows, footage)?, Kept { by: *by, until: one.until, seq: one.seq })?;
             let message = msg!("retention-by-footage", footage, reason = kept.message);
             return Ok(KeepReason {
-                text_zh: format!("与所涉资料 {footage} 同期保存：{}", kept.text_zh),
-                text_en: message.frozen(),
+                text_zh: if kept.waits {
+                    String::new()
+                } else {
+                    format!("与所涉资料 {footage} 同期保存：{}", kept.text_zh)
+                },
+                text_en: msg!("retention-by-footage", footage, reason = Message::prose(&kept.text_en)).frozen(),
                 message,
                 ..kept
             });

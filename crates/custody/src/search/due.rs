@@ -50,9 +50,11 @@ pub fn list(
     oldest_part(rows, by)?.iter().for_each(|(profile, from)| old.add(profile, *from));
     let rows = &Meter::new(rows);
     let (keepers, mut due, mut at) = (Keepers::<dyn Rows>::load(rows)?, Vec::new(), page.from);
+    // Many holds must not make the pages short, since each page reads them all again.
+    let cost_max = page.cost_max.saturating_add(rows.cost());
     while let Some(head) = old.first_from(rows, at)? {
         let position = head.position;
-        if at > page.from && (due.len() >= page.size || rows.cost() > page.cost_max) {
+        if at > page.from && (due.len() >= page.size || rows.cost() > cost_max) {
             return Ok((due, Some(position)));
         }
         at = position.next();

@@ -205,7 +205,7 @@ pub(crate) fn refresh(rows: &mut dyn Rows, items: &BTreeSet<ItemId>) -> Result<(
 
 /// Files the next page of items that were sealed before these tables existed. Every tick does.
 pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
-    let page = index::next_page(rows, &FILED)?;
+    let page = index::next_page(rows, &FILED, &())?;
     let touched = page.into_iter().map(|(id, item)| placed(rows, id, Some(item))).collect::<Result<_, _>>()?;
     refile(rows, touched)
 }

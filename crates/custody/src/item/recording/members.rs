@@ -17,7 +17,7 @@ use strongroom_types::{
 use crate::item::{bytes, derived, trace};
 
 /// A part whose bytes more items have says nothing of its film: a black preview, or an empty transcript.
-const SAME_PARTS_MAX: usize = 16;
+pub(crate) const SAME_PARTS_MAX: usize = 16;
 
 /// An item with every item that shows the same content, stored or gone.
 #[derive(Clone, Debug, Default)]
@@ -70,6 +70,11 @@ impl Recording {
 
     pub fn iter(&self) -> impl Iterator<Item = (ItemId, Member)> {
         self.0.iter().map(|(id, member)| (*id, *member))
+    }
+
+    /// Whether [`Self::of`] gives the same for this item. A faulty camera can write the same bytes a thousand times.
+    pub(crate) fn is_of(&self, id: ItemId) -> bool {
+        self.member(id).is_some_and(|member| member.kin == Kin::Same)
     }
 
     #[must_use]

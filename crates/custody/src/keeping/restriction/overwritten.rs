@@ -13,7 +13,7 @@ use crate::{
         scan,
         step::Stop,
     },
-    item::{ITEMS, RECORDS_BY_ITEM, derived, recording::Recording},
+    item::{ITEMS, RECORDS_BY_ITEM, derived},
     keeping::{self, KEEPING, RestrictionKind},
     registers::decision::Decision,
 };
@@ -39,9 +39,7 @@ pub(crate) fn restore(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Sto
     }
     let own = keeping::read(&*decision.rows, id)?.restricted().own;
     unlifted.retain(|kind, _| own.iter().all(|own| own.kind != *kind));
-    if unlifted.is_empty() || Recording::of(&*decision.rows, id)?.stored().next().is_none() {
-        return Ok(());
-    }
+
     for (kind, (first, record)) in unlifted {
         let named = record.text(Fact::Principal).and_then(|by| by.parse::<PrincipalId>().ok());
         let Some(by) = record.stamp.principal.clone().or(named) else { continue };
