@@ -247,6 +247,7 @@ item-awaits-binding = the case system names case { $case } for item { $item }, a
 hint-wait-for-binding = the binding follows within a day
 item-awaits-correction = correction { $correction } would keep the case of item { $item } longer, and is not in force yet
 hint-decide-correction = legal and the head approve or withdraw correction { $correction }
+item-awaits-tie = item { $item } came without its film, and the cluster is still looking for that after an upgrade
 item-awaits-secrecy = item { $item } is a suspected state secret, by record { $record }
 hint-remove-or-clear-secret = have it removed to a classified carrier, or have the suspicion lifted
 item-awaits-inspection = item { $item } has no result yet in inspection { $inspection }

@@ -39,7 +39,7 @@ use crate::{
     field::{naming::NAME_NUMBERS, report, strays},
     holders,
     item::{
-        ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, bytes, companion,
+        ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, bytes,
         derived::{self, DERIVED_ITEMS},
         index, loss, quota,
         recording::{self, RECORDINGS, recording},
@@ -47,7 +47,6 @@ use crate::{
         tombstone::{self, Tombstone},
         trace,
     },
-    keeping,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         backups,
@@ -573,15 +572,10 @@ pub(crate) fn take_out(
         item.description.activity.iter().for_each(|activity| tombstone::SENT_WITH.write(decision.rows, &id, activity));
         decision.gone.insert(id, (item.original.size_bytes, item.original.blake3));
     }
-    if decision.rules.protects_recordings() {
-        if let Some(whole) = derived::source(&*decision.rows, &item.description)? {
-            derived::tie(decision.rows, whole, id);
-        }
-        // With many copies, asking for each one's protection would take long, so any copy counts as a possible restriction.
-        let has_copies = bytes::first_with(&*decision.rows, item.original.blake3, 2)?.len() == 2;
-        if !has_copies && !keeping::in_effect(&*decision.rows, id)?.is_guarded() {
-            companion::forget(decision.rows, id, item);
-        }
+    if let Some(whole) =
+        derived::source(&*decision.rows, &item.description)?.filter(|_| decision.rules.protects_recordings())
+    {
+        derived::tie(decision.rows, whole, id);
     }
     let mut counters = COUNTERS.read(&*decision.rows, &())?.unwrap_or_default();
     counters.items -= 1;

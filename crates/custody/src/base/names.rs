@@ -123,7 +123,7 @@ pub(crate) fn catch_up(rows: &mut dyn Rows, register: Register, table: TableId) 
         .try_for_each(|(key, _)| change(rows, register, String::from_utf8_lossy(key).trim_end_matches('\0'), true))
 }
 
-fn change(rows: &mut dyn Rows, register: Register, name: &str, is_there: bool) -> Result<(), RowError> {
+pub(crate) fn change(rows: &mut dyn Rows, register: Register, name: &str, is_there: bool) -> Result<(), RowError> {
     let (form, mut all) = (form_of(register, name), spellings(rows, register, name)?);
     if all.len() > 1 {
         LOOK_ALIKES.remove(rows, &form);

@@ -15,7 +15,7 @@ use crate::{
         device::{history, numbers},
     },
     item::{
-        ITEMS, ItemRow, bytes, index,
+        Description, ITEMS, ItemRow, bytes, companion, index,
         recording::{self, RECORDINGS},
     },
     registers::{decision::Decision, equipment::DEVICES},
@@ -114,6 +114,9 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
         let times = activity::times(rows, *id)?.remembering(decision.rules, &item.description);
         let user = history::holder_at(rows, device, times.corrected(item.description.recorded_start))?;
         ITEM_TIMES.write(rows, id, &ItemTimesRow { user: user.filter(|_| !item.description.is_taken_over()), ..times });
+        if decision.rules.protects_recordings() {
+            companion::tie(rows, *id, &Description { device: device.clone(), ..item.as_sealed() }, None)?;
+        }
         refiled.push(*id);
     }
     if !refiled.is_empty() {

@@ -15,7 +15,7 @@ use strongroom_types::{
 use super::{Changes, Update};
 use crate::{
     archive::copies,
-    base::{rules::Rules, step::Stop, subtable::SHARED},
+    base::{record::Fact, rules::Rules, step::Stop, subtable::SHARED},
     holders,
     inspection::draw::{TARGETS, TARGETS_BY_ITEM, row::TargetRow},
     item::{
@@ -25,18 +25,23 @@ use crate::{
         recording::Recording,
     },
     keeping::{
-        self, KEEPING, RestrictionKind,
+        self, KEEPING, RestrictionKind, TriggerRow,
         hold::HOLDS_BY_ITEM,
         restriction::{TO_DECIDE, overwritten},
-        shared::{self, ACTIVITIES_BY_ITEM, NAMED_BY_ACTIVITY, TRIGGERED_THROUGH},
+        shared::{self, ACTIVITIES_BY_ITEM, ACTIVITY_KEEPING, NAMED_BY_ACTIVITY, TRIGGERED_THROUGH},
     },
     registers::decision::Decision,
     search::filing,
 };
 
 /// The tables that filling reads, in this order.
-const SOURCES: [(TableId, &[u8]); 4] =
-    [(KEEPING.id, &[]), (HOLDS_BY_ITEM.id, &[]), (TARGETS.id, &[]), (SHARED.id, &[TRIGGERED_THROUGH.number as u8])];
+const SOURCES: [(TableId, &[u8]); 5] = [
+    (KEEPING.id, &[]),
+    (HOLDS_BY_ITEM.id, &[]),
+    (TARGETS.id, &[]),
+    (ACTIVITY_KEEPING.id, &[]),
+    (SHARED.id, &[TRIGGERED_THROUGH.number as u8]),
+];
 
 /// A row of [`KEEPING`] takes all records of its item.
 const ROWS_PER_TICK: usize = 500;
@@ -78,6 +83,9 @@ pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
             if let Some(item) = key.first_chunk().filter(|_| table == KEEPING.id) {
                 overwritten::restore(decision, ItemId::new(*item))?;
             }
+            if table == ACTIVITY_KEEPING.id {
+                trace_triggers(decision, &ACTIVITY_KEEPING.decode(value)?.triggers)?;
+            }
             touched.note(table, key, value)?;
         }
         left -= page.len();
@@ -90,6 +98,18 @@ pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
     FILLED.write(decision.rows, (), &at);
     let now = (decision.next_seq(), decision.wall);
     Ok(touched.file(decision.rows, now)?)
+}
+
+/// Under earlier rules, only the record of a trigger says through which item it was set.
+fn trace_triggers(decision: &mut Decision<'_>, triggers: &[TriggerRow]) -> Result<(), RowError> {
+    for trigger in triggers {
+        let Some(record) = (decision.ledger)(&*decision.rows, trigger.seq)? else { continue };
+        let activity = record.text(Fact::Activity).and_then(|all| all.lines().next()?.parse().ok());
+        if let Some((item, activity)) = record.items.first().zip(activity) {
+            TRIGGERED_THROUGH.write(decision.rows, (*item, trigger.seq), &(trigger.seq, activity));
+        }
+    }
+    Ok(())
 }
 
 impl Touched {

@@ -49,7 +49,7 @@ pub(super) fn restrict_if_suspect(
     let (rows, camera) = (&*decision.rows, &item.description.device);
     let is_suspect = match bytes::SUSPECT.read(rows, &item.original.blake3)? {
         Some(is_suspect) => is_suspect,
-        None => matches!(device::custody(rows, camera)?.place, Place::Sealed(..)),
+        None => matches!(device::custody(rows, camera)?.place, Place::Sealed(..)) && !was_here(decision, id)?,
     };
     let reason = match film.map(|film| standing::of(rows, film)).transpose()?.flatten().zip(film) {
         Some((Standing::Removed(_), film)) => Some(format!("= {film}")),
@@ -113,6 +113,12 @@ pub(super) fn with_film(
         }
     }
     Ok(start)
+}
+
+/// Whether a new item only repeats a stored one. By most roads such bytes make no item, so their camera's seal changes nothing.
+fn was_here(decision: &Decision<'_>, id: ItemId) -> Result<bool, Stop> {
+    let recording = Recording::of(&*decision.rows, id)?;
+    Ok(decision.rules.protects_recordings() && recording.stored().any(|other| other != id && recording.is_of(other)))
 }
 
 fn is_known_by_bytes(decision: &Decision<'_>, about: &Description, original: &UploadEnd) -> bool {

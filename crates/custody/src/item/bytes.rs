@@ -69,7 +69,7 @@ pub fn items_with(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec
     first_with(rows, blake3, limits::PAGE_ROWS_MAX)
 }
 
-pub(crate) fn first_with(
+pub(super) fn first_with(
     rows: &(impl Rows + ?Sized),
     blake3: ItemDigest,
     limit: usize,

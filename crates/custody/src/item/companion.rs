@@ -17,14 +17,15 @@ use crate::{
         subtable::{Number, Subtable},
     },
     item::{
-        Description, ITEMS, ItemRow, derived,
+        Description, ITEMS, derived,
         index::{self, Indexed, Recorded},
         recording::SAME_PARTS_MAX,
         trace,
     },
 };
 
-/// Films, and companions that came without one, by [`name_of`] and their start. Restricted ones stay when they are gone.
+/// Films, and companions that came without one, by [`name_of`] and their start. No row is removed: what is gone
+/// still passes its restrictions and holds on.
 const NAMESAKES: Subtable<(NameDigest, UnixMillis, ItemId), Recorded> = Subtable::new(Number::Namesakes, "namesakes");
 
 const FILED: Subtable<(), Indexed> = Subtable::new(Number::NamesakesFiled, "namesakes_filed");
@@ -32,7 +33,7 @@ const FILED: Subtable<(), Indexed> = Subtable::new(Number::NamesakesFiled, "name
 /// A companion often has only the time of its file, which may be in another zone.
 const APART_MS_MAX: i64 = DAY_MS;
 
-/// Done at the seal of an item. `named` is the film that its sender gave.
+/// Done when an item is sealed, or filed under another camera. `named` is the film that its sender gave.
 pub(crate) fn tie(rows: &mut dyn Rows, id: ItemId, about: &Description, named: Option<ItemId>) -> Result<(), RowError> {
     if about.device.is_desk() || derived::recording_of(about).is_some() {
         return Ok(());
@@ -60,10 +61,15 @@ pub(crate) fn tie(rows: &mut dyn Rows, id: ItemId, about: &Description, named: O
     Ok(())
 }
 
-/// Ties the next page of the items that earlier rules sealed. Disposal does not wait for this, as it reads the whole catalogue.
+/// Ties the next page of the items that earlier rules sealed. It reads the whole catalogue, so only companions wait for it.
 pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
     let page = index::next_page(rows, &FILED.table, &(FILED.number, ()))?;
-    page.iter().try_for_each(|(id, item)| tie(rows, *id, &item.as_sealed(), None))
+    for (id, item) in page {
+        for device in item.filed_before.iter().chain([&item.description.device]) {
+            tie(rows, id, &Description { device: device.clone(), ..item.as_sealed() }, None)?;
+        }
+    }
+    Ok(())
 }
 
 /// Done when the bytes of a stored companion come again. They make no new item, so this one stands beside the other film too.
@@ -85,12 +91,9 @@ pub(crate) fn may_accompany(rows: &dyn Rows, said: &Description, film: ItemId) -
     Ok(ITEMS.read(rows, &film)?.is_some_and(|row| fits(said, &row.description)))
 }
 
-/// Done when an item goes that has no restriction to pass on. A correction may have changed its kind.
-pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) {
-    let about = item.as_sealed();
-    for is_companion in [false, true] {
-        NAMESAKES.remove(rows, (name_of(&about, is_companion), about.recorded_start, id));
-    }
+/// Whether a companion may have a film that [`catch_up`] has not reached yet.
+pub(crate) fn awaits_tie(rows: &(impl Rows + ?Sized), about: &Description) -> Result<bool, RowError> {
+    Ok(about.is_companion() && derived::recording_of(about).is_none() && FILED.read(rows, ())? != Some(Indexed::All))
 }
 
 fn fits(companion: &Description, film: &Description) -> bool {

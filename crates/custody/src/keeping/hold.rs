@@ -263,6 +263,9 @@ pub(crate) fn place_by_rule(
     rule: &str,
 ) -> Result<(), Stop> {
     let found = HOLDS.read(&*decision.rows, &command.hold)?;
+    if found.is_none() && decision.rules.protects_recordings() {
+        names::change(decision.rows, names::Register::Hold, command.hold.as_str(), true)?;
+    }
     let mut row = found.unwrap_or_else(|| standing(command, by, None, decision));
     cover(decision, &mut row, &command.scope, &BTreeSet::new())?;
     decision.record(Act::HoldPlace, rule, command.scope.items.clone(), placed_facts(command));

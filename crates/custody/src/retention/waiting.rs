@@ -20,7 +20,7 @@ use crate::{
         self, InspectionOf,
         draw::{DRAWS, DRAWS_BY_ITEM, TARGETS_BY_ITEM},
     },
-    item::{self, ItemRow},
+    item::{self, ItemRow, companion},
     keeping::{
         asked::{ASKED, ON_LISTS},
         case::{BindingRow, CaseRow},
@@ -55,6 +55,8 @@ pub enum Wait {
     Secret,
     /// Its result in an inspection.
     Inspection(InspectionOf),
+    /// The search for its film, after an upgrade.
+    Tie,
 }
 
 /// The questions that are asked before any term.
@@ -78,6 +80,7 @@ pub(super) fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -
     let doubt = DOUBTS.read(rows, &(item.description.unit.clone(), id))?;
     let mut kept = Vec::from_iter(doubt.map(|doubt| Wait::Doubt(doubt.matters).of(id, item.seq)));
     kept.extend(long_term::unanswered(rows, None, Some(id))?.into_iter().map(|notice| Wait::Prompt.of(id, notice)));
+    kept.extend(companion::awaits_tie(rows, &item.description)?.then(|| Wait::Tie.of(id, item.seq)));
     let targets = TARGETS_BY_ITEM.values(rows, &id)?.into_iter();
     let mut inspections: Vec<_> = targets.map(|seq| (InspectionOf::Target(seq), seq, None)).collect();
     for draw in scan::values(&DRAWS_BY_ITEM, rows, &id)? {
@@ -146,6 +149,7 @@ impl Wait {
             Self::Secret => {
                 ("B10", msg!("item-awaits-secrecy", item, record = seq), msg!("hint-remove-or-clear-secret"))
             }
+            Self::Tie => ("C4", msg!("item-awaits-tie", item), msg!("hint-wait-for-catch-up")),
             Self::Inspection(of) => {
                 let message = msg!("item-awaits-inspection", item, inspection = of);
                 ("C7", message, msg!("hint-enter-inspection-result"))
