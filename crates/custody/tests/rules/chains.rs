@@ -545,6 +545,8 @@ fn what_was_handed_out_is_kept_until_two_offices_release_it_r_000_25b() {
     cluster.done("legal", release.clone());
     assert!(cluster.refusal_to_dispose(QIDONG).is_some(), "one office alone releases nothing");
     cluster.done("head", release);
+    // The session of the copy-out may still be reading.
+    cluster.pass_months(2);
     assert_eq!(cluster.refusal_to_dispose(QIDONG), None);
 }
 

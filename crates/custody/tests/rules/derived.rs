@@ -26,7 +26,7 @@ use crate::{
 const FORM: &[(&str, &str)] = &[("reason", "宣传"), ("produced-by", "王五")];
 
 /// Made of item 3, under the first request.
-fn made(number: u8, method: Method) -> SealOriginal {
+pub(crate) fn made(number: u8, method: Method) -> SealOriginal {
     let mut seal = small(number, "U2");
     let derived = Derivation { from: item(3), method, tool: "ffmpeg 5".to_owned(), request: RequestId(1) };
     let about = &mut seal.open.description;
@@ -46,7 +46,7 @@ fn approved(cluster: &mut Cluster, number: u8) -> RequestId {
 }
 
 /// Item 7 is a clip of item 3, and item 8 a masked copy.
-fn with_derived() -> Cluster {
+pub(crate) fn with_derived() -> Cluster {
     let mut cluster = Cluster::with_items();
     let request = approved(&mut cluster, 3);
     cluster.refused("recorder", made(7, Method::Clip).into(), Reason::OutsideGrant);
@@ -167,10 +167,10 @@ fn a_derived_item_is_kept_restricted_and_removed_with_its_original() {
 }
 
 #[test]
-fn a_pending_removal_of_a_derived_item_does_not_let_its_original_go() {
+fn neither_a_secret_nor_what_was_derived_from_it_is_removed_alone() {
     let (mut cluster, reason) = (with_derived(), "疑似".to_owned());
     cluster.done("legal", RestrictItem { item: item(3), kind: Some(RestrictionKind::SuspectedSecret), reason }.into());
-    cluster.done("legal", removals::propose(&[8]));
+    cluster.refused("legal", removals::propose(&[8]), Reason::WrongState);
     let refusal = cluster.refused("legal", removals::propose(&[3, 7]), Reason::WrongState);
     assert!(refusal.message.english().contains(&item(8).to_string()), "{refusal:?}");
 }

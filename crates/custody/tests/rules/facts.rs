@@ -12,7 +12,6 @@ use strongroom_custody::{
     },
     ingest::statement::CorrectItem,
     item::{Description, query::HoldQuery},
-    retention::Keeper,
     search::filing::CARDS,
 };
 use strongroom_profile::act::Act;
@@ -114,10 +113,13 @@ fn the_seal_has_sources_and_findings_but_no_position_and_a_companion_stays_with_
     assert_eq!(cluster.item(1).findings, ["UNFINISHED"]);
     assert_eq!(known::of(&cluster.rows, item(1), &cluster.item(1)).expect("reads")["rec_end"], known::UNKNOWN);
 
+    cluster.done("legal", crate::holds::on_items("H", &[1]));
     for (number, film, is_tied) in [(2, 1, true), (3, 9, false), (4, 2, false)] {
         let facts = MediaFacts { is_companion: true, companion_of: Some(item(film)), ..MediaFacts::UNKNOWN };
-        seal(&mut cluster, number, |about| about.facts = Some(Box::new(facts)));
-        assert_eq!(cluster.kept(number).iter().any(|kept| matches!(kept.by, Keeper::Footage(..))), is_tied, "{number}");
+        seal(&mut cluster, number, |about| {
+            (about.file_name, about.facts) = ("LOG.GPS".to_owned(), Some(Box::new(facts)))
+        });
+        assert_eq!(cluster.kept(number).iter().any(|kept| kept.by.hold().is_some()), is_tied, "{number}");
         assert_eq!(counted(&cluster, number), [""; 0]);
     }
     let mut long = small(5, "U1");

@@ -201,6 +201,9 @@ pub(crate) fn created() -> CreateCluster {
     }
 }
 
+/// Stands in for the table of the ledger, in the tests that need earlier records.
+const LEDGER: strongroom_types::rows::Table<RecordSeq, Record> = strongroom_types::rows::Table::new(150, "ledger");
+
 /// State, ledger and clocks of one cluster.
 #[derive(Clone)]
 pub(crate) struct Cluster {
@@ -233,6 +236,7 @@ impl Drop for Cluster {
         if !std::thread::panicking() && self.replay.is_some() {
             let kept = digest::sum(&self.rows).expect("reads");
             assert_eq!(kept, digest::recompute(&self.rows).expect("reads"), "the kept sum is not that of the rows");
+            crate::refill::check(self);
         }
     }
 }
@@ -354,6 +358,9 @@ impl Cluster {
 
     /// Somebody with roles that nobody is registered with any more. Who was before still has them.
     pub(crate) fn had(&mut self, name: &str, roles: &[Role]) {
+        // No rule files this name, so the next tick has to.
+        let names = strongroom_custody::indexes::all().find(|index| index.name == "names");
+        crate::refill::clear(&mut self.rows, names.expect("there is one"));
         let (id, roles, formers) = (id::<PrincipalId>(name), roles.to_vec(), Default::default());
         PRINCIPALS_BY_KEY.write(&mut self.rows, &key(name), &id);
         let row = PrincipalRow { id: id.clone(), key: key(name), roles, unit: None, revoked_at: None, formers };
@@ -406,6 +413,16 @@ impl Cluster {
         UPLOADS.read(&self.rows, &item(number)).expect("reads")
     }
 
+    /// Puts the records so far among the rows, as the state machine does.
+    pub(crate) fn store_ledger(&mut self) {
+        for (seq, record) in (0..).map(RecordSeq).zip(&self.records) {
+            LEDGER.write(&mut self.rows, &seq, record);
+            for item in &record.items {
+                strongroom_custody::item::RECORDS_BY_ITEM.write(&mut self.rows, &(*item, seq), &());
+            }
+        }
+    }
+
     pub(crate) fn last_record(&self) -> &Record {
         self.records.last().expect("a record")
     }
@@ -422,7 +439,10 @@ impl Cluster {
         };
         let context = Context { actor: actor.clone(), wall: self.machine_wall(), next_seq, signed };
         let Applied { outcome, records } =
-            strongroom_custody::apply(&mut self.rows, &context, command).expect("rows can be read");
+            strongroom_custody::apply::apply_with_ledger(&mut self.rows, &context, command, |rows, seq| {
+                LEDGER.read(rows, &seq)
+            })
+            .expect("rows can be read");
         match &outcome {
             Ok(answer) => check_granted(command, answer, actor, next_seq, &records),
             Err(refusal) => {
@@ -557,7 +577,8 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
     if !matches!(command, Command::Tick(_)) {
         assert_eq!(first.act, act_of(command));
     }
-    for item in named_items(command) {
+    // A restriction is lifted where it was set, which may be a copy of the item.
+    for item in named_items(command).into_iter().filter(|_| !matches!(command, Command::LiftRestriction(_))) {
         let is_named = followed.iter().chain([first]).any(|record| record.items.contains(&item));
         assert!(is_named, "the record of {command:?} does not name {item}");
     }
@@ -673,7 +694,7 @@ fn act_of(command: &Command) -> Act {
         Command::TriggerActivity(_) => Act::ActivityTrigger,
         Command::AnswerDelay(_) => Act::ActivityDelay,
         Command::RestrictItem(restrict) if restrict.kind.is_some() => Act::ItemRestrict,
-        Command::RestrictItem(_) => Act::ItemUnrestrict,
+        Command::RestrictItem(_) | Command::LiftRestriction(_) => Act::ItemUnrestrict,
         Command::ClassifyItem(_) => Act::ItemClassify,
         Command::CorrectItem(_) => Act::ItemCorrect,
         Command::ReleaseQuarantine(_) => Act::QuarantineRelease,
@@ -832,6 +853,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::ExtendItem(extend) => vec![extend.item],
         Command::TriggerItem(trigger) => vec![trigger.item],
         Command::RestrictItem(restrict) => vec![restrict.item],
+        Command::LiftRestriction(lift) => vec![lift.item],
         Command::ClassifyItem(classify) => vec![classify.item],
         Command::WithdrawItem(withdraw) => vec![withdraw.item],
         Command::CorrectItem(correct) => vec![correct.item],

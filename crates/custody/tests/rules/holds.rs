@@ -68,7 +68,7 @@ fn g3_a_hold_on_an_item_covers_everything_of_its_activity() {
 pub(crate) fn is_held(cluster: &Cluster, number: u8) -> bool {
     let held = cluster.kept(number).iter().any(|kept| matches!(kept.by, Keeper::Hold(..)));
     let refused = cluster.refusal_to_dispose(number).map(|refusal| refusal.reason) == Some(Reason::HoldActive);
-    assert_eq!(held, refused, "a hold is what stands in the way before anything else");
+    assert_eq!(held && !cluster.item(number).quarantined, refused, "only a quarantine is named before a hold");
     held
 }
 

@@ -30,7 +30,7 @@ fn heads(codes: &[&str], unmet: &str) -> BTreeMap<String, HeadResult> {
     codes.iter().map(found).collect()
 }
 
-fn good(of: InspectionOf, number: strongroom_types::ItemId) -> RecordResult {
+pub(crate) fn good(of: InspectionOf, number: strongroom_types::ItemId) -> RecordResult {
     RecordResult {
         of,
         item: number,
@@ -54,7 +54,7 @@ fn bad(cluster: &Cluster, of: InspectionOf, number: strongroom_types::ItemId) ->
     RecordResult { heads, problem, rectification, ..good(of, number) }
 }
 
-fn entered(row: RecordResult) -> Command {
+pub(crate) fn entered(row: RecordResult) -> Command {
     Command::RecordResult(Box::new(row))
 }
 
@@ -70,7 +70,7 @@ fn seq(answer: &Answer) -> RecordSeq {
 }
 
 /// A completed draw of the agency of R-000-27, and what it selected.
-fn sample() -> (Cluster, DrawRow, Vec<strongroom_types::ItemId>) {
+pub(crate) fn sample() -> (Cluster, DrawRow, Vec<strongroom_types::ItemId>) {
     let mut cluster = agencies();
     let row = a_draw(&mut cluster);
     let row = drawn(&mut cluster, &row, 1);

@@ -98,6 +98,7 @@ struct World {
     model: Model,
     /// Items that were removed to a carrier.
     removed: std::collections::BTreeSet<u8>,
+    suspected: std::collections::BTreeSet<u8>,
     /// True time at which each item's floor is over, by the calendar.
     free_from: std::collections::BTreeMap<u8, UnixMillis>,
     /// What an auditor makes of the records alone.
@@ -120,6 +121,7 @@ impl World {
             leader_off_ms: 0,
             model: Model::default(),
             removed: std::collections::BTreeSet::new(),
+            suspected: std::collections::BTreeSet::new(),
             free_from: std::collections::BTreeMap::new(),
             replay,
         }
@@ -531,7 +533,8 @@ impl World {
         if !self.model.items.contains_key(&number) {
             return;
         }
-        let was_restricted = keeping::read(self.rows(), item(number)).expect("reads").last_restriction.is_some();
+        let was_restricted = self.suspected.contains(&number);
+        self.suspected.extend((left_out != 0).then_some(number));
         let removal =
             RemovalId(REMOVALS.scan(self.rows(), &(), None, 1).expect("reads").first().map_or(1, |row| row.1.id.0 + 1));
         let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("a key");
@@ -591,6 +594,22 @@ impl World {
         }
     }
 
+    /// Whether a correction that is not in force would lengthen the term of one of the item's cases beyond `at`.
+    fn awaits_longer_term(&self, number: u8, at: UnixMillis) -> bool {
+        CORRECTIONS.scan(self.rows(), &(), None, usize::MAX).expect("reads").into_iter().any(|(_, row)| {
+            let Mistake::Archive(case, seq, right) = row.mistake else { return false };
+            let stored = CASES.read(self.rows(), &case).expect("reads").expect("a case");
+            let archived = stored.archives.iter().find(|one| one.seq == seq).expect("there");
+            let is_bound = strongroom_custody::keeping::case::CASE_ITEMS
+                .read(self.rows(), &(case, item(number)))
+                .expect("reads")
+                .is_some();
+            let waits = row.withdrawn.is_none() && row.approved.is_none_or(|approved| self.t() < approved.in_force);
+            let outlasts = |was: UnixMillis| archived.end(right).is_none_or(|end| was.max(at) < end);
+            is_bound && waits && archived.end(archived.archive).is_some_and(outlasts)
+        })
+    }
+
     /// What must hold after every step.
     fn check(&self) {
         assert!(self.replicas.iter().all(|rows| *rows == self.replicas[0]), "replicas differ");
@@ -614,7 +633,9 @@ impl World {
                 let product = retention::refuse_kept(self.rows(), item(number), &row, &kept, t);
                 // Corrections come into force with T, not with the time that is asked about.
                 let model = self.model.may_be_disposed_of_at(number, self.t(), t);
-                assert_eq!(product.is_ok(), model, "item {number} at {t}: {product:?} {kept:?}");
+                // A suspicion and a longer term that waits keep an item too, but are no part of its term.
+                let waits = self.suspected.contains(&number) || self.awaits_longer_term(number, t);
+                assert_eq!(product.is_ok(), model && !waits, "item {number} at {t}: {product:?} {kept:?}");
                 assert_eq!(retention::effective_until(&kept).is_some_and(|until| until <= t), model);
                 if t == self.t() && product.is_ok() {
                     let free_from = self.free_from[&number];

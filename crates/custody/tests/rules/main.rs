@@ -31,6 +31,8 @@ mod pending;
 mod profiles;
 mod proposals;
 mod quotas;
+mod recordings;
+mod refill;
 mod registers;
 mod removals;
 mod requests;

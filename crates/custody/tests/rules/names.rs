@@ -99,7 +99,7 @@ fn a_hold_covers_other_spellings_and_names_nothing_unknown() {
         cluster.refused("legal", on_query("H-1", unknown), Reason::NotFound);
     }
     let labelled = |party| HoldQuery { labels: fields(&[("party", party)]), ..HoldQuery::default() };
-    cluster.done("legal", on_query("H-1", labelled("鑫禾餐饮店")));
+    cluster.done("legal", on_query("H-1", labelled("鑫禾餐饮店（江北路店）")));
     assert!(!is_held(&cluster, 1));
     cluster.done("legal", on_query("H-2", labelled(" 鑫禾餐饮店(人民路店)")));
     assert!(is_held(&cluster, 1));

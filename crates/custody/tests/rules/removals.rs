@@ -622,6 +622,8 @@ fn b10_a_disposal_cannot_take_this_path_and_numbers_are_of_one_kind() {
     };
     let refusal = cluster.refused("archivist", propose_batch(1), Reason::InDisposal);
     assert!(refusal.message.english().contains("is in removal RMV-1 already"), "{refusal:?}");
+    cluster.refused("archivist", propose_batch(2), Reason::RetentionActive);
+    cluster.done("secrecy", RestrictItem { item: item(2), kind: None, reason: "不涉密".to_owned() }.into());
     let Answer::Disposal(row) = cluster.done("archivist", propose_batch(2)) else { panic!("no batch") };
     assert_eq!(row.id, BatchId(2));
     cluster.refused(

@@ -204,6 +204,12 @@ pub(crate) fn written_out() -> Vec<Command> {
             reason: "asked for".to_owned(),
         }),
         Command::RestrictItem(RestrictItem { item: item(8), kind: None, reason: "withdrawn".to_owned() }),
+        Command::LiftRestriction(strongroom_custody::keeping::LiftRestriction {
+            item: item(8),
+            kind: Some(RestrictionKind::NonDuty),
+            record: Some(RecordSeq(9)),
+            reason: "on duty".to_owned(),
+        }),
         Command::ClassifyItem(ClassifyItem { item: item(8), class: Class::TradeSecret, basis: "recipe".to_owned() }),
         Command::CorrectItem(CorrectItem {
             item: item(8),

@@ -200,7 +200,9 @@ fn a_further_copy_of_what_two_people_chose_to_keep_is_not_due_at_once() {
 #[test]
 fn bytes_that_another_first_item_still_keeps_have_not_come_back() {
     let mut cluster = disposals::approved(&[1]);
-    cluster.done("station", again(1, 8, |about| about.device = id("D8")));
+    cluster.done("station", again(1, 8, |about| about.activity = Some(id("A-8"))));
+    cluster.refused("custodian", disposals::execute(), Reason::RetentionActive);
+    cluster.pass(200 * DAY);
     cluster.done("custodian", disposals::execute());
     cluster.done("station", again(1, 9, |_| {}));
     assert_eq!((disposals::keeps(&cluster, 1), cluster.item(9).has_returned()), (false, false));
@@ -263,7 +265,7 @@ fn g8_a_request_keeps_the_companions_of_its_film() {
 #[test]
 fn g11_a_class_reaches_twins_and_bytes_that_come_back_after_their_disposal() {
     let class = |cluster: &Cluster, number| {
-        keeping::read(&cluster.rows, item(number)).expect("reads").class.map(|set| set.class)
+        keeping::in_effect(&cluster.rows, item(number)).expect("reads").class.map(|set| set.class)
     };
     let mut cluster = disposals::approved(&[1]);
     cluster.done("legal", ClassifyItem { item: item(1), class: Class::StateSecret, basis: "定密".to_owned() }.into());

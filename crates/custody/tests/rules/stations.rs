@@ -206,7 +206,8 @@ fn an_important_mark_keeps_an_item_until_the_head_answers_also_when_it_comes_lat
         let may_go = |cluster: &Cluster| {
             strongroom_custody::disposal::refuse_kept(&cluster.rows, item(1), &cluster.item(1), cluster.wall).is_ok()
         };
-        assert!(cluster.refusal_to_dispose(1).is_none() && !may_go(&cluster), "only the mark keeps it");
+        let term = strongroom_custody::retention::effective_until(&cluster.kept(1));
+        assert!(term.is_some_and(|until| until < cluster.wall) && !may_go(&cluster), "only the mark keeps it");
         cluster.done(
             "unit-head",
             Command::AcknowledgeNotice(AcknowledgeNotice { unit: id("U1"), notice, opinion: "误按".to_owned() }),

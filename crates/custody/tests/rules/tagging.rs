@@ -60,12 +60,12 @@ pub(crate) fn matter(number: &str, officer: &str, start: UnixMillis) -> Matter {
     }
 }
 
-fn post(matters: &[Matter], is_complete: bool) -> Command {
+pub(crate) fn post(matters: &[Matter], is_complete: bool) -> Command {
     PostMatters { matters: matters.to_vec(), is_complete }.into()
 }
 
 /// Forty minutes from a time on the camera's clock.
-fn recording(number: u8, camera: &str, shown: UnixMillis) -> Command {
+pub(crate) fn recording(number: u8, camera: &str, shown: UnixMillis) -> Command {
     let mut seal = small(number, "U1");
     seal.open.description = Description {
         device: id(camera),
@@ -77,7 +77,7 @@ fn recording(number: u8, camera: &str, shown: UnixMillis) -> Command {
     Command::SealOriginal(seal)
 }
 
-fn answer(number: u8, activity: Option<&str>) -> Command {
+pub(crate) fn answer(number: u8, activity: Option<&str>) -> Command {
     AnswerDoubts { items: vec![item(number)], activity: activity.map(id) }.into()
 }
 
@@ -96,7 +96,7 @@ fn doubt(cluster: &Cluster, number: u8) -> Option<Doubt> {
 }
 
 /// The recorder has had D1 since an hour after the start, and docks it after six. Answers when their matter began.
-fn docked() -> (Cluster, UnixMillis) {
+pub(crate) fn docked() -> (Cluster, UnixMillis) {
     let mut cluster = held();
     cluster.pass(5 * HOUR);
     cluster.done("station", dock(0, 1));
@@ -104,7 +104,7 @@ fn docked() -> (Cluster, UnixMillis) {
 }
 
 /// With recording 9 bound to M-1.
-fn tagged() -> (Cluster, Matter) {
+pub(crate) fn tagged() -> (Cluster, Matter) {
     let (mut cluster, start) = docked();
     let said = matter("M-1", "recorder", start);
     cluster.done("station", recording(9, "D1", start));

@@ -25,7 +25,7 @@ use crate::{
 
 const LONG_AGO: UnixMillis = UnixMillis(START.0 - 1400 * DAY);
 
-fn open(custodian: &str) -> Command {
+pub(crate) fn open(custodian: &str) -> Command {
     OpenTakeover { name: "old".to_owned(), system: "原执法记录仪平台".to_owned(), custodian: id(custodian) }.into()
 }
 
@@ -33,7 +33,7 @@ fn backdate() -> Command {
     BackdateTakeover { name: "old".to_owned(), reason: "原系统时间可靠".to_owned() }.into()
 }
 
-fn take(number: u8, camera: &str, start_source: Source, claims: &[(&str, &str)]) -> Command {
+pub(crate) fn take(number: u8, camera: &str, start_source: Source, claims: &[(&str, &str)]) -> Command {
     let mut seal = small(number, "U1");
     seal.open.description = Description {
         device: id(camera),

@@ -51,7 +51,7 @@ fn merge(units: &[&str], into: &str) -> UnitChange {
     UnitChange::Merge(units.iter().map(|name| unit(name)).collect(), unit(into))
 }
 
-fn abolish(name: &str, successor: &str) -> UnitChange {
+pub(crate) fn abolish(name: &str, successor: &str) -> UnitChange {
     UnitChange::Abolish(unit(name), unit(successor))
 }
 
@@ -78,7 +78,7 @@ fn proposed(cluster: &mut Cluster, change: UnitChange) -> RecordSeq {
 
 /// Proposes, approves and lets a day pass.
 #[track_caller]
-fn effect(cluster: &mut Cluster, change: UnitChange) {
+pub(crate) fn effect(cluster: &mut Cluster, change: UnitChange) {
     let seq = proposed(cluster, change);
     cluster.done("head", approve(seq));
     cluster.pass(DAY);

@@ -1,0 +1,216 @@
+//! A hold keeps what the catalogue shows or has shown, and the visit that is named later.
+
+use strongroom_custody::{
+    Command,
+    command::{AttachItem, CorrectActivity, CorrectItem, ReleaseQuarantine, RevokePrincipal, TriggerItem},
+    field::activity::row::Corrected,
+    item::query::HoldQuery,
+    keeping::hold::{self, HoldScope},
+};
+use strongroom_profile::{acts::RequestAct, inbox::Kind};
+use strongroom_types::Reason;
+
+use super::{file, film, is_held, log, may_go, send, sent};
+use crate::{
+    activities, corrections, devices, disposals,
+    fixture::{Cluster, DAY, HOUR, MINUTE, START, fields, id, item, small, submit},
+    holds::{on_items, on_query, place, release},
+    inboxes, tagging, units,
+};
+
+fn covers(cluster: &Cluster, query: HoldQuery, number: u8) -> bool {
+    let mut cluster = cluster.clone();
+    cluster.done("legal", on_query("H", query));
+    is_held(&cluster, number)
+}
+
+fn labelled(name: &str, value: &str) -> HoldQuery {
+    HoldQuery { labels: fields(&[(name, value)]), ..HoldQuery::default() }
+}
+
+fn worded(text: &str) -> HoldQuery {
+    HoldQuery { text: text.to_owned(), ..HoldQuery::default() }
+}
+
+pub(super) fn attach(cluster: &mut Cluster, numbers: &[u8]) {
+    for number in numbers {
+        let attach = AttachItem { activity: id("A-1"), item: item(*number), phase: None, angle: None, detach: None };
+        cluster.done("custodian", attach.into());
+    }
+}
+
+pub(super) fn whole(name: &str, number: u8) -> Command {
+    place(name, HoldScope { items: vec![item(number)], whole_activities: true, ..HoldScope::default() })
+}
+
+pub(super) fn revoke(cluster: &mut Cluster, name: &str) {
+    cluster.done("security", RevokePrincipal { principal: id(name), reason: "密钥被盗".to_owned() }.into());
+}
+
+#[test]
+fn a_hold_matches_every_text_that_was_ever_shown() {
+    let (mut cluster, _) = tagging::tagged();
+    for to in [Corrected::Party("吕记餐饮店".to_owned()), Corrected::Matter("油烟".to_owned())] {
+        cluster.done("custodian", CorrectActivity { activity: id("M-1"), to, reason: "笔误".to_owned() }.into());
+    }
+    let day = &START.to_string()[..10];
+    for (name, value, is_covered) in [
+        ("officer", "recorder", true),
+        ("执法人员", "ZF-recorder", true),
+        ("cert_numbers", "ZF-rec", true),
+        ("officer", "南门", false),
+        ("place", "南门 市场", true),
+        ("place", "南门 广场", false),
+        ("party", "luji", true),
+        ("party", "lvji", true),
+        ("party", "记吕", false),
+        ("party", "无特定相对人", true),
+        ("party", "", false),
+        ("content", "占道", true),
+        ("department", "U1 中队", true),
+        ("department", "中队", false),
+        ("device_no", "U1 中队", false),
+        ("inspect_date", day, true),
+    ] {
+        assert_eq!(covers(&cluster, labelled(name, value), 9), is_covered, "{name}={value}");
+    }
+    let sha256 = cluster.item(9).original.sha256.to_string();
+    for (text, is_covered) in [
+        ("nanmen 油烟", true),
+        ("nanmen 噪声", false),
+        ("mov0001.mp4", true),
+        ("09090909", true),
+        (&sha256, true),
+        (day, false),
+    ] {
+        assert_eq!(covers(&cluster, worded(text), 9), is_covered, "{text}");
+    }
+    for nothing in [" ", "-", "a b c d e f g h i"] {
+        cluster.refused("legal", on_query("H", worded(nothing)), Reason::InvalidArgument);
+    }
+}
+
+#[test]
+fn a_hold_matches_the_holder_and_the_corrected_time_that_a_correction_has_replaced() {
+    let mut cluster = devices::held();
+    cluster.pass(5 * HOUR);
+    cluster.done("station", devices::dock(HOUR, 1));
+    cluster.done("station", tagging::recording(9, "D1", START.plus_ms(3 * HOUR)));
+    let before = |to| HoldQuery { to: Some(START.plus_ms(to)), ..HoldQuery::default() };
+    assert_eq!([2 * HOUR, 2 * HOUR + 1].map(|to| covers(&cluster, before(to), 9)), [false, true]);
+    let (start, reason) = (Some(START.plus_ms(-MINUTE)), "校时".to_owned());
+    cluster.done("custodian", CorrectItem { item: item(9), start, end: None, media_type: None, reason }.into());
+    assert!(covers(&cluster, labelled("officer", "recorder"), 9));
+}
+
+#[test]
+fn a_hold_on_a_unit_covers_its_predecessor_and_what_its_successor_records_since() {
+    let mut cluster = Cluster::with_items();
+    units::effect(&mut cluster, units::abolish("U1", "U2"));
+    send(&mut cluster, [small(6, "U2").into()]);
+    let of =
+        |unit| [1, 3, 6, 5].map(|it| covers(&cluster, HoldQuery { unit: Some(id(unit)), ..HoldQuery::default() }, it));
+    assert_eq!([of("U1"), of("U2")], [[true, false, true, false], [true, true, true, false]]);
+}
+
+#[test]
+fn a_hold_or_a_trigger_reaches_a_visit_that_is_named_later_unless_it_was_for_one_item() {
+    let trigger =
+        |whole_activity| TriggerItem {
+            item: item(1), code: "t1".to_owned(), basis: "投诉".to_owned(), whole_activity
+        };
+    for (decisions, reaches) in [
+        (vec![whole("H", 1)], true),
+        (vec![whole("H", 3)], true),
+        (vec![on_items("H", &[1])], false),
+        (vec![on_items("H", &[1]), on_items("H", &[1])], false),
+        (vec![on_items("H", &[1]), whole("H", 1)], true),
+        (vec![whole("H", 1), on_items("H", &[1])], true),
+        (vec![trigger(true).into()], true),
+        (vec![trigger(false).into()], false),
+    ] {
+        let mut cluster = sent([film(1, 1), film(2, 2), log(3, 3, 1), log(4, 4, 2)]);
+        decisions.iter().for_each(|decision| drop(cluster.done("legal", decision.clone())));
+        cluster.done("recorder", activities::open("A-1", "U1"));
+        attach(&mut cluster, &[1, 2]);
+        cluster.pass(200 * DAY);
+        assert_eq!([1, 2, 4].map(|it| !may_go(&cluster, it)), [true, reaches, reaches], "{decisions:?}");
+        assert_eq!(cluster.kept(1).len(), 2, "the minimum, and the decision once");
+    }
+}
+
+#[test]
+fn a_signature_that_has_lapsed_or_is_a_revoked_persons_releases_no_hold() {
+    let ends: [fn(&mut Cluster); 2] = [|cluster| cluster.pass(31 * DAY), |cluster| revoke(cluster, "legal")];
+    for end in ends {
+        let mut cluster = sent([film(1, 1)]);
+        cluster.done("legal", on_items("H", &[1]));
+        cluster.done("legal", release("H"));
+        let missing = |it: &Cluster| {
+            let row = hold::read(&it.rows, &id("H")).expect("reads");
+            hold::still_missing(&hold::as_it_counts(&it.rows, row, it.wall).expect("reads")).len()
+        };
+        assert_eq!(missing(&cluster), 1);
+        end(&mut cluster);
+        assert_eq!(missing(&cluster), 2);
+        assert!(inboxes::of(&cluster, "head").entries.iter().all(|entry| entry.kind != Kind::ReleaseHold));
+        cluster.done("head", release("H"));
+        assert!(is_held(&cluster, 1));
+    }
+}
+
+#[test]
+fn a_revoked_persons_waiting_signature_completes_no_other_decision() {
+    let (mut cluster, [mistake, ..]) = corrections::mistaken();
+    send(&mut cluster, [file(9, 9, 1000, |about| about.device = id("D9"))]);
+    cluster.pass(200 * DAY);
+    cluster.done("archivist", disposals::propose(&[2]));
+    cluster.pass(8 * DAY);
+    let request =
+        cluster.request("recorder", submit(RequestAct::Copy, &[3], &[("reason", "诉讼"), ("produced-by", "王五")]));
+    let admit = Command::from(ReleaseQuarantine { item: item(9), reason: "借用".to_owned() });
+    cluster.approve("legal", request);
+    cluster.done("legal", corrections::propose(mistake));
+    cluster.done("legal", disposals::approve());
+    cluster.done("unit-head", admit.clone());
+    ["legal", "unit-head"].into_iter().for_each(|name| revoke(&mut cluster, name));
+
+    cluster.refused(
+        "approver",
+        strongroom_custody::request::ApproveRequest { request }.into(),
+        Reason::ApprovalMissing,
+    );
+    cluster.refused("head", corrections::approve(1), Reason::ApprovalMissing);
+    cluster.refused("head", disposals::approve(), Reason::ApprovalMissing);
+    cluster.done("custodian", admit);
+    assert!(cluster.item(9).quarantined);
+}
+
+#[test]
+fn a_trigger_on_a_film_of_one_visit_reaches_a_second_visit() {
+    let mut cluster = sent([small(1, "U1").into(), film(2, 2)]);
+    cluster.done(
+        "legal",
+        TriggerItem { item: item(1), code: "t1".to_owned(), basis: "投诉".to_owned(), whole_activity: true }.into(),
+    );
+    cluster.done("recorder", activities::open("A-1", "U1"));
+    attach(&mut cluster, &[1, 2]);
+    cluster.pass(200 * DAY);
+    assert!(!may_go(&cluster, 2));
+}
+
+/// Holds match by readings, so replicas with different tables would erase different items.
+#[test]
+fn every_character_has_the_readings_of_rules_version_6() {
+    let mut hasher = blake3::Hasher::new();
+    for character in '\0'..=char::MAX {
+        for reading in pinyin::ToPinyinMulti::to_pinyin_multi(&character).into_iter().flatten() {
+            hasher.update(format!("{character}{}", reading.plain()).as_bytes());
+        }
+    }
+    assert_eq!(
+        &hasher.finalize().to_hex()[..16],
+        "f346d5fb512cf512",
+        "an update of `pinyin` needs a new rules version"
+    );
+}

@@ -1,0 +1,161 @@
+//! An open question keeps an item until it is answered, and is no part of its term.
+
+use std::{collections::BTreeSet, fs, path::Path};
+
+use strongroom_custody::{
+    command::{AcknowledgeNotice, LabelItem, TargetInspection},
+    inspection::InspectionOf,
+    keeping::{
+        RestrictionKind,
+        case::{Archive, Term},
+        correction::Mistake,
+    },
+    retention::{self, Keeper, Wait},
+};
+use strongroom_profile::inbox::Kind;
+use strongroom_types::{CorrectionId, RecordSeq, media_facts::Source, takeover::CASE};
+
+use super::{
+    dispose, file, film,
+    holds::revoke,
+    log, may_go, number,
+    restrictions::{lift, restrict},
+    send, sent,
+};
+use crate::{
+    cases, corrections, draws,
+    fixture::{Cluster, DAY, START, id, item},
+    inboxes, inspections, tagging, takeovers,
+};
+
+/// What an item waits for. If no term keeps it, the refusal of its disposal must be among the explanations.
+fn waits(cluster: &Cluster, number: u8) -> Vec<Wait> {
+    let kept = cluster.kept(number);
+    let wait = |by: &Keeper| if let Keeper::Waiting(_, wait) = by.root() { Some(wait.clone()) } else { None };
+    let waits: Vec<_> = kept.iter().filter_map(|one| wait(&one.by)).collect();
+    if retention::effective_until(&kept).is_some_and(|until| until <= cluster.wall) {
+        assert_eq!(may_go(cluster, number), waits.is_empty());
+        let told = retention::explain(&cluster.rows, &cluster.item(number), kept).expect("reads");
+        let refusal = cluster.refusal_to_dispose(number).map(|refusal| refusal.message.english());
+        assert!(
+            refusal.is_none_or(|refusal| told.iter().any(|it| it.waits && refusal.ends_with(&it.message.english())))
+        );
+    }
+    waits
+}
+
+fn next_seq(cluster: &Cluster) -> RecordSeq {
+    RecordSeq(cluster.records.len() as u64)
+}
+
+#[test]
+fn a_mark_and_a_suspicion_keep_the_log_too_and_leave_its_term() {
+    let marked = file(1, 1, 1000, |about| about.file_name = "A_IMP.MP4".to_owned());
+    let mut cluster = sent([marked, log(2, 2, 1), film(3, 3), log(4, 4, 3)]);
+    restrict(&mut cluster, 3, RestrictionKind::SuspectedSecret, "疑似");
+    restrict(&mut cluster, 3, RestrictionKind::NonDuty, "非执法内容");
+    cluster.pass(200 * DAY);
+    assert_eq!([2, 4].map(|it| waits(&cluster, it)), [[Wait::Mark], [Wait::Secret]]);
+    assert_eq!(retention::effective_until(&cluster.kept(2)), cluster.item(2).retention.floor_until);
+    cluster.done("secrecy", lift(3, Some(RestrictionKind::SuspectedSecret), None));
+    assert!(may_go(&cluster, 4));
+}
+
+#[test]
+fn a_binding_that_waits_and_a_doubt_keep_a_film() {
+    let (mut cluster, start) = tagging::docked();
+    cluster.done("station", tagging::recording(9, "D1", start));
+    cluster.pass(200 * DAY);
+    cluster.done("system", tagging::post(&[tagging::matter("M-1", "recorder", start)], false));
+    assert_eq!(waits(&cluster, 9), [Wait::Binding(id("M-1"))]);
+    let mut bound = cluster.clone();
+    bound.done("legal", cases::bind("M-1", &[9]));
+    assert_eq!(waits(&bound, 9), []);
+    cluster.done("system", tagging::post(&[tagging::matter("M-2", "recorder", start)], true));
+    assert_eq!(waits(&cluster, 9), [Wait::Doubt(vec![id("M-1"), id("M-2")])]);
+    cluster.done("recorder", tagging::answer(9, None));
+    assert!(may_go(&cluster, 9));
+}
+
+#[test]
+fn only_a_correction_that_lengthens_a_term_keeps_while_it_waits() {
+    for (term, keeps) in
+        [(Term::Months(120), true), (Term::Permanent, true), (Term::Months(2), false), (Term::Months(1), false)]
+    {
+        let mut cluster = cases::with_case();
+        let archived = next_seq(&cluster);
+        cluster.done("legal", cases::archive("C-1", START, Some(Term::Months(2))));
+        cluster
+            .done("legal", corrections::propose(Mistake::Archive(id("C-1"), archived, Archive { date: START, term })));
+        assert_eq!(waits(&cluster, 1) == [Wait::Correction(CorrectionId(1))], keeps, "{term}");
+        cluster.pass(200 * DAY);
+        let mut approved = cluster.clone();
+        approved.done("head", corrections::approve(1));
+        [&mut cluster, &mut approved].into_iter().for_each(|cluster| revoke(cluster, "legal"));
+        assert_eq!((may_go(&cluster, 1), may_go(&approved, 1)), (true, !keeps));
+    }
+}
+
+#[test]
+fn a_complaint_keeps_until_its_result_and_a_spot_check_for_ninety_days() {
+    let (mut cluster, draw, drawn) = inspections::sample();
+    let (first, of) = (number(drawn[0]), InspectionOf::Target(next_seq(&cluster)));
+    let target = TargetInspection { items: vec![drawn[0]], complaint: "12345".to_owned(), reason: "投诉".to_owned() };
+    cluster.done(draw.inspector.as_str(), target.into());
+    cluster.pass(90 * DAY - 1);
+    assert_eq!(waits(&cluster, first), [of, InspectionOf::Draw(draw.id)].map(Wait::Inspection));
+    cluster.pass(1);
+    assert_eq!(waits(&cluster, first), [Wait::Inspection(of)]);
+    cluster.pass(400 * DAY);
+    assert_eq!(waits(&cluster, first), [Wait::Inspection(of)]);
+    let mut left = cluster.clone();
+    revoke(&mut left, draw.inspector.as_str());
+    let is_told = |it: &Cluster| inboxes::of(it, "legal").entries.iter().any(|entry| entry.kind == Kind::EnterResults);
+    assert!(is_told(&left) && !is_told(&cluster));
+    cluster.done(draw.inspector.as_str(), inspections::entered(inspections::good(of, drawn[0])));
+    assert!(may_go(&cluster, first));
+}
+
+#[test]
+fn the_word_complaint_keeps_a_film_until_the_head_has_answered() {
+    let mut cluster = draws::agencies();
+    send(&mut cluster, [file(20, 20, 1000, |about| about.unit = id("Q"))]);
+    cluster.pass(400 * DAY);
+    for number in [1, 20] {
+        let (notice, name, value) = (next_seq(&cluster), "note".to_owned(), "当事人投诉".to_owned());
+        cluster.done("custodian", LabelItem { item: item(number), name, value }.into());
+        assert_eq!(waits(&cluster, number), [Wait::Prompt]);
+        cluster.done("unit-head", AcknowledgeNotice { unit: id("Q"), notice, opinion: "与本案无关".to_owned() }.into());
+        assert!(may_go(&cluster, number));
+    }
+}
+
+#[test]
+fn the_case_that_an_old_store_names_keeps_a_film_in_quarantine() {
+    let mut cluster = sent([film(20, 9), film(21, 8)]);
+    dispose(&mut cluster, &[20, 21]);
+    cluster.done("legal", cases::open("C-1", "U1"));
+    cluster.done("legal", takeovers::open("custodian"));
+    cluster.done("custodian", takeovers::take(9, "D1", Source::Typed, &[(CASE, "C-1")]));
+    cluster.done("custodian", takeovers::take(8, "D1", Source::Typed, &[]));
+    send(&mut cluster, [file(22, 8, 1000, |about| drop(about.labels.insert(CASE.to_owned(), "C-1".to_owned())))]);
+    cluster.pass(100 * DAY);
+    assert_eq!([9, 8, 22].map(|it| may_go(&cluster, it)), [false, true, true]);
+}
+
+/// A doubt once went with its film, because nobody had asked this of its table.
+#[test]
+fn every_table_says_whether_its_rows_keep_footage() {
+    let (mut open, mut tables) = (vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("src")], BTreeSet::new());
+    while let Some(path) = open.pop() {
+        let Ok(text) = fs::read_to_string(&path) else {
+            open.extend(fs::read_dir(path).expect("a folder").map(|entry| entry.expect("reads").path()));
+            continue;
+        };
+        let declared = text.split("able::new(").skip(1).filter_map(|rest| rest.split(')').next()?.split('"').nth(1));
+        tables.extend(declared.map(str::to_owned));
+    }
+    let lines = include_str!("../../../src/retention/tables.txt").lines().filter(|line| line.starts_with(' '));
+    let listed: BTreeSet<_> = lines.flat_map(str::split_whitespace).map(str::to_owned).collect();
+    assert_eq!(&tables ^ &listed, BTreeSet::new(), "say in src/retention/tables.txt whether these keep footage");
+}

@@ -1,0 +1,211 @@
+//! Restrictions add up, reach the recording, and are lifted one by one.
+
+use strongroom_custody::{
+    Command, Fact,
+    keeping::{
+        self, Class, ClassifyItem, LiftRestriction, RestrictItem,
+        RestrictionKind::{self, NonDuty, PersonalInformation, SuspectedSecret},
+    },
+    request::{self, reading},
+    search::Query,
+};
+use strongroom_profile::{acts::RequestAct, inbox::Kind};
+use strongroom_types::{Reason, RecordSeq};
+
+use super::{dispose, file, film, is_open, log, loose, send, sent};
+use crate::{
+    corrections, derived,
+    fixture::{Cluster, DAY, id, item, submit},
+    inboxes::told,
+    removals, searches,
+};
+
+pub(super) fn restrict(cluster: &mut Cluster, number: u8, kind: RestrictionKind, reason: &str) -> RecordSeq {
+    let seq = RecordSeq(cluster.records.len() as u64);
+    cluster.done("legal", RestrictItem { item: item(number), kind: Some(kind), reason: reason.to_owned() }.into());
+    seq
+}
+
+pub(super) fn lift(number: u8, kind: Option<RestrictionKind>, record: Option<RecordSeq>) -> Command {
+    LiftRestriction { item: item(number), kind, record, reason: "已核实".to_owned() }.into()
+}
+
+pub(super) fn kinds(cluster: &Cluster, number: u8) -> Vec<RestrictionKind> {
+    let protection = keeping::in_effect(&cluster.rows, item(number)).expect("reads");
+    let kinds: Vec<_> = protection.restrictions.iter().map(|(_, one)| one.kind).collect();
+    assert_eq!(protection.strongest(), kinds.first().copied());
+    kinds
+}
+
+pub(super) fn classify(number: u8, class: Class) -> Command {
+    ClassifyItem { item: item(number), class, basis: "审查意见".to_owned() }.into()
+}
+
+pub(super) fn class(cluster: &Cluster, number: u8) -> Class {
+    keeping::in_effect(&cluster.rows, item(number)).expect("reads").class.map_or(Class::Open, |set| set.class)
+}
+
+#[test]
+fn each_restriction_is_lifted_alone_and_by_its_own_offices() {
+    let mut cluster = sent([film(1, 1)]);
+    cluster.refused("legal", lift(1, None, None), Reason::WrongState);
+    restrict(&mut cluster, 1, SuspectedSecret, "张三申请");
+    assert_eq!(cluster.last_record().text(Fact::Form), None);
+    let first = restrict(&mut cluster, 1, PersonalInformation, "张三申请");
+    assert!(cluster.last_record().text(Fact::Form).is_some_and(|all| all.contains("suspected-secret")));
+    restrict(&mut cluster, 1, PersonalInformation, "李四申请");
+    restrict(&mut cluster, 1, PersonalInformation, "李四申请");
+    assert_eq!(kinds(&cluster, 1), [SuspectedSecret, PersonalInformation, PersonalInformation]);
+
+    for unclear in [lift(1, None, None), lift(1, Some(PersonalInformation), None), lift(1, Some(NonDuty), Some(first))]
+    {
+        let refusal = cluster.refused("legal", unclear, Reason::WrongState);
+        assert!(refusal.message.english().contains(&first.to_string()), "{refusal:?}");
+    }
+    cluster.refused("custodian", lift(1, Some(SuspectedSecret), None), Reason::RoleNotAllowed);
+    cluster.refused("secrecy", lift(1, None, Some(first)), Reason::RoleNotAllowed);
+    cluster.done("custodian", lift(1, None, Some(first)));
+    assert_eq!(cluster.last_record().text(Fact::After), Some("suspected-secret"));
+    cluster.done("secrecy", lift(1, Some(SuspectedSecret), None));
+    assert_eq!(kinds(&cluster, 1), [PersonalInformation]);
+    cluster.done("custodian", lift(1, None, None));
+    assert!(is_open(&cluster, 1));
+}
+
+#[test]
+fn a_request_says_that_a_suspicion_has_ended_it_whatever_is_added() {
+    let mut cluster = Cluster::with_items();
+    let form = [("reason", "诉讼"), ("produced-by", "王五")];
+    let asked = [("legal", 1), ("recorder", 3), ("recorder", 3)]
+        .map(|(who, number)| cluster.request(who, submit(RequestAct::Copy, &[number], &form)));
+    cluster.approve("approver", asked[0]);
+    cluster.approve("legal", asked[1]);
+    let ended = |cluster: &Cluster| {
+        let of = |id| reading::ended(&cluster.rows, &request::read(&cluster.rows, id).expect("reads")).expect("reads");
+        asked.map(|id| of(id).map(|why| why.reason))
+    };
+    assert_eq!(ended(&cluster), [None; 3]);
+    for number in [1, 3] {
+        restrict(&mut cluster, number, SuspectedSecret, "疑似");
+        restrict(&mut cluster, number, PersonalInformation, "申请");
+    }
+    cluster.refused("archivist", derived::hand_out(1, asked[0]), Reason::GrantEnded);
+    cluster.approve("legal", asked[2]);
+    assert_eq!(ended(&cluster), [Some(Reason::GrantEnded), Some(Reason::GrantEnded), None]);
+}
+
+#[test]
+fn a_restriction_reaches_copies_that_come_before_and_after_it_and_hides_their_words() {
+    let mut cluster = sent([film(1, 1), film(2, 1), film(5, 5)]);
+    restrict(&mut cluster, 1, NonDuty, "非执法内容");
+    send(&mut cluster, [film(3, 1), log(4, 4, 2)]);
+    let found =
+        |it: &Cluster| searches::found(it, "inspector", &Query { place: "north".to_owned(), ..Query::default() });
+    assert_eq!((found(&cluster), [1, 2, 3, 4].map(|it| is_open(&cluster, it))), (vec![5], [false; 4]));
+    cluster.done("custodian", lift(3, None, None));
+    assert_eq!(found(&cluster).len(), 5);
+}
+
+#[test]
+fn a_secret_in_a_clip_closes_the_film_until_an_office_releases_that() {
+    let mut cluster = derived::with_derived();
+    let record = restrict(&mut cluster, 7, SuspectedSecret, "字幕涉密");
+    assert_eq!([3, 7, 8, 4].map(|it| is_open(&cluster, it)), [false, false, false, true]);
+    assert!(told(&cluster, Kind::DecideRestriction).contains("secrecy"));
+    cluster.refused("legal", removals::propose(&[7]), Reason::WrongState);
+    cluster.refused("secrecy", lift(3, None, None), Reason::WrongState);
+    cluster.done("secrecy", lift(8, None, Some(record)));
+    assert_eq!([3, 7, 8].map(|it| is_open(&cluster, it)), [false, false, true]);
+    cluster.done("secrecy", lift(3, None, Some(record)));
+    assert_eq!([3, 7, 8].map(|it| is_open(&cluster, it)), [true, false, true]);
+    cluster.done("legal", removals::propose(&[7]));
+    assert_eq!(told(&cluster, Kind::DecideRestriction), "");
+}
+
+#[test]
+fn only_a_masked_copy_is_released_from_the_restriction_of_its_original() {
+    let mut cluster = derived::with_derived();
+    let record = restrict(&mut cluster, 3, PersonalInformation, "申请");
+    cluster.refused("legal", lift(7, None, Some(record)), Reason::WrongState);
+    cluster.done("legal", lift(8, None, Some(record)));
+    assert_eq!([3, 7, 8].map(|it| is_open(&cluster, it)), [false, false, true]);
+    restrict(&mut cluster, 7, PersonalInformation, "申请");
+    restrict(&mut cluster, 3, SuspectedSecret, "疑似");
+    cluster.done("legal", removals::propose(&[3, 7, 8]));
+}
+
+#[test]
+fn a_restriction_outlasts_its_item_and_can_still_be_lifted() {
+    let mut cluster = sent([film(1, 1), log(2, 2, 1), film(3, 1), log(4, 4, 3)]);
+    let record = restrict(&mut cluster, 1, NonDuty, "非执法内容");
+    dispose(&mut cluster, &[1, 2]);
+    assert_eq!([1, 2, 3, 4].map(|it| kinds(&cluster, it)), [[NonDuty]; 4]);
+    cluster.refused("custodian", lift(3, None, None), Reason::WrongState);
+    cluster.done("custodian", lift(3, None, Some(record)));
+    assert!(is_open(&cluster, 3) && is_open(&cluster, 4));
+}
+
+#[test]
+fn a_class_reaches_copies_and_parts_and_only_a_state_secret_goes_up() {
+    let mut cluster = sent([film(1, 1), log(2, 2, 1), film(3, 1)]);
+    let classes = |cluster: &Cluster| [1, 2, 3].map(|it| class(cluster, it));
+    cluster.done("legal", classify(2, Class::PersonalPrivacy));
+    assert_eq!(classes(&cluster), [Class::Open, Class::PersonalPrivacy, Class::Open]);
+    cluster.done("legal", classify(1, Class::TradeSecret));
+    assert_eq!(classes(&cluster), [Class::TradeSecret; 3]);
+    cluster.refused("legal", classify(3, Class::Open), Reason::WrongState);
+    cluster.done("legal", classify(3, Class::TradeSecret));
+    cluster.done("legal", classify(3, Class::Open));
+    cluster.refused("legal", classify(3, Class::Open), Reason::WrongState);
+    cluster.done("legal", classify(2, Class::StateSecret));
+    assert_eq!(classes(&cluster), [Class::StateSecret; 3]);
+    assert!(!is_open(&cluster, 3) && keeping::in_effect(&cluster.rows, item(3)).expect("reads").is_guarded());
+    cluster.done("legal", classify(1, Class::Open));
+    assert_eq!(classes(&cluster), [Class::Open, Class::StateSecret, Class::Open]);
+}
+
+#[test]
+fn one_unit_does_not_release_the_film_of_another_through_its_copy() {
+    let mut cluster = Cluster::new();
+    send(&mut cluster, [film(1, 1), log(2, 2, 1), file(3, 1, 1000, |about| about.unit = id("U2"))]);
+    let record = restrict(&mut cluster, 2, NonDuty, "非执法内容");
+    cluster.refused("legal-u2", lift(3, None, Some(record)), Reason::OutsideUnit);
+    restrict(&mut cluster, 1, NonDuty, "非执法内容");
+    cluster.refused("legal-u2", lift(3, None, None), Reason::OutsideUnit);
+}
+
+#[test]
+fn a_preview_that_comes_after_its_restricted_film_has_gone_is_restricted() {
+    let mut cluster = sent([film(1, 1), film(2, 2)]);
+    restrict(&mut cluster, 1, NonDuty, "非执法内容");
+    dispose(&mut cluster, &[1, 2]);
+    send(&mut cluster, [loose(3, 1), log(4, 4, 1), loose(5, 2)]);
+    assert_eq!(
+        ([3, 4].map(|it| kinds(&cluster, it)), super::members(&cluster, 5)),
+        ([vec![NonDuty], vec![NonDuty]], vec![2, 5])
+    );
+}
+
+#[test]
+fn the_mistaken_extension_of_a_removed_part_keeps_its_film_until_it_is_corrected() {
+    let mut cluster = sent([film(1, 1), log(2, 2, 1)]);
+    let (extended, until) = (RecordSeq(cluster.records.len() as u64), cluster.wall.plus_ms(9000 * DAY));
+    cluster.done("legal", keeping::ExtendItem { item: item(2), until, reason: "笔误".to_owned() }.into());
+    let record = restrict(&mut cluster, 2, SuspectedSecret, "轨迹涉密");
+    cluster.done("secrecy", lift(1, None, Some(record)));
+    super::remove(&mut cluster, &[2]);
+    cluster.pass(200 * DAY);
+    assert!(!super::may_go(&cluster, 1));
+    cluster.done("legal", corrections::propose(keeping::correction::Mistake::Extension(item(2), extended)));
+    cluster.done("head", corrections::approve(1));
+    cluster.pass(8 * DAY);
+    assert!(super::may_go(&cluster, 1));
+}
+
+#[test]
+fn a_sealed_camera_makes_a_suspect_only_of_what_is_new() {
+    let mut cluster = sent([film(1, 1), film(4, 4)]);
+    cluster.done("custodian", removals::seal("MF-1", None));
+    send(&mut cluster, [film(2, 1), film(3, 3), log(5, 5, 4)]);
+    assert_eq!([1, 2, 3, 5].map(|it| is_open(&cluster, it)), [true, true, false, false]);
+}

@@ -1,0 +1,185 @@
+//! The upgrade to rules version 6 only adds protection.
+
+use strongroom_custody::{
+    base::rules::VERSION,
+    indexes,
+    item::query::HoldQuery,
+    keeping::{
+        self, RestrictItem,
+        RestrictionKind::{NonDuty, PersonalInformation, SuspectedSecret},
+    },
+    search::Query,
+};
+use strongroom_profile::{derived::Method, inbox::Kind};
+use strongroom_types::Reason;
+
+use super::{
+    dispose, film,
+    holds::{attach, whole},
+    is_held, is_open, log,
+    restrictions::{kinds, lift, restrict},
+    send,
+};
+use crate::{
+    activities, derived, disposals,
+    fixture::{Cluster, DAY, fields, item},
+    holds::{on_items, on_query},
+    inboxes::told,
+    refill, searches,
+};
+
+fn of_version_5(mut cluster: Cluster) -> Cluster {
+    VERSION.write(&mut cluster.rows, &(), &5);
+    indexes::all().filter(|index| index.since.0 > 5).for_each(|index| refill::clear(&mut cluster.rows, index));
+    cluster
+}
+
+fn upgrade(cluster: &mut Cluster) {
+    VERSION.write(&mut cluster.rows, &(), &6);
+    cluster.store_ledger();
+    cluster.refused("archivist", disposals::propose(&[1]), Reason::Overloaded);
+    cluster.pass(1000);
+}
+
+#[test]
+fn holds_of_earlier_rules_widen_but_not_one_that_left_its_visit_out() {
+    let mut cluster = of_version_5(Cluster::with_items());
+    send(&mut cluster, [film(6, 6), film(7, 7)]);
+    cluster.done("legal", whole("H-1", 6));
+    cluster.done("legal", on_items("H-2", &[1]));
+    let (unit, labels) = (Some(crate::fixture::id("U3")), fields(&[("place", "north")]));
+    cluster.done("legal", on_query("H-3", HoldQuery { unit, labels, ..HoldQuery::default() }));
+    cluster.done("recorder", activities::open("A-1", "U1"));
+    attach(&mut cluster, &[6, 7]);
+    assert_eq!([7, 5, 2].map(|it| is_held(&cluster, it)), [false; 3]);
+    upgrade(&mut cluster);
+    assert_eq!([7, 5, 2].map(|it| is_held(&cluster, it)), [true, true, false]);
+}
+
+#[test]
+fn a_restriction_that_was_overwritten_is_restored_and_put_before_its_office() {
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, [film(1, 1), film(2, 2), film(3, 3), film(4, 2)]);
+    let unrestrict = |number| RestrictItem { item: item(number), kind: None, reason: "已核实".to_owned() }.into();
+    for (number, kind) in
+        [(1, SuspectedSecret), (1, PersonalInformation), (2, NonDuty), (2, PersonalInformation), (3, NonDuty)]
+    {
+        restrict(&mut cluster, number, kind, "申请");
+    }
+    cluster.refused("secrecy", unrestrict(2), Reason::RoleNotAllowed);
+    cluster.done("legal", unrestrict(2));
+    cluster.done("legal", unrestrict(3));
+    assert_eq!((kinds(&cluster, 1), is_open(&cluster, 2)), (vec![PersonalInformation], true));
+    upgrade(&mut cluster);
+    assert_eq!(
+        [1, 2, 3].map(|it| kinds(&cluster, it)),
+        [vec![SuspectedSecret, PersonalInformation], vec![NonDuty], vec![]]
+    );
+    assert_eq!(searches::found(&cluster, "inspector", &Query { place: "north".to_owned(), ..Query::default() }), [3]);
+
+    let is_told = |it: &Cluster| ["secrecy", "custodian"].map(|who| told(it, Kind::DecideRestriction).contains(who));
+    restrict(&mut cluster, 2, PersonalInformation, "又申请");
+    cluster.done("legal", lift(2, Some(PersonalInformation), None));
+    assert_eq!(is_told(&cluster), [true, true]);
+    cluster.pass(91 * DAY);
+    assert_eq!(is_told(&cluster), [true, false]);
+}
+
+#[test]
+fn the_restriction_of_a_part_that_went_under_earlier_rules_reaches_its_film() {
+    let mut cluster = of_version_5(derived::with_derived());
+    send(&mut cluster, [log(9, 9, 1)]);
+    cluster.done("recorder", derived::made(10, Method::Still).into());
+    for (number, kind) in [(9, NonDuty), (10, SuspectedSecret), (2, NonDuty), (2, PersonalInformation)] {
+        restrict(&mut cluster, number, kind, "申请");
+    }
+    cluster.pass_months(100);
+    dispose(&mut cluster, &[9, 10, 2]);
+    assert!(is_open(&cluster, 1) && is_open(&cluster, 3));
+    upgrade(&mut cluster);
+    assert_eq!([1, 3].map(|it| kinds(&cluster, it)), [[NonDuty], [SuspectedSecret]]);
+    assert!(told(&cluster, Kind::DecideRestriction).contains("secrecy"));
+    send(&mut cluster, [film(11, 2)]);
+    assert_eq!(kinds(&cluster, 11), [NonDuty, PersonalInformation]);
+}
+
+#[test]
+fn the_words_of_a_log_that_was_removed_with_its_film_stay_hidden() {
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, [film(1, 1), log(2, 2, 1), film(3, 3)]);
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    super::remove(&mut cluster, &[1, 2]);
+    let hidden = |it: &Cluster| [2, 3, 4].map(|of| keeping::in_effect(&it.rows, item(of)).expect("reads").is_guarded());
+    assert_eq!(hidden(&cluster), [true, false, false]);
+    upgrade(&mut cluster);
+    assert_eq!(hidden(&cluster), [true, false, false]);
+}
+
+#[test]
+fn nothing_is_erased_before_the_last_page_of_decisions_is_read() {
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, (1..=27).map(|number| film(number, number)));
+    for hold in 0..20 {
+        cluster.done("legal", on_items(&format!("H-{hold}"), &Vec::from_iter(1..=25)));
+    }
+    cluster.done("legal", whole("last", 26));
+    cluster.done("recorder", activities::open("A-1", "U1"));
+    attach(&mut cluster, &[26, 27]);
+    cluster.pass(200 * DAY);
+    upgrade(&mut cluster);
+    cluster.refused("archivist", disposals::propose(&[27]), Reason::Overloaded);
+    cluster.pass(1000);
+    cluster.refused("archivist", disposals::propose(&[27]), Reason::HoldActive);
+}
+
+#[test]
+fn a_log_that_came_alone_is_tied_and_only_a_class_that_was_lowered_stays_low() {
+    use super::restrictions::{class, classify};
+    use keeping::Class::{Open, StateSecret, TradeSecret};
+    let mut cluster = of_version_5(Cluster::new());
+    send(
+        &mut cluster,
+        [
+            film(1, 1),
+            super::loose(2, 1),
+            log(3, 3, 1),
+            log(4, 4, 1),
+            super::file(5, 4, 4096, |_| {}),
+            film(6, 6),
+            log(7, 7, 6),
+        ],
+    );
+    for (number, set) in [(1, TradeSecret), (3, Open), (5, Open), (7, StateSecret), (6, Open)] {
+        cluster.done("legal", classify(number, set));
+    }
+    assert_eq!([2, 3, 4, 6].map(|it| class(&cluster, it)), [Open, Open, TradeSecret, Open]);
+    upgrade(&mut cluster);
+    assert_eq!([2, 3, 4, 6].map(|it| class(&cluster, it)), [TradeSecret, Open, TradeSecret, StateSecret]);
+}
+
+#[test]
+fn a_trigger_of_earlier_rules_reaches_the_second_visit_of_its_film() {
+    let mut cluster = of_version_5(Cluster::with_items());
+    send(&mut cluster, [film(6, 6)]);
+    cluster.done(
+        "legal",
+        keeping::TriggerItem { item: item(1), code: "t1".to_owned(), basis: "投诉".to_owned(), whole_activity: true }
+            .into(),
+    );
+    cluster.done("recorder", activities::open("A-1", "U1"));
+    attach(&mut cluster, &[1, 6]);
+    cluster.pass(200 * DAY);
+    assert!(super::may_go(&cluster, 6));
+    upgrade(&mut cluster);
+    assert!(!super::may_go(&cluster, 6));
+}
+
+#[test]
+fn a_companion_without_a_film_stays_until_all_films_are_filed_by_name() {
+    let mut cluster = super::sent([film(1, 1), log(2, 2, 1), super::loose(3, 9)]);
+    cluster.pass(200 * DAY);
+    refill::clear(&mut cluster.rows, indexes::all().find(|index| index.name == "namesakes").expect("there is one"));
+    assert_eq!([1, 2, 3].map(|it| super::may_go(&cluster, it)), [true, true, false]);
+    cluster.pass(1000);
+    assert!(super::may_go(&cluster, 3));
+}
