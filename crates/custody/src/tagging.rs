@@ -47,7 +47,12 @@ pub(crate) fn follow(decision: &mut Decision<'_>) -> Result<(), Stop> {
         record.stamp.node.is_some() && record.act == Act::ItemRefile
             || record.stamp.principal.as_ref().is_some_and(|by| !systems.contains_key(by))
     });
-    let items: BTreeSet<ItemId> = by_others.flat_map(|record| record.items.clone()).collect();
+    let mut items: BTreeSet<ItemId> = by_others.flat_map(|record| record.items.clone()).collect();
+    // A restriction that is lifted from a log may have been the doubt of its film.
+    let lifted = causes().filter(|record| record.act == Act::ItemUnrestrict && decision.rules.protects_recordings());
+    for item in lifted.flat_map(|record| &record.items) {
+        items.extend(item::recording::Recording::of(&*decision.rows, *item)?.stored());
+    }
     let detached = causes().filter(|record| record.text(Fact::State) == Some("detached"));
     let detached = detached.filter_map(|it| Some((it.text(Fact::Activity)?.parse().ok()?, it.items.clone())));
     for (activity, items) in detached.collect::<Vec<_>>() {

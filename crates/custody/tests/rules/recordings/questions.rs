@@ -159,3 +159,14 @@ fn every_table_says_whether_its_rows_keep_footage() {
     let listed: BTreeSet<_> = lines.flat_map(str::split_whitespace).map(str::to_owned).collect();
     assert_eq!(&tables ^ &listed, BTreeSet::new(), "say in src/retention/tables.txt whether these keep footage");
 }
+
+#[test]
+fn a_film_is_matched_again_when_the_restriction_of_its_log_is_lifted() {
+    let (mut cluster, start) = tagging::docked();
+    send(&mut cluster, [tagging::recording(9, "D1", start), log(8, 8, 9)]);
+    restrict(&mut cluster, 8, RestrictionKind::NonDuty, "非执法内容");
+    cluster.done("system", tagging::post(&[tagging::matter("M-1", "recorder", start)], true));
+    assert_eq!(waits(&cluster, 9), [Wait::Doubt(vec![id("M-1")])]);
+    cluster.done("legal", lift(8, None, None));
+    assert_eq!(waits(&cluster, 9), []);
+}
