@@ -116,13 +116,11 @@ pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), 
 
 /// An item that was made of a secret, or has its bytes, shows it too, and must not be forgotten here. Another removal
 /// or a disposal that is only pending does not count: it can be withdrawn.
-fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Result<(), Stop> {
+pub fn refuse_derived_left(rows: &dyn Rows, named: &[ItemId], original: ItemId) -> Result<(), Stop> {
     if Rules::read(rows)?.protects_recordings() {
         let mut omitted = Vec::new();
         for member in Recording::of(rows, original)?.stored() {
-            if REMOVAL_ITEMS.read(rows, &(id, member))?.is_none()
-                && matches!(standing::limit(rows, member)?, Limit::Secret(_))
-            {
+            if !named.contains(&member) && matches!(standing::limit(rows, member)?, Limit::Secret(_)) {
                 omitted.push(Message::text(member));
             }
         }
@@ -133,14 +131,14 @@ fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Resu
         return Ok(());
     }
     for made in derived::showing(rows, original)? {
-        if REMOVAL_ITEMS.read(rows, &(id, made))?.is_none() {
+        if !named.contains(&made) {
             let message = msg!("removal-derived-item-omitted", derived_item = made, original_item = original);
             let remedy = msg!("hint-include-derived-item");
             refuse!(WrongState, "B10", message, remedy);
         }
     }
     for (twin, _) in twins::with(rows, original)? {
-        if REMOVAL_ITEMS.read(rows, &(id, twin))?.is_none() {
+        if !named.contains(&twin) {
             let (message, remedy) = (msg!("removal-twin-omitted", twin, item = original), msg!("hint-include-twin"));
             refuse!(WrongState, "B10", message, remedy);
         }
@@ -162,7 +160,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeRemoval) -> 
         REMOVAL_ITEMS.write(decision.rows, &(id, *item), &listed);
         DISPOSAL_BY_ITEM.write(decision.rows, item, &number(id));
     }
-    command.items.iter().try_for_each(|item| refuse_derived_left(&*decision.rows, id, *item))?;
+    command.items.iter().try_for_each(|item| refuse_derived_left(&*decision.rows, &command.items, *item))?;
     let mut row = RemovalRow {
         id,
         proposer: proposer.id,
@@ -322,7 +320,7 @@ fn file_signature(
 pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> Result<RemovalRow, Stop> {
     let executor = decision.authorize(Act::SecretExecute)?;
     let mut row = read(&*decision.rows, command.removal)?;
-    about_items(decision, &row)?;
+    let named = about_items(decision, &row)?;
     within_units(&executor, &row)?;
     freeze::refuse_frozen(&*decision.rows)?;
     bytes::refuse_behind(&*decision.rows)?;
@@ -337,7 +335,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     for (id, of) in &mut listed {
         refuse_not_secret(&*decision.rows, *id)?;
         if decision.rules.knows_standings() {
-            refuse_derived_left(&*decision.rows, row.id, *id)?;
+            refuse_derived_left(&*decision.rows, &named, *id)?;
         }
         let item = sealed(&*decision.rows, *id)?;
         of.obligations = obligations(&*decision.rows, *id, &item)?;
