@@ -4126,6 +4126,7 @@ head-progress = 进度
 head-proposal = 提议条目
 head-proposed = 提出
 head-proposed_by = 提出人
+head-proposed_correction = 尚未生效的更正
 head-public_key = 公钥
 head-purpose = 使用目的
 head-quarantined = 隔离

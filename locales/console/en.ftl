@@ -356,6 +356,7 @@ case-archived = Archived
 case-former-number = Former number
 case-item-heads = Item|Recorded|Bound by|
 case-see-correction-id = see correction { $id }
+case-correction-not-in-force = correction { $id } is not in force yet
 case-matters-activities-items = Matters: the activities of these items
 case-no-activity-list = There is no activity to list.
 case-items-unread = Not opened, or not readable: { $unread }

@@ -356,6 +356,7 @@ case-archived = 归档
 case-former-number = 原案号
 case-item-heads = 资料|录制时间|关联人|
 case-see-correction-id = 见更正 { $id }
+case-correction-not-in-force = 更正 { $id } 尚未生效
 case-matters-activities-items = 事项清单：以上资料的执法活动
 case-no-activity-list = 没有可以列出的执法活动。
 case-items-unread = 尚未登记或无法查看：{ $unread }

@@ -161,6 +161,7 @@ impl Case {
                 let columns = columns![it: Binding;
                     item: it.item_id, bound_by: it.by, record: cell::record(it.record_seq),
                     correction: it.correction_id, not_here: cell::sentence(&it.gone, &it.gone_typed),
+                    proposed_correction: it.proposed_correction_id,
                 ];
                 return shown::pages(globals, &client, request, usize::MAX, &columns).await;
             }
@@ -225,7 +226,7 @@ fn show(globals: &Globals, case: &wire::Case) -> Result<(), Failure> {
     let archive = |it: &wire::Archive| {
         let filing = fields![it;
             correction: it.correction_id, date: cell::time(it.date_unix_ms), entered: cell::time(it.entered_unix_ms),
-            permanent,
+            permanent, proposed_correction: it.proposed_correction_id,
             term_months: Some(it.term_months).filter(|months| *months > 0),
         ];
         cell::step(&it.by, "", 0, it.record_seq).with(filing)

@@ -160,7 +160,7 @@ fn facts(v: &Visit, case: &Case) -> Facts {
         );
         facts = facts.fact(
             v.t("case-archived"),
-            html! { (date) " · " (term(v, one.term_months)) " " (corrected(v, &one.correction_id, &correct)) },
+            html! { (date) " · " (term(v, one.term_months)) " " (corrected(v, [&one.correction_id, &one.proposed_correction_id], &correct)) },
         );
     }
     for former in &case.former_numbers {
@@ -180,16 +180,22 @@ fn evidence(v: &Visit, bindings: &[Binding], items: &[Item]) -> Table {
         };
         let correct = url::address("/corrections/binding", &[("case", v.get("id")), ("item", &id)]);
         let name = two_lines(parts::item(v, item), matter::findings(v, &item.findings));
-        cells![name, time::at(v, item.recorded_start_unix_ms), bound, corrected(v, &one.correction_id, &correct)]
+        cells![
+            name,
+            time::at(v, item.recorded_start_unix_ms),
+            bound,
+            corrected(v, [&one.correction_id, &one.proposed_correction_id], &correct)
+        ]
     });
     table(v, "case-item-heads").rows(rows)
 }
 
-/// The correction of an entry, or the way to propose one.
-fn corrected(v: &Visit, correction: &str, propose: &str) -> Markup {
-    match correction {
-        "" => html! { @if v.may_open(propose) { a.no-print href=(propose) { (v.t("ui-correct")) } } },
-        id => parts::link(v, &address_of("corrections", id), &t!(v, "case-see-correction-id", id)),
+/// The correction of an entry that is in force or the one that is proposed, or else the way to propose one.
+fn corrected(v: &Visit, corrections: [&str; 2], propose: &str) -> Markup {
+    match corrections {
+        ["", ""] => html! { @if v.may_open(propose) { a.no-print href=(propose) { (v.t("ui-correct")) } } },
+        ["", id] => parts::link(v, &address_of("corrections", id), &t!(v, "case-correction-not-in-force", id)),
+        [id, _] => parts::link(v, &address_of("corrections", id), &t!(v, "case-see-correction-id", id)),
     }
 }
 

@@ -59,6 +59,12 @@ pub(super) async fn of_case(reader: &mut Reader<'_>, id: &str) -> Result<Facts, 
     }
     facts.values = values! { case_no: case.case_id, case_title: case.title };
     facts.rows = rows(reader, recordings(hits(reader, &ids).await?.0), Some(&case)).await?;
+    for binding in bound.iter().filter(|binding| !binding.proposed_correction_id.is_empty()) {
+        let (item, correction) = (hex::encode(&binding.item_id), &binding.proposed_correction_id);
+        if let Some(row) = facts.rows.iter().find(|row| row["item"] == item) {
+            facts.notes.push(format!("序号 {} 的案件关联已提出更正（{correction}），尚未生效。", row["seq"]));
+        }
+    }
     Ok(facts)
 }
 

@@ -5,6 +5,7 @@ use strongroom_custody::{
     item,
     keeping::{
         case::{self, ArchiveRow, CASE_ITEMS, CASES, CaseRow, CaseState, Outcome, Term, number::FormerNumber},
+        correction::{self, Standing},
         transfer::{self, CASE_OFFERS, Receipt, TransferRow, TransferState},
     },
     registers::access::within_unit,
@@ -12,6 +13,7 @@ use strongroom_custody::{
 use strongroom_proto::case::{
     Archive as WireArchive, CaseState as WireState, FormerNumber as WireFormer, Outcome as WireOutcome, *,
 };
+use strongroom_types::CorrectionId;
 
 use super::prelude::*;
 
@@ -73,11 +75,13 @@ fn bindings(look: &ReadContext<'_>, asked: ListCaseItemsRequest) -> Result<ListC
     let (bindings, next_page_token) = page.fill(look.rows, &CASE_ITEMS, &id, |key, row| {
         let item = ItemId::new(key_end(&CASE_ITEMS, key)?);
         let gone = item::tombstone::tombstone(look.rows, item)?.map(|gone| gone.told()).unwrap_or_default();
+        let corrected = Corrected::of(look.rows, row.corrected)?;
         Ok(Some(Binding {
             item_id: item.into(),
             by: row.by.to_string(),
             record_seq: row.seq.0,
-            correction_id: text(row.corrected),
+            correction_id: text(corrected.in_force),
+            proposed_correction_id: text(corrected.proposed),
             gone: gone.english(),
             gone_typed: typed::one(&gone),
         }))
@@ -148,7 +152,7 @@ fn message(look: &ReadContext<'_>, row: &CaseRow) -> Result<Case, Stop> {
         items: row.items,
         state: state.into(),
         outcome: outcome.into(),
-        archives: row.archives.iter().map(archive).collect(),
+        archives: row.archives.iter().map(|row| archive(look.rows, row)).collect::<Result<_, _>>()?,
         kept_until_unix_ms: until.map(|until| until.0),
         former_numbers: row.formers.iter().map(former).collect(),
     })
@@ -164,16 +168,36 @@ fn former(row: &FormerNumber) -> WireFormer {
     }
 }
 
-fn archive(row: &ArchiveRow) -> WireArchive {
+fn archive(rows: &dyn Rows, row: &ArchiveRow) -> Result<WireArchive, Stop> {
+    let corrected = Corrected::of(rows, row.corrected)?;
     let (term_months, permanent) = wire_term(row.archive.term);
-    WireArchive {
+    Ok(WireArchive {
         date_unix_ms: row.archive.date.0,
         term_months,
         permanent,
         entered_unix_ms: row.entered.0,
         by: row.by.to_string(),
         record_seq: row.seq.0,
-        correction_id: text(row.corrected),
+        correction_id: text(corrected.in_force),
+        proposed_correction_id: text(corrected.proposed),
+    })
+}
+
+/// The correction that a row names, by whether it counts yet.
+#[derive(Default)]
+struct Corrected {
+    in_force: Option<CorrectionId>,
+    proposed: Option<CorrectionId>,
+}
+
+impl Corrected {
+    fn of(rows: &dyn Rows, named: Option<CorrectionId>) -> Result<Self, Stop> {
+        let Some(id) = named else { return Ok(Self::default()) };
+        Ok(match correction::standing(&correction::read(rows, id)?, clock::read(rows)?.t) {
+            Standing::InForce => Self { in_force: named, proposed: None },
+            Standing::Proposed | Standing::Approved => Self { in_force: None, proposed: named },
+            Standing::Withdrawn => Self::default(),
+        })
     }
 }
 

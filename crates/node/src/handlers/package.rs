@@ -13,6 +13,7 @@ use strongroom_custody::{
         session,
     },
     rulebook::in_force,
+    search,
 };
 use strongroom_engine::packages;
 use strongroom_machine::policies;
@@ -63,10 +64,8 @@ fn preview(look: &ReadContext<'_>, id: RequestId) -> Result<PreviewPackageRespon
         let row = item::sealed(look.rows, *item)?;
         abouts.push(about(look.rows, *item, &row)?);
         granted.push(access::described(*item, row));
-        for (case, binding) in case::ever_of_item(look.rows, *item)? {
-            if binding.corrected.is_none() {
-                cases.insert(case::number::current(look.rows, &case.id)?);
-            }
+        for case in search::cases(look.rows, *item)? {
+            cases.insert(case::number::current(look.rows, &case)?);
         }
     }
     access::name(look.rows, &request.items, &mut granted)?;
