@@ -8,7 +8,7 @@ use strongroom_custody::{
     Fact, Record,
     field::activity::ACTIVITIES,
     item,
-    keeping::{case, hold::HOLDS, transfer::reaches_item},
+    keeping::{case, correction, hold::HOLDS, transfer::reaches_item},
     organisation::restore::{self, RESTORES},
     registers::equipment::DEVICES,
     request,
@@ -68,6 +68,12 @@ fn event(look: &ReadContext<'_>, record: &Record) -> Result<Option<Event>, Stop>
     let (rows, who) = (look.rows, &look.principal);
     let may = |act: Act| who.roles.iter().any(|role| *role == Role::System || act.roles().contains(role));
     let Some((kind, _, subject)) = kind_of(record).filter(|(_, shown_by, _)| may(*shown_by)) else { return Ok(None) };
+    // Readers have heard only of a correction that was approved.
+    if record.act == Act::CorrectionWithdraw
+        && correction::read(rows, convert::parsed("correction", &subject)?)?.approved.is_none()
+    {
+        return Ok(None);
+    }
     let mut items = record.items.clone();
     if let Some(id) = subject.parse::<RequestId>().ok().filter(|_| kind == "approved") {
         let row = request::read(rows, id)?;
@@ -126,8 +132,9 @@ fn kind_of(record: &Record) -> Option<(&'static str, Act, String)> {
         _ if record.refused.is_some() => return None,
         Act::ItemSeal => ("sealed", Act::ItemShow, String::new()),
         Act::CaseBind if record.number(Fact::Count) != Some(0) => ("bound", Act::CaseShow, String::new()),
-        Act::CorrectionApprove if record.text(Fact::Mistake) == Some("binding") => {
-            ("binding-corrected", Act::CorrectionList, CorrectionId(record.number(Fact::Correction)?).to_string())
+        Act::CorrectionApprove | Act::CorrectionWithdraw if record.text(Fact::Mistake) == Some("binding") => {
+            let kind = if record.act == Act::CorrectionApprove { "binding-corrected" } else { "bound" };
+            (kind, Act::CorrectionList, CorrectionId(record.number(Fact::Correction)?).to_string())
         }
         Act::HoldPlace => ("held", Act::HoldShow, text(Fact::Hold)),
         Act::HoldRelease if record.text(Fact::State) == Some("released") => {
