@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use strongroom_client::{Client, ClientError, Failure};
 use strongroom_net::channel::split;
 use strongroom_net::tls::{self, CertificateFiles, TrustedAuthority};
-use strongroom_proto::event::Event;
+use strongroom_proto::{catalog::Record, event::Event, typed};
 use strongroom_terminal::output::Output;
 use strongroom_types::{ClusterId, Message, UnixMillis, msg};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -116,13 +116,16 @@ impl Receiver<'_> {
 
 /// The head holds nothing that a user typed. The text is one line of JSON, which names the facts that it leaves out.
 fn message(cluster: ClusterId, event: &Event) -> String {
-    let record = event.audited.clone().unwrap_or_default();
+    let mut record = event.audited.clone().unwrap_or_default();
+    if let Some(refusal) = refusal(&record) {
+        record.facts.insert("message".to_owned(), refusal.english());
+    }
     let mut all: Vec<_> = record.facts.into_iter().collect();
     all.sort_by_key(|(_, text)| text.len());
     let (mut facts, mut left_out, mut bytes) = (Map::new(), Vec::new(), 0);
     for (name, text) in all {
         let size = name.len() + one_line(&json!(text)).len() + 4;
-        if !SENT.split(' ').any(|sent| sent == name) || bytes + size > FACTS_BYTES_MAX {
+        if !is_sent(&name) || bytes + size > FACTS_BYTES_MAX {
             left_out.push(name);
         } else {
             bytes += size;
@@ -136,6 +139,23 @@ fn message(cluster: ClusterId, event: &Event) -> String {
         "rule": record.rule, "facts": facts, "left_out": left_out,
     }));
     format!("<{priority}>1 {} {cluster} strongroom - {kind} - \u{feff}{text}", UnixMillis(event.at_unix_ms))
+}
+
+fn is_sent(fact: &str) -> bool {
+    SENT.split(' ').any(|sent| sent == fact)
+}
+
+/// The sentence of a refusal, with a mark for each name or text that the line does not carry anyway. A sentence whose
+/// parts are unknown, as from a later release, is withheld whole.
+fn refusal(record: &Record) -> Option<Message> {
+    let sent = record.facts.iter().filter(|(name, _)| *name != "message" && is_sent(name));
+    let sent: Vec<_> = sent.map(|(_, text)| text.as_str()).chain([record.actor.as_str(), ""]).collect();
+    Some(typed::read(record.facts.get("message")?, record.facts_typed.get("message")).map(&|part| match &part {
+        Message::Text(text) | Message::Quoted(text) | Message::Prose(text) if !sent.contains(&&**text) => {
+            Message::text("…")
+        }
+        _ => part,
+    }))
 }
 
 /// JSON in which no character can end a line, steer a terminal or turn text round.
@@ -153,9 +173,18 @@ fn one_line(value: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use strongroom_proto::catalog::Record;
-
     use super::*;
+
+    #[test]
+    fn a_refusal_names_only_what_is_sent_anyway() {
+        let said = strongroom_types::Joint::Space.of([msg!("case-has-no-items", case = "K-7"), Message::text("U1")]);
+        let facts = [("message", said.english()), ("case", "K-7".into()), ("unit", "U1".into())];
+        let mut record = Record { facts: facts.map(|(name, text)| (name.into(), text)).into(), ..Record::default() };
+        assert_eq!(refusal(&record), Some(Message::text("…")));
+        record.facts_typed.insert("message".into(), (&said).into());
+        let sent = message(ClusterId::new([1; 16]), &Event { audited: Some(record), ..Event::default() });
+        assert!(sent.contains("case … has no items to ask for U1") && !sent.contains("K-7"), "{sent}");
+    }
 
     #[test]
     fn what_does_not_fit_is_named_and_nothing_is_cut() {
