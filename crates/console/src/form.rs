@@ -52,7 +52,8 @@ impl Form {
 
     /// Adds something to read above the fields: what it is about, and what will follow.
     pub(crate) fn about(self, about: impl maud::Render) -> Self {
-        Self { about: html! { (self.about) div { (about) } }, ..self }
+        let about = about.render();
+        Self { about: html! { (self.about) @if !about.0.is_empty() { div { (about) } } }, ..self }
     }
 
     pub(crate) fn field(mut self, field: Field) -> Self {

@@ -33,6 +33,7 @@ mod profile;
 mod proof_part;
 mod quota;
 mod record;
+mod recording;
 mod report;
 mod request;
 mod samples;

@@ -96,6 +96,11 @@ pub(crate) enum Item {
     },
     Unrestrict {
         item: ItemId,
+        #[arg(long, value_name = "KIND",
+            value_parser = PossibleValuesParser::new(RestrictionKind::ALL.map(RestrictionKind::name)))]
+        kind: Option<String>,
+        #[arg(long, value_name = "RECORD")]
+        record: Option<u64>,
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -184,10 +189,21 @@ impl Item {
                 });
             }
             Self::Restrict { item, kind, reason } => {
-                (item, client.ask(request!(RestrictItemRequest { item_id: item, kind, reason })).await?.record_seq)
+                let answer = client.ask(request!(RestrictItemRequest { item_id: item, kind, reason })).await?;
+                return globals.output().show(&cells::json_with(&answer, "item", item.to_string()), |page| {
+                    page.fields(
+                        fields![item, record: cell::record(answer.record_seq), also_restricted: answer.also_item_ids],
+                    );
+                });
             }
-            Self::Unrestrict { item, reason } => {
-                (item, client.ask(request!(UnrestrictItemRequest { item_id: item, reason })).await?.record_seq)
+            Self::Unrestrict { item, kind, record, reason } => {
+                let request = request!(UnrestrictItemRequest { item_id: item, kind, reason });
+                let answer = client.ask(UnrestrictItemRequest { restriction_record_seq: record, ..request }).await?;
+                return globals.output().show(&cells::json_with(&answer, "item", item.to_string()), |page| {
+                    let still_restricted = !answer.restrictions.is_empty();
+                    page.fields(fields![item, record: cell::record(answer.record_seq), still_restricted]);
+                    page.sublist(&answer.restrictions, &shown::restrictions());
+                });
             }
             Self::Withdraw { item, reason } => {
                 (item, client.ask(request!(WithdrawItemRequest { item_id: item, reason })).await?.record_seq)

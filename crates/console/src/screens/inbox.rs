@@ -136,7 +136,10 @@ fn beside_the_list(v: &Visit, waiting: &[InboxEntry], signed: &[SignedAssent]) -
 fn title(v: &Visit, entry: &InboxEntry) -> String {
     let InboxEntry { kind, subject, detail, .. } = entry;
     // An item is known by the end of its id.
-    let subject = subject.get(26..).filter(|_| kind == Kind::BurnDisc.name()).unwrap_or(subject);
+    let subject = subject
+        .get(26..)
+        .filter(|_| [Kind::BurnDisc, Kind::DecideRestriction].iter().any(|it| it.name() == kind))
+        .unwrap_or(subject);
     let (known, step) = (Kind::from_name(kind), pages::inbox_step(v.lang, kind));
     if known == Some(Kind::ReadNotice) {
         t!(v, "inbox-step-detail", step, detail = v.value("finding", detail))
@@ -153,7 +156,12 @@ fn title(v: &Visit, entry: &InboxEntry) -> String {
 fn text(v: &Visit, InboxEntry { kind, text, text_typed, .. }: &InboxEntry) -> String {
     match Kind::from_name(kind) {
         Some(
-            Kind::TendMachines | Kind::TendStation | Kind::WriteOffLoss | Kind::ResumeDisposal | Kind::TraceSecret,
+            Kind::TendMachines
+            | Kind::TendStation
+            | Kind::WriteOffLoss
+            | Kind::ResumeDisposal
+            | Kind::TraceSecret
+            | Kind::DecideRestriction,
         ) => v.tell(text, text_typed.as_ref()),
         Some(Kind::ChangeDisk) => v.value("disk.reason", text),
         Some(Kind::CheckRefusals) => t!(v, "inbox-text-times", text),
@@ -208,6 +216,7 @@ fn address(entry: &InboxEntry) -> Option<String> {
         Kind::ConfirmDelay | Kind::BringIn | Kind::LabelActivity | Kind::ExplainGaps => format!("/activity/{id}"),
         Kind::LabelItems if entry.roles == ["recorder"] => "/items?mark=unlabelled&mine=yes".to_owned(),
         Kind::LabelItems => "/items?mark=unlabelled".to_owned(),
+        Kind::DecideRestriction => format!("/items/{id}"),
         Kind::BurnDisc => format!("/items/{id}/disc"),
         Kind::Help | Kind::ReadAnswer => format!("/help/{id}"),
         Kind::TendMachines | Kind::ChangeDisk => "/health".to_owned(),

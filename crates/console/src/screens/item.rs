@@ -45,6 +45,9 @@ async fn show(v: &Visit) -> Answer {
         records = v.ask(ListItemRecordsRequest { item_id: item.item_id.clone() }).await?.records;
     }
     let derived = v.items(&item.derived_item_ids).await;
+    let others: Vec<_> =
+        item.recording_item_ids.iter().filter(|id| !item.derived_item_ids.contains(id)).cloned().collect();
+    let others = v.items(&others).await;
     let activity = activity(v, &item).await;
     // The times among them stand with the facts.
     let known =
@@ -63,8 +66,10 @@ async fn show(v: &Visit) -> Answer {
             (notes(v, &item))
             .split {
                 .stack {
+                    @if !item.restrictions.is_empty() { (restrictions(v, &item)) }
                     (kept::show(v, &item, &why))
                     @if !derived.is_empty() { (parts::section(v.t("item-derived-items"), parts::items(v, &derived))) }
+                    @if !others.is_empty() { (parts::section(v.t("item-same-recording"), parts::items(v, &others))) }
                     (activity)
                     @if item.labels.len() + item.known_labels.len() > 0 { (parts::section(v.t("ui-labels"), labels)) }
                     @if !records.is_empty() { (history(v, &records)) }
@@ -136,6 +141,19 @@ fn tags(v: &Visit, item: &Item) -> Markup {
     }
 }
 
+fn restrictions(v: &Visit, item: &Item) -> Markup {
+    let rows = item.restrictions.iter().map(|one| {
+        let set_on = match &one.set_on_item_id {
+            id if *id == item.item_id => html! { (v.t("item-this-item")) },
+            id if id.is_empty() => html! { (v.t("item-another-of-recording")) },
+            id => parts::link(v, &parts::item_address(id), v.t("item-another-of-recording")),
+        };
+        cells![v.value("restriction", &one.kind), parts::typed(&one.reason), set_on, parts::record(v, one.record_seq)]
+    });
+    let table = Table::new(&[v.t("ui-kind"), v.t("ui-reason"), v.t("item-set-on"), v.t("ui-record")]);
+    parts::section(v.t("item-restrictions"), table.numbers(&[3]).rows(rows).show(""))
+}
+
 /// Warnings that need somebody's attention.
 fn notes(v: &Visit, item: &Item) -> Markup {
     let id = hex::encode(&item.item_id);
@@ -204,8 +222,8 @@ fn actions(v: &Visit, item: &Item) -> Markup {
             summary { (v.t("item-more")) }
             .choices {
                 (own("keep", v.t("ui-keep-without-end")))
-                @if item.restriction.is_empty() { (own("restrict", v.t("item-restrict"))) }
-                @else { (own("unrestrict", v.t("item-end-restriction"))) }
+                (own("restrict", v.t("item-restrict")))
+                @if !item.restriction.is_empty() { (own("unrestrict", v.t("item-end-restriction"))) }
                 (own("classify", v.t("item-classify")))
                 (own("correct", v.t("item-correct-times-or-type")))
                 (with("/activities/attach", v.t("item-add-to-activity")))

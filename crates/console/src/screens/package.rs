@@ -217,7 +217,11 @@ async fn limits(v: &Visit, request: &Request) -> Result<Vec<String>, Stop> {
     for item in v.entries(&request.item_ids).await? {
         let states = [(item.quarantined, "quarantined"), (item.size_bytes == 0, "hidden")];
         let states = states.into_iter().filter_map(|(is, name)| is.then_some(name));
-        let all = states.chain([item.class.as_str(), &item.restriction]).filter(|name| !["", "open"].contains(name));
+        let kinds = item.restrictions.iter().map(|one| one.kind.as_str());
+        let all = states
+            .chain(kinds)
+            .chain([item.class.as_str(), &item.restriction])
+            .filter(|name| !["", "open"].contains(name));
         limits.extend(all.map(|name| format!("{} {name}", hex::encode(&item.item_id))));
     }
     Ok(limits)

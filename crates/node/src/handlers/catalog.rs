@@ -21,7 +21,7 @@ use strongroom_custody::{
         withdrawal,
     },
     registers::equipment::DEVICES,
-    retention::{self, KeepReason, Keeper, Keepers},
+    retention::{self, KeepReason, Keepers},
     search::{
         self,
         card::Position,
@@ -35,7 +35,7 @@ use strongroom_types::{ActivityId, MediaType, media_facts::MediaFacts, rows::Mem
 use super::{
     page::{self, OfUnit},
     prelude::*,
-    record,
+    record, recording,
 };
 
 service! { catalog_service_server::CatalogService, caller, asked;
@@ -63,16 +63,13 @@ service! { catalog_service_server::CatalogService, caller, asked;
         };
         Response { record_seq, activity_ids: texts(&activities) }
     };
-    restrict_item(RestrictItemRequest) records RestrictItem {
-        item: item_id(&asked.item_id)?,
-        kind: Some(restriction(&asked.kind)?),
-        reason: asked.reason,
+    restrict_item(RestrictItemRequest) => {
+        let (item, kind) = (item_id(&asked.item_id)?, Some(restriction(&asked.kind)?));
+        let record_seq = caller.record(RestrictItem { item, kind, reason: asked.reason }).await?;
+        let also_item_ids = caller.look(Act::ItemShow, (item, RecordSeq(record_seq)), recording::restricted_with).await?;
+        Response { record_seq, also_item_ids }
     };
-    unrestrict_item(UnrestrictItemRequest) records RestrictItem {
-        item: item_id(&asked.item_id)?,
-        kind: None,
-        reason: asked.reason,
-    };
+    unrestrict_item(UnrestrictItemRequest) => unrestrict(caller, asked).await?;
     classify_item(ClassifyItemRequest) records ClassifyItem {
         item: item_id(&asked.item_id)?,
         class: convert::one_of("class", &asked.class, Class::from_name, &Class::ALL.map(Class::name))?,
@@ -84,6 +81,18 @@ service! { catalog_service_server::CatalogService, caller, asked;
 let missing = quarantine::release_missing(&*caller.rows().await?, item)?;
         Response { record_seq, missing: typed::english(&missing), missing_typed: typed::all(&missing) }
     };
+}
+
+async fn unrestrict(caller: Caller, asked: UnrestrictItemRequest) -> Result<UnrestrictItemResponse, Stop> {
+    let (item, reason) = (item_id(&asked.item_id)?, asked.reason);
+    let kind = (!asked.kind.is_empty()).then(|| restriction(&asked.kind)).transpose()?;
+    let command: Command = match (kind, asked.restriction_record_seq.map(RecordSeq)) {
+        (None, None) => RestrictItem { item, kind, reason }.into(),
+        (kind, record) => LiftRestriction { item, kind, record, reason }.into(),
+    };
+    let record_seq = caller.record(command).await?;
+    let left = |look: &ReadContext<'_>, item| recording::restrictions(look, &keeping::in_effect(look.rows, item)?);
+    Ok(UnrestrictItemResponse { record_seq, restrictions: caller.look(Act::ItemShow, item, left).await? })
 }
 
 fn item_id(bytes: &Bytes) -> Result<ItemId, Refusal> {
@@ -109,6 +118,7 @@ fn show(look: &ReadContext<'_>, id: ItemId) -> Result<ShowItemResponse, Stop> {
             Item {
                 archives: super::archive::copies(look.rows, id)?,
                 derived_item_ids,
+                recording_item_ids: item_ids(&recording::others(look, id)?),
                 ingest_due_unix_ms,
                 ingest,
                 prompts: prompts.into_iter().map(prompt).collect(),
@@ -212,6 +222,7 @@ fn followed(look: &ReadContext<'_>, id: ItemId, gone: &RemovedItem) -> Result<Ex
             text_en: one.text_en,
             until: one.until,
             seq: one.seq,
+            waits: false,
         })
         .collect();
     let until = reasons.iter().map(|one| one.until).collect::<Option<Vec<_>>>().and_then(|all| all.into_iter().max());
@@ -422,6 +433,8 @@ pub(super) fn item_message(
         |(name, values): (&String, &Vec<LabelValue>)| values.last().map(|label| (name.clone(), label.value.clone()));
     Ok(Item {
         archives: Vec::new(),
+        restrictions: recording::restrictions(look, &said)?,
+        recording_item_ids: Vec::new(),
         item_id: id.into(),
         loss: super::loss::of_item(look.rows, id, row)?,
         recovered_record_seq: strongroom_custody::item::loss::RECOVERED.read(look.rows, &id)?.map_or(0, |seq| seq.0),
@@ -445,12 +458,12 @@ pub(super) fn item_message(
         record_seq: row.seq.0,
         retention_start_unix_ms: row.retention.start.0,
         kept_until_unix_ms: retention::effective_until(&kept).map(|until| until.0),
-        quarantined: row.quarantined,
+        quarantined: item::is_quarantined(look.rows, id, row)?,
         profile: format!("{}@{}", row.retention.profile, row.retention.version),
         sent_by: row.sent_by.to_string(),
         findings: row.findings.clone(),
-        hold_ids: kept.iter().filter_map(|kept| hold_of(&kept.by)).collect(),
-        restriction: text(said.strongest().map(|kind| kind.name())),
+        hold_ids: texts(kept.iter().filter_map(|kept| kept.by.hold()).collect::<BTreeSet<_>>()),
+        restriction: text(said.strongest().map(RestrictionKind::name)),
         class: text(said.class.map(|set| set.class.name())),
         display_name: named.display_name.filter(|_| !hides).unwrap_or_default(),
         folders: if hides { Vec::new() } else { named.folders },
@@ -493,18 +506,5 @@ fn other_statement(statement: &Statement, hides: bool) -> ItemStatement {
         media_type: text(statement.media_type),
         by: statement.by.to_string(),
         record_seq: statement.seq.0,
-    }
-}
-
-fn hold_of(by: &Keeper) -> Option<String> {
-    match by {
-        Keeper::Hold(hold, _) => Some(hold.to_string()),
-        Keeper::Footage(_, by) => hold_of(by),
-        Keeper::Floor
-        | Keeper::Extension(..)
-        | Keeper::Trigger(..)
-        | Keeper::OpenCase(_)
-        | Keeper::ArchivedCase(_)
-        | Keeper::Taken(..) => None,
     }
 }

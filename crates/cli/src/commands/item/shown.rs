@@ -4,7 +4,7 @@ use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell, Columns, Fields, ToCell as _};
 use strongroom_i18n::{columns, facts, fields, json};
 use strongroom_profile::words::Of;
-use strongroom_proto::catalog::{ArchivedCopy, Item, ItemStatement, Removed};
+use strongroom_proto::catalog::{ArchivedCopy, Item, ItemStatement, Removed, Restriction};
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
 use strongroom_types::{UnixMillis, msg, takeover};
@@ -16,6 +16,13 @@ pub(super) fn list() -> Columns<'static, Item> {
         item: it.item_id, recorded_start: UnixMillis(it.recorded_start_unix_ms),
         sealed_at: cell::time(it.sealed_at_unix_ms), size: cell::size(it.size_bytes), device: it.device_id,
         unit: it.unit_id, kept_until: cell::kept_until(it.kept_until_unix_ms), file: it.file_name,
+    ]
+}
+
+pub(super) fn restrictions() -> Columns<'static, Restriction> {
+    columns![it: Restriction;
+        restriction: cell::code("restriction", &it.kind), record: cell::record(it.record_seq),
+        set_on: it.set_on_item_id, reason,
     ]
 }
 
@@ -41,6 +48,7 @@ pub(super) fn show(globals: &Globals, item: &Item) -> Result<(), Failure> {
         loss.or(recovered).into_iter().chain(withdrawn).for_each(|note| page.print(note));
         // Of an item that was removed nothing else is here.
         page.fields(sealed.and(item.removed.is_none().then(|| recording(item).and(keeping(item)))));
+        page.sublist(&item.restrictions, &restrictions());
         cells::prompts(page, &item.prompts);
     })
 }
@@ -62,7 +70,7 @@ fn recording(item: &Item) -> Fields {
     fields![media;
         kind: cell::code("device_kind", &item.device_type), media_type: cell::code("media_type", &item.media_type),
         derived_from: item.derived_from_item_id, method: cell::code("method", &item.derivation_method),
-        tool: item.derivation_tool, derived_items: item.derived_item_ids,
+        tool: item.derivation_tool, derived_items: item.derived_item_ids, same_recording: item.recording_item_ids,
         device_signed: fields![scheme: item.device_scheme, value_hex: item.device_proof],
         unit: item.unit_id, recorded_start: UnixMillis(item.recorded_start_unix_ms),
         start_source: cell::code("start_source", takeover::source(&media.start_source, &item.findings)),

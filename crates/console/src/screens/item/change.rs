@@ -101,8 +101,10 @@ pub(super) async fn keep(v: &Visit) -> Answer {
 pub(super) async fn restrict(v: &Visit) -> Answer {
     let item = entry(v).await?;
     let kinds = v.values("restriction", &["personal-information", "non-duty", "suspected-secret"]);
+    let others = v.items(&item.recording_item_ids).await;
     form(v, &item, v.t("item-restrict"))
         .about(v.t("item-restrict-help"))
+        .about(html! { @if !others.is_empty() { p { (v.t("item-restrict-reaches")) } (parts::items(v, &others)) } })
         .field(Field::choice("kind", v.t("ui-kind"), kinds))
         .field(Field::reason(v))
         .filled(v)?;
@@ -113,8 +115,25 @@ pub(super) async fn restrict(v: &Visit) -> Answer {
 
 pub(super) async fn unrestrict(v: &Visit) -> Answer {
     let item = entry(v).await?;
-    form(v, &item, v.t("item-end-restriction")).field(Field::reason(v)).filled(v)?;
-    let request = request!(UnrestrictItemRequest { item_id: item.item_id.clone(), reason: v.text("reason") });
+    let choices = item.restrictions.iter().map(|one| {
+        let record = t!(v, "ui-record-number", record = parts::count(one.record_seq));
+        (one.record_seq.to_string(), format!("{} · {record}", v.value("restriction", &one.kind)))
+    });
+    let mut form = form(v, &item, v.t("item-end-restriction"));
+    if !item.restrictions.is_empty() {
+        form = form.about(super::restrictions(v, &item)).field(Field::choice(
+            "record",
+            v.t("item-which-restriction"),
+            choices.collect(),
+        ));
+    }
+    form.field(Field::reason(v)).filled(v)?;
+    // An item's only restriction needs no naming, which the rules before version 6 would refuse.
+    let is_only = |seq: &u64| matches!(&item.restrictions[..], [one] if one.record_seq == *seq && one.set_on_item_id == item.item_id);
+    let request = UnrestrictItemRequest {
+        restriction_record_seq: v.optional("record")?.filter(|seq| !is_only(seq)),
+        ..request!(UnrestrictItemRequest { item_id: item.item_id.clone(), reason: v.text("reason") })
+    };
     v.submit(request, &item_address(&item.item_id)).await
 }
 

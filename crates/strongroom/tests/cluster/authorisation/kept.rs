@@ -54,6 +54,8 @@ fn of_items() -> Vec<Call> {
             reason: why(),
         }),
         row("/strongroom.catalog.v1.CatalogService/UnrestrictItem", Act::ItemUnrestrict, |key| UnrestrictItemRequest {
+            kind: String::new(),
+            restriction_record_seq: None,
             idempotency_key: key,
             item_id: NOTHING,
             reason: why(),

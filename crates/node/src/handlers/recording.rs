@@ -1,0 +1,55 @@
+//! What an item shares with the rest of its recording. Other items are named only where the reader's rights reach them.
+
+use strongroom_custody::{
+    item::{self, recording::Recording},
+    keeping::{self, Protection, transfer::reaches_item},
+};
+use strongroom_proto::catalog::Restriction;
+
+use super::prelude::*;
+
+/// The other stored items of an item's recording.
+pub(super) fn others(look: &ReadContext<'_>, id: ItemId) -> Result<Vec<ItemId>, Stop> {
+    let mut others = Vec::new();
+    for other in Recording::of(look.rows, id)?.stored() {
+        if other != id && reaches(look, other)? {
+            others.push(other);
+        }
+    }
+    Ok(others)
+}
+
+/// Those of [`others`] that the restriction of this record reaches.
+pub(super) fn restricted_with(look: &ReadContext<'_>, (id, seq): (ItemId, RecordSeq)) -> Result<Vec<Bytes>, Stop> {
+    let mut restricted = Vec::new();
+    for other in others(look, id)? {
+        if keeping::in_effect(look.rows, other)?.restrictions.iter().any(|(_, row)| row.seq == seq) {
+            restricted.push(other.into());
+        }
+    }
+    Ok(restricted)
+}
+
+pub(super) fn restrictions(look: &ReadContext<'_>, protection: &Protection) -> Result<Vec<Restriction>, Stop> {
+    let mut all = Vec::new();
+    for (set_on, row) in &protection.restrictions {
+        let is_reached = reaches(look, *set_on)?;
+        all.push(Restriction {
+            kind: row.kind.name().to_owned(),
+            record_seq: row.seq.0,
+            set_on_item_id: if is_reached { (*set_on).into() } else { Bytes::new() },
+            reason: text((is_reached && keeping::sees_restricted(&look.principal)).then_some(&row.reason)),
+        });
+    }
+    Ok(all)
+}
+
+/// Whether the reader's rights reach an item, stored or gone.
+pub(super) fn reaches(look: &ReadContext<'_>, id: ItemId) -> Result<bool, Stop> {
+    let Some(unit) = item::unit_of(look.rows, id)? else { return Ok(false) };
+    match reaches_item(look.rows, &look.principal, id, &unit) {
+        Ok(()) => Ok(true),
+        Err(Stop::Refused(_)) => Ok(false),
+        Err(stop @ Stop::Rows(_)) => Err(stop),
+    }
+}
