@@ -10,6 +10,7 @@ mod import;
 mod items;
 mod mapping;
 mod proofs;
+mod protected;
 mod scans;
 mod station;
 

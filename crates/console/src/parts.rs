@@ -6,8 +6,11 @@ pub(crate) mod matter;
 pub(crate) mod sheet;
 mod table;
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, Render, html};
 use strongroom_proto::catalog::Item;
+use strongroom_proto::request::Request;
 
 pub(crate) use chain::{Progress, Step, chain};
 pub(crate) use strongroom_i18n::is_unseen;
@@ -142,14 +145,43 @@ pub(crate) fn loss_tag(v: &Visit, loss: &strongroom_proto::loss::Loss) -> Markup
 pub(crate) fn items(v: &Visit, items: &[Item]) -> Markup {
     let heads = [v.t("ui-name"), v.t("ui-recorded"), v.t("ui-length"), v.t("ui-size"), v.t("ui-id-ends-in")];
     let row = |one: &Item| {
-        let tail = html! { span.mono.dim { (hex::encode(&one.item_id[one.item_id.len().saturating_sub(3)..])) } };
+        let tail = html! { span.mono.dim { (id_tail(&one.item_id)) } };
         if one.size_bytes == 0 {
             return cells![item(v, one), "", "", "", tail];
         }
         let length = time::recorded(v, one.recorded_start_unix_ms, one.recorded_end_unix_ms, &one.media_type);
-        cells![item(v, one), time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
+        let kinds = one.restrictions.iter().map(|it| &it.kind).chain([&one.restriction]);
+        let name = html! { (item(v, one)) (protections(v, kinds, &one.class)) };
+        cells![name, time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
     };
     Table::new(&heads).numbers(&[2, 3]).rows(items.iter().map(row)).show(v.t("ui-no-items"))
+}
+
+fn id_tail(id: &[u8]) -> String {
+    hex::encode(&id[id.len().saturating_sub(3)..])
+}
+
+/// A tag for each kind of restriction, and one for a class that is not open.
+fn protections<'a>(v: &Visit, kinds: impl Iterator<Item = &'a String>, class: &str) -> Markup {
+    let kinds: BTreeSet<_> = kinds.filter(|kind| !kind.is_empty()).collect();
+    html! {
+        @for kind in kinds { " " (tag(Tone::Amber, v.value("restriction", kind))) }
+        @if !["", "open"].contains(&class) { " " (tag(Tone::Amber, v.value("class", class))) }
+    }
+}
+
+/// What everybody who takes a step at a request must know of its items. A long table of them shows only the first in full.
+pub(crate) fn request_warnings(v: &Visit, request: &Request) -> Markup {
+    html! {
+        @if !request.ended.is_empty() { (note(Tone::Amber, v.tell(&request.ended, request.ended_typed.as_ref()))) }
+        @if !request.protected_items.is_empty() { (note(Tone::Amber, html! { div {
+            (v.render(&strongroom_types::msg!("request-has-protected-items", request = &request.request_id)))
+            @for one in &request.protected_items { div {
+                span.mono { "…" (link(v, &item_address(&one.item_id), &id_tail(&one.item_id))) }
+                (protections(v, one.restrictions.iter(), &one.class))
+            } }
+        } })) }
+    }
 }
 
 /// Names those of [`Visit::entries`] that the cluster did not show, and that a page therefore leaves out.

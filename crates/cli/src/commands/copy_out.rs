@@ -26,6 +26,7 @@ impl CopyOut {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
         let client = globals.client(Usual::Archivist)?;
+        crate::protected::warn_before(globals, &client, self.request).await?;
         let mut bars = Bars::new(output);
         let compared = if self.sha256 { Compared::Both } else { Compared::Blake3 };
         let copied = client

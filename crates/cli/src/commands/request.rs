@@ -22,6 +22,7 @@ use strongroom_terminal::shown;
 use strongroom_types::{CaseId, ItemId, PrincipalId, RequestId, UnitId, UnixMillis, limits, msg};
 
 use crate::act::Act;
+use crate::protected;
 use crate::scans::{self, unit_of};
 use crate::station::StationFolder;
 
@@ -97,7 +98,8 @@ pub(crate) enum Request {
         mine: bool,
         #[arg(long)]
         my_turn: bool,
-        #[arg(long, value_parser = PossibleValuesParser::new(Standing::ALL.map(Standing::name)), value_name = "CODE")]
+        #[arg(long, value_name = "CODE",
+            value_parser = PossibleValuesParser::new(Standing::ALL.map(Standing::name).into_iter().chain(["ended"])))]
         state: Option<String>,
         #[arg(long)]
         unit: Option<UnitId>,
@@ -115,9 +117,7 @@ impl Request {
             Self::Submit { act, case: Some(case), reason, fields, .. } => {
                 let ((items, left_out), fields, mut all) =
                     (client.whole_case(case.as_str()).await?, form(reason, fields)?, Vec::new());
-                for item in left_out.iter().map(hex::encode) {
-                    globals.output().warn(msg!("derived-item-left-out", item));
-                }
+                left_out.into_iter().for_each(|why| globals.output().warn(why));
                 for (index, part) in items.chunks(limits::REQUEST_ITEMS_MAX).enumerate() {
                     let request = request!(SubmitRequestRequest {
                         act: i32::from(act.wire()),
@@ -127,6 +127,7 @@ impl Request {
                     let partly = |error| Failure::from(error).after(index * limits::REQUEST_ITEMS_MAX, items.len());
                     all.extend(client.ask(request).await.map_err(partly)?.request);
                 }
+                all.iter().for_each(|request| protected::warn(globals, request));
                 let columns = columns![it: WireRequest;
                     request: it.request_id, act: cell::variant("act", it.act()),
                     state: cell::variant("state", it.state()), items: it.item_ids.len(),
@@ -139,7 +140,9 @@ impl Request {
                 client.ask(request!(SubmitRequestRequest { act, item_ids: items, fields })).await?.request
             }
             Self::Approve { request } => {
-                shown::tell_of_lost(globals, client.show_request(request).await?.lost_item_ids.len());
+                let asked = client.show_request(request).await?;
+                shown::tell_of_lost(globals, asked.lost_item_ids.len());
+                protected::warn(globals, &asked);
                 client.approve_request(request).await?.request
             }
             Self::Reject { request, reason } => {
@@ -164,10 +167,12 @@ impl Request {
                 client.ask(paper).await?.request
             }
             Self::Attest { request, paper } => {
+                protected::warn_before(globals, &client, request).await?;
                 let attested = request!(AttestPaperRequest { request_id: request, paper_record_seq: paper });
                 client.decide(attested).await?.request
             }
             Self::EnterOral { request, approver, witness, said_at, reason } => {
+                protected::warn_before(globals, &client, request).await?;
                 let said = request!(EnterOralApprovalRequest {
                     request_id: request,
                     approver,
@@ -178,6 +183,7 @@ impl Request {
                 client.decide(said).await?.request
             }
             Self::ConfirmOral { request } => {
+                protected::warn_before(globals, &client, request).await?;
                 client.decide(request!(ConfirmOralApprovalRequest { request_id: request })).await?.request
             }
             Self::Show { request } => client.ask(ShowRequestRequest { request_id: request.to_string() }).await?.request,
@@ -214,7 +220,7 @@ fn show(globals: &Globals, it: &WireRequest) -> Result<(), Failure> {
         waits_for: cell::sentences(&it.missing, &it.missing_typed),
         valid_until: cell::end(it.valid_until_unix_ms), uses, uses_at_most: it.uses_max,
         executor: cell::code("role", &it.executor_role), rejection: rejection.as_ref().unwrap_or(&it.rejection),
-        next: cell::sentences(&it.next, &it.next_typed),
+        cannot_be_used: cell::sentence(&it.ended, &it.ended_typed), next: cell::sentences(&it.next, &it.next_typed),
     ];
     let steps = columns![it: Step;
         act: cell::code("act", &it.act), actor: it.by, when: cell::time(it.at_unix_ms), item: it.item_id,
@@ -222,6 +228,7 @@ fn show(globals: &Globals, it: &WireRequest) -> Result<(), Failure> {
     ];
     output.show(&json::of(it), |page| {
         page.fields(fields);
+        page.sublist(&it.protected_items, &protected::columns());
         page.sublist(&it.steps, &steps);
     })
 }

@@ -31,6 +31,9 @@ impl View {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
         let client = globals.client(if self.request.is_some() { Usual::Archivist } else { Usual::UnitHead })?;
+        if let Some(request) = self.request {
+            crate::protected::warn_before(globals, &client, request).await?;
+        }
         let key: IdempotencyKey =
             hex::encode(rand::random::<[u8; 16]>()).parse().expect("hexadecimal digits are a name");
 

@@ -46,6 +46,7 @@ async fn begin(v: &Visit) -> Answer {
         return Ok(Reply::redirect(&format!("/copying/{}", copy.session)));
     }
     Form::new(t!(v, "copy-hand-out-id", id), request_address(id))
+        .about(parts::request_warnings(v, &request))
         .about(parts::items(v, &v.items(&request.item_ids).await))
         .about(t!(v, "copy-uses-so-far", uses = request.uses, uses_max = request.uses_max))
         .fields(register(v, &request))

@@ -62,6 +62,7 @@ async fn begin(v: &Visit) -> Answer {
     ];
     let carriers = carriers.map(|(code, words)| (code.to_owned(), words.to_owned())).into();
     Form::new(t!(v, "package-make-package-of", id), back(v))
+        .about(parts::request_warnings(v, &request))
         .about(parts::items(v, &v.items(&request.item_ids).await))
         .about(v.t("package-help"))
         .field(Field::choice("carrier", v.t("package-carrier"), carriers).preset("zip"))

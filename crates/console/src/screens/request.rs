@@ -106,7 +106,9 @@ async fn show(v: &Visit) -> Answer {
             cells![time::at(v, step.at_unix_ms), step.by, v.value("act", &step.act), parts::record(v, step.record_seq)]
         }),
     );
-    let is_shown = request.act() == Act::View && request.state() == RequestState::Approved || awaits(v, &request);
+    // Items are viewed one by one, so a grant may have ended for only some.
+    let is_granted = [RequestState::Approved, RequestState::Ended].contains(&request.state());
+    let is_shown = request.act() == Act::View && is_granted || awaits(v, &request);
     let handed_out = super::package::handed_out(v, &request).await?;
     Page::new(format!("{} {}", request.request_id, title(v, &request)))
         .crumb("/requests", v.t("ui-requests"))
@@ -118,6 +120,7 @@ async fn show(v: &Visit) -> Answer {
             @if !request.lost_item_ids.is_empty() {
                 (parts::note(parts::Tone::Amber, t!(v, "request-items-lost", count = request.lost_item_ids.len())))
             }
+            (parts::request_warnings(v, &request))
             (parts::chain(v, &chain(v, &request, &people, unit)))
             .split.wide {
                 .stack {
@@ -173,6 +176,7 @@ fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Ste
         RequestState::Unspecified
         | RequestState::Rejected
         | RequestState::Expired
+        | RequestState::Ended
         | RequestState::Withdrawn
         | RequestState::Revoked
         | RequestState::Lapsed => {
@@ -208,6 +212,8 @@ fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
     let to = |verb: &str| format!("{}/{verb}", address_of(request));
     let is_pending = request.state() == RequestState::Pending;
     let is_granted = [RequestState::Approved, RequestState::Spent].contains(&request.state());
+    // A grant that a suspicion has ended comes back when that is lifted.
+    let is_revocable = is_granted || request.state() == RequestState::Ended;
     let has_approved = request.approvals.iter().any(|approval| approval.approver == v.me.name);
     let is_free = !has_part(request, &v.me.name);
     let is_named = |roles: Vec<Role>| roles.iter().any(|role| v.me.roles.contains(role));
@@ -229,7 +235,7 @@ fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
             (super::package::button(v, request, request.state() == RequestState::Approved))
             (parts::button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("request-download-or-cut-originals")))
         }
-        @if (has_approved && (is_pending || is_granted)) || (is_granted && v.me.roles.contains(&Role::Legal)) {
+        @if (has_approved && (is_pending || is_revocable)) || (is_revocable && v.me.roles.contains(&Role::Legal)) {
             (parts::button(v, &to("revoke"), v.t("request-revoke")))
         }
     }

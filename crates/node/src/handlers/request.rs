@@ -5,17 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use strongroom_custody::{
     base::{clock, cluster::newest_first},
     inbox, item,
-    keeping::transfer::reaches_item,
+    keeping::{self, Class, transfer::reaches_item},
     pending,
     registers::access::PrincipalRow,
     request::{
         self, REQUESTS, RequestRow, RequestState, Standing,
         approval::ApprovalRow,
-        people, register,
+        people, reading, register,
         viewlist::{VIEW_LISTS, ViewListRow},
     },
 };
 use strongroom_profile::{act::Act, acts::RequestAct};
+use strongroom_proto::Worded as _;
 use strongroom_proto::request::{Act as WireAct, RequestState as WireState, *};
 use strongroom_types::{RequestId, rows::MemoryRows};
 
@@ -101,7 +102,10 @@ fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListReques
     let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
     let item: Option<ItemId> = convert::optional_fixed("item_id", &asked.item_id)?;
     let state = |name: &str| convert::one_of("state", name, Standing::from_name, &Standing::ALL.map(Standing::name));
-    let state = Some(asked.state.as_str()).filter(|name| !name.is_empty()).map(state).transpose()?;
+    // To the rules, a grant that has ended is still an approved request.
+    let wants_ended = asked.state == WireState::Ended.word();
+    let name = if wants_ended { Standing::Approved.name() } else { asked.state.as_str() };
+    let state = (!name.is_empty()).then(|| state(name)).transpose()?;
     let standing = |row: &RequestRow| {
         page.looked_at(ROWS_A_RULE);
         request::rule_of_row(look.rows, row).map(|rule| request::standing(row, &rule, now))
@@ -123,7 +127,12 @@ fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListReques
                 && (!asked.my_turn || inbox::is_turn(look.rows, &look.principal, wall, &row)?)
                 && is_visible(look, &row)?
                 && (state.is_none() || state == Some(standing(&row)?));
-            shown.then(|| message(look.rows, &row, now)).transpose()
+            let told = shown.then(|| message(look.rows, &row, now)).transpose()?;
+            // Each item of an open request was read to see whether it has ended.
+            let is_open =
+                |told: &Request| [WireState::Pending, WireState::Approved, WireState::Ended].contains(&told.state());
+            page.looked_at(if told.as_ref().is_some_and(is_open) { row.items.len() } else { 0 });
+            Ok(told.filter(|told| state.is_none() || wants_ended == (told.state() == WireState::Ended)))
         })?;
     Ok(ListRequestsResponse { requests, next_page_token })
 }
@@ -185,7 +194,20 @@ fn in_full(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
     let warnings = people::warnings(rows, row, &rule, now)?;
     told.next.extend(typed::english(&warnings));
     told.next_typed.extend(typed::all(&warnings));
-    Ok(Request { to_register, ..told })
+    Ok(Request { to_register, protected_items: protected(rows, &row.items)?, ..told })
+}
+
+fn protected(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<ProtectedItem>, RowError> {
+    let mut protected = Vec::new();
+    for id in items {
+        let said = keeping::in_effect(rows, *id)?;
+        let kinds: BTreeSet<_> = said.restrictions.iter().map(|(_, row)| row.kind.name()).collect();
+        let class = said.class.filter(|set| set.class != Class::Open).map(|set| set.class.name());
+        if class.is_some() || !kinds.is_empty() {
+            protected.push(ProtectedItem { item_id: (*id).into(), restrictions: texts(kinds), class: text(class) });
+        }
+    }
+    Ok(protected)
 }
 
 fn message(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request, Stop> {
@@ -207,14 +229,27 @@ fn message(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
         item_id: step.item.map(Into::into).unwrap_or_default(),
     });
     let executors: Vec<_> = rule.executors.iter().copied().map(Role::name).collect();
-    let next = request::next_steps(row, &rule, now);
+    let (mut state, mut next) = (wire_state(request::standing(row, &rule, now)), request::next_steps(row, &rule, now));
+    let mut ended = Message::none();
+    if [WireState::Pending, WireState::Approved].contains(&state)
+        && let Some(refusal) = reading::ended(rows, row)?
+    {
+        ended = refusal.message;
+        // One that is pending stays so, since it can still be rejected or withdrawn.
+        if state == WireState::Approved {
+            (state, next) = (WireState::Ended, vec![refusal.remedy]);
+        }
+    }
     Ok(Request {
         request_id: row.id.to_string(),
         act: wire_act(row.act).into(),
         item_ids: item_ids(&row.items),
         lost_item_ids: super::loss::among(rows, &row.items)?,
         fields: row.fields.clone().into_iter().collect(),
-        state: wire_state(request::standing(row, &rule, now)).into(),
+        state: state.into(),
+        ended: ended.english(),
+        ended_typed: typed::one(&ended),
+        protected_items: Vec::new(),
         requester: row.requester.to_string(),
         submitted_at_unix_ms: row.submitted_at.0,
         approvals: approvals.collect(),

@@ -56,6 +56,7 @@ impl Make {
         // Before anything is asked of the context.
         package.refuse_complete()?;
         let client = globals.client(Usual::Archivist)?;
+        crate::protected::warn_before(globals, &client, self.request).await?;
         let policy = receipts::policy_of(&globals.context()?)?;
         let said = parse::once(self.fields.clone())?;
         let made = package.make(&client, &globals.output(), &CustodyRecords, policy.as_deref(), said).await?;

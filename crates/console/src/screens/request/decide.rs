@@ -35,7 +35,7 @@ pub(super) async fn approve(v: &Visit) -> Answer {
             t!(v, "request-it-lapses-on", decide_by = time::date(request.decide_by_unix_ms)),
         );
     Signing::new(t!(v, "request-approve-title", title = title(v, &request).to_lowercase()), &back)
-        .about(about)
+        .about(html! { (parts::request_warnings(v, &request)) (about) })
         .about(html! { @if request.item_ids.len() <= 8 { (super::view_buttons(v, &request, &v.items(&request.item_ids).await)) } })
         .otherwise(parts::button(v, &format!("{back}/reject"), v.t("request-reject")))
         .submit(v, request!(ApproveRequestRequest { request_id: v.text("request") })).await
@@ -129,5 +129,8 @@ fn form(v: &Visit, request: &Request, title: &str) -> Form {
 }
 
 fn named(v: &Visit, request: &Request) -> Markup {
-    html! { b { (parts::link(v, &address_of(request), &format!("{} {}", request.request_id, title(v, request)))) } }
+    html! {
+        b { (parts::link(v, &address_of(request), &format!("{} {}", request.request_id, title(v, request)))) }
+        (parts::request_warnings(v, request))
+    }
 }

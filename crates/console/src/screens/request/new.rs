@@ -60,7 +60,7 @@ pub(super) async fn ask(v: &Visit) -> Answer {
         );
     Form::new(t!(v, "request-ask-to-act", act = named(v, act, rule)), address(v, "", ""))
         .about(parts::items(v, &items))
-        .about(html! { @for item in left_out.iter().map(hex::encode) { (parts::note(parts::Tone::Amber, v.render(&strongroom_types::msg!("derived-item-left-out", item)))) } })
+        .about(html! { @for why in &left_out { (parts::note(parts::Tone::Amber, v.render(why))) } })
         .about(parts::law(v, &rule.source.rule, &rule.source.article))
         .about(follows)
         .about(html! { @if count > 1 { (parts::note(parts::Tone::Blue, t!(v, "request-split", count))) } })
