@@ -3717,6 +3717,8 @@ head-receivers_key = receiver's key
 head-receivers_signature = receiver's signature
 head-removal_may_go = may go
 label-flag-set = yes
+label-question-open = and while a question is open
+label-until-decided = until it is decided
 label-bytes = { $bytes } B
 
 ## Help, by the path of the command. An attribute is the help of the option with that name in the code, or of one of

@@ -4087,6 +4087,7 @@ head-open = 有效
 head-open_cases = 未归档案件
 head-open_copies = 未销毁副本
 head-open_notices = 待阅提示
+head-open_question = 待定事项
 head-opened_by = 立案人
 head-opinion = 意见
 head-order = 条目
@@ -5419,6 +5420,8 @@ meanings-of-reasons =
     .PASSKEY_REFUSED = 通行密钥未通过核验
     .SIGN_ELSEWHERE = 此项决定须在另一控制台或者以证书签署
 label-flag-set = 是
+label-question-open = 待定事项办结前继续保存
+label-until-decided = 至办结为止
 label-bytes = { $bytes } 字节
 
 ## Help. A command has the `.Example` of en.ftl.

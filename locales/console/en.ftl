@@ -189,6 +189,7 @@ ui-withdraw = Withdraw
 ui-withdraw-id = Withdraw { $id }
 ui-withdrawn = Withdrawn
 ui-words = Words
+ui-open-question = open question
 ui-yesterday = yesterday
 
 ## activity
@@ -1151,6 +1152,7 @@ item-media-type = Media type
 item-must-kept-without-end = It must be kept, without an end
 item-must-kept-until = It must be kept until { $day }
 item-term-ended = Its term ran until { $day }; it stays until a disposal is approved
+item-term-ended-question-open = Its term ran until { $day }, but it must be kept while a question is open
 item-longest-reason-counts = The longest reason counts
 item-original = (the original)
 item-until = until{ " " }

@@ -189,6 +189,7 @@ ui-withdraw = 撤回
 ui-withdraw-id = 撤回 { $id }
 ui-withdrawn = 已撤回
 ui-words = 关键词
+ui-open-question = 待定事项
 ui-yesterday = 昨天
 
 ## activity
@@ -1081,6 +1082,7 @@ item-media-type = 资料种类
 item-must-kept-without-end = 必须保存，没有到期日
 item-must-kept-until = 必须保存至 { $day }
 item-term-ended = 保存期限至 { $day }；经批准销毁之前仍然保存
+item-term-ended-question-open = 保存期限至 { $day }；待定事项办结前不得销毁
 item-longest-reason-counts = 几个理由中最长的算数
 item-original = （原件）
 item-until = 至{ " " }

@@ -5,8 +5,8 @@ use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{columns, fields, json};
 use strongroom_profile::words::Of;
-use strongroom_proto::catalog::Prompt;
-use strongroom_types::UnixMillis;
+use strongroom_proto::catalog::{Prompt, RetentionReason};
+use strongroom_types::{UnixMillis, msg};
 
 /// A percentage on the wire, where 0 is none.
 pub(crate) fn percent(percent: u32) -> Cell {
@@ -21,6 +21,25 @@ pub(crate) fn flag(set: &'static str, is_set: bool) -> Cell {
 /// A time that the cluster sent in a field of text. Other spellings are typed text, and stay as they are.
 pub(crate) fn instant(text: &str) -> Option<Cell> {
     text.parse().ok().filter(|time: &UnixMillis| time.to_string() == text).map(Cell::Time)
+}
+
+/// The end of an item's retention, which an open question outlasts.
+pub(crate) fn kept_until(unix_ms: Option<i64>, waits: bool) -> Cell {
+    let until = cell::kept_until(unix_ms);
+    if waits && unix_ms.is_some() {
+        Cell::Parts(vec![until, Cell::Aside(Box::new(Cell::Message(msg!("label-question-open"))))])
+    } else {
+        until
+    }
+}
+
+/// The end of one reason to keep an item.
+pub(crate) fn reason_end(it: &RetentionReason) -> Cell {
+    if it.waits {
+        cell::end(it.until_unix_ms).or(Cell::Message(msg!("label-until-decided")))
+    } else {
+        cell::kept_until(it.until_unix_ms)
+    }
 }
 
 /// An answer as JSON, with a further key.

@@ -9,7 +9,7 @@ mod table;
 use std::collections::BTreeSet;
 
 use maud::{Markup, Render, html};
-use strongroom_proto::catalog::Item;
+use strongroom_proto::catalog::{Item, RetentionReason};
 use strongroom_proto::request::Request;
 
 pub(crate) use chain::{Progress, Step, chain};
@@ -139,6 +139,14 @@ pub(crate) fn loss_tag(v: &Visit, loss: &strongroom_proto::loss::Loss) -> Markup
         (false, true) => v.t("ui-damaged-written-off"),
     };
     tag(Tone::Amber, words)
+}
+
+/// A reason to keep an item, in one sentence.
+pub(crate) fn reason(v: &Visit, reason: &RetentionReason) -> Markup {
+    html! {
+        @if reason.waits { (tag(Tone::Amber, v.t("ui-open-question"))) }
+        (typed(&v.tell(&reason.text_en, reason.text_en_typed.as_ref())))
+    }
 }
 
 /// A table of items, as [`Visit::items`] gives them.

@@ -29,6 +29,16 @@ pub(crate) fn until(v: &Visit, ms: Option<i64>) -> String {
     }
 }
 
+/// The last day of an item's retention, which an open question outlasts.
+pub(crate) fn kept_until(v: &Visit, item: &strongroom_proto::catalog::Item) -> String {
+    let day = until(v, item.kept_until_unix_ms);
+    if item.waits && item.kept_until_unix_ms.is_some() {
+        day + &v.lang.in_brackets(v.render(&strongroom_types::msg!("label-question-open")))
+    } else {
+        day
+    }
+}
+
 /// 2026-12-15, also as a date field holds it.
 pub(crate) fn date(ms: i64) -> String {
     written(ms, "%Y-%m-%d")

@@ -321,15 +321,16 @@ async fn explain(globals: &Globals, client: &Client, item: ItemId) -> Result<(),
     let explained = client.ask(ExplainItemRequest { item_id: item.into() }).await?;
     let output = globals.output();
     let columns = columns![it: RetentionReason;
-        rule, why: cell::sentence(&it.text_en, &it.text_en_typed), kept_until: cell::kept_until(it.until_unix_ms),
-        record: cell::record(it.record_seq),
+        rule, why: cell::sentence(&it.text_en, &it.text_en_typed), kept_until: cells::reason_end(it),
+        record: cell::record(it.record_seq), open_question: it.waits,
     ];
     if output.format == Format::Csv {
         return output.rows(&explained.reasons, &columns);
     }
     output.show(&cells::json_with(&explained, "item", item.to_string()), |page| {
         let removed = cell::list(&explained.removed, shown::removed);
-        page.fields(fields![item, removed, kept_until: cell::kept_until(explained.kept_until_unix_ms)]);
+        let kept_until = cells::kept_until(explained.kept_until_unix_ms, explained.waits);
+        page.fields(fields![item, removed, kept_until]);
         page.sublist(&explained.reasons, &columns);
     })
 }

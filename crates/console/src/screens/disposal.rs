@@ -70,7 +70,7 @@ async fn due(v: &Visit) -> Answer {
             },
             v.unit(&item.unit_id),
             time::at(v, item.recorded_start_unix_ms),
-            time::until(v, item.kept_until_unix_ms),
+            time::kept_until(v, &item),
             parts::link(v, &address, &one.rule),
             standing,
             parts::button(v, &format!("{address}/extend"), v.t("ui-keep-longer")),
@@ -418,7 +418,7 @@ async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
                 name,
                 html! { (v.unit(&one.unit_id)) " " @if common != Some(&one.basis) { (one.basis) " " } (why) }
             ),
-            html! { @if let Some(item) = item { span.nowrap { (time::until(v, item.kept_until_unix_ms)) } } },
+            html! { @if let Some(item) = item { span.nowrap { (time::kept_until(v, item)) } } },
             matter::state(v, "fate", if is_withdrawn { "" } else { &one.fate }),
         ]
     });

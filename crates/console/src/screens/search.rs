@@ -176,7 +176,7 @@ fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
             html! { @for case in &hit.case_ids { (parts::link(v, &format!("/case/{}", segment(case)), case)) " " } };
         let (officers, device) =
             (marked(&v.join(hit.officers.clone()), &hit.matches), marked(&item.device_id, &hit.matches));
-        let until = time::until(v, item.kept_until_unix_ms);
+        let until = time::kept_until(v, item);
         cells![
             choice,
             time::at(v, hit.started_unix_ms),
@@ -262,7 +262,7 @@ async fn export(v: &Visit, request: SearchItemsRequest) -> Answer {
         item_id: row.1.item_id, recorded: UnixMillis(row.0.started_unix_ms), length: length(row.1),
         name: parts::item_name(row.1), unit: v.unit(&row.1.unit_id), officers: v.join(row.0.officers.clone()),
         party: row.0.party, place: row.0.place, device: row.1.device_id, case: v.join(row.0.case_ids.clone()),
-        kept_until: time::until(v, row.1.kept_until_unix_ms), sha256: row.1.sha256,
+        kept_until: time::kept_until(v, row.1), sha256: row.1.sha256,
     ];
     let rows: Vec<_> = with_items(&hits).collect();
     Sheet::of(v, "search", v.t("search-list-of-items"), &columns, &rows).download(v)

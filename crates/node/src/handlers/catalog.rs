@@ -29,6 +29,7 @@ use strongroom_custody::{
         filing::{self, ITEMS_BY_AGE},
     },
 };
+use strongroom_i18n::Lang;
 use strongroom_proto::{catalog::*, ingest::MediaFacts as WireFacts};
 use strongroom_types::{ActivityId, MediaType, media_facts::MediaFacts, rows::MemoryRows};
 
@@ -144,19 +145,24 @@ fn explain(look: &ReadContext<'_>, id: ItemId) -> Result<ExplainItemResponse, St
             (retention::explain(look.rows, &row, kept)?, until, None)
         }
     };
-    let reason = |reason: KeepReason| RetentionReason {
-        rule: reason.rule,
-        text_zh: reason.text_zh,
-        text_en: reason.text_en,
-        text_en_typed: typed::one(&reason.message),
-        until_unix_ms: reason.until.map(|until| until.0),
-        record_seq: reason.seq.0,
-    };
     Ok(ExplainItemResponse {
+        waits: reasons.iter().any(|one| one.waits),
         reasons: reasons.into_iter().map(reason).collect(),
         kept_until_unix_ms: until.map(|until| until.0),
         removed,
     })
+}
+
+pub(super) fn reason(reason: KeepReason) -> RetentionReason {
+    RetentionReason {
+        rule: reason.rule,
+        text_zh: if reason.text_zh.is_empty() { Lang::Zh.render(&reason.message) } else { reason.text_zh },
+        text_en: reason.text_en,
+        text_en_typed: typed::one(&reason.message),
+        until_unix_ms: reason.until.map(|until| until.0),
+        record_seq: reason.seq.0,
+        waits: reason.waits,
+    }
 }
 
 /// The item, if the caller's unit covers it.
@@ -299,13 +305,16 @@ fn list(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListItemsResp
         if !filter.fits(id, &row, &activities, false) {
             return Ok(None);
         }
-        let item = item_message(look, &keepers, &mut names, id, &row)?;
         let hides = hides_words(look, id)?;
         if hides && !filter.fits(id, &row, &activities, true) {
             return Ok(None);
         }
-        let ends_by = |latest: UnixMillis| item.kept_until_unix_ms.is_some_and(|until| until <= latest.0);
-        Ok(latest.is_none_or(ends_by).then_some(item))
+        if let Some(latest) = latest
+            && !retention::is_due(&keepers.of(id, &row)?, latest)
+        {
+            return Ok(None);
+        }
+        item_message(look, &keepers, &mut names, id, &row).map(Some)
     };
     let (period, is_indexed) = (filter.period, index::is_whole(look.rows)?);
     let few = match &filter.activity {
@@ -450,6 +459,7 @@ pub(super) fn item_message(
         recorded_end_unix_ms: about.recorded_end.0,
         activity_id: text(about.activity.as_ref()),
         labels: row.labels.iter().filter(|_| !hides).filter_map(current).collect(),
+        waits: kept.iter().any(retention::Kept::is_waiting),
         size_bytes: row.original.size_bytes,
         blake3: row.original.blake3.into(),
         sha256: row.original.sha256.into(),

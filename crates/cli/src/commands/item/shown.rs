@@ -16,6 +16,7 @@ pub(super) fn list() -> Columns<'static, Item> {
         item: it.item_id, recorded_start: UnixMillis(it.recorded_start_unix_ms),
         sealed_at: cell::time(it.sealed_at_unix_ms), size: cell::size(it.size_bytes), device: it.device_id,
         unit: it.unit_id, kept_until: cell::kept_until(it.kept_until_unix_ms), file: it.file_name,
+        open_question: it.waits,
     ]
 }
 
@@ -95,8 +96,8 @@ fn keeping(item: &Item) -> Fields {
         labels: in_own_words(facts::given(Of::Label, &item.labels)),
         known_labels: in_own_words(facts::given(Of::Label, &item.known_labels)),
         labels_missing: in_own_words(cell::list(&item.labels_missing, label)),
-        display_name, folders, kept_until: cell::kept_until(item.kept_until_unix_ms), profile, holds: item.hold_ids,
-        off_site_copies: cell::list(&item.archives, archived),
+        display_name, folders, kept_until: cells::kept_until(item.kept_until_unix_ms, item.waits), profile,
+        holds: item.hold_ids, off_site_copies: cell::list(&item.archives, archived),
         restriction: cell::code("restriction", &item.restriction),
         class: cell::code("class", &item.class), quarantined, findings: cell::codes("findings", &item.findings),
     ]

@@ -15,19 +15,22 @@ const DATED_PERCENT: f64 = 72.0;
 
 pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup {
     let (start, now) = (item.retention_start_unix_ms, v.now().0);
-    let last = why.reasons.iter().filter_map(|reason| reason.until_unix_ms).fold(now, i64::max);
+    let (questions, terms): (Vec<_>, Vec<_>) = why.reasons.iter().partition(|reason| reason.waits);
+    let last = terms.iter().filter_map(|reason| reason.until_unix_ms).fold(now, i64::max);
     let span = last.saturating_sub(start).max(time::DAY_MS) as f64;
     let place = |ms: i64| format!("{:.1}%", (ms.saturating_sub(start) as f64 / span * DATED_PERCENT).max(0.3));
     let day = time::until(v, why.kept_until_unix_ms);
     let verdict = match why.kept_until_unix_ms {
         None => t!(v, "item-must-kept-without-end"),
         Some(until) if until > now => t!(v, "item-must-kept-until", day),
+        Some(_) if why.waits => t!(v, "item-term-ended-question-open", day),
         Some(_) => t!(v, "item-term-ended", day),
     };
     html! {
         section.box.kept {
-            h2 { (verdict) @if why.reasons.len() > 1 { " " small { (v.t("item-longest-reason-counts")) } } }
-            @for (index, reason) in why.reasons.iter().enumerate() {
+            h2 { (verdict) @if terms.len() > 1 { " " small { (v.t("item-longest-reason-counts")) } } }
+            @for reason in questions { .reason { (question(v, reason)) } }
+            @for (index, reason) in terms.iter().enumerate() {
                 .reason {
                     (told(v, reason, item))
                     svg.counts[reason.until_unix_ms == why.kept_until_unix_ms] aria-hidden="true" {
@@ -42,6 +45,14 @@ pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup 
             }
         }
     }
+}
+
+/// An open question has no bar, since nobody knows when it will be decided.
+fn question(v: &Visit, reason: &RetentionReason) -> Markup {
+    html! { div {
+        (parts::reason(v, reason))
+        p.small.dim { (reason.rule) " · " (parts::record(v, reason.record_seq)) }
+    } }
 }
 
 fn told(v: &Visit, reason: &RetentionReason, item: &Item) -> Markup {
