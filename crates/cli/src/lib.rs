@@ -13,5 +13,6 @@ mod proofs;
 mod protected;
 mod scans;
 mod station;
+mod staying;
 
 pub use commands::Command;

@@ -36,7 +36,8 @@ impl Signing {
 
     /// Adds something that helps to decide and is not signed.
     pub(crate) fn about(self, about: impl Render) -> Self {
-        Self { about: html! { (self.about) div { (about) } }, ..self }
+        let about = about.render();
+        Self { about: html! { (self.about) @if !about.0.is_empty() { div { (about) } } }, ..self }
     }
 
     /// A button for whoever does not agree.

@@ -10,6 +10,7 @@ pub mod json;
 pub mod offices;
 pub mod pages;
 pub mod signing;
+pub mod staying;
 pub mod table;
 pub mod text_file;
 pub mod units;

@@ -2,6 +2,7 @@
 
 mod series;
 
+use std::collections::HashSet;
 use std::path::PathBuf;
 
 use bytes::Bytes;
@@ -11,15 +12,16 @@ use strongroom_client::{Client, Failure};
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{columns, fields, json};
-use strongroom_proto::catalog::ListItemsRequest;
+use strongroom_proto::catalog::{ListItemsRequest, RetentionReason};
 use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
     self, CloseLostRequest, DisposalItem, DisposalPart, DueItems, ExecuteDisposalRequest, ListDisposalsRequest,
     PlanDisposalRequest, PlannedItem, ProposeDisposalRequest, ProposedItem, ReplacePersonRequest, ShowDisposalRequest,
-    SignDisposalRequest, Step, Verdict, WithdrawDisposalRequest,
+    SignDisposalRequest, Staying, Step, Verdict, WithdrawDisposalRequest,
 };
 use strongroom_proto::loss::{ResumeDisposalRequest, ShowFreezeRequest};
 use strongroom_proto::request;
+use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, tell_of_more};
@@ -27,6 +29,7 @@ use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, UnitId, Uni
 
 use crate::cells;
 use crate::items;
+use crate::staying;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Disposal {
@@ -118,7 +121,7 @@ impl Propose {
             };
             items.extend(lines.into_iter().map(item).collect::<Result<Vec<_>, _>>()?);
         }
-        let mut seen = std::collections::HashSet::new();
+        let mut seen = HashSet::new();
         items.retain(|(item, _)| seen.insert(*item));
         Ok(items)
     }
@@ -152,29 +155,39 @@ impl Propose {
         let request = request!(ProposeDisposalRequest { items, basis: self.basis, series_id: self.add_to });
         let proposed = client.propose_disposal(request, |count| bar.set_position(count as u64)).await;
         bar.finish_and_clear();
-        Ok(proposed?)
+        let proposed = proposed?;
+        warn_of_staying(globals, client, &proposed.disposal_id).await;
+        Ok(proposed)
     }
 
     /// Shows the rules' verdict on each named item, or else on everything that is due.
     async fn plan(mut self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        if self.due {
-            let planned = self.due(globals, client).await?;
-            let output = globals.output();
-            let count = strongroom_client::disposable(&planned).map_or(0, |items| items.len());
-            output.warn(msg!("disposal-due-found", count, kept = planned.len() - count));
-            tell_of_more(globals, planned.len() > self.limit);
-            return show_plan(globals, &planned[..planned.len().min(self.limit)]);
-        }
         let mut items: Vec<Bytes> = self.named()?.into_iter().map(|(item, _)| item.into()).collect();
-        if items.is_empty() {
+        let mut due = Vec::new();
+        if self.due {
+            due = self.due(globals, client).await?;
+            let count = due.iter().filter(|it| is_eligible(it)).count();
+            globals.output().warn(msg!("disposal-due-found", count, kept = due.len() - count));
+            tell_of_more(globals, due.len() > self.limit);
+            items = due.iter().take(self.limit).map(|it| it.item_id.clone()).collect();
+        } else if items.is_empty() {
             let due = shown::fetch(globals, client, request!(ListItemsRequest { due: true }), self.limit).await?;
             items = due.into_iter().map(|item| item.item_id).collect();
         }
-        let mut planned = Vec::new();
+        let (mut planned, mut staying) = (Vec::new(), Staying::default());
         for part in items.chunks(limits::DISPOSAL_ITEMS_MAX) {
-            planned.extend(client.ask(request!(PlanDisposalRequest { item_ids: part.to_vec() })).await?.items);
+            let answer = client.ask(request!(PlanDisposalRequest { item_ids: part.to_vec() })).await?;
+            let more = answer.staying.unwrap_or_default();
+            planned.extend(answer.items);
+            staying.items.extend(more.items);
+            staying.hidden_count += more.hidden_count;
+            staying.cut |= more.cut;
         }
-        show_plan(globals, &planned)
+        // One call does not know what goes with another, or was named there.
+        let mut seen: HashSet<_> =
+            planned.iter().chain(&due).filter(|it| is_eligible(it)).map(|it| it.item_id.to_vec()).collect();
+        staying.items.retain(|it| seen.insert(it.item_id.to_vec()));
+        show_plan(globals, &planned, &staying)
     }
 }
 
@@ -204,11 +217,15 @@ impl Disposal {
             Self::Propose(propose) if propose.dry_run => return propose.plan(globals, &client).await,
             Self::Propose(propose) => Some(propose.propose(globals, &client).await?),
             Self::Items { batch, to } => return series::write_items(globals, &client, batch, &to).await,
-            Self::Approve { batch } => client.approve_disposal(batch).await?.disposal,
+            Self::Approve { batch } => {
+                warn_of_staying(globals, &client, &batch.to_string()).await;
+                client.approve_disposal(batch).await?.disposal
+            }
             Self::Withdraw { batch, reason } => {
                 client.ask(request!(WithdrawDisposalRequest { disposal_id: batch, reason })).await?.disposal
             }
             Self::Execute { batch, supervisors } => {
+                warn_of_staying(globals, &client, &batch.to_string()).await;
                 client.decide(request!(ExecuteDisposalRequest { disposal_id: batch, supervisors })).await?.disposal
             }
             Self::Sign { batch } => client.decide(request!(SignDisposalRequest { disposal_id: batch })).await?.disposal,
@@ -264,6 +281,13 @@ impl CloseLost {
     }
 }
 
+/// A failure is left to the step that this goes with: a proposal is made by then, and a refused attempt is recorded.
+async fn warn_of_staying(globals: &Globals, client: &Client, batch: &str) {
+    if let Ok(shown) = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await {
+        staying::warn(globals.output(), shown.staying.as_ref());
+    }
+}
+
 async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), Failure> {
     let shown = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await?;
     let items = columns![it: DisposalItem;
@@ -285,6 +309,7 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
         batch_page(page, &shown.disposal.clone().unwrap_or_default());
         page.sublist(&shown.items, &items);
         page.sublist(shown.items.iter().filter(|item| item.kept.is_some()), &kept);
+        staying::print(page, shown.staying.as_ref());
         page.sublist(&shown.batches, &batches);
         page.sublist(&shown.parts, &parts);
     })
@@ -310,14 +335,34 @@ fn batch_page(page: &mut Page, batch: &disposal::Disposal) {
     }
 }
 
-fn show_plan(globals: &Globals, planned: &[PlannedItem]) -> Result<(), Failure> {
-    let is_eligible = |it: &PlannedItem| it.verdict.as_ref().is_none_or(|verdict| verdict.reason.is_empty());
+fn is_eligible(it: &PlannedItem) -> bool {
+    it.verdict.as_ref().is_none_or(|verdict| verdict.reason.is_empty())
+}
+
+fn show_plan(globals: &Globals, planned: &[PlannedItem], staying: &Staying) -> Result<(), Failure> {
     let columns = columns![it: PlannedItem;
         item: it.item_id, may_go: cells::flag("may_go", is_eligible(it)),
         verdict: it.verdict.as_ref().map(|verdict| cell::code("verdict", &verdict.reason)),
         rule: it.verdict.as_ref().map(|verdict| &verdict.rule), why: it.verdict.as_ref().map(why),
     ];
-    shown::rows(globals, planned, &columns, |it| cells::json_with(it, "eligible", is_eligible(it)))
+    let output = globals.output();
+    if output.format == Format::Csv {
+        staying::warn(output, Some(staying));
+        return output.rows(planned, &columns);
+    }
+    let reasons: Vec<_> = planned.iter().flat_map(|it| it.reasons.iter().map(|one| (&it.item_id, one))).collect();
+    let kept = columns![it: (&Bytes, &RetentionReason);
+        item: it.0, rule: it.1.rule, kept_until: cells::reason_end(it.1), open_question: it.1.waits,
+        must_stay: cell::sentence(&it.1.text_en, &it.1.text_en_typed),
+    ];
+    let json = |it: &PlannedItem| {
+        staying::json_beside(cells::json_with(it, "eligible", is_eligible(it)), &it.item_id, staying)
+    };
+    output.show(&planned.iter().map(json).collect(), |page| {
+        page.list(planned, &columns);
+        page.sublist(&reasons, &kept);
+        staying::print(page, Some(staying));
+    })
 }
 
 fn why(verdict: &Verdict) -> Cell {

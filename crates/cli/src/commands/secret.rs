@@ -17,8 +17,8 @@ use strongroom_proto::holder::HolderPart;
 use strongroom_proto::request;
 use strongroom_proto::secret::{
     CloseRemovalRequest, DestroyCopyRequest, FileSignatureRequest, ListRemovalsRequest, Obligation, PlanRemovalRequest,
-    PlannedRemoval, ProposeRemovalRequest, Removal, RemovalForm, RemovalItem, RemovalPart, RemovalStep,
-    SealDeviceRequest, SecretCopy, ShowRemovalRequest, ToldCopy, WithdrawRemovalRequest,
+    PlanRemovalResponse, PlannedRemoval, ProposeRemovalRequest, Removal, RemovalForm, RemovalItem, RemovalPart,
+    RemovalStep, SealDeviceRequest, SecretCopy, ShowRemovalRequest, ToldCopy, WithdrawRemovalRequest,
 };
 use strongroom_terminal::clock::at;
 use strongroom_terminal::output::Output;
@@ -29,8 +29,8 @@ use strongroom_types::{
     msg, with_causes,
 };
 
-use crate::cells;
 use crate::copied::{self, Bars};
+use crate::{cells, staying};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Secret {
@@ -168,7 +168,10 @@ impl Secret {
                 return shown::done(globals, "device", device, client.ask(request).await?.record_seq);
             }
             Self::Propose(propose) => return propose.run(globals, &client).await,
-            Self::Approve { removal } => client.approve_removal(removal).await?.removal,
+            Self::Approve { removal } => {
+                warn_of_staying(globals, &client, &removal.to_string()).await;
+                client.approve_removal(removal).await?.removal
+            }
             Self::Withdraw { removal, reason } => {
                 client.ask(request!(WithdrawRemovalRequest { removal_id: removal, reason })).await?.removal
             }
@@ -180,6 +183,7 @@ impl Secret {
             }
             Self::Execute { removal, dry_run: true, .. } => return show(globals, &client, removal, None).await,
             Self::Execute { removal, supervisors, dry_run: false } => {
+                warn_of_staying(globals, &client, &removal.to_string()).await;
                 client.execute_removal(removal, &supervisors).await?.removal
             }
             Self::Copies(copies) => return copies.run(globals, &client).await,
@@ -239,13 +243,14 @@ impl Propose {
         let receiver_key = Bytes::copy_from_slice(&pki::statement_key_of(&pem)?);
         let item_ids = ids(&self.items);
         if self.dry_run {
-            return show_plan(output, &client.ask(PlanRemovalRequest { item_ids }).await?.items);
+            return show_plan(output, client.ask(PlanRemovalRequest { item_ids }).await?);
         }
         let Self { organ, receiver, carrier, basis, executor, copies, .. } = self;
         let form = RemovalForm { organ, receiver, receiver_key, carrier, basis };
         let copies: Vec<_> = copies.into_iter().map(|(place, keeper)| ToldCopy { place, keeper }).collect();
         let request = request!(ProposeRemovalRequest { item_ids, form, executor, copies });
         let removal = client.ask(request).await?.removal.unwrap_or_default();
+        warn_of_staying(globals, client, &removal.removal_id).await;
         output.answer(&removal, removal_fields(&removal))
     }
 }
@@ -349,6 +354,13 @@ async fn hand_over(globals: &Globals, client: &Client, removal: RemovalId, to: &
     })
 }
 
+/// A failure is left to the step that this goes with.
+async fn warn_of_staying(globals: &Globals, client: &Client, removal: &str) {
+    if let Ok(shown) = client.ask(request!(ShowRemovalRequest { removal_id: removal })).await {
+        staying::warn(globals.output(), shown.staying.as_ref());
+    }
+}
+
 async fn show(globals: &Globals, client: &Client, removal: RemovalId, statement: Option<&Path>) -> Result<(), Failure> {
     let shown = client.ask(ShowRemovalRequest { removal_id: removal.to_string() }).await?;
     if let Some(path) = statement {
@@ -365,13 +377,15 @@ async fn show(globals: &Globals, client: &Client, removal: RemovalId, statement:
         page.fields(removal_fields(&shown.removal.unwrap_or_default()));
         page.sublist(&shown.items, &items);
         obligations(page, shown.items.iter().map(|item| (&item.item_id, &item.obligations)));
+        staying::print(page, shown.staying.as_ref());
         page.sublist(&shown.copies, &copy_columns());
         page.sublist(&shown.holders, &holders);
         page.sublist(&shown.parts, &parts);
     })
 }
 
-fn show_plan(output: Output, planned: &[PlannedRemoval]) -> Result<(), Failure> {
+fn show_plan(output: Output, plan: PlanRemovalResponse) -> Result<(), Failure> {
+    let (planned, staying) = (&plan.items, plan.staying.unwrap_or_default());
     let is_eligible = |it: &PlannedRemoval| it.verdict.as_ref().is_none_or(|verdict| verdict.reason.is_empty());
     let columns = columns![it: PlannedRemoval;
         item: it.item_id,
@@ -380,9 +394,13 @@ fn show_plan(output: Output, planned: &[PlannedRemoval]) -> Result<(), Failure> 
         rule: it.verdict.as_ref().map(|verdict| &verdict.rule),
         why: it.verdict.as_ref().map(|verdict| cell::sentence(&verdict.message, &verdict.message_typed)),
     ];
-    output.show(&planned.iter().map(|it| cells::json_with(it, "eligible", is_eligible(it))).collect(), |page| {
+    let json = |it: &PlannedRemoval| {
+        staying::json_beside(cells::json_with(it, "eligible", is_eligible(it)), &it.item_id, &staying)
+    };
+    output.show(&planned.iter().map(json).collect(), |page| {
         page.sublist(planned, &columns);
         obligations(page, planned.iter().map(|item| (&item.item_id, &item.obligations)));
+        staying::print(page, Some(&staying));
     })
 }
 

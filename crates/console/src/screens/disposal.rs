@@ -3,10 +3,11 @@
 use maud::{Markup, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::Worded as _;
+use strongroom_proto::catalog::Item;
 use strongroom_proto::disposal::{
     ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, DueItems, ExecuteDisposalRequest,
     Execution, ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest, ProposedItem, ShowDisposalRequest,
-    ShowDisposalResponse, SignDisposalRequest, Step, WithdrawDisposalRequest, close_lost_request,
+    ShowDisposalResponse, SignDisposalRequest, Staying, Step, WithdrawDisposalRequest, close_lost_request,
 };
 use strongroom_proto::request;
 use strongroom_proto::search::ListDueRequest;
@@ -15,7 +16,7 @@ use strongroom_types::{DiskId, Reason, Role, UnixMillis};
 use crate::form::{self, Choices, Field, Form};
 use crate::handler::routes;
 use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
-use crate::parts::{self, Facts, Tone, cells};
+use crate::parts::{self, Facts, Table, Tone, cells};
 use crate::pick::{self, Tick};
 use crate::reply::{Answer, Page, Reply, Stop};
 use crate::sign::Signing;
@@ -280,9 +281,9 @@ async fn propose(v: &Visit) -> Answer {
     let items = pick::items(v, title).await?;
     let mut form = Form::new(title, "/due").about(parts::items(v, &items));
     if !v.is_sent() {
-        let planned = v.ask(PlanDisposalRequest { item_ids: v.item_ids()?, ..Default::default() }).await?.items;
-        for (item, verdict) in items.iter().zip(planned).filter_map(|(item, one)| Some((item, one.verdict?))) {
-            if !verdict.reason.is_empty() {
+        let planned = v.ask(PlanDisposalRequest { item_ids: v.item_ids()?, ..Default::default() }).await?;
+        for (item, one) in items.iter().zip(planned.items) {
+            if let Some(verdict) = one.verdict.filter(|verdict| !verdict.reason.is_empty()) {
                 let why = v
                     .tell(&verdict.message, verdict.message_typed.as_ref())
                     .replace(&hex::encode(&item.item_id), &parts::item_name(item));
@@ -293,8 +294,13 @@ async fn propose(v: &Visit) -> Answer {
                         format!("{} · {}", verdict.rule, v.tell(&verdict.remedy, verdict.remedy_typed.as_ref())),
                     ),
                 ));
+                if one.reasons.len() > 1 {
+                    form =
+                        form.about(html! { ul { @for reason in &one.reasons { li { (parts::reason(v, reason)) } } } });
+                }
             }
         }
+        form = form.about(staying_by_name(v, planned.staying.as_ref()).await);
     }
     with_basis(v, form)?;
     let items = items.into_iter().map(|item| ProposedItem { item_id: item.item_id, basis: String::new() }).collect();
@@ -322,7 +328,11 @@ fn with_basis(v: &Visit, form: Form) -> Result<(), Stop> {
 
 async fn approve(v: &Visit) -> Answer {
     let request = ApproveDisposalRequest { disposal_id: v.text("id"), ..Default::default() };
-    Signing::new(t!(v, "disposal-approve-disposal-id", id = v.get("id")), back(v)).submit(v, request).await
+    let staying = staying_by_name(v, read(v).await?.staying.as_ref()).await;
+    Signing::new(t!(v, "disposal-approve-disposal-id", id = v.get("id")), back(v))
+        .about(staying)
+        .submit(v, request)
+        .await
 }
 
 async fn withdraw(v: &Visit) -> Answer {
@@ -383,8 +393,31 @@ async fn certificate(v: &Visit) -> Answer {
     Ok(Reply::download(&format!("{}.certificate", v.get("id")), "application/octet-stream", file))
 }
 
-/// The items of a batch with what came of each. Of one that is gone, only the id is left.
 async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
+    let (going, staying) = (going(v, shown).await, staying_by_name(v, shown.staying.as_ref()).await);
+    html! { (going) (staying) }
+}
+
+async fn staying_by_name(v: &Visit, all: Option<&Staying>) -> Markup {
+    let ids: Vec<_> = all.iter().flat_map(|all| &all.items).map(|one| one.item_id.clone()).collect();
+    staying(v, all, &v.items(&ids).await)
+}
+
+/// What stays of the same recordings, activities and cases. An item that is not among `named` is shown by its id.
+pub(super) fn staying(v: &Visit, all: Option<&Staying>, named: &[Item]) -> Markup {
+    let Some((all, summary)) = all.zip(all.and_then(strongroom_i18n::staying::summary)) else { return html! {} };
+    let rows = all.items.iter().map(|one| {
+        let id = hex::encode(&one.item_id);
+        let name = named.iter().find(|item| item.item_id == one.item_id).map_or_else(|| id.clone(), parts::item_name);
+        let why = v.tell(&one.why, one.why_typed.as_ref()).replace(&id, &name);
+        cells![two_lines(parts::link(v, &parts::item_address(&one.item_id), &name), why), v.value("shares", &one.tie)]
+    });
+    let table = Table::new(&[v.t("disposal-stays"), v.t("disposal-of-the-same")]).rows(rows);
+    html! { (parts::note(Tone::Amber, v.render(&summary))) @if !all.items.is_empty() { (table.show("")) } }
+}
+
+/// The items of a batch with what came of each. Of one that is gone, only the id is left.
+async fn going(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
     if !shown.batches.is_empty() {
         let rows = shown.batches.iter().map(|batch| {
             let (disposed, dropped) =

@@ -252,7 +252,8 @@ fn listed(v: &Visit, shown: &ShowRemovalResponse) -> Markup {
         let follows = html! { @for one in &item.obligations { (two_lines(v.value("follows it", &one.by), time::until(v, one.until_unix_ms))) } };
         cells![two_lines(id, v.unit(&item.unit_id)), parts::size(item.size_bytes), follows]
     });
-    table(v, "removal-item-heads").rows(rows).show("")
+    let going = table(v, "removal-item-heads").rows(rows).show("");
+    html! { (going) (super::disposal::staying(v, shown.staying.as_ref(), &[])) }
 }
 
 fn step(v: &Visit, step: Option<&RemovalStep>) -> Option<Markup> {

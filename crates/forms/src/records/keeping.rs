@@ -1,11 +1,11 @@
 //! A batch of disposal, and a hold that forbids one.
 
-use strongroom_i18n::chinese;
+use strongroom_i18n::{Lang, chinese, staying};
 use strongroom_proto::typed;
 use strongroom_proto::{
     catalog::{Item, ShowItemRequest},
     convert,
-    disposal::{Disposal, DisposalPart, DisposalState, ShowDisposalRequest, Step},
+    disposal::{Disposal, DisposalPart, DisposalState, ShowDisposalRequest, Staying, Step},
     hold::{Hold, HoldState, Query, ShowHoldRequest},
 };
 
@@ -16,12 +16,15 @@ use crate::{
 };
 
 const FREE: &str = "无暂缓销毁，无案件要求继续保存";
+/// The notes share a page with the signatures, so they name only so many items that stay.
+const STAYING_NAMED_MAX: usize = 8;
 
 pub(super) async fn of_disposal(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
     let shown = reader.ask(ShowDisposalRequest { disposal_id: id.to_owned() }).await?;
     let batch = convert::required("disposal", shown.disposal)?;
     let mut facts = reader.begin(batch.units.first().map_or("", String::as_str), &batch.disposal_id).await?;
     facts.values = of_batch(&batch, &shown.parts);
+    facts.notes.extend(shown.staying.iter().flat_map(staying_notes));
     if batch.batch_count > 0 {
         let amount = format!(
             "资料 {} 件，分列下列 {} 个批次；清单摘要 {}",
@@ -67,7 +70,7 @@ pub(super) async fn of_disposal(reader: &mut Reader<'_>, id: &str) -> Result<Fac
                 "free".to_owned(),
                 format!(
                     "已移出批次：{}",
-                    strongroom_i18n::Lang::Zh.render(&typed::read(&verdict.message, verdict.message_typed.as_ref()))
+                    Lang::Zh.render(&typed::read(&verdict.message, verdict.message_typed.as_ref()))
                 ),
             );
         }
@@ -98,6 +101,16 @@ pub(super) async fn of_hold(reader: &mut Reader<'_>, about: &About) -> Result<Fa
         false => values! { release_document: "—" },
     });
     Ok(facts)
+}
+
+fn staying_notes(all: &Staying) -> Vec<String> {
+    let mut notes = Vec::from_iter(staying::summary(all).map(|told| format!("制表时，{}", Lang::Zh.render(&told))));
+    for one in all.items.iter().take(STAYING_NAMED_MAX) {
+        let why = Lang::Zh.render(&typed::read(&one.why, one.why_typed.as_ref()).shortened(40));
+        notes.push(format!("{}（{}）：{why}。", hex::encode(&one.item_id), chinese::of_code("shares", &one.tie)));
+    }
+    notes.extend((all.items.len() > STAYING_NAMED_MAX).then(|| "其余见系统中本批次的页面。".to_owned()));
+    notes
 }
 
 fn of_batch(batch: &Disposal, parts: &[DisposalPart]) -> Values {

@@ -1,24 +1,26 @@
 //! Disposal. `custody::disposal` decides which items may be disposed of, and who takes which step.
 
+use prost::Message as _;
 use strongroom_custody::{
-    base::step::DisposalStepRow,
+    base::{cluster::newest_first, step::DisposalStepRow},
     disposal::{
-        self, BatchItemRow, BatchRow, BatchState, DISPOSALS, ExecutionRow, ItemFate, ProposedItem,
+        self, BatchItemRow, BatchRow, BatchState, DISPOSAL_BY_ITEM, DISPOSALS, ExecutionRow, ItemFate, ProposedItem,
         erasure::{self, Keeper, PartRow, PartState},
         series,
     },
     item::{
-        sealed,
+        ITEMS, sealed,
         tombstone::{self, Tombstone},
     },
     registers::access::{PrincipalRow, within_unit},
+    retention::{self, Keepers},
     search::{card::Position, due},
 };
 use strongroom_engine::disposal::certificate;
 use strongroom_proto::disposal::{close_lost_request::Lost, *};
 use strongroom_types::BatchId;
 
-use super::{prelude::*, search};
+use super::{catalog, page, prelude::*, recording, search};
 
 service! { disposal_service_server::DisposalService, caller, asked;
     plan_disposal(PlanDisposalRequest) => caller.look(Act::DisposalPlan, asked, plan).await?;
@@ -106,22 +108,36 @@ fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDispos
         return Err(Refusal::invalid(msg!("disposal-batch-over-limit", max, count = named)).into());
     }
     let now = disposal::now(rows)?;
-    let planned = |id: &ItemId| {
-        let verdict = match disposal::check_proposed(rows, &look.principal, *id, now) {
-            Ok(_) => Verdict::default(),
-            Err(Stop::Refused(refusal)) => verdict(&refusal),
-            Err(stop @ Stop::Rows(_)) => return Err(stop),
-        };
-        Ok(PlannedItem { item_id: (*id).into(), verdict: Some(verdict) })
-    };
+
     let (ids, next) = match &asked.due {
         Some(due) => due_page(look, due, search::page_of(asked.page_size, &asked.page_token)?, now)?,
         None => (items(&asked.item_ids)?, None),
     };
-    Ok(PlanDisposalResponse {
-        items: ids.iter().map(planned).collect::<Result<_, _>>()?,
-        next_page_token: search::token(next),
-    })
+    let keepers = Keepers::load(rows)?;
+    let (mut items, mut going, mut bytes) = (Vec::new(), Vec::new(), 0);
+    for id in ids {
+        let mut planned = PlannedItem { item_id: id.into(), verdict: Some(Verdict::default()), reasons: Vec::new() };
+        match disposal::check_proposed(rows, &look.principal, id, now) {
+            Ok(_) => going.push(id),
+            Err(Stop::Refused(refusal)) => {
+                planned.verdict = Some(verdict(&refusal));
+                if asked.due.is_none()
+                    && bytes < page::BYTES_MAX / 2
+                    && recording::reaches(look, id)?
+                    && let Some(row) = ITEMS.read(rows, &id)?
+                {
+                    let mut kept = keepers.of(id, &row)?;
+                    kept.retain(|one| one.until.is_none_or(|until| now < until));
+                    planned.reasons = retention::explain(rows, &row, kept)?.into_iter().map(catalog::reason).collect();
+                }
+            }
+            Err(stop @ Stop::Rows(_)) => return Err(stop),
+        }
+        bytes += planned.encoded_len();
+        items.push(planned);
+    }
+    let staying = asked.due.is_none().then(|| recording::staying(look, &going, |_| Ok(false))).transpose()?;
+    Ok(PlanDisposalResponse { items, next_page_token: search::token(next), staying })
 }
 
 /// The list is ordered newest first, so the period's end is the first position and its start the last.
@@ -159,11 +175,32 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     // While the clock is not trusted, nothing is executed, so no outcome is predicted.
     let judged_at = disposal::now(rows).ok().filter(|_| !matches!(row.state, BatchState::Withdrawn(..)));
     Ok(ShowDisposalResponse {
+        staying: Some(staying(look, &row, &members)?),
         disposal: Some(with_members(&row, &members)),
         batches: members.iter().map(message).collect(),
         items: items.iter().map(|(id, row)| item_message(look, *id, row, judged_at)).collect::<Result<_, _>>()?,
         parts: parts.iter().map(|(keeper, row)| part_message(*keeper, row)).collect(),
     })
+}
+
+/// What stays beside a batch or a series. An item in another batch of the same series does not stay.
+fn staying(look: &ReadContext<'_>, row: &BatchRow, members: &[BatchRow]) -> Result<Staying, Stop> {
+    let batches = if row.is_open() && !members.is_empty() { members } else { std::slice::from_ref(row) };
+    let mut batches = batches.iter().filter(|batch| !matches!(batch.state, BatchState::Withdrawn(..)));
+    let mut going = Vec::new();
+    while going.len() < limits::DISPOSAL_ITEMS_MAX
+        && let Some(batch) = batches.next()
+    {
+        let items = disposal::items(look.rows, batch.id)?.into_iter();
+        going.extend(items.filter(|(_, item)| !matches!(item.fate, ItemFate::Dropped(_))).map(|(id, _)| id));
+    }
+    let series = row.series.unwrap_or(row.id);
+    let is_of_series = |item| {
+        let Some(batch) = DISPOSAL_BY_ITEM.read(look.rows, &item)? else { return Ok(false) };
+        Ok(DISPOSALS.read(look.rows, &newest_first(batch.0))?.is_some_and(|batch| batch.series == Some(series)))
+    };
+    let told = recording::staying(look, &going, is_of_series)?;
+    Ok(Staying { cut: told.cut || batches.next().is_some(), ..told })
 }
 
 fn certified(

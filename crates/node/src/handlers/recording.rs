@@ -1,10 +1,14 @@
 //! What an item shares with the rest of its recording. Other items are named only where the reader's rights reach them.
 
 use strongroom_custody::{
+    disposal::staying,
     item::{self, recording::Recording},
     keeping::{self, Protection, transfer::reaches_item},
 };
-use strongroom_proto::catalog::Restriction;
+use strongroom_proto::{
+    catalog::Restriction,
+    disposal::{Staying, StayingItem},
+};
 
 use super::prelude::*;
 
@@ -42,6 +46,34 @@ pub(super) fn restrictions(look: &ReadContext<'_>, protection: &Protection) -> R
         });
     }
     Ok(all)
+}
+
+/// What stays when these items go, apart from those for which `goes_too` holds.
+pub(super) fn staying(
+    look: &ReadContext<'_>,
+    going: &[ItemId],
+    goes_too: impl Fn(ItemId) -> Result<bool, Stop>,
+) -> Result<Staying, Stop> {
+    let (found, cut) = staying::of(look.rows, going)?;
+    let mut told = Staying { cut, ..Staying::default() };
+    for one in found {
+        if goes_too(one.item)? {
+            continue;
+        }
+        if !reaches(look, one.item)? {
+            told.hidden_count += 1;
+            continue;
+        }
+        let why = one.why.map_or_else(|| msg!("staying-not-proposed"), |refusal| refusal.message.shortened(100));
+        told.items.push(StayingItem {
+            item_id: one.item.into(),
+            beside_item_id: one.beside.into(),
+            tie: one.tie.name().to_owned(),
+            why: why.english(),
+            why_typed: typed::one(&why),
+        });
+    }
+    Ok(told)
 }
 
 /// Whether the reader's rights reach an item, stored or gone.

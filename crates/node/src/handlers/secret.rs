@@ -20,6 +20,7 @@ use strongroom_types::RemovalId;
 use super::{
     disposal::{disk_id, supervisors, visible},
     prelude::*,
+    recording,
 };
 
 /// Roles that see a removal's form and its certificate, for the refusal's message. `sees_restricted` decides.
@@ -112,9 +113,13 @@ fn few(ids: &[Bytes]) -> Result<Vec<ItemId>, Refusal> {
 
 fn plan(look: &ReadContext<'_>, items: Vec<ItemId>) -> Result<PlanRemovalResponse, Stop> {
     let rows = look.rows;
+    let mut going = Vec::new();
     let planned = |id: &ItemId| {
         let (verdict, obligations) = match removal::check_proposed(rows, &look.principal, *id) {
-            Ok(item) => (RemovalVerdict::default(), removal::obligations(rows, *id, &item)?),
+            Ok(item) => {
+                going.push(*id);
+                (RemovalVerdict::default(), removal::obligations(rows, *id, &item)?)
+            }
             Err(Stop::Refused(refusal)) => (verdict(refusal), Vec::new()),
             Err(stop @ Stop::Rows(_)) => return Err(stop),
         };
@@ -124,7 +129,8 @@ fn plan(look: &ReadContext<'_>, items: Vec<ItemId>) -> Result<PlanRemovalRespons
             obligations: obligations.iter().map(obligation).collect(),
         })
     };
-    Ok(PlanRemovalResponse { items: items.iter().map(planned).collect::<Result<_, _>>()? })
+    let items = items.iter().map(planned).collect::<Result<_, _>>()?;
+    Ok(PlanRemovalResponse { items, staying: Some(recording::staying(look, &going, |_| Ok(false))?) })
 }
 
 fn verdict(refusal: Refusal) -> RemovalVerdict {
@@ -158,7 +164,10 @@ fn show(look: &ReadContext<'_>, id: RemovalId) -> Result<ShowRemovalResponse, St
     let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
     let statement = removal::statement_of(rows, cluster, &row)?.to_bytes();
     let parts = erasure::all_parts(rows, removal::number(id))?;
+    let going: Vec<_> = items.iter().map(|(id, _)| *id).collect();
+    let is_told = sees && !matches!(row.state, RemovalState::Withdrawn(..));
     Ok(ShowRemovalResponse {
+        staying: is_told.then(|| recording::staying(look, &going, |_| Ok(false))).transpose()?,
         removal: Some(message(&row, sees)),
         items: items.iter().map(|(id, row)| item_message(*id, row, sees)).collect(),
         copies: if sees { copies } else { Vec::new() },

@@ -1,0 +1,30 @@
+//! Shows what stays beside the items of a disposal or a removal.
+
+use serde_json::Value;
+use strongroom_i18n::table::Page;
+use strongroom_i18n::{cell, columns, json, staying::summary};
+use strongroom_proto::disposal::{Staying, StayingItem};
+use strongroom_terminal::output::Output;
+
+pub(crate) fn print(page: &mut Page, staying: Option<&Staying>) {
+    let Some((staying, summary)) = staying.zip(staying.and_then(summary)) else { return };
+    let columns = columns![it: StayingItem;
+        stays: it.item_id, same: cell::code("shares", &it.tie), beside: it.beside_item_id,
+        why: cell::sentence(&it.why, &it.why_typed),
+    ];
+    page.line("");
+    page.print(summary);
+    page.sublist(&staying.items, &columns);
+}
+
+pub(crate) fn warn(output: Output, staying: Option<&Staying>) {
+    if staying.and_then(summary).is_some() {
+        output.warn_page(|page| print(page, staying));
+    }
+}
+
+/// An item of a dry run as JSON, with what stays beside it.
+pub(crate) fn json_beside(mut planned: Value, item_id: &[u8], staying: &Staying) -> Value {
+    planned["staying"] = staying.items.iter().filter(|it| it.beside_item_id == item_id).map(json::of).collect();
+    planned
+}
