@@ -51,7 +51,7 @@ pub(crate) struct Place {
     dry_run: bool,
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct Covers {
     #[command(flatten)]
     items: Items,
@@ -61,6 +61,14 @@ pub(crate) struct Covers {
     cases: Vec<CaseId>,
     #[command(flatten, next_help_heading = "Filters (items that match all of them, now or later)")]
     conditions: Conditions,
+    #[arg(long, value_name = "TEXT")]
+    text: Option<String>,
+    #[arg(long, value_name = "TEXT")]
+    officer: Option<String>,
+    #[arg(long, value_name = "TEXT")]
+    party: Option<String>,
+    #[arg(long, value_name = "TEXT")]
+    place: Option<String>,
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
@@ -109,6 +117,7 @@ fn query(it: &Query) -> Cell {
     Cell::Named(fields![
         activity: it.activity_id, device: it.device_id, from: cell::time(it.from_unix_ms),
         labels: facts::given(Of::Label, &it.labels), to: cell::time(it.to_unix_ms), unit: it.unit_id,
+        words: it.text,
     ])
 }
 
@@ -120,7 +129,11 @@ impl Covers {
     /// The scope of the hold, split into calls of a limited number of items.
     fn scopes(self) -> Result<Vec<Scope>, Failure> {
         let (from_unix_ms, to_unix_ms) = (self.from.map(|from| from.0), self.to.map(|to| to.0));
-        let query = Query { from_unix_ms, to_unix_ms, ..self.conditions.wire() };
+        let mut query =
+            Query { from_unix_ms, to_unix_ms, text: self.text.unwrap_or_default(), ..self.conditions.wire() };
+        let named = [("officer", self.officer), ("party", self.party), ("place", self.place)];
+        let named = named.into_iter().filter_map(|(name, words)| Some((name.to_owned(), words?)));
+        query.labels = parse::once(query.labels.into_iter().chain(named))?;
         let queries: Vec<_> = Some(query).filter(|query| *query != Query::default()).into_iter().collect();
         let first = request!(Scope { case_ids: self.cases, queries });
         let items = self.items.read_if_any()?;
@@ -207,16 +220,11 @@ mod tests {
 
     use super::*;
 
-    fn covers() -> Covers {
-        let (items, conditions) = (Items::default(), Conditions::default());
-        Covers { items, only_this: false, cases: Vec::new(), conditions, from: None, to: None }
-    }
-
     #[test]
     fn a_long_list_of_items_is_taken_apart_and_the_rest_goes_with_its_first_part() {
         let item = |number: usize| ItemId::new((number as u128).to_be_bytes());
         let many = Items::of((0..limits::BATCH_ITEMS_MAX * 2 + 1).map(item).collect());
-        let asked = Covers { items: many, cases: vec!["C-1".parse().expect("a case")], ..covers() };
+        let asked = Covers { items: many, cases: vec!["C-1".parse().expect("a case")], ..Covers::default() };
         let scopes = asked.scopes().expect("scopes");
         let sizes: Vec<_> = scopes.iter().map(|scope| (scope.item_ids.len(), scope.case_ids.len())).collect();
         assert_eq!(sizes, [(1000, 1), (1000, 0), (1, 0)]);
@@ -224,8 +232,8 @@ mod tests {
 
     #[test]
     fn a_hold_on_nothing_is_a_mistake_in_the_command_line() {
-        assert_eq!(covers().scopes().expect_err("nothing").exit_code(), 2);
-        let asked = Covers { conditions: Conditions::of_unit("U1"), ..covers() };
+        assert_eq!(Covers::default().scopes().expect_err("nothing").exit_code(), 2);
+        let asked = Covers { conditions: Conditions::of_unit("U1"), ..Covers::default() };
         assert_eq!(asked.scopes().expect("one").len(), 1);
     }
 }

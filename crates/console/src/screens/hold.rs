@@ -7,8 +7,7 @@ use strongroom_proto::hold::{
     Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope,
     ShowHoldRequest,
 };
-use strongroom_types::msg;
-use strongroom_types::{Role, limits};
+use strongroom_types::{Role, msg};
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
@@ -28,10 +27,12 @@ routes! {
     Form "/hold/{id}/release" [HoldRelease] release;
 }
 
+/// Conditions of a search that a hold takes as labels, with their words.
+const LABELS: [(&str, &str); 3] = [("officer", "ui-officer"), ("party", "ui-party"), ("place", "ui-place")];
+
 async fn list(v: &Visit) -> Answer {
     let (holds, next) = v.page(ListHoldsRequest { released_too: v.has("released"), ..Default::default() }).await?;
-    let rows = holds.into_iter().map(|hold| {
-        let hold = &as_it_stands(v, hold);
+    let rows = holds.iter().map(|hold| {
         cells![
             two_lines(named(v, "hold", &hold.hold_id), &hold.reason),
             two_lines(&hold.authority, &hold.document),
@@ -52,7 +53,7 @@ async fn list(v: &Visit) -> Answer {
 
 async fn show(v: &Visit) -> Answer {
     let shown = v.ask(ShowHoldRequest { hold_id: v.text("id") }).await?;
-    let (hold, items) = (as_it_stands(v, shown.hold.unwrap_or_default()), v.items(&shown.item_ids).await);
+    let (hold, items) = (shown.hold.unwrap_or_default(), v.items(&shown.item_ids).await);
     let by = |role: &str| hold.release_steps.iter().find(|step| step.role == role);
     let mut offices = [Role::Legal, Role::Head];
     offices.sort_by_key(|role| by(role.name()).map_or(u64::MAX, |step| step.record_seq));
@@ -107,6 +108,8 @@ async fn place(v: &Visit) -> Answer {
         form = form
             .about(v.t("hold-scope-help"))
             .field(Field::suggest("case", v.t("ui-case"), cases).optional())
+            .field(Field::text("q", v.t("ui-words")).optional())
+            .fields(LABELS.map(|(name, words)| Field::text(name, v.t(words)).optional()))
             .field(Field::choice("unit", v.t("ui-unit"), v.units()).optional())
             .field(Field::choice("device", v.t("ui-device"), devices).optional())
             .field(Field::date("from", v.t("hold-recorded-from")).optional())
@@ -149,11 +152,18 @@ fn query(v: &Visit) -> Result<Option<Query>, Stop> {
     let query = Query {
         unit_id: if v.has("unit") { v.text("unit") } else { v.me.unit.clone() },
         device_id: v.text("device"),
+        text: v.text("q"),
+        labels: LABELS
+            .iter()
+            .filter(|(name, _)| v.has(name))
+            .map(|(name, _)| ((*name).to_owned(), v.text(name)))
+            .collect(),
         from_unix_ms: pick::instant(v, "from")?,
         to_unix_ms: pick::day_end(v, "to")?,
         ..Default::default()
     };
-    Ok((!v.has("item") && ["unit", "device", "from", "to"].iter().any(|name| v.has(name))).then_some(query))
+    let is_given = !query.labels.is_empty() || ["q", "unit", "device", "from", "to"].iter().any(|name| v.has(name));
+    Ok((!v.has("item") && is_given).then_some(query))
 }
 
 async fn release(v: &Visit) -> Answer {
@@ -180,6 +190,7 @@ fn facts(v: &Visit, hold: &Hold) -> Facts {
 fn covered(v: &Visit, hold: &Hold) -> Markup {
     let conditions = |query: &Query| {
         let mut told = vec![v.unit(&query.unit_id), query.device_id.clone(), query.activity_id.clone()];
+        told.extend((!query.text.is_empty()).then(|| v.lang.pair(v.t("ui-words"), &query.text)));
         told.extend(query.labels.iter().map(|(name, value)| v.lang.pair(v.word(Of::Label, name), value)));
         told.extend(query.from_unix_ms.map(|from| t!(v, "ui-from", from = time::date(from))));
         told.extend(query.to_unix_ms.map(|to| t!(v, "ui-until-to", to = time::until(v, Some(to)))));
@@ -194,17 +205,7 @@ fn covered(v: &Visit, hold: &Hold) -> Markup {
 }
 
 async fn read(v: &Visit) -> Result<Hold, Stop> {
-    Ok(as_it_stands(v, v.ask(ShowHoldRequest { hold_id: v.text("id") }).await?.hold.unwrap_or_default()))
-}
-
-/// An office that asked for the release too long ago has to ask again.
-fn as_it_stands(v: &Visit, hold: Hold) -> Hold {
-    match &hold.release_steps[..] {
-        [first] if v.now().0.saturating_sub(first.taken_at_unix_ms) >= limits::SECOND_STEP_MS => {
-            Hold { state: HoldState::Standing.into(), release_steps: Vec::new(), release_reason: String::new(), ..hold }
-        }
-        _ => hold,
-    }
+    Ok(v.ask(ShowHoldRequest { hold_id: v.text("id") }).await?.hold.unwrap_or_default())
 }
 
 fn back(v: &Visit) -> String {

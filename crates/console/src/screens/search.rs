@@ -214,13 +214,15 @@ fn ticking(v: &Visit, all: &str) -> String {
     address("/items", &kept.chain([("all", all)]).collect::<Vec<_>>())
 }
 
-/// A hold can cover a unit, a device and days, also what comes later. Transcripts are found by unit and days. Neither goes by words.
+/// A hold covers what a search finds, also later, but knows no marks and takes a case whole. Transcripts are found by unit and days.
 fn scope_buttons(v: &Visit) -> Markup {
     let scope = ["unit", "device", "from", "to"].map(|name| (name, v.get(name)));
     let is_by_more = ["q", "mark"].into_iter().chain(FURTHER).any(|name| name != "device" && v.has(name));
+    let words = ["q", "officer", "party", "place"].map(|name| (name, v.get(name)));
+    let held = if v.has("case") { vec![("case", v.get("case"))] } else { [scope, words].concat() };
     html! {
-        @if !is_by_more && scope.iter().any(|(_, value)| !value.is_empty()) {
-            (parts::button(v, &address("/holds/new", &scope), v.t("search-hold-all-of-these")))
+        @if !v.has("mark") && !v.has("mine") && held.iter().any(|(_, value)| !value.is_empty()) {
+            (parts::button(v, &address("/holds/new", &held), v.t("search-hold-all-of-these")))
         }
         @if !is_by_more && !v.has("device") {
             @let all = address("/transcripts", &[&scope[..], &[("every", "yes")]].concat());

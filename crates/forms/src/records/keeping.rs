@@ -162,6 +162,7 @@ fn scope(reader: &Reader<'_>, hold: &Hold) -> String {
             ("部门", reader.unit_name(&query.unit_id)),
             ("设备", query.device_id.clone()),
             ("执法活动", query.activity_id.clone()),
+            ("关键词", query.text.clone()),
             ("自", time_if(query.from_unix_ms)),
             ("至", time_if(query.to_unix_ms)),
         ];

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     aliases,
-    base::rules::Rules,
+    base::{clock, rules::Rules},
     disposal::removal,
     item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery, recording::Recording},
     keeping::{
@@ -77,14 +77,18 @@ async fn release(caller: Caller, asked: ReleaseHoldRequest) -> Result<ReleaseHol
 /// Commits a command, and returns the hold's state afterwards and the command's record.
 async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<(Option<Hold>, u64), Stop> {
     match caller.submit(command).await? {
-        Answer::Hold(row, seq) => Ok((Some(message(&row)), seq.0)),
+        Answer::Hold(row, seq) => {
+            let rows = caller.rows().await?;
+            let now = clock::read(&*rows)?.bounded_wall(caller.edge.node.system.clock.wall());
+            Ok((Some(message(&*rows, &row, now)?), seq.0))
+        }
         other => Err(unexpected(&other)),
     }
 }
 
 fn show(look: &ReadContext<'_>, id: HoldId) -> Result<ShowHoldResponse, Stop> {
     let removed_items = removal::removed_under(look.rows, &id)?.into_iter().map(removed).collect();
-    let hold = Hold { removed_items, ..message(&hold::read(look.rows, &id)?) };
+    let hold = Hold { removed_items, ..message(look.rows, &hold::read(look.rows, &id)?, look.now()?)? };
     let mut item_ids = Vec::new();
     let placed = record::read(look.rows, RecordSeq(hold.record_seq))?;
     for id in placed.into_iter().flat_map(|(_, record)| record.items).take(ITEMS_SHOWN_MAX) {
@@ -96,10 +100,10 @@ fn show(look: &ReadContext<'_>, id: HoldId) -> Result<ShowHoldResponse, Stop> {
 }
 
 fn list(look: &ReadContext<'_>, asked: ListHoldsRequest) -> Result<ListHoldsResponse, Stop> {
-    let page = Page::of(asked.page_size, &asked.page_token);
+    let (page, now) = (Page::of(asked.page_size, &asked.page_token), look.now()?);
     let wanted = |row: &HoldRow| asked.released_too || row.stands();
     let (holds, next_page_token) =
-        page.fill(look.rows, &HOLDS, &(), |_, row| Ok(wanted(&row).then(|| message(&row))))?;
+        page.fill(look.rows, &HOLDS, &(), |_, row| wanted(&row).then(|| message(look.rows, &row, now)).transpose())?;
     Ok(ListHoldsResponse { holds, next_page_token })
 }
 
@@ -237,9 +241,9 @@ pub(super) fn query(query: Query) -> Result<HoldQuery, Refusal> {
         device: convert::optional_parsed("device_id", &query.device_id)?,
         activity: convert::optional_parsed("activity_id", &query.activity_id)?,
         labels: query.labels,
+        text: query.text,
         from: convert::optional_instant("from_unix_ms", query.from_unix_ms)?,
         to: convert::optional_instant("to_unix_ms", query.to_unix_ms)?,
-        text: String::new(),
     })
 }
 
@@ -249,12 +253,14 @@ pub(super) fn wire_query(query: &HoldQuery) -> Query {
         device_id: text(query.device.as_ref()),
         activity_id: text(query.activity.as_ref()),
         labels: query.labels.clone(),
+        text: query.text.clone(),
         from_unix_ms: query.from.map(|from| from.0),
         to_unix_ms: query.to.map(|to| to.0),
     }
 }
 
-fn message(row: &HoldRow) -> Hold {
+fn message(rows: &dyn Rows, row: &HoldRow, now: UnixMillis) -> Result<Hold, Stop> {
+    let row = &hold::as_it_counts(rows, row.clone(), now)?;
     let step = role_step!(Step);
     let (state, steps, reason) = match &row.state {
         HoldState::Standing => (WireState::Standing, vec![], String::new()),
@@ -262,7 +268,7 @@ fn message(row: &HoldRow) -> Hold {
         HoldState::Released(first, second, why) => (WireState::Released, vec![step(first), step(second)], why.clone()),
     };
     let missing = hold::still_missing(row);
-    Hold {
+    Ok(Hold {
         hold_id: row.id.to_string(),
         authority: row.authority.clone(),
         document: row.document.clone(),
@@ -280,7 +286,7 @@ fn message(row: &HoldRow) -> Hold {
         missing_typed: typed::all(&missing),
         removed_items: Vec::new(),
         activities: row.activities,
-    }
+    })
 }
 
 fn removed((item, removal): (ItemId, RemovalId)) -> RemovedItem {

@@ -254,11 +254,11 @@ fn query(query: Option<DrawQuery>) -> Result<HoldQuery, Refusal> {
     if labels.len() > limits::LABELS_MAX {
         return Err(Refusal::invalid(msg!("query-too-many-labels", max = limits::LABELS_MAX)));
     }
-    hold::query(Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms })
+    hold::query(Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms, text: String::new() })
 }
 
 fn wire_query(query: &HoldQuery) -> DrawQuery {
-    let Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms } = hold::wire_query(query);
+    let Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms, text: _ } = hold::wire_query(query);
     DrawQuery { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms }
 }
 
