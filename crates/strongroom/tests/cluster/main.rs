@@ -41,6 +41,7 @@ mod organisation;
 mod overload;
 mod parsers;
 mod profiles;
+mod protections;
 mod python_client;
 mod reencoding;
 mod registers;

@@ -1,0 +1,138 @@
+//! What protects an item is shown to those who decide, at the command line and in the console.
+
+use serde_json::{Value, json};
+
+use crate::console::world::World;
+
+#[test]
+fn those_who_decide_see_what_protects_an_item() {
+    let world = World::up();
+    let [film, log] = film_with_log(&world, "A");
+    let other = world.item("other.mp4");
+    run(&world, "case open K-1 --unit U1 --title 占道经营");
+    run(&world, &format!("case bind K-1 --item {film} --item {other}"));
+
+    a_correction_changes_nothing_before_it_is_in_force(&world, &other);
+    restrictions_add_up_and_requests_show_them(&world, [&film, &log], &other);
+    one_restriction_is_lifted_and_the_other_stays(&world, &film);
+    a_search_becomes_a_hold(&world, &other);
+
+    let (due, marked) = (film_with_log(&world, "B"), world.item("C_IMP.mp4"));
+    run(&world, "hold release H --reason 办结");
+    run(&world, &format!("correction propose binding K-1 {other} --reason 误关联"));
+    run(&world, "--as head correction approve COR-3");
+    world.let_pass(200);
+    assert_eq!(corrections(&world, &other), json!(["COR-3", null]));
+    assert_eq!(run(&world, "hold show H")["state"], "standing", "the signature has lapsed");
+
+    an_open_question_is_no_term(&world, &marked);
+    a_disposal_names_what_stays(&world, &due);
+}
+
+fn a_correction_changes_nothing_before_it_is_in_force(world: &World, item: &str) {
+    let propose = format!("correction propose binding K-1 {item} --reason 误关联");
+    run(world, &propose);
+    run(world, "correction withdraw COR-1 --reason 无误");
+    run(world, &propose);
+    run(world, "--as head correction approve COR-2");
+    assert_eq!(corrections(world, item), json!([null, "COR-2"]));
+    assert_eq!(list(&run(world, "request submit --act copy --case K-1 --reason 诉讼")[0]["items"]).len(), 2);
+    world.visitor("legal").get("/case/K-1").says("更正 COR-2 尚未生效");
+
+    run(world, "correction withdraw COR-2 --reason 无误");
+    let feed = run(world, "--as system event list");
+    let told = list(&feed["events"]).iter().filter(|it| !it["subject"].is_null());
+    let told: Value = told.map(|it| json!([it["kind"], it["subject"]])).collect();
+    assert_eq!(told, json!([["binding-corrected", "COR-2"], ["bound", "COR-2"]]));
+}
+
+fn restrictions_add_up_and_requests_show_them(world: &World, [film, log]: [&str; 2], other: &str) {
+    run(world, "--as approver request approve REQ-1");
+    let restricted = run(world, &format!("item restrict {film} --kind suspected-secret --reason 涉密场所"));
+    assert_eq!(restricted["also_items"], json!([log]));
+    let legal = world.visitor("legal");
+    let form = legal.get(&format!("/items/{film}/restrict"));
+    legal.submit(form.says("A.GPS"), "restrict", &[("kind", "non-duty"), ("reason", "误录")]).says("涉密场所");
+    let shown = run(world, &format!("--as inspector item show {log}"));
+    assert_eq!((&shown["restriction"], &shown["recording_items"]), (&json!("suspected-secret"), &json!([film])));
+    let told: Value = list(&shown["restrictions"]).iter().map(|it| json!([it["set_on"], it["reason"]])).collect();
+    assert_eq!(told, json!([[film, null], [film, null]]));
+
+    assert_eq!(run(world, "request list --state ended")[0]["state"], "ended");
+    assert_eq!(run(world, "request list --state approved"), json!([]));
+
+    run(world, &format!("item restrict {other} --kind personal-information --reason 申请"));
+    says(world, "request submit --act copy --case K-1 --reason 诉讼", &[film, "state secret", "personal-information"]);
+    assert_eq!(run(world, "request show REQ-2")["items"], json!([other]));
+    world.visitor("approver").get("/requests/REQ-2/approve").says("REQ-2 中有限制处理").says("涉及个人信息");
+    says(world, "--as approver request approve REQ-2", &["personal-information"]);
+    says(world, &format!("copy-out REQ-2 --to {}", world.cluster.path("out").display()), &["personal-information"]);
+}
+
+fn one_restriction_is_lifted_and_the_other_stays(world: &World, film: &str) {
+    assert!(!world.cluster.run(&["item", "unrestrict", film, "--reason", "哪一项"]).status.success());
+    let lifted = run(world, &format!("item unrestrict {film} --kind non-duty --reason 有关"));
+    let [secret] = list(&lifted["restrictions"]) else { panic!("{lifted:#}") };
+    run(world, &format!("item restrict {film} --kind personal-information --reason 申请"));
+    let secrecy = world.visitor("secrecy");
+    let form = secrecy.get(&format!("/items/{film}/unrestrict"));
+    let page = secrecy.submit(&form, "unrestrict", &[("record", &secret["record"].to_string()), ("reason", "不涉密")]);
+    page.ok().says("限制处理：涉及个人信息");
+}
+
+fn a_search_becomes_a_hold(world: &World, item: &str) {
+    run(world, &format!("item label {item} party=鑫禾药房"));
+    for (words, matched) in [("--text xinhe", 1), ("--party 鑫禾", 1), ("--place 鑫禾", 0)] {
+        let counts = run(world, &format!("hold place H --authority 法院 --reason 诉讼 --dry-run {words}"));
+        assert_eq!(counts["matched"], matched, "{words}");
+    }
+    let (legal, address) = (world.visitor("legal"), "/holds/new?q=xinhe");
+    assert!(legal.get("/items?q=xinhe").links().iter().any(|link| link == address));
+    let counted =
+        legal.submit(&legal.get(address), "/holds/new", &[("hold", "H"), ("authority", "法院"), ("reason", "诉讼")]);
+    legal.submit(&counted, "/holds/new", &[]).ok().says("关键词：xinhe");
+    assert_eq!(run(world, &format!("item show {item}"))["holds"], json!(["H"]));
+}
+
+fn an_open_question_is_no_term(world: &World, item: &str) {
+    says(world, &format!("item explain {item}"), &["while a question is open", "until it is decided"]);
+    assert_eq!(run(world, &format!("disposal propose --dry-run --item {item}"))[0]["reasons"][0]["waits"], true);
+    assert!(!run(world, "item list --due-before 2099-01-01").to_string().contains(item));
+    world.visitor("legal").get(&format!("/items/{item}")).says("待定事项办结前不得销毁");
+}
+
+fn a_disposal_names_what_stays(world: &World, [film, log]: &[String; 2]) {
+    let propose = format!("--as archivist disposal propose --item {film} --basis 到期");
+    assert_eq!(run(world, &format!("{propose} --dry-run"))[0]["staying"][0]["item"], *log);
+    assert_eq!(run(world, &format!("{propose} --item {log} --dry-run"))[0]["staying"], json!([]));
+    says(world, &propose, &[log, "not proposed"]);
+    world.let_pass(8);
+    world.visitor("legal").get("/disposals/DSP-1/approve").says("有 1 件继续保存").says("B.GPS");
+    says(world, "disposal approve DSP-1", &[log]);
+}
+
+fn film_with_log(world: &World, stem: &str) -> [String; 2] {
+    ["MP4", "GPS"].map(|ending| world.item(&format!("{stem}.{ending}")))
+}
+
+/// The correction of an item's binding that is in force, and the one that is proposed.
+fn corrections(world: &World, item: &str) -> Value {
+    let bindings = run(world, "case items K-1");
+    let binding = list(&bindings).iter().find(|it| it["item"] == item).expect("bound");
+    json!([binding["correction"], binding["proposed_correction"]])
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().expect("a list")
+}
+
+fn run(world: &World, line: &str) -> Value {
+    world.cluster.json(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+#[track_caller]
+fn says(world: &World, line: &str, parts: &[&str]) {
+    let output = world.cluster.run(&line.split_whitespace().collect::<Vec<_>>());
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
+    assert!(output.status.success() && parts.iter().all(|part| said.contains(part)), "{line}: {said}");
+}
