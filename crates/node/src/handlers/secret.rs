@@ -115,7 +115,9 @@ fn plan(look: &ReadContext<'_>, items: Vec<ItemId>) -> Result<PlanRemovalRespons
     let rows = look.rows;
     let mut going = Vec::new();
     let planned = |id: &ItemId| {
-        let (verdict, obligations) = match removal::check_proposed(rows, &look.principal, *id) {
+        let checked = removal::check_proposed(rows, &look.principal, *id)
+            .and_then(|item| removal::refuse_derived_left(rows, &items, *id).map(|()| item));
+        let (verdict, obligations) = match checked {
             Ok(item) => {
                 going.push(*id);
                 (RemovalVerdict::default(), removal::obligations(rows, *id, &item)?)
