@@ -3119,6 +3119,8 @@ timestamps-unchecked = time-stamps of an unsupported kind, which were not checke
 
 duty-view-forbidden = <web>the </web>profile <cli>{ $profile } </cli>allows no view for { $duty }
 duty-view-classified = an item that is classed as confidential is viewed only under an approved request
+name-has-two-values = { $name } is given twice, with different values
+hint-give-one-value = give each name one value. To select items by either value, run the command once for each
 case-has-no-items = case { $case } has no items to ask for
 poppler-failed = could not show this PDF: { $error }
 hint-install-poppler = the console's machine needs the package strongroom-tools or poppler-utils, and the file must not be damaged or locked

@@ -3096,6 +3096,8 @@ timestamps-unchecked = 另有 { $count } 个时间戳的类型不受支持，未
 
 duty-view-forbidden = 管理制度<cli>配置 { $profile } </cli>不允许因{ $duty }而查阅
 duty-view-classified = 已定密级的资料须经批准方可查阅
+name-has-two-values = 重复填写{ $name }，且内容不同
+hint-give-one-value = 每个名称只填一个值；要按多个值选取资料的，请逐个执行命令
 case-has-no-items = 案件 { $case } 没有可申请的资料
 poppler-failed = 无法显示该 PDF：{ $error }
 hint-install-poppler = 控制台所在机器须安装 `strongroom-tools` 或 poppler-utils，且文件不能已损坏或加密

@@ -1,6 +1,7 @@
 //! Conditions by which several commands select items: an item must meet all of them.
 
 use clap::Args;
+use strongroom_client::Failure;
 use strongroom_proto::hold::Query;
 use strongroom_proto::request;
 use strongroom_terminal::parse;
@@ -27,8 +28,9 @@ impl Conditions {
     }
 
     /// The conditions as a query that has no period yet.
-    pub(crate) fn wire(self) -> Query {
-        request!(Query { unit_id: self.unit, device_id: self.device, activity_id: self.activity, labels: self.labels })
+    pub(crate) fn wire(self) -> Result<Query, Failure> {
+        let query = request!(Query { unit_id: self.unit, device_id: self.device, activity_id: self.activity });
+        Ok(Query { labels: parse::once(self.labels)?, ..query })
     }
 }
 
@@ -47,12 +49,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_said_is_no_condition_and_the_last_value_of_a_label_counts() {
+    fn what_is_not_said_is_no_condition_and_a_label_has_one_value() {
         let wire = |words: &[&str]| Asked::try_parse_from(words).expect("parses").conditions.wire();
-        assert_eq!(wire(&["x"]), Query::default());
-        let asked = wire(&["x", "--unit", "U1", "--label", "place=gate", "--label", "place=yard"]);
+        assert_eq!(wire(&["x"]).expect("a query"), Query::default());
+        let asked = wire(&["x", "--unit", "U1", "--label", "place=yard", "--label", "place=yard"]).expect("a query");
         assert_eq!((asked.unit_id.as_str(), asked.device_id.as_str()), ("U1", ""));
         assert_eq!(asked.labels, BTreeMap::from([("place".to_owned(), "yard".to_owned())]));
+        assert!(wire(&["x", "--label", "place=gate", "--label", "place=yard"]).is_err());
         assert!(Asked::try_parse_from(["x", "--label", "place"]).is_err());
     }
 }

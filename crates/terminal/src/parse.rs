@@ -7,15 +7,17 @@ use strongroom_client::Failure;
 use strongroom_i18n::units::length;
 use strongroom_types::{Message, ToMessage, TypedTime, UnixMillis, message::MessageError, msg};
 
-/// Fields of a form, each given once.
-pub fn once(fields: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMap<String, String>, Failure> {
-    let mut form = BTreeMap::new();
-    for (name, value) in fields {
-        if form.insert(name.clone(), value).is_some() {
-            return Err(Failure::usage(msg!("form-field-given-twice", field = Message::quoted(name))));
+/// The values of a `NAME=VALUE` option. A name with two values is refused, because one would be lost.
+pub fn once(pairs: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMap<String, String>, Failure> {
+    let mut values = BTreeMap::new();
+    for (name, value) in pairs {
+        if values.get(&name).is_some_and(|first| *first != value) {
+            let message = msg!("name-has-two-values", name = Message::quoted(name));
+            return Err(Failure::usage(message).hint(msg!("hint-give-one-value")));
         }
+        values.insert(name, value);
     }
-    Ok(form)
+    Ok(values)
 }
 
 /// `name=value`, as labels and fields are given; a Chinese keyboard has another `=`.

@@ -121,6 +121,7 @@ impl Propose {
             };
             items.extend(lines.into_iter().map(item).collect::<Result<Vec<_>, _>>()?);
         }
+        parse::once(items.iter().map(|(item, basis)| (item.to_string(), basis.clone())))?;
         let mut seen = HashSet::new();
         items.retain(|(item, _)| seen.insert(*item));
         Ok(items)

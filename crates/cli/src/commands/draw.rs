@@ -114,7 +114,7 @@ impl Draw {
 
 impl Record {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let Query { unit_id, device_id, activity_id, labels, .. } = self.conditions.wire();
+        let Query { unit_id, device_id, activity_id, labels, .. } = self.conditions.wire()?;
         let (from_unix_ms, to_unix_ms) = (Some(self.from.0), Some(self.to.0));
         let query = DrawQuery { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms };
         let (query, ratio_percent) = (Some(query), self.ratio.unwrap_or_default());

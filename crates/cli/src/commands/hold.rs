@@ -130,7 +130,7 @@ impl Covers {
     fn scopes(self) -> Result<Vec<Scope>, Failure> {
         let (from_unix_ms, to_unix_ms) = (self.from.map(|from| from.0), self.to.map(|to| to.0));
         let mut query =
-            Query { from_unix_ms, to_unix_ms, text: self.text.unwrap_or_default(), ..self.conditions.wire() };
+            Query { from_unix_ms, to_unix_ms, text: self.text.unwrap_or_default(), ..self.conditions.wire()? };
         let named = [("officer", self.officer), ("party", self.party), ("place", self.place)];
         let named = named.into_iter().filter_map(|(name, words)| Some((name.to_owned(), words?)));
         query.labels = parse::once(query.labels.into_iter().chain(named))?;

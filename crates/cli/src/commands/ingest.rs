@@ -25,6 +25,7 @@ use strongroom_i18n::text_file;
 use strongroom_i18n::units::short_size;
 use strongroom_media::{Described, Typed};
 use strongroom_terminal::output::Output;
+use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{ItemId, Message, Reason, msg};
 use strongroom_verify::receipts;
@@ -58,6 +59,7 @@ struct Run<'a> {
 impl Ingest {
     /// Does it. A file that fails does not keep the others from being tried.
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        parse::once(self.labels.clone())?;
         let output = globals.output();
         let context = globals.context()?;
         let policy = receipts::policy_of(&context)?;

@@ -112,7 +112,8 @@ impl Inspection {
 impl Entered {
     fn request(self) -> Result<RecordResultRequest, Failure> {
         let inspection = reference(&self.inspection)?;
-        let heads = self.heads.into_iter().map(|(code, found)| Ok((code, head(&found)?)));
+        let heads =
+            strongroom_terminal::parse::once(self.heads)?.into_iter().map(|(code, found)| Ok((code, head(&found)?)));
         let heads = heads.collect::<Result<BTreeMap<_, _>, Failure>>()?;
         let rectification = self.measure.zip(self.responsible).zip(self.due);
         Ok(request!(RecordResultRequest {

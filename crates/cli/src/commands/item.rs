@@ -288,6 +288,7 @@ async fn label(
     if labels.is_empty() || items.len() + activity.iter().len() != 1 {
         return Err(Failure::usage(msg!("label-needs-target-and-value")).hint(msg!("hint-item-label-syntax")));
     }
+    parse::once(labels.clone())?;
     let (item, total) = (items.first(), labels.len());
     let mut rows: Vec<LabelSet> = Vec::new();
     for (name, value) in labels {

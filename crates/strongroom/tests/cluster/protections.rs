@@ -86,6 +86,9 @@ fn a_search_becomes_a_hold(world: &World, item: &str) {
         let counts = run(world, &format!("hold place H --authority 法院 --reason 诉讼 --dry-run {words}"));
         assert_eq!(counts["matched"], matched, "{words}");
     }
+    for words in ["--label party=甲 --label party=乙", "--party 甲 --label party=乙"] {
+        refuses(world, &format!("hold place H --authority 法院 --reason 诉讼 {words}"), "one value");
+    }
     let (legal, address) = (world.visitor("legal"), "/holds/new?q=xinhe");
     assert!(legal.get("/items?q=xinhe").links().iter().any(|link| link == address));
     let counted =
@@ -128,6 +131,13 @@ fn list(value: &Value) -> &[Value] {
 
 fn run(world: &World, line: &str) -> Value {
     world.cluster.json(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+#[track_caller]
+fn refuses(world: &World, line: &str, part: &str) {
+    let output = world.cluster.run(&line.split_whitespace().collect::<Vec<_>>());
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && said.contains(part), "{line}: {said}");
 }
 
 #[track_caller]

@@ -12,7 +12,7 @@ use strongroom_proto::cluster::{
     ApplyPlanRequest, NodeStatus, PlanMachineRequest, PlannedChange, PlannedClass, PlannedNodes,
 };
 use strongroom_proto::request;
-use strongroom_terminal::parse::pair;
+use strongroom_terminal::parse::{self, pair};
 use strongroom_terminal::session::Globals;
 use strongroom_types::{DiskId, DistrictName, Message, NodeId, argument, msg};
 
@@ -66,6 +66,7 @@ impl Plan {
         if self.spread {
             changes.push("spread".to_owned());
         }
+        parse::once(self.class.clone())?;
         let classes: Vec<_> = self.class.iter().map(|(name, scheme)| format!("{name}={scheme}")).collect();
         if changes.is_empty() && classes.is_empty() && self.add.is_empty() {
             return Err(Failure::usage(msg!("plan-has-no-changes")).hint(msg!("hint-name-plan-change")));
