@@ -3226,6 +3226,7 @@ series-list-differs = { $series } 各批次算出的摘要与批准人签署的�
 hint-series-add-rest = <cli>已有一部分列入 { $series }。请用 `--add-to { $series }` 追加其余部分，或者将其撤回。</cli>
 disposal-nothing-due = 所选范围内目前没有可以销毁的资料
 disposal-due-found = 已到期 { $count } 件。另有 { $kept } 件已过保存期限，但目前仍须保存。
+disposal-has-kept-items = 注意：{ $batch } 中的下列资料目前须继续保存；执行时仍须保存的，不予销毁：
 staying-items = 同源、同一执法活动或同一案件的资料中，有 { $count } 件继续保存。
 staying-items-hidden = 其中 { $count } 件不在本人权限内，未列出。
 staying-items-cut = 相关资料过多，未能逐件核对，可能另有资料继续保存。

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use clap::Subcommand;
 use serde_json::Value;
 use strongroom_client::Failure;
-use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::units;
 use strongroom_i18n::{Lang, columns, fields, keys};
 use strongroom_proto::correction::mistake::Kind;
@@ -130,6 +130,11 @@ impl Correction {
                 client.decide(request!(ProposeCorrectionRequest { mistake, reason })).await?.correction
             }
             Self::Approve { correction } => {
+                // A failure is left to the approval, so that the attempt is recorded.
+                if let Ok(shown) = client.ask(ShowCorrectionRequest { correction_id: correction.to_string() }).await {
+                    let fields = correction_fields(lang, &shown.correction.unwrap_or_default());
+                    globals.output().warn_page(|page| page.fields(fields));
+                }
                 client.decide(request!(ApproveCorrectionRequest { correction_id: correction })).await?.correction
             }
             Self::Withdraw { correction, reason } => {
@@ -148,13 +153,16 @@ impl Correction {
             }
         };
         let it = correction.unwrap_or_default();
-        let fields = fields![it;
-            correction: it.correction_id, state: cell::variant("state", it.state()), mistake: mistake(lang, &it),
-            reason, proposed_by: it.proposed.as_ref().map(step), approved_by: it.approved.as_ref().map(step),
-            withdrawn_by: it.withdrawn.as_ref().map(step), in_force_from: cell::time(it.in_force_unix_ms),
-        ];
-        globals.output().show(&correction_json(&it), |page| page.fields(fields))
+        globals.output().show(&correction_json(&it), |page| page.fields(correction_fields(lang, &it)))
     }
+}
+
+fn correction_fields(lang: Lang, it: &WireCorrection) -> Fields {
+    fields![it;
+        correction: it.correction_id, state: cell::variant("state", it.state()), mistake: mistake(lang, it),
+        reason, proposed_by: it.proposed.as_ref().map(step), approved_by: it.approved.as_ref().map(step),
+        withdrawn_by: it.withdrawn.as_ref().map(step), in_force_from: cell::time(it.in_force_unix_ms),
+    ]
 }
 
 fn step(step: &Step) -> Cell {

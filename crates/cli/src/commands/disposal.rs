@@ -9,7 +9,7 @@ use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::cell::{self, Cell, Columns};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{columns, fields, json};
 use strongroom_proto::catalog::{ListItemsRequest, RetentionReason};
@@ -219,7 +219,7 @@ impl Disposal {
             Self::Propose(propose) => Some(propose.propose(globals, &client).await?),
             Self::Items { batch, to } => return series::write_items(globals, &client, batch, &to).await,
             Self::Approve { batch } => {
-                warn_of_staying(globals, &client, &batch.to_string()).await;
+                warn_before_approval(globals, &client, batch).await?;
                 client.approve_disposal(batch).await?.disposal
             }
             Self::Withdraw { batch, reason } => {
@@ -289,13 +289,38 @@ async fn warn_of_staying(globals: &Globals, client: &Client, batch: &str) {
     }
 }
 
+/// Also names the listed items that something has come to keep since the proposal. A series lists them in its batches.
+async fn warn_before_approval(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), Failure> {
+    let Ok(shown) = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await else { return Ok(()) };
+    let is_kept = |item: &DisposalItem| item.kept.is_some();
+    let mut kept: Vec<_> = shown.items.into_iter().filter(is_kept).collect();
+    for member in shown.batches {
+        match client.ask(ShowDisposalRequest { disposal_id: member.disposal_id }).await {
+            Ok(listed) => kept.extend(listed.items.into_iter().filter(is_kept)),
+            Err(error) if error.is_outage() => return Err(error.into()),
+            Err(_) => {}
+        }
+    }
+    if !kept.is_empty() {
+        globals.output().warn_page(|page| {
+            page.print(msg!("disposal-has-kept-items", batch));
+            page.list(&kept, &kept_columns());
+        });
+    }
+    staying::warn(globals.output(), shown.staying.as_ref());
+    Ok(())
+}
+
+fn kept_columns() -> Columns<'static, DisposalItem> {
+    columns![it: DisposalItem; item: it.item_id, must_stay: it.kept.as_ref().map(why)]
+}
+
 async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), Failure> {
     let shown = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await?;
     let items = columns![it: DisposalItem;
         item: it.item_id, unit: it.unit_id, fate: cell::code("fate", &it.fate), basis,
         why: it.dropped.as_ref().map(why),
     ];
-    let kept = columns![it: DisposalItem; item: it.item_id, must_stay: it.kept.as_ref().map(why)];
     let batches = columns![it: disposal::Disposal;
         batch: it.disposal_id, state: cell::variant("state", it.state()), items: it.item_count,
         disposed: it.execution.as_ref().map(|done| done.disposed_count),
@@ -309,7 +334,7 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
     globals.output().show(&json::of(&shown), |page| {
         batch_page(page, &shown.disposal.clone().unwrap_or_default());
         page.sublist(&shown.items, &items);
-        page.sublist(shown.items.iter().filter(|item| item.kept.is_some()), &kept);
+        page.sublist(shown.items.iter().filter(|item| item.kept.is_some()), &kept_columns());
         staying::print(page, shown.staying.as_ref());
         page.sublist(&shown.batches, &batches);
         page.sublist(&shown.parts, &parts);

@@ -82,6 +82,10 @@ impl Hold {
             Self::Place(place) if place.dry_run => return preview(globals, &client, place.covers).await,
             Self::Place(place) => return place.run(globals, &client).await,
             Self::Release { hold, reason } => {
+                // A failure is left to the release, so that the attempt is recorded.
+                if let Ok(shown) = client.ask(ShowHoldRequest { hold_id: hold.to_string() }).await {
+                    globals.output().warn_page(|page| page.fields(hold_fields(&shown.hold.unwrap_or_default())));
+                }
                 client.decide(request!(ReleaseHoldRequest { hold_id: hold, reason })).await?.hold
             }
             Self::Show { hold } => client.ask(ShowHoldRequest { hold_id: hold.to_string() }).await?.hold,

@@ -18,7 +18,8 @@ use strongroom_proto::request;
 use strongroom_proto::secret::{
     CloseRemovalRequest, DestroyCopyRequest, FileSignatureRequest, ListRemovalsRequest, Obligation, PlanRemovalRequest,
     PlanRemovalResponse, PlannedRemoval, ProposeRemovalRequest, Removal, RemovalForm, RemovalItem, RemovalPart,
-    RemovalStep, SealDeviceRequest, SecretCopy, ShowRemovalRequest, ToldCopy, WithdrawRemovalRequest,
+    RemovalStep, SealDeviceRequest, SecretCopy, ShowRemovalRequest, ShowRemovalResponse, ToldCopy,
+    WithdrawRemovalRequest,
 };
 use strongroom_terminal::clock::at;
 use strongroom_terminal::output::Output;
@@ -169,7 +170,10 @@ impl Secret {
             }
             Self::Propose(propose) => return propose.run(globals, &client).await,
             Self::Approve { removal } => {
-                warn_of_staying(globals, &client, &removal.to_string()).await;
+                // A failure is left to the approval, so that the attempt is recorded.
+                if let Ok(shown) = client.ask(request!(ShowRemovalRequest { removal_id: removal })).await {
+                    globals.output().warn_page(|page| proposal_page(page, &shown));
+                }
                 client.approve_removal(removal).await?.removal
             }
             Self::Withdraw { removal, reason } => {
@@ -366,7 +370,6 @@ async fn show(globals: &Globals, client: &Client, removal: RemovalId, statement:
     if let Some(path) = statement {
         fs::write(path, &shown.statement).map_err(Failure::file("write", path))?;
     }
-    let items = columns![it: RemovalItem; item: it.item_id, unit: it.unit_id, size: cell::size(it.size_bytes), sha256];
     let holders = columns![it: HolderPart; holder_name: it.holder_id, state: cell::code("holder_state", &it.state)];
     let parts = columns![it: RemovalPart;
         node: cell::node(it.node_id), disk: cells::disk(&it.disk_id), state: cell::code("state", &it.state), shards,
@@ -374,14 +377,20 @@ async fn show(globals: &Globals, client: &Client, removal: RemovalId, statement:
     ];
     let json = cells::json_with(&shown, "statement", String::from_utf8_lossy(&shown.statement));
     globals.output().show(&json, |page| {
-        page.fields(removal_fields(&shown.removal.unwrap_or_default()));
-        page.sublist(&shown.items, &items);
-        obligations(page, shown.items.iter().map(|item| (&item.item_id, &item.obligations)));
-        staying::print(page, shown.staying.as_ref());
+        proposal_page(page, &shown);
         page.sublist(&shown.copies, &copy_columns());
         page.sublist(&shown.holders, &holders);
         page.sublist(&shown.parts, &parts);
     })
+}
+
+/// Which items go to whom, what passes on with them, and what stays.
+fn proposal_page(page: &mut Page, shown: &ShowRemovalResponse) {
+    let items = columns![it: RemovalItem; item: it.item_id, unit: it.unit_id, size: cell::size(it.size_bytes), sha256];
+    page.fields(removal_fields(&shown.removal.clone().unwrap_or_default()));
+    page.sublist(&shown.items, &items);
+    obligations(page, shown.items.iter().map(|item| (&item.item_id, &item.obligations)));
+    staying::print(page, shown.staying.as_ref());
 }
 
 fn show_plan(output: Output, plan: PlanRemovalResponse) -> Result<(), Failure> {
