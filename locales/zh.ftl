@@ -3693,6 +3693,7 @@ head-after = 更正后
 head-against = 校时依据
 head-agency = 执法机关
 head-already_held = 原已暂缓
+head-also_opened = 一并解除限制的资料
 head-also_restricted = 一并限制的资料
 head-announced_by = 登记人
 head-answered_by = 接收方

@@ -3,6 +3,7 @@
 mod find;
 mod shown;
 
+use bytes::Bytes;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -197,11 +198,15 @@ impl Item {
                 });
             }
             Self::Unrestrict { item, kind, record, reason } => {
+                let closed = restricted_with(&client, item).await;
                 let request = request!(UnrestrictItemRequest { item_id: item, kind, reason });
                 let answer = client.ask(UnrestrictItemRequest { restriction_record_seq: record, ..request }).await?;
-                return globals.output().show(&cells::json_with(&answer, "item", item.to_string()), |page| {
+                let also_opened = those_with(&client, closed, str::is_empty).await;
+                let mut json = cells::json_with(&answer, "item", item.to_string());
+                json["also_items"] = also_opened.iter().map(hex::encode).collect();
+                return globals.output().show(&json, |page| {
                     let still_restricted = !answer.restrictions.is_empty();
-                    page.fields(fields![item, record: cell::record(answer.record_seq), still_restricted]);
+                    page.fields(fields![item, record: cell::record(answer.record_seq), also_opened, still_restricted]);
                     page.sublist(&answer.restrictions, &shown::restrictions());
                 });
             }
@@ -270,6 +275,23 @@ struct LabelSet {
     name: String,
     value: String,
     record: u64,
+}
+
+/// The other restricted items of an item's recording. A failure is left to the step that follows.
+async fn restricted_with(client: &Client, item: ItemId) -> Vec<Bytes> {
+    let shown = client.ask(ShowItemRequest { item_id: item.into() }).await.ok().and_then(|shown| shown.item);
+    let others = shown.unwrap_or_default().recording_item_ids;
+    those_with(client, others, |restriction| !restriction.is_empty()).await
+}
+
+/// The items that can be shown, and whose strongest restriction fits.
+async fn those_with(client: &Client, items: Vec<Bytes>, fits: fn(&str) -> bool) -> Vec<Bytes> {
+    let mut found = Vec::new();
+    for item_id in items {
+        let shown = client.ask(ShowItemRequest { item_id }).await.ok().and_then(|shown| shown.item);
+        found.extend(shown.filter(|item| fits(&item.restriction)).map(|item| item.item_id));
+    }
+    found
 }
 
 async fn label(

@@ -14,7 +14,8 @@ fn those_who_decide_see_what_protects_an_item() {
 
     a_correction_changes_nothing_before_it_is_in_force(&world, &other);
     restrictions_add_up_and_requests_show_them(&world, [&film, &log], &other);
-    one_restriction_is_lifted_and_the_other_stays(&world, &film);
+    a_dry_run_refuses_half_a_secret(&world, [&film, &log]);
+    one_restriction_is_lifted_and_the_other_stays(&world, [&film, &log]);
     a_search_becomes_a_hold(&world, &other);
 
     let (due, marked) = (film_with_log(&world, "B"), world.item("C_IMP.mp4"));
@@ -69,7 +70,16 @@ fn restrictions_add_up_and_requests_show_them(world: &World, [film, log]: [&str;
     says(world, &format!("copy-out REQ-2 --to {}", world.cluster.path("out").display()), &["personal-information"]);
 }
 
-fn one_restriction_is_lifted_and_the_other_stays(world: &World, film: &str) {
+fn a_dry_run_refuses_half_a_secret(world: &World, [film, log]: [&str; 2]) {
+    let keys = world.cluster.path("keys").display().to_string();
+    run(world, &format!("secret key li --to {keys}"));
+    let form = "--organ 保密局 --receiver 李四 --carrier JM-1 --executor archivist --basis 审查意见";
+    let propose = format!("secret propose --dry-run {form} --receiver-key {keys}/li.pub --item {film}");
+    assert_eq!(run(world, &propose)[0]["eligible"], false);
+    assert_eq!(run(world, &format!("{propose} --item {log}"))[0]["eligible"], true);
+}
+
+fn one_restriction_is_lifted_and_the_other_stays(world: &World, [film, log]: [&str; 2]) {
     assert!(!world.cluster.run(&["item", "unrestrict", film, "--reason", "哪一项"]).status.success());
     let lifted = run(world, &format!("item unrestrict {film} --kind non-duty --reason 有关"));
     let [secret] = list(&lifted["restrictions"]) else { panic!("{lifted:#}") };
@@ -78,6 +88,8 @@ fn one_restriction_is_lifted_and_the_other_stays(world: &World, film: &str) {
     let form = secrecy.get(&format!("/items/{film}/unrestrict"));
     let page = secrecy.submit(&form, "unrestrict", &[("record", &secret["record"].to_string()), ("reason", "不涉密")]);
     page.ok().says("限制处理：涉及个人信息");
+    assert_eq!(lifted["also_items"], json!([]));
+    assert_eq!(run(world, &format!("item unrestrict {film} --reason 办结"))["also_items"], json!([log]));
 }
 
 fn a_search_becomes_a_hold(world: &World, item: &str) {
