@@ -29,10 +29,14 @@ impl Client {
 
     /// [`Self::evidence_of`], each item followed by what was derived from it: transcripts, clips, stills and copies. Second, a
     /// warning for each item that nobody should get unasked: secrets, and derived items that are withdrawn, lost or in quarantine,
-    /// were taken out of the case, or have a restriction or class that their original lacks. Fails if nothing else is left.
+    /// were taken out of the case, or have a restriction or class that their original lacks. One more names the items that
+    /// are gone, and one the companions that are not bound themselves. Fails if nothing else is left.
     pub async fn whole_case(&self, case: &str) -> Result<(Vec<Bytes>, Vec<Message>), ClientError> {
-        let (bound, asked) = (self.evidence_of(case).await?, request!(ListCaseItemsRequest { case_id: case }));
-        let ever: BTreeSet<_> = self.list(asked, usize::MAX).await?.rows.into_iter().map(|one| one.item_id).collect();
+        let bindings = self.list(request!(ListCaseItemsRequest { case_id: case }), usize::MAX).await?.rows;
+        let ever: BTreeSet<_> = bindings.iter().map(|one| one.item_id.clone()).collect();
+        let (bound, gone): (Vec<_>, Vec<_>) =
+            bindings.into_iter().filter(|one| one.correction_id.is_empty()).partition(|one| one.gone.is_empty());
+        let bound: Vec<_> = bound.into_iter().map(|one| one.item_id).collect();
         let show = async |item_id| {
             Box::pin(self.ask(ShowItemRequest { item_id })).await.map(|shown| shown.item.unwrap_or_default())
         };
@@ -47,9 +51,12 @@ impl Client {
                 left_out.push(msg!("derived-item-left-out", item));
             }
         };
+        let mut others = BTreeSet::new();
         for id in &bound {
             let original = show(id.clone()).await?;
             sort(&original, original.withdrawn_record_seq == 0);
+            let is_other = |id: &Bytes| !ever.contains(id) && !original.derived_item_ids.contains(id);
+            others.extend(original.recording_item_ids.iter().filter(|id| is_other(id)).cloned());
             for id in original.derived_item_ids.iter().filter(|id| !bound.contains(id)) {
                 let made = show(id.clone()).await?;
                 let is_as_open = [(&made.restriction, &original.restriction), (&made.class, &original.class)]
@@ -59,10 +66,24 @@ impl Client {
                 sort(&made, is_as_open && is_usable && !ever.contains(id));
             }
         }
+        let mut companions = Vec::new();
+        for id in others {
+            let other = show(id).await?;
+            if other.media.is_some_and(|media| media.companion) {
+                companions.push(hex::encode(other.item_id));
+            }
+        }
+        if !companions.is_empty() {
+            left_out.push(msg!("companions-left-out", items = Joint::Comma.of(companions)));
+        }
+        if !gone.is_empty() {
+            let items = Joint::Comma.of(gone.iter().map(|one| hex::encode(&one.item_id)));
+            left_out.push(msg!("gone-items-left-out", items));
+        }
         if all.is_empty() {
             let refusal = Refusal::invalid(msg!("case-has-no-items", case));
             return Err(ClientError::Refused(Refusal { remedy: Joint::Line.of(left_out), ..refusal }));
         }
-        Ok((all, left_out))
+        Ok((all, left_out.into_iter().map(|why| msg!("left-out-warning", why)).collect()))
     }
 }

@@ -63,7 +63,11 @@ fn restrictions_add_up_and_requests_show_them(world: &World, [film, log]: [&str;
     assert_eq!(run(world, "request list --state approved"), json!([]));
 
     run(world, &format!("item restrict {other} --kind personal-information --reason 申请"));
-    says(world, "request submit --act copy --case K-1 --reason 诉讼", &[film, "state secret", "personal-information"]);
+    says(
+        world,
+        "request submit --act copy --case K-1 --reason 诉讼",
+        &[film, log, "state secret", "personal-information"],
+    );
     assert_eq!(run(world, "request show REQ-2")["items"], json!([other]));
     world.visitor("approver").get("/requests/REQ-2/approve").says("REQ-2 中有限制处理").says("涉及个人信息");
     says(world, "--as approver request approve REQ-2", &["personal-information"]);
