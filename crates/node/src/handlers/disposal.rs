@@ -117,7 +117,7 @@ fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDispos
     let (mut items, mut going, mut bytes) = (Vec::new(), Vec::new(), 0);
     for id in ids {
         let mut planned = PlannedItem { item_id: id.into(), verdict: Some(Verdict::default()), reasons: Vec::new() };
-        match disposal::check_proposed(rows, &look.principal, id, now) {
+        match disposal::check_with(&keepers, &look.principal, id, now) {
             Ok(_) => going.push(id),
             Err(Stop::Refused(refusal)) => {
                 planned.verdict = Some(verdict(&refusal));
@@ -174,11 +174,15 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     }
     // While the clock is not trusted, nothing is executed, so no outcome is predicted.
     let judged_at = disposal::now(rows).ok().filter(|_| !matches!(row.state, BatchState::Withdrawn(..)));
+    let keepers = Keepers::load(rows)?;
     Ok(ShowDisposalResponse {
         staying: Some(staying(look, &row, &members)?),
         disposal: Some(with_members(&row, &members)),
         batches: members.iter().map(message).collect(),
-        items: items.iter().map(|(id, row)| item_message(look, *id, row, judged_at)).collect::<Result<_, _>>()?,
+        items: items
+            .iter()
+            .map(|(id, row)| item_message(look, &keepers, *id, row, judged_at))
+            .collect::<Result<_, _>>()?,
         parts: parts.iter().map(|(keeper, row)| part_message(*keeper, row)).collect(),
     })
 }
@@ -334,6 +338,7 @@ fn verdict(refusal: &Refusal) -> Verdict {
 
 fn item_message(
     look: &ReadContext<'_>,
+    keepers: &Keepers<'_, impl Rows + ?Sized>,
     id: ItemId,
     row: &BatchItemRow,
     judged_at: Option<UnixMillis>,
@@ -352,7 +357,7 @@ fn item_message(
         ..DisposalItem::default()
     };
     if let (ItemFate::Listed, Some(now)) = (&row.fate, judged_at) {
-        item.kept = match sealed(look.rows, id).and_then(|item| disposal::refuse_kept(look.rows, id, &item, now)) {
+        item.kept = match sealed(look.rows, id).and_then(|item| keepers.refuse(id, &item, now)) {
             Ok(()) => None,
             Err(Stop::Refused(refusal)) => Some(verdict(&refusal)),
             Err(stop @ Stop::Rows(_)) => return Err(stop),
