@@ -95,26 +95,35 @@ fn event(look: &ReadContext<'_>, record: &Record) -> Result<Option<Event>, Stop>
             event.case_ids.push(number.to_string());
         }
     }
+    let is_system_of_unit = who.roles.contains(&Role::System) && who.unit.is_some();
     let is_shown = match record.text(Fact::Hold).and_then(|name| name.parse::<HoldId>().ok()) {
+        Some(id) if is_system_of_unit && is_queried(look, &id)? => true,
         _ if !items.is_empty() || !numbers.is_empty() => !event.item_ids.is_empty() || !event.case_ids.is_empty(),
         // People read every hold. A system of one unit learns only of those that concern it.
-        Some(id) if who.roles.contains(&Role::System) && who.unit.is_some() => {
-            units_of(rows, &id)?.iter().any(|unit| who.covers(unit))
-        }
+        Some(id) if is_system_of_unit => units_of(rows, &id)?.iter().any(|unit| who.covers(unit)),
         _ => true,
     };
     Ok(is_shown.then_some(event))
 }
 
-/// The units whose footage a hold names.
+/// Whether a query of a hold concerns the reader's unit. One that points to no unit concerns all.
+fn is_queried(look: &ReadContext<'_>, id: &HoldId) -> Result<bool, Stop> {
+    let rows = look.rows;
+    for query in HOLDS.read(rows, id)?.into_iter().flat_map(|hold| hold.queries) {
+        let mut units = Vec::from_iter(query.unit);
+        units.extend(query.device.map(|id| DEVICES.read(rows, &id)).transpose()?.flatten().map(|row| row.unit));
+        units.extend(query.activity.map(|id| ACTIVITIES.read(rows, &id)).transpose()?.flatten().map(|row| row.unit));
+        if units.is_empty() || units.iter().any(|unit| look.principal.covers(unit)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The units whose items and cases a hold names.
 fn units_of(rows: &dyn Rows, id: &HoldId) -> Result<Vec<UnitId>, Stop> {
     let Some(hold) = HOLDS.read(rows, id)? else { return Ok(Vec::new()) };
     let mut units = Vec::from_iter(hold.unit);
-    for query in hold.queries {
-        units.extend(query.unit);
-        units.extend(query.device.map(|id| DEVICES.read(rows, &id)).transpose()?.flatten().map(|row| row.unit));
-        units.extend(query.activity.map(|id| ACTIVITIES.read(rows, &id)).transpose()?.flatten().map(|row| row.unit));
-    }
     for id in &hold.cases {
         units.extend(case::CASES.read(rows, id)?.map(|row| row.unit));
     }
