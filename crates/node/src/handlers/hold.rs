@@ -7,8 +7,9 @@ use strongroom_custody::{
     aliases,
     base::{clock, rules::Rules},
     disposal::removal,
-    item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery, recording::Recording},
+    item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery, recording::Recording, trace},
     keeping::{
+        self,
         case::{self, CASE_ITEMS},
         hold::{self, HOLDS, HoldRow, HoldScope, HoldState},
         shared::{self, ACTIVITY_ITEMS},
@@ -41,6 +42,9 @@ async fn preview(caller: Caller, asked: PreviewHoldRequest) -> Result<PreviewHol
     let scope = scope(asked.scope)?;
     let known = |look: &ReadContext<'_>, scope: &HoldScope| {
         scope.refuse_empty()?;
+        if scope.queries.iter().any(|query| query.from.zip(query.to).is_some_and(|(from, to)| from >= to)) {
+            return Err(Stop::from(Refusal::invalid(msg!("query-times-reversed"))));
+        }
         scope.cases.iter().try_for_each(|id| case::read(look.rows, id).map(drop))?;
         scope
             .queries
@@ -116,8 +120,8 @@ async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>
     for query in &mut scope.queries {
         aliases::query(&*rows, query)?;
     }
-    let gone = strongroom_custody::keeping::gone::among(&*rows, &scope.items)?;
-    let of_gone = strongroom_custody::keeping::gone::activities(&*rows, &scope, who.as_ref())?;
+    let gone = keeping::gone::among(&*rows, &scope.items)?;
+    let of_gone = keeping::gone::activities(&*rows, &scope, who.as_ref())?;
     scope.items.retain(|item| !gone.contains_key(item));
     let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, (&scope, &of_gone), who.as_ref())).await;
     let gone_item_ids = gone.into_keys().map(Into::into).collect();
@@ -201,14 +205,36 @@ impl<'a> Count<'a> {
                     return Ok(());
                 }
                 looked += 1;
-                if let Some(row) = ITEMS.read(self.rows, &id)?
-                    && let activities = shared::activities_of(self.rows, id, &row)?
-                    && !selector.selecting(self.rows, (id, &row), &activities)?.is_empty()
-                {
+                let Some(row) = ITEMS.read(self.rows, &id)? else { continue };
+                let selecting = self.selecting(&selector, id, &row)?;
+                let is_wordless = |index: &usize| queries[*index].text.is_empty() && queries[*index].labels.is_empty();
+                if selecting.iter().any(is_wordless) || (!selecting.is_empty() && !self.hides_words(id)?) {
                     self.item(id)?;
                 }
             }
         }
+    }
+
+    /// The queries that select an item. One that has returned is also held by what selects the item that it was.
+    fn selecting(&self, selector: &Selector, id: ItemId, row: &ItemRow) -> Result<Vec<usize>, RowError> {
+        let rows = self.rows;
+        let of =
+            |id: ItemId, row: &ItemRow| selector.selecting(rows, (id, row), &shared::activities_of(rows, id, row)?);
+        let mut found = of(id, row)?;
+        if self.has_recordings && row.has_returned() {
+            for (gone, _) in Recording::of(rows, id)?.iter().filter(|(_, member)| !member.is_stored) {
+                if let Some(was) = trace::read(rows, gone)? {
+                    found.extend(of(gone, &was.item)?);
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Whether a match by words would tell the caller what the catalogue hides from them.
+    fn hides_words(&self, id: ItemId) -> Result<bool, RowError> {
+        Ok(self.who.is_some_and(|who| !keeping::sees_restricted(who))
+            && keeping::in_effect(self.rows, id)?.is_guarded())
     }
 
     fn add(&mut self, id: ItemId, row: &ItemRow) -> Result<(), RowError> {

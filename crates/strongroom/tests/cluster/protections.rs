@@ -105,6 +105,11 @@ fn a_search_becomes_a_hold(world: &World, item: &str) {
     for words in ["--label party=甲 --label party=乙", "--party 甲 --label party=乙"] {
         refuses(world, &format!("hold place H --authority 法院 --reason 诉讼 {words}"), "one value");
     }
+    let preview = "--as unit-head hold place H --authority 法院 --reason 诉讼 --dry-run --unit U1";
+    for (words, matched) in [("--text xinhe", 0), ("--party 鑫禾", 0), ("", 3)] {
+        assert_eq!(run(world, &format!("{preview} {words}"))["matched"], matched, "restricted: {words}");
+    }
+    refuses(world, &format!("{preview} --from 2026-03-05 --to 2026-03-01"), "INVALID_ARGUMENT");
     let (legal, address) = (world.visitor("legal"), "/holds/new?q=xinhe");
     assert!(legal.get("/items?q=xinhe").links().iter().any(|link| link == address));
     let counted =
