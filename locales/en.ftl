@@ -3249,6 +3249,7 @@ series-list-differs = the batches of { $series } do not give the digest that its
 hint-series-add-rest = <cli>Part of it is proposed as { $series }. Add the rest with `--add-to { $series }`, or withdraw it.</cli>
 disposal-nothing-due = no item of this selection may be disposed of now
 disposal-due-found = { $count } items are due. { $kept } more are past their term, but are kept for now.
+disposal-due-none-kept = { $count } items are due.
 disposal-has-kept-items = warning: these items of { $batch } must now be kept. They drop out if that is still so at the execution:
 staying-items = Items of the same recording, activity or case that stay: { $count }.
 staying-items-hidden = Outside your unit, and so not named: { $count }.

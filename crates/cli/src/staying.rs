@@ -9,7 +9,7 @@ use strongroom_terminal::output::Output;
 pub(crate) fn print(page: &mut Page, staying: Option<&Staying>) {
     let Some((staying, summary)) = staying.zip(staying.and_then(summary)) else { return };
     let columns = columns![it: StayingItem;
-        stays: it.item_id, same: cell::code("shares", &it.tie), beside: it.beside_item_id,
+        item_that_stays: it.item_id, item_that_goes: it.beside_item_id, in_common: cell::code("shares", &it.tie),
         why: cell::sentence(&it.why, &it.why_typed),
     ];
     page.line("");

@@ -25,7 +25,9 @@ use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, tell_of_more};
-use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, UnitId, UnixMillis, id::IdError, limits, msg};
+use strongroom_types::{
+    BatchId, DiskId, ItemId, Message, NodeId, PrincipalId, UnitId, UnixMillis, id::IdError, limits, msg,
+};
 
 use crate::cells;
 use crate::items;
@@ -147,7 +149,7 @@ impl Propose {
         let items = if self.due {
             let planned = self.due(globals, client).await?;
             let items = strongroom_client::disposable(&planned)?;
-            output.warn(msg!("disposal-due-found", count = items.len(), kept = planned.len() - items.len()));
+            output.warn(due_found(&planned));
             items
         } else {
             self.named()?.into_iter().map(|(item, basis)| ProposedItem { item_id: item.into(), basis }).collect()
@@ -167,8 +169,7 @@ impl Propose {
         let mut due = Vec::new();
         if self.due {
             due = self.due(globals, client).await?;
-            let count = due.iter().filter(|it| is_eligible(it)).count();
-            globals.output().warn(msg!("disposal-due-found", count, kept = due.len() - count));
+            globals.output().warn(due_found(&due));
             tell_of_more(globals, due.len() > self.limit);
             items = due.iter().take(self.limit).map(|it| it.item_id.clone()).collect();
         } else if items.is_empty() {
@@ -363,6 +364,14 @@ fn batch_page(page: &mut Page, batch: &disposal::Disposal) {
 
 fn is_eligible(it: &PlannedItem) -> bool {
     it.verdict.as_ref().is_none_or(|verdict| verdict.reason.is_empty())
+}
+
+fn due_found(planned: &[PlannedItem]) -> Message {
+    let count = planned.iter().filter(|it| is_eligible(it)).count();
+    match planned.len() - count {
+        0 => msg!("disposal-due-none-kept", count),
+        kept => msg!("disposal-due-found", count, kept),
+    }
 }
 
 fn show_plan(globals: &Globals, planned: &[PlannedItem], staying: &Staying) -> Result<(), Failure> {
