@@ -17,8 +17,10 @@ fn those_who_decide_see_what_protects_an_item() {
     a_dry_run_refuses_half_a_secret(&world, [&film, &log]);
     one_restriction_is_lifted_and_the_other_stays(&world, [&film, &log]);
     a_search_becomes_a_hold(&world, &other);
+    a_hold_that_names_no_unit_reaches_the_system_of_one(&world);
 
     let (due, marked) = (film_with_log(&world, "B"), world.item("C_IMP.mp4"));
+    let first = same_film_on(&world, "2026-02-01");
     run(&world, "hold release H --reason 办结");
     run(&world, &format!("correction propose binding K-1 {other} --reason 误关联"));
     run(&world, "--as head correction approve COR-3");
@@ -28,6 +30,7 @@ fn those_who_decide_see_what_protects_an_item() {
 
     an_open_question_is_no_term(&world, &marked);
     a_disposal_names_what_stays(&world, &due);
+    a_preview_counts_what_has_returned(&world, &first);
 }
 
 fn a_correction_changes_nothing_before_it_is_in_force(world: &World, item: &str) {
@@ -109,13 +112,22 @@ fn a_search_becomes_a_hold(world: &World, item: &str) {
     for (words, matched) in [("--text xinhe", 0), ("--party 鑫禾", 0), ("", 3)] {
         assert_eq!(run(world, &format!("{preview} {words}"))["matched"], matched, "restricted: {words}");
     }
-    refuses(world, &format!("{preview} --from 2026-03-05 --to 2026-03-01"), "INVALID_ARGUMENT");
+    refuses(world, &format!("{preview} --from 2026-03-05 --to 2026-03-01"), "ends after it starts");
     let (legal, address) = (world.visitor("legal"), "/holds/new?q=xinhe");
     assert!(legal.get("/items?q=xinhe").links().iter().any(|link| link == address));
     let counted =
         legal.submit(&legal.get(address), "/holds/new", &[("hold", "H"), ("authority", "法院"), ("reason", "诉讼")]);
     legal.submit(&counted, "/holds/new", &[]).ok().says("关键词：xinhe");
     assert_eq!(run(world, &format!("item show {item}"))["holds"], json!(["H"]));
+}
+
+fn a_hold_that_names_no_unit_reaches_the_system_of_one(world: &World) {
+    let dir = world.cluster.dir();
+    says(world, &format!("pki issue-client cases --authorities {dir}/pki --to {dir}/identities"), &[]);
+    run(world, &format!("principal register cases --certificate {dir}/identities/cases.pem --role system --unit U1"));
+    let feed = run(world, "--as cases event list");
+    assert!(list(&feed["events"]).iter().any(|it| it["kind"] == "held" && it["subject"] == "H"), "{feed:#}");
+    assert!(!feed.to_string().contains("xinhe"));
 }
 
 fn an_open_question_is_no_term(world: &World, item: &str) {
@@ -133,6 +145,25 @@ fn a_disposal_names_what_stays(world: &World, [film, log]: &[String; 2]) {
     world.let_pass(8);
     world.visitor("legal").get("/disposals/DSP-1/approve").says("有 1 件继续保存").says("B.GPS");
     says(world, "disposal approve DSP-1", &[log]);
+}
+
+fn a_preview_counts_what_has_returned(world: &World, first: &str) {
+    run(world, &format!("--as archivist disposal propose --item {first} --basis 到期"));
+    world.let_pass(8);
+    run(world, "disposal approve DSP-2");
+    run(world, "--as head disposal approve DSP-2");
+    run(world, "--as custodian disposal execute DSP-2 --supervisor inspector --supervisor unit-head");
+    assert_ne!(same_film_on(world, "2026-02-10"), first);
+    assert_eq!(run(world, "hold place R --authority 法院 --reason 诉讼 --dry-run --to 2026-02-02")["matched"], 1);
+}
+
+/// Sends the same bytes each time, from a station that has never seen them.
+fn same_film_on(world: &World, day: &str) -> String {
+    let file = world.cluster.path(&format!("{day}.mp4")).display().to_string();
+    std::fs::write(&file, strongroom_testkit::bytes(20_000, 2)).expect("writes");
+    let times = format!("--recorded-start {day}T09:30:00 --recorded-end {day}T09:31:00");
+    let sent = run(world, &format!("ingest {file} --device D1 --unit U1 {times} --state {file}.state"));
+    sent[0]["item"].as_str().expect("an item").to_owned()
 }
 
 fn film_with_log(world: &World, stem: &str) -> [String; 2] {
