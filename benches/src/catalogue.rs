@@ -6,6 +6,7 @@
 mod agency;
 pub(crate) mod disposal;
 mod make;
+mod making;
 mod pages;
 mod searches;
 

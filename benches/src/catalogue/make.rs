@@ -5,7 +5,6 @@
 
 use std::{
     fs,
-    ops::Bound,
     path::{Path, PathBuf},
     sync::mpsc::sync_channel,
     thread,
@@ -36,24 +35,18 @@ use strongroom_profile::{acts::RequestAct, derived::Method, equipment::DeviceTyp
 use strongroom_testkit::{Cluster, Random};
 use strongroom_types::{
     CommandDigest, DeviceId, ItemId, KeyHash, SessionId,
-    rows::{MemoryRows, RowError, Rows, StoredRow, TableId},
+    rows::{MemoryRows, Rows},
 };
 
 use super::{
     DAY_MS,
     agency::{self, ITEMS_PER_CASE, STATION},
+    making::Making,
 };
 use crate::{
     custody::{key_of, now},
     say,
 };
-
-/// Tables whose rows are of one item or one record (`docs/formats/rows.md`): commands about other items do not read
-/// them. A table that is missing here only costs memory.
-const OF_ONE_ITEM: [u8; 17] = [8, 9, 10, 16, 22, 23, 51, 59, 74, 151, 152, 153, 230, 231, 233, 234, 237];
-/// But the hashes of the ledger are read again, when the subtree beside them is complete.
-const LEDGER_HASHES: TableId = TableId(151);
-const HASH_ROW_BYTES: usize = 34;
 
 /// Leaves the cluster stopped, with `count` items.
 pub(super) fn items(cluster: &Cluster, count: u64) -> Result<()> {
@@ -217,53 +210,4 @@ impl Maker {
         let envelope = Envelope { command: command.into(), actor: Actor::Client(by), wall: now()?, seed, idempotency };
         Machine.apply(&mut self.rows, &envelope)?.into_result().context("a command was refused")
     }
-}
-
-/// The rows that the next command may need.
-#[derive(Default)]
-struct Making {
-    shared: MemoryRows,
-    /// Those of [`OF_ONE_ITEM`] that are not in the database yet.
-    new: MemoryRows,
-    /// By their keys, which count from 0.
-    hashes: Vec<[u8; HASH_ROW_BYTES]>,
-}
-
-impl Making {
-    fn of(&self, table: TableId) -> &MemoryRows {
-        if OF_ONE_ITEM.contains(&table.0) { &self.new } else { &self.shared }
-    }
-
-    fn of_mut(&mut self, table: TableId) -> &mut MemoryRows {
-        if OF_ONE_ITEM.contains(&table.0) { &mut self.new } else { &mut self.shared }
-    }
-}
-
-impl Rows for Making {
-    fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
-        if table != LEDGER_HASHES {
-            return self.of(table).read(table, key);
-        }
-        Ok(self.hashes.get(position(key)).map(|hash| hash.to_vec()))
-    }
-
-    fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
-        self.of(table).scan(table, from, to, limit)
-    }
-
-    fn write(&mut self, table: TableId, key: &[u8], value: Vec<u8>) {
-        if table == LEDGER_HASHES {
-            assert_eq!(position(key), self.hashes.len(), "hashes are written in order");
-            self.hashes.push(value.as_slice().try_into().expect("the CBOR of 32 bytes"));
-        }
-        self.of_mut(table).write(table, key, value);
-    }
-
-    fn remove(&mut self, table: TableId, key: &[u8]) {
-        self.of_mut(table).remove(table, key);
-    }
-}
-
-fn position(key: &[u8]) -> usize {
-    key.iter().fold(0, |number, byte| (number << 8) | usize::from(*byte))
 }
