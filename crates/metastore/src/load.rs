@@ -32,6 +32,12 @@ impl Load {
         self.applied.digest()
     }
 
+    /// The rows so far, read as a node reads them.
+    #[must_use]
+    pub const fn view(&self) -> &StateView {
+        &self.view
+    }
+
     /// Takes every row out of a small state, to be changed and added again.
     pub fn take_all(&mut self) -> Result<MemoryRows, StoreError> {
         let (mut all, mut changes) = (MemoryRows::default(), Vec::new());
