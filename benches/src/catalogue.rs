@@ -5,6 +5,7 @@
 
 mod agency;
 pub(crate) mod disposal;
+pub(crate) mod holds;
 mod make;
 mod making;
 mod pages;

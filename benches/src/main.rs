@@ -1,6 +1,6 @@
 //! What the path costs: each stage alone, then all of it over a cluster of real processes, in one run on one machine.
 //!
-//! `make bench`, or `cargo run --release -p strongroom-benches -- [--quick] [--only stages,e2e,seals,custody,repair,catalogue] [--binary FILE]`. The
+//! `make bench`, or `cargo run --release -p strongroom-benches -- [--quick] [--only stages,e2e,seals,custody,holds,repair,catalogue] [--binary FILE]`. The
 //! table goes to stdout, talk to stderr; `bench/summary.json` and `bench/cpu.svg` go to the target folder.
 //! `docs/reference/performance.md` says how the figures are defined.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
@@ -49,10 +49,10 @@ struct Arguments {
     /// For `repair`: what the lost node holds; 8192 without. Six times as much is written to the temporary folder
     #[arg(long, value_name = "MIB")]
     node_mib: Option<u32>,
-    /// For `catalogue` and `disposal`: how many items; ten million without
+    /// For `catalogue`, `disposal` and `holds`: how many items; without, ten million, and one million for `holds`
     #[arg(long, value_name = "COUNT")]
     items: Option<u64>,
-    /// For `catalogue`: a folder in which the items are made and stay, so that the next run only measures. `disposal` uses them up
+    /// For `catalogue` and `holds`: a folder in which the items are made and stay, so that the next run only measures. `disposal` uses them up
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
     #[command(subcommand)]
@@ -67,6 +67,8 @@ enum Part {
     Seals,
     /// Holds and explanations over a large catalogue, on a cluster of its own.
     Custody,
+    /// Due items and the longest commands under a thousand holds by query, beside rules version 5. It needs no cluster.
+    Holds,
     /// A lost node's shards are made anew; measures the stages too. Only where it is named: it takes 51 GiB of disk.
     Repair,
     /// Restarts, snapshots, memory and lists with ten million items. Only where it is named.
@@ -155,6 +157,10 @@ fn measure(arguments: &Arguments) -> Result<()> {
     }
     if arguments.only.contains(&Part::Catalogue) {
         measured.figures.extend(catalogue::measure(&binary, scale, count, arguments.keep.as_deref())?);
+    }
+    if is_asked(Part::Holds) {
+        let count = arguments.items.unwrap_or_else(|| scale.pick(1_000_000, 20_000));
+        measured.figures.extend(catalogue::holds::measure(count, arguments.keep.as_deref())?);
     }
     if arguments.only.contains(&Part::Package) {
         measured.figures.extend(package::measure(&binary, scale)?);

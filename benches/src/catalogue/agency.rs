@@ -4,7 +4,10 @@ use anyhow::Result;
 use strongroom_custody::{
     ingest::upload::{OpenUpload, SealOriginal},
     item::{Description, UploadEnd, manifest::ManifestStep},
+    keeping::hold::{HoldScope, PlaceHold},
+    organisation::register::{AddDevice, AddUnit},
 };
+use strongroom_profile::equipment::DeviceType;
 use strongroom_testkit::Random;
 use strongroom_types::{ItemDigest, ItemId, NodeId, Sha256Digest, UnixMillis};
 
@@ -84,6 +87,20 @@ pub(super) fn start_of(item: u64) -> UnixMillis {
 
 pub(super) fn file_name(item: u64) -> String {
     format!("{}_{}.mp4", device_of(item), start_of(item).0)
+}
+
+pub(super) fn add_unit(number: u64) -> Result<AddUnit> {
+    Ok(AddUnit { unit: unit(number).parse()?, full_name: unit(number), profile: "dev".parse()? })
+}
+
+pub(super) fn add_device(number: u64) -> Result<AddDevice> {
+    let (device, unit) = (device(number).parse()?, unit(number).parse()?);
+    Ok(AddDevice { device, unit, device_type: DeviceType::Bwc, brand_model: "a camera".to_owned(), asset: None })
+}
+
+pub(super) fn hold(name: &str, scope: HoldScope) -> Result<Box<PlaceHold>> {
+    let [authority, document, reason] = ["市司法局", "复议 15 号", "行政复议期间不得销毁"].map(str::to_owned);
+    Ok(Box::new(PlaceHold { hold: name.parse()?, authority, document, reason, scope }))
 }
 
 /// The seal of an empty original. Id, digests and key are drawn, so that they spread and do not compress, like real ones.

@@ -18,9 +18,8 @@ use strongroom_custody::{
     item::derived::Derivation,
     keeping::{
         case::{BindCase, OpenCase},
-        hold::{HoldScope, PlaceHold},
+        hold::HoldScope,
     },
-    organisation::register::{AddDevice, AddUnit},
     request::{
         ApproveRequest, SubmitRequest,
         session::{BeginSession, EndSession, Under},
@@ -31,7 +30,7 @@ use strongroom_custody::{
 use strongroom_machine::{Answer, Envelope, Idempotency, Machine};
 use strongroom_metastore::load::Load;
 use strongroom_net::{pki::public_key_of_certificate, tls::CertificateFiles};
-use strongroom_profile::{acts::RequestAct, derived::Method, equipment::DeviceType};
+use strongroom_profile::{acts::RequestAct, derived::Method};
 use strongroom_testkit::{Cluster, Random};
 use strongroom_types::{
     CommandDigest, DeviceId, ItemId, KeyHash, SessionId,
@@ -126,19 +125,11 @@ struct Maker {
 impl Maker {
     fn register(&mut self, cluster: &Cluster) -> Result<()> {
         let (security, custodian) = (key_of(cluster, "security")?, key_of(cluster, "custodian")?);
-        for name in (0..agency::UNITS).map(agency::unit) {
-            self.apply(security, AddUnit { unit: name.parse()?, full_name: name, profile: "dev".parse()? }.into())?;
+        for number in 0..agency::UNITS {
+            self.apply(security, agency::add_unit(number)?.into())?;
         }
         for number in 0..agency::DEVICES {
-            let (device, unit) = (agency::device(number).parse()?, agency::unit(number).parse()?);
-            let add = AddDevice {
-                device,
-                unit,
-                device_type: DeviceType::Bwc,
-                brand_model: "a camera".to_owned(),
-                asset: None,
-            };
-            self.apply(custodian, add.into())?;
+            self.apply(custodian, agency::add_device(number)?.into())?;
         }
         Ok(())
     }
@@ -159,8 +150,7 @@ impl Maker {
         self.apply(legal, OpenCase { case: name.parse()?, unit, title: name.clone() }.into())?;
         for (number, item) in items.iter().take(agency::HOLDS_PER_CASE).enumerate() {
             let (hold, scope) = (format!("{name}-{number}"), HoldScope { items: vec![*item], ..HoldScope::default() });
-            let [authority, document, reason] = ["市司法局", "复议 15 号", "行政复议期间不得销毁"].map(str::to_owned);
-            self.apply(legal, Box::new(PlaceHold { hold: hold.parse()?, authority, document, reason, scope }).into())?;
+            self.apply(legal, agency::hold(&hold, scope)?.into())?;
             self.apply(
                 legal,
                 OpenCase { case: hold.parse()?, unit: agency::unit(first + number as u64).parse()?, title: hold }
