@@ -8,8 +8,10 @@ import re
 import shutil
 import time
 
+import corrections
 import matters
 import peers
+import recordings
 import tagging
 import takeovers
 from model import Request
@@ -77,8 +79,6 @@ def dock_at(life, film, name, waits=True):
     is_plain = station.is_online and waits and life.is_known and not life.is_sealed
     misdated = [it for it in films if is_plain and it.is_misdated and not it.routes and life.read_whole_at == here]
     for it in films:
-        if not it.item and not it.routes:
-            it.sealed_day = life.world.days
         life.note_sent(it, station)
     tile = station.dock(life.number, life.card, life.number, waits)
     require(not is_camera or "foreign" not in troubles(tile), "a station takes a camera that it has taken before", tile)
@@ -132,8 +132,6 @@ def leave_on_the_share(life, film):
             life.side_files.add(side.sha256)
             life.write(share / folder / film.name, side)
         life.write(share / film.name, film)
-    if not film.routes:
-        film.sealed_day = life.world.days
     life.note_sent(film, "share")
     within(4 * (not film.item), lambda: life.see() or film.item, pause=2)
 
@@ -142,8 +140,6 @@ def leave_on_the_share(life, film):
 def ingest(life, film):
     folder = life.new_name("upload")
     life.write(life.world.folder / folder / film.path, film)
-    if not film.routes:
-        film.sealed_day = life.world.days
     life.note_sent(film, "ingest")
     life.do("station", f"ingest {folder} --device {life.own_number} --unit U1 --state {folder}.state")
     life.see()
@@ -159,6 +155,28 @@ def item_of(life, film):
     return film.item
 
 
+def any_item_of(life, film):
+    """In turn the newest item of its recording, and the film itself."""
+    item = item_of(life, film)
+    return film.stored[-1] if film.row and life.in_turn("newest", "film") == "newest" else item
+
+
+@event
+def send_a_log(life, film):
+    life.see()
+    if not film.routes:
+        recordings.send_log(life, film, life.in_turn("before", "with"))
+    elif item_of(life, film) and film.row:
+        # An old store's time for a film that it brings back is years from the one in the log's name.
+        recordings.send_log(life, film, "with" if film.is_taken_over and film.has_returned else "after")
+
+
+@event
+def send_a_duplicate(life, film):
+    if item_of(life, film) and film.row and not film.has_rotted:
+        recordings.send_duplicate(life, film, life.in_turn("label", "store"))
+
+
 @event
 def lend_the_camera(life, _film):
     if life.do("custodian", f"device issue {life.camera} --to recorder"):
@@ -170,7 +188,7 @@ def lend_the_camera(life, _film):
 @event
 def confirm_a_visit(life, film):
     visit, officers = life.new_name("A"), "--officer recorder:1 --officer legal:2"
-    life.do("recorder", f"activity open {visit} --unit U1 --kind k {officers} --place p --party p")
+    life.do("recorder", f"activity open {visit} --unit U1 --kind k {officers} --place p --party {life.party}")
     if life.do("recorder", f"activity attach {visit} {item_of(life, film)}"):
         film.tags.has_rival = True
         tagging.match_again(life, film)
@@ -182,15 +200,21 @@ def confirm_a_visit(life, film):
 NEED_AN_EARLY_SHIFT = {"drop_a_matter", "post_a_matter", "post_overlapping_matters", "answer_the_doubt"}
 
 
-@event
-def record_on_a_matter(life, _film):
-    """The matter comes first."""
+def record_on_a_shift(life, visit_count):
     with tagging.shift(life) as worked:
-        tagging.post(life, visits := tagging.visits_of(life, worked, "system"))
+        if visits := tagging.visits_of(life, worked, "system", visit_count):
+            tagging.post(life, visits)
         life.films.append(film := life.new_film(start=worked.start, recorded_on=visits * worked.has_camera))
+        film.holder = worked.officer if worked.has_camera else None
         life.world.wait_until(worked.start + film.seconds)
     ingest(life, film)
     tagging.follow(life)
+
+
+@event
+def record_on_a_matter(life, _film):
+    """The matter comes first."""
+    record_on_a_shift(life, 1)
 
 
 @event
@@ -262,8 +286,9 @@ def register_the_number(life, _film):
 @event
 def release_from_quarantine(life, film):
     item = item_of(life, film)
-    for who in ("custodian", "unit-head"):
-        life.do(who, f"item release-quarantine {item} --reason r")
+    for one in [item, *(it.item for it in film.members if it.row and it.row["quarantined"])]:
+        for who in ("custodian", "unit-head"):
+            life.do(who, f"item release-quarantine {one} --reason r")
     life.see()
     takeovers.bind_to_old_case(life, film)
     tagging.follow(life)
@@ -329,8 +354,9 @@ def label(life, film):
 
 @event
 def extend(life, film):
-    if life.do("legal", f"item extend {item_of(life, film)} --until 2090-01-01 --reason r"):
-        film.kept_by.add("extension")
+    if done := life.ask("legal", f"item extend {item_of(life, film)} --until 2090-01-01 --reason r"):
+        film.kept_by.add(done.json["record"])
+        film.tags.extensions.append(done.json["record"])
 
 
 def keep_all(life, film, line):
@@ -346,7 +372,7 @@ def keep_all(life, film, line):
 
 @event
 def hold(life, film):
-    life.holds[name := life.new_name("H")] = False
+    life.holds[name := life.new_name("H")] = lambda _: False
     for it in keep_all(life, film, f"hold place {name} --authority a --reason r --only-this"):
         it.kept_by.add(name)
         life.histories[it.item].append(("held", name))
@@ -355,9 +381,18 @@ def hold(life, film):
 
 @event
 def hold_the_camera(life, _film):
-    life.holds[name := life.new_name("H")] = life.is_camera_held = True
+    life.holds[name := life.new_name("H")] = lambda it: life.is_known and not it.is_stray
     life.must("legal", f"hold place {name} --authority a --reason r --device {life.camera}")
     life.hold_histories[name] = ["held"]
+
+
+@event
+def hold_what_is_found(life, film):
+    """Without a matter, only the register of cameras knows a film's officer."""
+    item_of(life, film)
+    if not any(it.holder for it in life.films):
+        record_on_a_shift(life, 0)
+    recordings.hold_what_is_found(life, film)
 
 
 @event
@@ -368,7 +403,7 @@ def release_the_holds(life, _film):
         for film in life.films:
             film.kept_by.discard(name)
         life.hold_histories[name] = ["held", "released"] * (name in life.hold_histories)
-    life.holds, life.is_camera_held = {}, False
+    life.holds = {}
 
 
 @event
@@ -388,6 +423,27 @@ def archive_the_cases(life, _film):
         life.cases[name] = bool(life.do("archivist", f"case archive {name} --date {today} --term-months 1"))
         for film in life.films if life.cases[name] else []:
             film.kept_by.discard(name)
+
+
+@event
+def correct(life, film):
+    """Takes the next step of a correction. If there is no mistake yet, legal makes one."""
+    item_of(life, film)
+    if not (waiting := corrections.waiting(life, film)):
+        if not corrections.mistakes(life, film):
+            life.in_turn(bind_to_a_case, extend)(life, film)
+        corrections.propose(life, film)
+    elif waiting.approved_day is None:
+        corrections.approve(life, waiting)
+
+
+@event
+def withdraw_the_correction(life, film):
+    if not any(it.film is film for it in life.corrections):
+        for _ in range(life.in_turn(1, 2, 2)):
+            correct(life, film)
+    if own := [it for it in life.corrections if it.film is film]:
+        corrections.withdraw(life, own[-1])
 
 
 # The office reads
@@ -415,6 +471,14 @@ def grant(life, film):
 @event
 def request(life, film):
     submit(life, film)
+
+
+@event
+def request_the_case(life, film):
+    if not film.tags.cases:
+        bind_to_a_case(life, film)
+    for case in list(film.tags.cases)[-1:]:
+        corrections.request_case(life, case)
 
 
 @event
@@ -451,6 +515,7 @@ def view(life, film):
     life.world.tell(life.number, f"unit-head views /view/{item} at the console")
     if viewing := browser.post(f"/view/{item}", reason="r"):
         require(not film.secret, "a secret is viewed only under a grant", film.name)
+        require(not film.restrictions, "what is restricted is viewed only under a grant", film.name)
         life.views.append((film, browser, f"{viewing}/footage"))
         came = film.has_rotted or browser.get(f"{viewing}/footage") == film.data
         require(came, "a view has the bytes that were recorded", film.name)
@@ -493,6 +558,7 @@ def transcribe(life, film):
         digest = hashlib.sha256((life.world.folder / name).read_bytes()).hexdigest()
         made = (life.world.look("legal", f"item show {it}") for it in derived_items(life, film))
         film.transcript = next(row["item"] for row in made if row["sha256"] == digest)
+        film.transcripts[film.transcript] = life.world.days
 
 
 @event
@@ -531,7 +597,15 @@ def file_as_a_signed_form(life, film):
 
 @event
 def inspect(life, film):
-    life.do("inspector", f"inspection target --item {item_of(life, film)} --complaint c --reason r")
+    """Opens an inspection, or gives the open one its result."""
+    if film.inspection:
+        record, item = film.inspection
+        done = life.do("inspector", f"inspection result #{record} --item {item} --head use=met")
+        film.inspection = None if done else film.inspection
+        return
+    item = any_item_of(life, film)
+    if done := life.ask("inspector", f"inspection target --item {item} --complaint c --reason r"):
+        film.inspection = (done.json["record"], item)
 
 
 @event
@@ -566,31 +640,54 @@ def make_secret(life, film, how, line):
     was_secret = bool(film.secret)
     if not life.do("legal", line):
         return
-    film.secret.add(how)
+    life.note_secret(film, how)
     shown, found = (life.ask("auditor", asked) for asked in (f"item show {film.item}", f"item search {film.name}"))
     require(film.name not in shown.out, "a secret's name is hidden", shown.out)
     require(film.item not in found.out, "a secret is not found by its name", found.out)
-    film.was_secret = True
     film.stays_out_of_archive |= film.sent_while_away == life.world.archive_moves
     if not was_secret:
-        for granted in life.requests:
-            granted.is_older_than_secret |= granted.film is film and granted.is_approved
         check_views_have_ended(life, film, "a secret ends open views and downloads")
+        check_grants_have_ended(life, film)
+
+
+def check_grants_have_ended(life, film):
+    for granted in [it for it in life.requests if it.film is film and it.is_approved and it.is_open]:
+        state = life.world.look("legal", f"request show {granted.name}")["state"]
+        require(state != "approved", "a grant that has ended does not read approved", granted.name)
+
+
+@event
+def restrict(life, film):
+    """A film that has no restriction gets two, so that lifting one must leave the other."""
+    item_of(life, film)
+    for _ in range(1 if film.is_restricted else 2):
+        recordings.restrict(life, film, life.in_turn("personal-information", "non-duty"), any_item_of(life, film))
+    life.see()
+
+
+@event
+def lift_a_restriction(life, film):
+    if not film.restrictions:
+        restrict(life, film)
+    if recordings.lift_one(life, film):
+        life.see()
+        tagging.match_again(life, film)
 
 
 @event
 def suspect(life, film):
-    make_secret(life, film, "suspected", f"item restrict {item_of(life, film)} --kind suspected-secret --reason r")
+    make_secret(life, film, "suspected", f"item restrict {any_item_of(life, film)} --kind suspected-secret --reason r")
 
 
 @event
 def classify(life, film):
-    make_secret(life, film, "classed", f"item classify {item_of(life, film)} state-secret --basis b")
+    make_secret(life, film, "classed", f"item classify {any_item_of(life, film)} state-secret --basis b")
 
 
 @event
 def clear_of_suspicion(life, film):
-    if life.do("legal", f"item unrestrict {item_of(life, film)} --reason r"):
+    item_of(life, film)
+    if recordings.clear(life, film):
         film.secret.discard("suspected")
         film.stays_out_of_archive &= bool(film.secret)
         tagging.match_again(life, film)
@@ -600,8 +697,9 @@ def clear_of_suspicion(life, film):
 def remove(life, film):
     if not film.secret:
         suspect(life, film)
-    if matters.remove(life, film, derived_items(life, film) if film.row else []):
+    if matters.remove(life, film):
         check_views_have_ended(life, film, "a removal ends open views and downloads")
+        check_grants_have_ended(life, film)
 
 
 @event

@@ -61,10 +61,13 @@ class Feed:
         require(not self.world.run("ops", "event list"), "an operator gets no events")
 
     def check_life(self, life):
+        members = {it.item for film in life.films for it in film.members}
         for item, wanted in life.histories.items():
             own = [it for it in self.events if item in it.items]
             told = [(it.kind, " ".join(it.cases) or it.subject) for it in own]
             told = [it for it in told if it[0] not in ("approved", "lost", "recovered")]
+            # The model does not follow the matters of logs and duplicates.
+            told = [it for it in told if it[0] != "bound" or item not in members]
             require_same("the feed tells an item's life, once and in order", told, wanted)
             # A loss may be mended before the model has seen it.
             losses = [it.kind for it in own if it.kind in ("lost", "recovered")]

@@ -39,7 +39,7 @@ def play(world, lives, feed):
             require(not came_back and set(after) == set(before), "a restore has every item, and no other")
             require(world.look("legal", "hold list") == holds, "a restore has every hold")
             require(not feed or systems_lists(world) == of_systems, "a restore has every takeover and doubt")
-            for key in ("restriction", "class", "quarantined"):
+            for key in ("restriction", "restrictions", "class", "quarantined"):
                 require(all(before[it][key] == after[it][key] for it in after), "a restore has every restriction")
             require(not world.archive_status()["forks"], "a restore from the newest state leaves nothing behind")
         check_films(world, lives)

@@ -29,10 +29,13 @@ def execute(life, matter, who, command):
 def dispose(life, film):
     own = [it for it in life.matters if it.film is film and not it.is_removal and not it.is_certified]
     if not own:
-        if proposed := life.ask("archivist", f"disposal propose --item {film.item} --basis b"):
-            life.matters.append(Matter(proposed.json["batch"], film, life.world.days))
+        propose(life, film)
     elif (matter := own[0]).supervisor:
         certify(life, matter, seconds=5)
+    # The model follows a film by its first item, so no duplicate may outlast that.
+    elif not set(film.duplicates) <= set(matter.items) and not life.keepers(film):
+        withdraw(life, matter)
+        propose(life, film)
     elif all(life.do(who, f"disposal approve {matter.name}") for who in ("legal", "head")):
         done = execute(life, matter, "custodian", "disposal execute")
         require(not done or life.world.days - matter.day >= COOLING_OFF_DAYS, "a disposal cools off", matter.name)
@@ -42,6 +45,27 @@ def dispose(life, film):
         withdraw(life, matter)
 
 
+def propose(life, film):
+    """Every second proposal leaves the logs and transcripts out."""
+    items = film.stored if film.row and life.in_turn("all", "films") == "all" else [film.item, *film.duplicates]
+    keepers = life.keepers(film) if film.row else []
+    if len(film.stored) > 1 and keepers:
+        planned = life.ask("archivist", f"disposal propose{naming(film.stored)} --dry-run").json
+        require(not any(it["eligible"] for it in planned), keepers[0], f"the dry run lets part of {film.name} go")
+    if not (proposed := life.ask("archivist", f"disposal propose{naming(items)} --basis b")):
+        return
+    life.matters.append(Matter(name := proposed.json["batch"], film, life.world.days, items))
+    for rule in keepers:
+        require(False, rule, f"{name} proposes {film.name}")
+    if left := set(film.stored) - set(items):
+        staying = life.world.look("head", f"disposal show {name}")["staying"]["items"]
+        require(left <= {it["item"] for it in staying}, "a disposal names what stays of a recording", name)
+
+
+def naming(items):
+    return "".join(f" --item {item}" for item in items)
+
+
 def withdraw(life, matter):
     line = f"{'secret' if matter.is_removal else 'disposal'} withdraw {matter.name} --reason r"
     done = life.do("legal", line)
@@ -49,12 +73,16 @@ def withdraw(life, matter):
     life.matters.remove(matter)
 
 
-def remove(life, film, derived):
-    items = "".join(f" --item {item}" for item in [film.item, *derived])
+def remove(life, film):
+    items = film.stored if film.row else [film.item]
     form = "--organ o --receiver r --receiver-key keys/receiver.pub --carrier JM-1 --executor archivist --basis b"
-    if not (proposed := life.ask("legal", f"secret propose{items} {form}")):
+    for part in (items[1:], items[:-1]) if len(items) > 1 else ():
+        require(not life.do("legal", f"secret propose{naming(part)} {form}"), "a removal takes a whole recording", part)
+    if not (proposed := life.ask("legal", f"secret propose{naming(items)} {form}")):
+        is_hindered = not film.row or film.has_rotted or "IN_DISPOSAL" in proposed.err
+        require(is_hindered, "a secret that can be read can be removed", proposed.err[-400:])
         return False
-    life.matters.append(matter := Matter(name := proposed.json["removal"], film, life.world.days))
+    life.matters.append(matter := Matter(name := proposed.json["removal"], film, life.world.days, items))
     steps = [
         ("secrecy", f"secret approve {name}"),
         ("head", f"secret approve {name}"),

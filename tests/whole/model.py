@@ -4,6 +4,7 @@ import hashlib
 import os
 import struct
 import time
+from collections import Counter
 from dataclasses import dataclass, field
 
 from world import require
@@ -12,6 +13,8 @@ FLOOR_DAYS = 180
 # What was taken over stays so long, however old it is.
 GRACE_DAYS = 90
 REQUEST_DAYS = 29
+CORRECTION_DAYS = 7
+SUSPECTED = "suspected-secret"
 
 
 @dataclass
@@ -35,7 +38,7 @@ class Visit:
 
 @dataclass
 class Tags:
-    """What the case systems have made of one item."""
+    """What case systems and offices have made of one item."""
 
     # The visits of its officer at its time.
     fitting: list = field(default_factory=list)
@@ -50,8 +53,20 @@ class Tags:
     has_rival: bool = False
     # The case that an old store names, while the item is in quarantine.
     old_case: str = ""
-    # Every case that it was bound to, and by whom.
+    # Every case that it is bound to, and by whom.
     cases: dict = field(default_factory=dict)
+    # The records of its extensions.
+    extensions: list = field(default_factory=list)
+
+
+@dataclass(eq=False)
+class Member:
+    """A further item of a film's recording: a log, or a duplicate if it has the film's bytes."""
+
+    data: bytes
+    sealed_day: int
+    item: str | None = None
+    row: dict | None = None
 
 
 @dataclass(eq=False)
@@ -97,6 +112,15 @@ class Film:
     # Stations that two offices have told to erase it.
     discarded_at: set = field(default_factory=set)
     transcript: str | None = None
+    # The day of each stored transcript, also of those that were made before it went and came back.
+    transcripts: dict = field(default_factory=dict)
+    members: list = field(default_factory=list)
+    # The kind and the item of each restriction that is no suspicion, by its record.
+    restrictions: dict = field(default_factory=dict)
+    # The record and the item of an inspection that has no result.
+    inspection: tuple | None = None
+    # The officer of a shift who had the camera at the time in its name.
+    holder: str | None = None
     # The visits that fit the time in its name.
     recorded_on: list = field(default_factory=list)
     tags: Tags = field(default_factory=Tags)
@@ -114,6 +138,40 @@ class Film:
     @property
     def name(self):
         return self.path.rpartition("/")[2]
+
+    @property
+    def rows(self):
+        """Its own, and those of its logs and duplicates."""
+        return [it.row for it in [self, *self.members] if it.row]
+
+    @property
+    def duplicates(self):
+        return [it.item for it in self.members if it.row and it.data == self.data]
+
+    @property
+    def stored(self):
+        """Every item of its recording that has not gone."""
+        return [*(row["item"] for row in self.rows), *self.transcripts]
+
+    @property
+    def is_restricted(self):
+        return bool(self.restrictions) or "suspected" in self.secret
+
+
+@dataclass(eq=False)
+class Correction:
+    name: str
+    film: Film
+    item: str
+    # What it takes out of the film's `kept_by`, and how its proposal names that.
+    keeper: str | int
+    words: str
+    approved_day: int | None = None
+    is_in_force: bool = False
+
+    @property
+    def is_of_binding(self):
+        return self.words.startswith("binding")
 
 
 @dataclass(eq=False)
@@ -135,6 +193,7 @@ class Matter:
     name: str
     film: Film
     day: int
+    items: list
     supervisor: str | None = None
     is_certified: bool = False
     # What the film had for `registered_at` at the execution, and how often it had been sent.
@@ -158,10 +217,12 @@ class Life:
     def __init__(self, world, number):
         self.world, self.number, self.camera = world, number, f"C{number}"
         self.own_number = f"N{number}" if number % 2 else self.camera
-        self.is_known, self.is_sealed, self.is_camera_held = not number % 2, False, False
-        self.was_sealed = False
+        self.is_known, self.is_sealed, self.was_sealed = not number % 2, False, False
+        # No other life's party has this name in its own.
+        self.party, self.corrections, self.turns = f"鑫禾shop{number}x", [], Counter()
         self.card = world.folder / f"card{number}"
         self.films, self.requests, self.matters, self.views, self.side_files = [], [], [], [], set()
+        # Each standing hold has a function that says whether its query fits a stored film.
         self.holds, self.cases, self.dismissed, self.supervisor, self.has_visitor = {}, {}, set(), None, False
         # The station, with its disk, at which the card was last docked, if that took all of it.
         self.read_whole_at = None
@@ -190,6 +251,11 @@ class Life:
     def new_name(self, kind):
         return f"{kind}{next(self.world.serial)}"
 
+    def in_turn(self, *ways):
+        """The next of an event's ways. Lives begin with different ones."""
+        self.turns[ways] += 1
+        return ways[(self.number // 2 + self.turns[ways]) % len(ways)]
+
     def new_film(self, number=None, start=None, **traits):
         """Without a `start`, it was recorded on no visit."""
         serial, at = next(self.world.serial), start or time.time() - 600
@@ -211,6 +277,8 @@ class Life:
         return [film for film in self.films if (self.card / film.path).exists()]
 
     def note_sent(self, film, route):
+        if not film.routes:
+            film.sealed_day = self.world.days
         if not film.routes and self.world.archive_moves % 2:
             film.sent_while_away = self.world.archive_moves
         film.routes.append(route)
@@ -224,17 +292,34 @@ class Life:
             film.kept_by.add(case)
 
     def keepers(self, film):
-        """Why a film must not be disposed of today."""
+        """Why no item of a film's recording may be disposed of today."""
         days = self.world.days
-        asked = [it for it in self.requests if it.item == film.item and it.is_open and days - it.day < REQUEST_DAYS]
+        # A duplicate of what has come back counts from the first seal too.
+        young = [it.sealed_day for it in film.members if it.row and not (film.has_returned and it.data == film.data)]
         reasons = {
-            "a hold, a case or an extension keeps an item": film.kept_by,
-            "a hold on a camera keeps its films": self.is_camera_held and self.is_known and not film.is_stray,
-            "an open request keeps its item": asked,
-            "an important mark keeps a film": film.is_marked,
+            "a hold, a case or an extension keeps a recording": film.kept_by,
             "an item stays for its minimum": days - film.sealed_day < film.floor_days and not film.has_returned,
+            "a recording stays for the minimum of each item": any(
+                days - day < FLOOR_DAYS for day in [*young, *film.transcripts.values()]
+            ),
         }
-        return [rule for rule, applies in reasons.items() if applies]
+        return [rule for rule, applies in reasons.items() if applies] + self.questions(film)
+
+    def questions(self, film):
+        """Those of its keepers that wait for a decision."""
+        days, tags = self.world.days, film.tags
+        asked = [it for it in self.requests if it.item == film.item and it.is_open and days - it.day < REQUEST_DAYS]
+        is_unbound = tags.visit and tags.visit.case not in tags.cases and days == tags.visit.day
+        reasons = {
+            "an open request keeps a recording": asked,
+            "an important mark keeps a recording": film.is_marked,
+            "a quarantine keeps a recording": any(it["quarantined"] for it in film.rows) and not film.has_returned,
+            "a suspected secret is kept": "suspected" in film.secret,
+            "an inspection without a result keeps a recording": film.inspection,
+            "a doubt keeps a recording": tags.choices and not tags.is_new,
+            "a binding that waits keeps a recording": is_unbound and not tags.is_new,
+        }
+        return [rule for rule, applies in reasons.items() if applies and film.row]
 
     def see(self, ending=None, catalogue=None):
         """Compares the catalogue with the model. Only the film of the matter that is `ending` may have gone."""
@@ -243,27 +328,87 @@ class Life:
         rows = {row["item"]: row for row in listed if row["device"] in devices}
         for row in rows.values():
             require(row["sha256"] not in self.side_files, "only recordings are sealed", row["media"]["path"])
+        self.put_corrections_in_force()
         for film in self.films:
-            own = [row for row in rows.values() if row["sha256"] == film.sha256]
-            require(len(own) <= 1, "a recording is one item", f"{film.name}: {[row['device'] for row in own]}")
-            if film.row and film.item not in rows:
-                self.see_gone(film, ending)
+            self.see_gone(film, rows, ending)
+            self.see_members(film, rows)
+            own = [row for row in rows.values() if row["sha256"] == film.sha256 and row["item"] not in film.duplicates]
+            require(len(own) <= 1, "a film that is only sent again is one item", f"{film.name}: {len(own)}")
             if own and own[0]["item"] != film.item:
                 self.see_new(film, own[0])
             if own:
                 self.see_stored(film, own[0])
+            for row in film.rows:
+                self.see_kept(film, row)
+                self.see_restricted(film, row)
+
+    def put_corrections_in_force(self):
+        for it in self.corrections:
+            if it.approved_day is not None and self.world.days - it.approved_day >= CORRECTION_DAYS:
+                it.is_in_force = True
+                it.film.kept_by.discard(it.keeper)
+                it.film.tags.cases.pop(it.keeper, None)
 
     def is_late(self, row):
         """A list does not say so."""
         return self.world.look("legal", f"item show {row['item']}")["ingest"] == "late"
 
-    def see_gone(self, film, ending):
-        require(ending and ending.film is film, "only a disposal or a removal ends an item", film.name)
+    def see_gone(self, film, rows, ending):
+        if not (gone := [it for it in [film, *film.members] if it.row and it.item not in rows]):
+            return
+        is_named = ending and all(it.item in ending.items for it in gone)
+        require(is_named, "only a disposal or a removal ends an item", film.name)
         for rule in [] if ending.is_removal else self.keepers(film):
             require(False, rule, f"{ending.name} has erased {film.name}")
+        require(rows.keys().isdisjoint(ending.items), "what keeps one item of a recording keeps all", ending.name)
         ending.copies, ending.routes = set(film.registered_at), len(film.routes)
-        film.row, film.fate = None, "removed" if ending.is_removal else "disposed"
-        self.histories[film.item].append((film.fate, "" if ending.is_removal else ending.name))
+        film.fate = "removed" if ending.is_removal else "disposed"
+        film.transcripts = {item: day for item, day in film.transcripts.items() if item not in ending.items}
+        for it in gone:
+            it.row = None
+            self.histories[it.item].append((film.fate, "" if ending.is_removal else ending.name))
+
+    def see_members(self, film, rows):
+        for member in film.members:
+            digest = hashlib.sha256(member.data).hexdigest()
+            new = [row for row in rows.values() if row["sha256"] == digest and row["item"] not in self.histories]
+            if new and not member.item:
+                member.item = new[0]["item"]
+                self.histories[member.item] = [("sealed", "")]
+                self.see_suspected(film, new[0])
+            member.row = rows.get(member.item)
+
+    def see_suspected(self, film, row):
+        """A new item of a camera that was sealed may bring a suspicion on its whole recording."""
+        if row["restriction"] == SUSPECTED and "suspected" not in film.secret:
+            require(self.was_sealed or film.was_secret, "nothing becomes a secret without a cause", film.name)
+            self.note_secret(film, "suspected")
+
+    def note_secret(self, film, how):
+        for granted in [] if film.secret else self.requests:
+            granted.is_older_than_secret |= granted.film is film and granted.is_approved
+        film.secret.add(how)
+        film.was_secret = True
+
+    def see_kept(self, film, row):
+        """Few films get as far as a disposal, so each row must also show what keeps it."""
+        about, holds = f"{film.name}: {row['item']}", set(row["holds"] or [])
+        missing = film.kept_by.intersection(self.holds) - holds
+        require(not missing, "a hold covers each recording that it names or its search finds", f"{about}: {missing}")
+        require(holds <= set(self.holds), "no released hold and no other life's covers an item", f"{about}: {holds}")
+        is_kept = (row["retention"]["kept_until"] or "2090") >= "2089"
+        require(is_kept or not film.kept_by, "a hold, a case or an extension keeps a recording", about)
+        for rule in [] if row["waits"] else self.questions(film):
+            require(False, rule, f"{about} waits for nothing")
+
+    def see_restricted(self, film, row):
+        about, shown = f"{film.name}: {row['item']}", row["restrictions"] or []
+        others = {it["record"]: (it["kind"], it["set_on"]) for it in shown if it["kind"] != SUSPECTED}
+        require(others == film.restrictions, "each restriction is on its whole recording until it is lifted", about)
+        secret = {"suspected": row["restriction"] == SUSPECTED, "classed": row["class"]}
+        require({how for how in secret if secret[how]} == film.secret, "a recording is secret as a whole", about)
+        if film.row and film.row["quarantined"] and row["sha256"] != film.sha256:
+            require(row["quarantined"], "a log is in quarantine while its film is", about)
 
     def see_new(self, film, row):
         require(film.fate != "removed", "a removed secret is never sealed again", film.name)
@@ -279,11 +424,9 @@ class Life:
         # Only the cluster's clock is set forward, so from then on every camera's is wrong.
         elif not film.is_misdated and not self.world.days:
             require("CLOCK_FAULT" not in row["findings"], "a right clock is not called wrong", film.name)
-        is_secret = row["restriction"] or row["class"]
+        is_secret = row["restriction"] == SUSPECTED or row["class"]
         require(is_secret or not film.secret, "a secret that comes back is still one", film.name)
-        if is_secret and not film.secret:
-            require(self.was_sealed or film.was_secret, "nothing becomes a secret without a cause", film.name)
-            film.secret, film.was_secret = {"suspected"}, True
+        self.see_suspected(film, row)
         film.item, film.fate, film.sealed_day = row["item"], None, min(self.world.days, film.sealed_day)
         self.histories[film.item], film.is_taken_over = [("sealed", "")], film.routes[-1:] == ["takeover"]
         is_timed = not (film.is_taken_over or film.has_returned) and "CLOCK_FAULT" not in row["findings"]
@@ -293,6 +436,7 @@ class Life:
         starts = {it["retention"]["start"] for it in (film.row or row, row)}
         require(len(starts) == 1, "nothing moves the start of an item's retention", f"{film.name}: {starts}")
         film.row = row
+        film.kept_by.update(name for name, fits in self.holds.items() if fits(film))
         self.seen_lost.update([film.item] * bool(row["loss"] or row["recovered_record"]))
         if self.is_known and not film.is_stray:
             require(row["device"] == self.camera, "a film is filed under its camera", f"{film.name}: {row['device']}")

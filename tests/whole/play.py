@@ -28,6 +28,7 @@ ACTS, STEPS_IN_ACT = 8, 3
 EVENTS_IN_LIFE = 9
 BEGINNINGS = ["record", "record", "record", "record_marked", "record_after_clock_reset"]
 BEGINNINGS += ["record_on_a_matter", "take_over_backdated"]
+MEMBERS = ["send_a_log", "send_a_log", "send_a_duplicate"]
 COMMON = ["dock", "dock_elsewhere", "dispose", "dispose", "dispose"]
 # The commands of this release need no event.
 RELEASE = "f714812"
@@ -36,8 +37,12 @@ RELEASE = "f714812"
 def draw(seed, lives):
     """A script: steps of a life's number or None for the world, an event, and which of the life's films it is for."""
     chance, numbers = random.Random(seed), range(1, lives + 1)
-    own = {number: chance.sample(sorted(events.OF_LIVES), EVENTS_IN_LIFE) + COMMON for number in numbers}
+    # Events are dealt like cards, so that a small world leaves few out.
+    deck = (name for _ in itertools.count() for name in chance.sample(sorted(events.OF_LIVES), len(events.OF_LIVES)))
+    own = {number: [*itertools.islice(deck, EVENTS_IN_LIFE), *COMMON] for number in numbers}
     script = [(number, chance.choice(BEGINNINGS), 0) for number in numbers]
+    # Half of the lives begin with a recording of several items, so that every event meets those.
+    script += [(number, chance.choice(MEMBERS), 0) for number in chance.sample(numbers, lives // 2)]
     for _ in range(ACTS):
         for number in [*numbers] * STEPS_IN_ACT:
             script.append((number, chance.choice(own[number]), chance.choice([0, 0, 0, 1, 2])))

@@ -15,7 +15,8 @@ READING = "--trust-clocks --label source=来源"
 def shift(life):
     """A new officer has the camera, unless it is lent or sealed. So the visits of two shifts never meet on a film."""
     world, began = life.world, life.world.now()
-    world.add_principal(officer := life.new_name("officer"), "--role recorder --unit U1", life.number)
+    # A hold matches parts of names, so none begins with another.
+    world.add_principal(officer := f"{life.new_name('officer')}x", "--role recorder --unit U1", life.number)
     has_camera = bool(life.do("custodian", f"device issue {life.camera} --to {officer}"))
     if has_camera:
         life.must(officer, f"device accept {life.camera}")
@@ -41,7 +42,7 @@ def visits_of(life, worked, system, count=1):
 
 def write_sheet(life, visits, path):
     officer, times = visits[0].shift.officer, ",".join(at(visits[0].shift.start + seconds) for seconds in (-60, 60))
-    rows = [f"{it.name},{officer}、李娜,1、2,{times},k,p,p,{it.case},U1,{it.name}\n" for it in visits]
+    rows = [f"{it.name},{officer}、李娜,1、2,{times},k,p,{life.party},{it.case},U1,{it.name}\n" for it in visits]
     path.write_text(HEADINGS + "".join(rows))
     life.world.tell(life.number, f"write {path.relative_to(life.world.folder)}   # {' '.join(rows).strip()}")
     life.cases |= {it.case: False for it in visits}
@@ -106,7 +107,7 @@ def match(life, film):
     if len(tags.choices) == 1 and tags.fitting:
         [visit] = tags.fitting
         is_of_other_case = any(by != visit.system for by in tags.cases.values())
-        is_hindered = visit.case not in tags.cases and (visit.case in life.closed_cases or "suspected" in film.secret)
+        is_hindered = visit.case not in tags.cases and (visit.case in life.closed_cases or film.is_restricted)
         if not (is_of_other_case or is_hindered or tags.has_rival):
             tags.visit, tags.choices = visit, []
             if is_settled(life, visit):

@@ -20,12 +20,9 @@ def take_over(life, film, signers):
     case = life.new_name("K") if (life.number // 2 + life.takeovers) % 2 else ""
     store = write_store(life, film, name, case)
     files = contents(store)
-    run = f"takeover run {name} --folder {name} --index {name}.csv --state {name}.state --apply"
-    life.must("legal", f"takeover open {name} --system s --custodian custodian")
+    run = open_takeover(life, name)
     for who in signers:
         life.must(who, f"takeover backdate {name} --reason r")
-    if not film.routes:
-        film.sealed_day = world.days
     life.note_sent(film, "takeover")
     done = life.ask("custodian", run)
     life.see()
@@ -43,6 +40,18 @@ def take_over(life, film, signers):
     [row] = [it for it in world.look("legal", "takeover list") if it["name"] == name]
     require(row["items"] == bool(done), "a takeover counts its items", row)
     require(contents(store) == files, "a takeover never changes the old store", name)
+
+
+def take_duplicate(life, film):
+    """The old store has a film that the cluster has too."""
+    write_store(life, film, name := life.new_name("old"), case="")
+    life.must("custodian", open_takeover(life, name))
+
+
+def open_takeover(life, name):
+    """Returns the command that runs it."""
+    life.must("legal", f"takeover open {name} --system s --custodian custodian")
+    return f"takeover run {name} --folder {name} --index {name}.csv --state {name}.state --apply"
 
 
 def bind_to_old_case(life, film):
