@@ -39,7 +39,7 @@ DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test t
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev test test-rest test-all check soak slowest long stores only crate console pictures whole lives flips faults crashes disasters upgrade build deb dist bundle portable mixed browser ffmpegs installed machines station whisper ceph bench \
+.PHONY: help demo dev test test-rest test-all check soak slowest long stores only crate console pictures whole lives laws flips faults crashes disasters upgrade build deb dist bundle portable mixed browser ffmpegs installed machines station whisper ceph bench \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -111,6 +111,10 @@ stores: bootstrap ## the tests of the metadata store, with the RocksDB that we s
 
 lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
 	$(SHIPPED) LIVES=$(or $(LIVES),0..10000) cargo test $(ALL) --release --test rules -- no_life_of
+
+laws: ## random lives under the laws of keeping and reading: make laws LAWS_SEED=7 LAWS_COMMANDS=50000
+	@scripts/bootstrap.sh --dev
+	LAWS_COMMANDS=$(or $(LAWS_COMMANDS),1000000) cargo test --locked --package strongroom-custody --release --test laws -- --nocapture no_life
 
 flips: ## random bits of real packages, each named by `verify` and by the page: make flips FLIPS=500 SEED=7
 	FLIPS=$(or $(FLIPS),1000) SEED=$(SEED) $(MAKE) --no-print-directory long TESTS='test(any_flipped_bit)'

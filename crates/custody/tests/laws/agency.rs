@@ -1,0 +1,114 @@
+//! The agency that every life begins with. It has few names of each kind, so that events meet.
+
+use std::{fmt::Debug, str::FromStr};
+
+use strongroom_custody::{
+    base::{
+        cluster::ClusterRow,
+        rules::{Rules, VERSION},
+    },
+    command::{AddDevice, AddUnit, AnswerOffer, CreateCluster, OfferDevice, OpenCase, OpenTakeover, RegisterPrincipal},
+    field::device::row::Way,
+};
+use strongroom_profile::equipment::DeviceType;
+use strongroom_types::{ClusterId, KeyHash, NodeId, Role, UnixMillis};
+
+use crate::{
+    footage::Recording,
+    world::{Step, World},
+};
+
+/// 2026-03-01T09:30 in Beijing.
+pub(crate) const START: UnixMillis = UnixMillis(1_772_328_600_000);
+pub(crate) const MINUTE: i64 = 60_000;
+pub(crate) const HOUR: i64 = 60 * MINUTE;
+pub(crate) const DAY: i64 = 24 * HOUR;
+pub(crate) const CLUSTER: ClusterId = ClusterId::new([0xc1; 16]);
+pub(crate) const NODE: NodeId = NodeId(1);
+pub(crate) const UNITS: [&str; 2] = ["U1", "U2"];
+/// The last is not registered at first, so its footage is in quarantine.
+pub(crate) const CAMERAS: [&str; 3] = ["D1", "D2", "D3"];
+pub(crate) const OFFICERS: [&str; 3] = ["张三", "李四", "王五"];
+pub(crate) const PARTIES: [&str; 2] = ["鑫禾餐饮店", "大成五金"];
+pub(crate) const PLACES: [&str; 2] = ["南门市场", "North Gate"];
+/// People open the first two, and case systems the others.
+pub(crate) const VISITS: [&str; 4] = ["A-1", "A-2", "M-1", "M-2"];
+pub(crate) const CASES: [&str; 3] = ["C-1", "C-2", "C-3"];
+pub(crate) const TAKEOVER: &str = "old";
+
+/// Half a day after two officers were given their cameras.
+pub(crate) fn founded(rules: Rules) -> World {
+    let mut world = World::empty();
+    world.must(&Step::of_node(Box::new(cluster())));
+    VERSION.write(&mut world.rows, &(), &rules.0);
+    world.pass(HOUR);
+    for recording in &Recording::ALL[..2] {
+        world.must(&Step::new("custodian", camera(*recording)));
+        world.must(&Step::new("custodian", offer(recording.camera(), Way::Issue, recording.officer())));
+        world.must(&Step::new(recording.officer(), AnswerOffer { device: id(recording.camera()), declined: None }));
+    }
+    let takeover = OpenTakeover { name: TAKEOVER.to_owned(), system: why(), custodian: id("custodian") };
+    world.must(&Step::new("legal", takeover));
+    world.must(&Step::new("legal", OpenCase { case: id(CASES[0]), unit: id(UNITS[0]), title: why() }));
+    (0..12).for_each(|_| world.pass(HOUR));
+    world
+}
+
+pub(crate) fn id<T: FromStr<Err: Debug>>(text: &str) -> T {
+    text.parse().expect("a name")
+}
+
+/// A text that must be given, and that no rule reads.
+pub(crate) fn why() -> String {
+    "why".to_owned()
+}
+
+pub(crate) fn key(name: &str) -> KeyHash {
+    let mut bytes = [0xee; 32];
+    bytes[..name.len()].copy_from_slice(name.as_bytes());
+    KeyHash::new(bytes)
+}
+
+pub(crate) fn profile(name: &str, months: u32) -> String {
+    include_str!("profile.toml").replace("short", name).replace("months = 6", &format!("months = {months}"))
+}
+
+pub(crate) fn camera(of: Recording) -> AddDevice {
+    let (device, unit) = (id(of.camera()), id(of.unit()));
+    AddDevice { device, unit, device_type: DeviceType::Bwc, brand_model: why(), asset: None }
+}
+
+pub(crate) fn offer(camera: &str, way: Way, to: &str) -> OfferDevice {
+    let un_ingested = (way != Way::Issue).then_some(0);
+    OfferDevice { device: id(camera), way, to: Some(id(to)), accessories: why(), content: why(), un_ingested }
+}
+
+fn cluster() -> CreateCluster {
+    let seconds = [("legal-2", Role::Legal), ("head-2", Role::Head), ("system-2", Role::System)];
+    let officers = OFFICERS.map(|name| (name, Role::Recorder));
+    let people = Role::ALL.into_iter().map(|role| (role.name(), role)).chain(seconds).chain(officers);
+    let unit = |unit: &str, profile| AddUnit { unit: id(unit), full_name: unit.to_owned(), profile: id(profile) };
+    CreateCluster {
+        cluster: ClusterRow {
+            cluster: CLUSTER,
+            trial: true,
+            created_at: START,
+            policy: "policy".to_owned(),
+            policy_digest: [0xdd; 32],
+            class: "standard".to_owned(),
+            origin: "strongroom.example/test".to_owned(),
+        },
+        profiles: vec![profile("short", 6), profile("long", 12)],
+        units: vec![unit(UNITS[0], "short"), unit(UNITS[1], "long")],
+        devices: Vec::new(),
+        principals: people
+            .map(|(name, role)| RegisterPrincipal {
+                principal: id(name),
+                key: key(name),
+                roles: vec![role],
+                unit: None,
+            })
+            .collect(),
+        genesis: [0xaa; 32],
+    }
+}

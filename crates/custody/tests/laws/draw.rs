@@ -1,0 +1,81 @@
+//! Makes commands that have a fair chance of being accepted. What is read here only steers, and no law rests on it.
+
+pub(crate) mod erasing;
+pub(crate) mod field;
+pub(crate) mod keeping;
+pub(crate) mod organisation;
+pub(crate) mod reading;
+pub(crate) mod uploads;
+
+use strongroom_custody::{Command, field::activity::ACTIVITIES};
+use strongroom_types::{ActivityId, ItemId, RecordSeq, UnixMillis};
+
+use crate::{
+    agency::{HOUR, START},
+    dice::Dice,
+    footage::{Item, Recording},
+    world::{Step, World},
+};
+
+/// The random part of one move.
+#[derive(Clone, Copy)]
+pub(crate) struct Lot {
+    pub(crate) dice: Dice,
+    /// The recording that the move is about, if there is any of it.
+    pub(crate) focus: Recording,
+    /// Names what the move creates.
+    pub(crate) number: u16,
+}
+
+/// What a generator draws with.
+pub(crate) struct Hand<'a> {
+    pub(crate) world: &'a World,
+    pub(crate) dice: Dice,
+    pub(crate) focus: Recording,
+    pub(crate) number: u16,
+}
+
+impl Lot {
+    /// So many hands of one lot have numbers of their own.
+    pub(crate) const HANDS_MAX: u16 = 4;
+
+    pub(crate) fn hand<'a>(&mut self, world: &'a World) -> Hand<'a> {
+        self.number += 1;
+        Hand { world, dice: Dice(self.dice.roll()), focus: self.focus, number: self.number }
+    }
+}
+
+impl Hand<'_> {
+    pub(crate) fn item(&mut self) -> Option<ItemId> {
+        self.item_that(|_| true).map(Item::id)
+    }
+
+    pub(crate) fn item_that(&mut self, fits: impl Fn(Item) -> bool) -> Option<Item> {
+        let stored = || self.world.seen().keys().copied().filter(|item| fits(*item));
+        let any = self.dice.among(stored());
+        self.dice.among(stored().filter(|item| item.recording == self.focus)).or(any)
+    }
+
+    pub(crate) fn visit(&mut self) -> Option<ActivityId> {
+        self.dice.among(self.world.list(&ACTIVITIES).into_iter().map(|row| row.id))
+    }
+
+    /// One of the rows that have a record. Records keep their numbers when a story is shrunk.
+    pub(crate) fn row<T>(&mut self, rows: Vec<T>, seq: impl Fn(&T) -> Option<RecordSeq>) -> Option<T> {
+        let any = self.dice.among(rows.iter().filter_map(&seq))?;
+        let chosen = if self.dice.one_in(8) { any } else { rows.iter().filter_map(&seq).max()? };
+        rows.into_iter().find(|row| seq(row) == Some(chosen))
+    }
+
+    /// Four recordings are of the first day, and the others are made just before they are first sent.
+    pub(crate) fn start(&self) -> UnixMillis {
+        match self.focus.0 {
+            0..4 => START.plus_ms(5 * HOUR + i64::from(self.focus.0 / 3) * HOUR / 2),
+            _ => self.world.diary.starts.get(&self.focus).copied().unwrap_or_else(|| self.world.now.plus_ms(-2 * HOUR)),
+        }
+    }
+}
+
+pub(crate) fn by(name: &'static str, command: impl Into<Command>) -> Option<Step> {
+    Some(Step::new(name, command))
+}

@@ -1,0 +1,81 @@
+//! The eight laws. A check runs after every accepted command, and an experiment now and then, in forks of the world.
+
+pub(crate) mod adding;
+pub(crate) mod content;
+pub(crate) mod found;
+mod lifting;
+mod order;
+pub(crate) mod proposals;
+mod roads;
+mod saying;
+
+use std::collections::BTreeMap;
+
+use strongroom_custody::{Answer, Record};
+
+use crate::{
+    draw::Lot,
+    sight::{self, Sights},
+    table::Effect,
+    world::{Step, World},
+};
+
+pub(crate) const EXPERIMENTS: &[Experiment] = &[
+    found::search_then_hold,
+    found::search_under_holds,
+    order::swap,
+    order::swap,
+    roads::send_by_each,
+    adding::upgrade,
+    proposals::propose_and_withdraw,
+    lifting::add_and_lift,
+    content::look_for_markers,
+    saying::ask_then_do,
+];
+
+/// None if it could not be set up. It changes no row of the world.
+pub(crate) type Experiment = fn(&mut World, Lot, &mut Faults) -> Option<()>;
+
+/// One sentence of a law.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Clause {
+    pub(crate) law: &'static str,
+    pub(crate) says: &'static str,
+}
+
+/// What was seen when each clause was first broken.
+#[derive(Default)]
+pub(crate) struct Faults(pub(crate) BTreeMap<Clause, String>);
+
+/// An accepted command, and the world after it.
+pub(crate) struct Change<'a> {
+    pub(crate) world: &'a World,
+    pub(crate) step: &'a Step,
+    pub(crate) effect: Effect,
+    pub(crate) answer: &'a Answer,
+    pub(crate) records: &'a [Record],
+    pub(crate) before: &'a Sights,
+    pub(crate) after: &'a Sights,
+}
+
+pub(crate) fn check(change: &Change<'_>, faults: &mut Faults) {
+    for check in [adding::check, proposals::check, lifting::check, content::check, saying::check] {
+        check(change, faults);
+    }
+}
+
+impl Faults {
+    fn require(&mut self, clause: Clause, holds: bool, seen: impl FnOnce() -> String) {
+        if !holds {
+            self.0.entry(clause).or_insert_with(seen);
+        }
+    }
+
+    fn require_same(&mut self, clause: Clause, one: &Sights, other: &Sights) {
+        for (item, one, other) in sight::pairs(one, other) {
+            let (keeping, access) = ([&one.keeping, &other.keeping], [one.access, other.access]);
+            self.require(clause, keeping[0] == keeping[1], || format!("{item:?} differs: {keeping:?}"));
+            self.require(clause, access[0] == access[1], || format!("{item:?} differs: {access:?}"));
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Proposals change nothing: what is not in force protects or does nothing, and what is withdrawn leaves only records.
+
+use strongroom_custody::{
+    Answer, Command,
+    command::{
+        AnswerCase, ApproveCorrection, StepRemoval, WithdrawCorrection, WithdrawDisposal, WithdrawRequest,
+        WithdrawUnitChange,
+    },
+    disposal::removal::RemovalStep,
+    field::matter::DOUBTS,
+    keeping::{RestrictionKind, correction, hold::HoldState},
+    search::{Query, card::Card},
+};
+use strongroom_profile::act::Act;
+
+use crate::{
+    agency::{CASES, DAY, id, why},
+    draw::Lot,
+    footage::Item,
+    law::{Change, Clause, Faults},
+    sight,
+    table::{Effect, Name},
+    world::{Step, World, granted},
+};
+
+const LAW: &str = "proposals change nothing";
+const READINGS: Clause = Clause { law: LAW, says: "until one is in force, other readings are as before" };
+const WITHDRAWN: Clause = Clause { law: LAW, says: "a withdrawn one leaves only its records" };
+pub(crate) const DOUBT: Clause = Clause { law: LAW, says: "a doubt keeps its item" };
+const BINDING: Clause = Clause { law: LAW, says: "a binding that waits keeps its item" };
+const SUSPICION: Clause = Clause { law: LAW, says: "a suspected secret is kept" };
+const INSPECTION: Clause = Clause { law: LAW, says: "the inspection of a complaint keeps its items" };
+const SIGNATURE: Clause = Clause { law: LAW, says: "a revoked or lapsed signature releases no hold" };
+const PROPOSER: Clause = Clause { law: LAW, says: "a revoked person's signature corrects nothing" };
+
+pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
+    if change.effect == Effect::Proposes {
+        for (item, before, after) in sight::pairs(change.before, change.after) {
+            let [was, is] = [before, after].map(|sight| (sight.access, sight.keeping.until, &sight.keeping.holds));
+            faults.require(READINGS, was == is, || format!("{item:?} had {was:?}, and has {is:?}"));
+        }
+    }
+    check_open_questions(change, faults);
+    check_signatures(change, faults);
+}
+
+pub(super) fn propose_and_withdraw(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
+    let others =
+        [Name::ProposeDisposal, Name::ProposeRemoval, Name::ProposeUnitChange, Name::OfferCase, Name::SubmitRequest];
+    let name = if lot.dice.one_in(2) { Name::ProposeCorrection } else { lot.dice.of(&others) };
+    let (proposal, mut fork) = (name.draw(lot.hand(world))?, world.fork());
+    let answer = fork.send(&proposal)?;
+    if let Answer::Correction(correction, _) = answer
+        && lot.dice.one_in(2)
+    {
+        fork.send(&Step::new("head", ApproveCorrection { correction }))?;
+    }
+    let (was, is) = (catalogue(world), catalogue(&fork));
+    faults.require(READINGS, was == is, || format!("searches showed {was:?}, and show {is:?}"));
+    fork.send(&withdrawal(proposal.command, answer))?;
+    let wait_ms = lot.dice.of(&[1, 8 * DAY]);
+    fork.pass(wait_ms);
+    let mut without = world.fork();
+    without.pass(wait_ms);
+    faults.require_same(WITHDRAWN, &fork.look(), &without.look());
+    Some(())
+}
+
+fn check_open_questions(Change { world, effect, records, before, after, .. }: &Change<'_>, faults: &mut Faults) {
+    let doubts = world.list(&DOUBTS).into_iter().map(|doubt| (DOUBT, Item::of(doubt.item)));
+    let suspected = world.diary.restrictions.iter().filter(|one| one.kind == Some(RestrictionKind::SuspectedSecret));
+    let inspected = world.diary.inspections.iter().map(|(_, item)| (INSPECTION, *item));
+    for (clause, item) in doubts.chain(suspected.map(|one| (SUSPICION, one.on))).chain(inspected) {
+        let may_go = after.get(&item).is_some_and(|sight| sight.keeping.may_go);
+        faults.require(clause, !may_go, || format!("{item:?} may go"));
+    }
+    let bound_by_time = records.iter().filter(|record| *effect == Effect::Passes && record.act == Act::CaseBind);
+    for item in bound_by_time.flat_map(|record| &record.items).map(|item| Item::of(*item)) {
+        let could_go = before.get(&item).is_some_and(|sight| sight.keeping.may_go);
+        faults.require(BINDING, !could_go, || format!("{item:?} could go until time alone bound it"));
+    }
+}
+
+fn check_signatures(Change { world, step, answer, .. }: &Change<'_>, faults: &mut Faults) {
+    if let Answer::Hold(row, _) = answer
+        && let HoldState::Released(first, ..) = &row.state
+    {
+        let counts = !world.diary.revoked.contains(&first.by) && world.now.since_ms(first.at) <= 30 * DAY;
+        faults.require(SIGNATURE, counts, || format!("{first:?} counted"));
+    }
+    if let Command::ApproveCorrection(approve) = &step.command {
+        let first = granted(correction::read(&world.rows, approve.correction)).expect("it was approved").proposed;
+        faults.require(PROPOSER, !world.diary.revoked.contains(&first.by), || format!("{first:?} counted"));
+    }
+}
+
+/// All items, and those of each case.
+fn catalogue(world: &World) -> Vec<Vec<Card>> {
+    let cases = CASES.into_iter().map(|case| Some(id(case))).chain([None]);
+    cases.map(|case| world.find("legal", &Query { case, ..Query::default() })).collect()
+}
+
+fn withdrawal(proposal: Command, answer: Answer) -> Step {
+    let reason = why();
+    match (proposal, answer) {
+        (_, Answer::Correction(correction, _)) => Step::new("legal", WithdrawCorrection { correction, reason }),
+        (_, Answer::Disposal(row)) => Step::new("legal", WithdrawDisposal { batch: row.id, reason }),
+        (_, Answer::Request(row)) => Step::new("legal", WithdrawRequest { request: row.id, reason }),
+        (_, Answer::Removal(row)) => {
+            Step::new("legal", StepRemoval { removal: row.id, step: RemovalStep::Withdraw(reason) })
+        }
+        (Command::OfferCase(offered), Answer::Recorded(offer)) => {
+            Step::new("unit-head", AnswerCase { case: offered.case, offer, declined: Some(reason) })
+        }
+        (Command::ProposeUnitChange(_), Answer::Recorded(proposal)) => {
+            Step::new("security", WithdrawUnitChange { proposal, reason })
+        }
+        other => panic!("{other:?} is no proposal"),
+    }
+}

@@ -1,0 +1,81 @@
+//! Saying is doing: what a reading or a dry run says may happen next, the command then does.
+
+use strongroom_custody::{
+    Answer, Command, disposal, item,
+    request::{
+        self,
+        reading::{self, Way},
+        session::Under,
+    },
+    search::due,
+};
+
+use crate::{
+    agency::{UNITS, id, why},
+    draw::{self, Lot, erasing},
+    footage::Item,
+    law::{Change, Clause, Faults},
+    sight::Guard,
+    table::Effect,
+    world::{self, Step, World, granted},
+};
+
+const LAW: &str = "saying is doing";
+const EXPLANATION: Clause = Clause { law: LAW, says: "an explanation has a reason exactly if a disposal is refused" };
+const DUE_LIST: Clause = Clause { law: LAW, says: "the due list has exactly what the dry run lets go" };
+const DRY_RUN: Clause = Clause { law: LAW, says: "a proposal is decided as its dry run was" };
+const EXECUTION: Clause = Clause { law: LAW, says: "an execution erases exactly what may go" };
+const GRANT: Clause = Clause { law: LAW, says: "a grant reads as ended exactly if it cannot be used" };
+const SESSION: Clause = Clause { law: LAW, says: "a session begins exactly if the item is said to be readable" };
+
+pub(super) fn check(Change { world, step, effect, answer, before, after, .. }: &Change<'_>, faults: &mut Faults) {
+    for (item, sight) in before.iter().filter(|(item, _)| !after.contains_key(item)) {
+        let could_go = match step.command {
+            Command::ExecuteRemoval(_) => sight.access.guard == Guard::Secret,
+            _ => *effect == Effect::Erases && sight.keeping.may_go,
+        };
+        faults.require(EXECUTION, could_go, || format!("{item:?} is gone, and had {:?}", sight.keeping));
+    }
+    if let (Command::ExecuteDisposal(_), Answer::Disposal(batch)) = (&step.command, answer) {
+        for (item, _) in disposal::items(&world.rows, batch.id).expect("reads") {
+            let item = Item::of(item);
+            let is_spared = after.contains_key(&item) && before[&item].keeping.may_go;
+            faults.require(EXECUTION, !is_spared, || format!("{item:?} could go, and stays"));
+        }
+    }
+}
+
+pub(super) fn ask_then_do(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
+    let (mut hand, rows) = (lot.hand(world), &world.rows);
+    let chosen = Item::of(hand.item()?);
+    let mut compare = |clause, said: bool, step: Step| {
+        let refusal = world.fork().apply(&step).outcome.err();
+        faults.require(clause, said == refusal.is_none(), || {
+            format!("{said} was said of {step:?}, which met {refusal:?}")
+        });
+    };
+    let view = draw::reading::session(hand.number, Under::StandingView(chosen.id(), why()));
+    compare(SESSION, world.seen()[&chosen].access.is_viewable, view);
+    if let Some(grant) = draw::reading::grant(&mut hand) {
+        let row = granted(request::read(rows, grant))?;
+        let copy_out = draw::reading::session(hand.number, Under::CopyOut(grant));
+        let is_quarantined = |item| item::is_quarantined(rows, row.items[0], &item).expect("reads");
+        if !granted(item::sealed(rows, row.items[0])).is_some_and(is_quarantined) {
+            compare(GRANT, reading::ended(rows, &row).expect("reads").is_none(), copy_out.clone());
+        }
+        compare(SESSION, granted(reading::check(rows, Way::Grant(&row), row.items[0])).is_some(), copy_out);
+    }
+
+    let (now, archivist) = (granted(disposal::now(rows))?, world.person("archivist"));
+    let passes = |item: Item| granted(disposal::check_proposed(rows, &archivist, item.id(), now)).is_some();
+    compare(DRY_RUN, passes(chosen), Step::new("archivist", erasing::proposal([chosen])));
+    let (due, _) = granted(due::list(rows, &UNITS.map(id), now, world::page()))?;
+    for (item, sight) in world.seen().iter() {
+        let (is_listed, passes) = (due.iter().any(|one| one.id == item.id()), passes(*item));
+        faults.require(DUE_LIST, is_listed == passes, || format!("{item:?} is listed: {is_listed}"));
+        let row = granted(item::sealed(rows, item.id()))?;
+        let may_go = passes || granted(disposal::refuse_kept(rows, item.id(), &row, now)).is_some();
+        faults.require(EXPLANATION, may_go == sight.keeping.may_go, || format!("{item:?} has {:?}", sight.keeping));
+    }
+    Some(())
+}

@@ -1,0 +1,125 @@
+//! What the product says of an item: how it is kept, and who may read it.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+};
+
+use strongroom_custody::{
+    base::clock,
+    item::ITEMS,
+    keeping::standing::{self, Limit, Standing},
+    request::reading::{self, Way},
+    retention::{self, Keepers},
+};
+use strongroom_types::{HoldId, UnixMillis};
+
+use crate::{
+    footage::Item,
+    store::{Cached, Store},
+    world::granted,
+};
+
+pub(crate) type Sights = BTreeMap<Item, Sight>;
+pub(crate) type Keepings = Vec<Rc<Keeping>>;
+
+#[derive(Debug)]
+pub(crate) struct Sight {
+    pub(crate) keeping: Rc<Keeping>,
+    pub(crate) access: Access,
+}
+
+/// The last answers about each recording. Most commands change none of them.
+#[derive(Clone, Default)]
+pub(crate) struct Answers {
+    access: BTreeMap<Item, Rc<Cached<Option<Access>>>>,
+    keeping: BTreeMap<Vec<Item>, Rc<Cached<Keepings>>>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Keeping {
+    /// No reason to keep it still stands.
+    pub(crate) may_go: bool,
+    /// None is without end.
+    pub(crate) until: Option<UnixMillis>,
+    pub(crate) holds: BTreeSet<HoldId>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Access {
+    pub(crate) guard: Guard,
+    /// By a standing view.
+    pub(crate) is_viewable: bool,
+    /// For a duty, which any class forbids.
+    pub(crate) is_open: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Guard {
+    None,
+    Restricted,
+    Secret,
+}
+
+impl Answers {
+    pub(crate) fn renew(&mut self, rows: &Store, items: &BTreeSet<Item>) -> Sights {
+        let earlier = std::mem::take(self);
+        self.access
+            .extend(items.iter().map(|item| (*item, rows.cached(earlier.access.get(item), || access(rows, *item)))));
+        let stored: Vec<_> = items.iter().copied().filter(|item| self.access[item].is_some()).collect();
+        let mut sights = Sights::new();
+        for members in stored.chunk_by(|one, other| one.recording == other.recording) {
+            let kept = rows.cached(earlier.keeping.get(members), || keeping(rows, members));
+            for (item, keeping) in members.iter().zip(kept.iter().cloned()) {
+                sights.insert(*item, Sight { keeping, access: self.access[item].expect("it is stored") });
+            }
+            self.keeping.insert(members.to_vec(), kept);
+        }
+        sights
+    }
+}
+
+impl Keeping {
+    pub(crate) fn ends_before(&self, other: &Self) -> bool {
+        self.until.is_some_and(|own| other.until.is_none_or(|until| own < until))
+    }
+}
+
+impl Access {
+    pub(crate) fn is_looser_than(self, other: Self) -> bool {
+        self.guard < other.guard || (self.is_viewable && !other.is_viewable) || (self.is_open && !other.is_open)
+    }
+}
+
+/// The items that both have.
+pub(crate) fn pairs<'a>(one: &'a Sights, other: &'a Sights) -> impl Iterator<Item = (Item, &'a Sight, &'a Sight)> {
+    one.iter().filter_map(|(item, sight)| Some((*item, sight, other.get(item)?)))
+}
+
+/// Asks as a batch does. "Saying is doing" compares that with asking for one item.
+pub(crate) fn keeping(rows: &Store, stored: &[Item]) -> Keepings {
+    let (keepers, now) = (Keepers::load(rows).expect("reads"), clock::read(rows).expect("reads").t);
+    let of = |item: &Item| {
+        let row = ITEMS.read(rows, &item.id()).expect("reads").expect("is stored");
+        let kept = keepers.of(item.id(), &row).expect("reads");
+        Rc::new(Keeping {
+            may_go: retention::is_due(&kept, now),
+            until: retention::effective_until(&kept),
+            holds: kept.iter().filter_map(|reason| reason.by.hold()).cloned().collect(),
+        })
+    };
+    stored.iter().map(of).collect()
+}
+
+pub(crate) fn access(rows: &Store, item: Item) -> Option<Access> {
+    let guard = match standing::of(rows, item.id()).expect("reads")? {
+        Standing::Disposed(_) | Standing::Removed(_) => return None,
+        Standing::Stored(limit) | Standing::Lost(limit) => match limit {
+            Limit::None => Guard::None,
+            Limit::Restricted => Guard::Restricted,
+            Limit::Secret(_) => Guard::Secret,
+        },
+    };
+    let allows = |way| granted(reading::check(rows, way, item.id())).is_some();
+    Some(Access { guard, is_viewable: allows(Way::Standing), is_open: allows(Way::Duty) })
+}

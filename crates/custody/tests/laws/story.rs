@@ -1,0 +1,58 @@
+//! A command in one line, without what is empty or has no bearing.
+
+use strongroom_custody::{Answer, Command, command::OpenUpload};
+use strongroom_types::RecordSeq;
+
+use crate::{
+    agency::{DAY, HOUR},
+    diary::Diary,
+    footage::Item,
+    world::Step,
+};
+
+pub(crate) fn line(step: &Step, answer: &Answer, seq: RecordSeq, diary: &Diary) -> String {
+    let mut text = match &step.command {
+        Command::AdvanceClock(pass) => return format!("{} d {} h pass", pass.by_ms / DAY, pass.by_ms % DAY / HOUR),
+        Command::SealOriginal(seal) => format!("SealOriginal {}", upload(&seal.open, diary)),
+        Command::OpenUpload(open) => format!("OpenUpload {}", upload(open, diary)),
+        Command::CommitProgress(progress) => format!("CommitProgress {:?}", progress.item),
+        Command::SubmitRequest(submit) => format!("SubmitRequest {:?}", submit.items),
+        Command::ExecuteDisposal(execute) => format!("ExecuteDisposal {}", execute.batch),
+        Command::ExecuteRemoval(execute) => format!("ExecuteRemoval {}", execute.removal),
+        Command::StepRemoval(next) => format!("{} {}", step.command.act().name(), next.removal),
+        Command::Seal(seal) => format!("Seal {:?}", seal.item),
+        Command::ProposeRemoval(propose) => format!("ProposeRemoval {:?}", propose.items),
+        other => format!("{other:?}").split_once('(').map(|(_, says)| says.to_owned()).unwrap_or_default(),
+    };
+    if let Answer::Sealed(item, ..) = answer {
+        text += &format!(" as {item:?}");
+    }
+    for item in diary.sealed.iter().chain(&diary.uploading) {
+        text = text.replace(&format!("{:?}", item.id()), &format!("{item:?}"));
+    }
+    format!("{} {}: {}", seq.0, step.by.unwrap_or("node"), brief(text.trim_end_matches(')')))
+}
+
+/// Drops the fields of a debug text that say nothing.
+fn brief(text: &str) -> String {
+    let mut text = text.to_owned();
+    for nothing in [": None", ": \"why\"", ": \"\"", ": []", ": {}"] {
+        while let Some(at) = text.find(nothing) {
+            let (start, end) = (text[..at].rfind(' ').unwrap_or(0), at + nothing.len());
+            text.replace_range(start..end + usize::from(text[end..].starts_with(',')), "");
+        }
+    }
+    ["\"", "Some", "UnixMillis", ":00.000+08:00"]
+        .iter()
+        .fold(text.replace(", }", " }"), |text, noise| text.replace(noise, ""))
+}
+
+fn upload(OpenUpload { item, description, .. }: &OpenUpload, diary: &Diary) -> String {
+    let (item, mut labels) = (Item::of(*item), description.labels.clone());
+    labels.remove("note");
+    let (device, unit, activity) = (&description.device, &description.unit, &description.activity);
+    format!(
+        "{item:?} {{ {device}, {unit}, of: {:?}, activity: {activity:?}, labels: {labels:?} }}",
+        diary.films.get(&item)
+    )
+}

@@ -1,0 +1,191 @@
+//! Every declared command, with its generator or the reason why it has none. A new command does not compile until it
+//! has one of them.
+
+use strongroom_custody::{Command, keeping::Class};
+
+use crate::{
+    draw::{Hand, erasing, field, keeping, organisation, reading, uploads},
+    world::Step,
+};
+
+macro_rules! names {
+    ($($_number:tt $name:ident $_module:tt $_rule:ident $_boxed:tt $_since:tt $([$($_column:tt)*])*;)*) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub(crate) enum Name {$($name),*}
+
+        impl Name {
+            pub(crate) const ALL: &[Self] = &[$(Self::$name),*];
+
+            pub(crate) fn of(command: &Command) -> Self {
+                match command {$(Command::$name(_) => Self::$name),*}
+            }
+        }
+    };
+}
+
+strongroom_declarations::commands!(names);
+
+/// The most that the manual lets a command take away.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Effect {
+    /// Nothing, and it changes no reading.
+    Proposes,
+    /// Nothing.
+    Adds,
+    /// An open question, such as a doubt or a request.
+    Answers,
+    /// A restriction, a class or a quarantine.
+    Opens,
+    /// A case's term.
+    Frees,
+    /// A hold.
+    Releases,
+    /// What ends with time, and what an approved correction names.
+    Passes,
+    /// Items.
+    Erases,
+}
+
+/// None where the world has nothing for the command to name.
+type Generator = fn(&mut Hand<'_>) -> Option<Step>;
+
+impl Effect {
+    pub(crate) fn of(command: &Command) -> Self {
+        match command {
+            Command::RestrictItem(restrict) if restrict.kind.is_none() => Self::Opens,
+            Command::ClassifyItem(classify) if classify.class == Class::StateSecret => Self::Adds,
+            _ => Name::of(command).part().expect("it was drawn").0,
+        }
+    }
+}
+
+impl Name {
+    pub(crate) fn draw(self, mut hand: Hand<'_>) -> Option<Step> {
+        self.part().expect("it has a generator").2(&mut hand)
+    }
+
+    /// How often it is drawn outside a procedure. None if it is never drawn.
+    pub(crate) fn weight(self) -> Option<usize> {
+        self.part().map(|(_, weight, _)| weight)
+    }
+
+    #[rustfmt::skip]
+    fn part(self) -> Option<(Effect, usize, Generator)> {
+        Some(match self {
+            Self::SealOriginal => (Effect::Adds, 6, uploads::seal_original),
+            Self::OpenUpload => (Effect::Proposes, 1, uploads::open_upload),
+            Self::CommitProgress => (Effect::Proposes, 1, uploads::commit_progress),
+            Self::Seal => (Effect::Adds, 1, uploads::seal),
+            Self::ExpireUploads => (Effect::Adds, 1, uploads::expire_uploads),
+            Self::LabelItem => (Effect::Adds, 4, uploads::label_item),
+            Self::LabelActivity => (Effect::Adds, 1, uploads::label_activity),
+            Self::CorrectItem => (Effect::Answers, 2, uploads::correct_item),
+            Self::ReleaseQuarantine => (Effect::Opens, 2, uploads::release_quarantine),
+            Self::WithdrawItem => (Effect::Adds, 1, uploads::withdraw_item),
+            Self::BackdateTakeover => (Effect::Adds, 2, uploads::backdate_takeover),
+            Self::ExtendItem => (Effect::Adds, 2, keeping::extend_item),
+            Self::TriggerItem => (Effect::Adds, 1, keeping::trigger_item),
+            Self::TriggerActivity => (Effect::Adds, 1, keeping::trigger_activity),
+            Self::OpenCase => (Effect::Adds, 1, keeping::open_case),
+            Self::BindCase => (Effect::Adds, 2, keeping::bind_case),
+            Self::CloseCase => (Effect::Frees, 1, keeping::close_case),
+            Self::ArchiveCase => (Effect::Frees, 1, keeping::archive_case),
+            Self::ReopenCase => (Effect::Adds, 1, keeping::reopen_case),
+            Self::RenumberCase => (Effect::Adds, 1, keeping::renumber_case),
+            Self::OfferCase => (Effect::Proposes, 1, keeping::offer_case),
+            Self::AnswerCase => (Effect::Adds, 1, keeping::answer_case),
+            Self::PlaceHold => (Effect::Adds, 3, keeping::place_hold),
+            Self::ReleaseHold => (Effect::Releases, 3, keeping::release_hold),
+            Self::ProposeCorrection => (Effect::Proposes, 1, keeping::propose_correction),
+            Self::ApproveCorrection => (Effect::Proposes, 1, keeping::approve_correction),
+            Self::WithdrawCorrection => (Effect::Answers, 1, keeping::withdraw_correction),
+            Self::RestrictItem => (Effect::Adds, 4, reading::restrict_item),
+            Self::LiftRestriction => (Effect::Opens, 4, reading::lift_restriction),
+            Self::ClassifyItem => (Effect::Opens, 2, reading::classify_item),
+            Self::SubmitRequest => (Effect::Proposes, 1, reading::submit_request),
+            Self::ApproveRequest => (Effect::Adds, 1, reading::approve_request),
+            Self::RejectRequest => (Effect::Answers, 1, reading::reject_request),
+            Self::WithdrawRequest => (Effect::Answers, 1, reading::withdraw_request),
+            Self::RevokeRequest => (Effect::Answers, 1, reading::revoke_request),
+            Self::BeginSession => (Effect::Adds, 2, reading::begin_session),
+            Self::EndSession => (Effect::Answers, 1, reading::end_session),
+            Self::GiveList => (Effect::Adds, 1, reading::give_list),
+            Self::CloseList => (Effect::Answers, 1, reading::close_list),
+            Self::TargetInspection => (Effect::Adds, 1, reading::target_inspection),
+            Self::RecordResult => (Effect::Answers, 3, reading::record_result),
+            Self::AddDevice => (Effect::Adds, 2, field::add_device),
+            Self::NumberDevice => (Effect::Answers, 1, field::number_device),
+            Self::OfferDevice => (Effect::Proposes, 1, field::offer_device),
+            Self::AnswerOffer => (Effect::Adds, 1, field::answer_offer),
+            Self::DockDevice => (Effect::Adds, 2, field::dock_device),
+            Self::ReportLoss => (Effect::Adds, 1, field::report_loss),
+            Self::SealDevice => (Effect::Adds, 1, field::seal_device),
+            Self::RestoreDevice => (Effect::Adds, 3, field::restore_device),
+            Self::OpenActivity => (Effect::Adds, 3, field::open_activity),
+            Self::AddPhase => (Effect::Adds, 1, field::add_phase),
+            Self::SetMoment => (Effect::Adds, 1, field::set_moment),
+            Self::CorrectActivity => (Effect::Answers, 3, field::correct_activity),
+            Self::AttachItem => (Effect::Answers, 6, field::attach_item),
+            Self::AcknowledgeNotice => (Effect::Answers, 4, field::acknowledge_notice),
+            Self::PostMatters => (Effect::Answers, 5, field::post_matters),
+            Self::AnswerDoubts => (Effect::Answers, 3, field::answer_doubts),
+            Self::AdvanceClock => (Effect::Passes, 3, organisation::advance_clock),
+            Self::Tick => (Effect::Passes, 1, organisation::tick),
+            Self::RevokePrincipal => (Effect::Answers, 1, organisation::revoke_principal),
+            Self::ProposeUnitChange => (Effect::Proposes, 1, organisation::propose_unit_change),
+            Self::ApproveUnitChange => (Effect::Adds, 1, organisation::approve_unit_change),
+            Self::WithdrawUnitChange => (Effect::Answers, 1, organisation::withdraw_unit_change),
+            Self::ProposeProfile => (Effect::Proposes, 0, organisation::propose_profile),
+            Self::ApproveProfile => (Effect::Adds, 0, organisation::approve_profile),
+            Self::WithdrawProfile => (Effect::Answers, 1, organisation::withdraw_profile),
+            Self::ProposeDisposal => (Effect::Proposes, 1, erasing::propose_disposal),
+            Self::ProposeSeries => (Effect::Proposes, 0, erasing::propose_series),
+            Self::ApproveDisposal => (Effect::Proposes, 1, erasing::approve_disposal),
+            Self::WithdrawDisposal => (Effect::Proposes, 1, erasing::withdraw_disposal),
+            Self::ExecuteDisposal => (Effect::Erases, 1, erasing::execute_disposal),
+            Self::CarryOutSeries => (Effect::Erases, 1, erasing::carry_out_series),
+            Self::SweepDisposed => (Effect::Adds, 1, erasing::sweep_disposed),
+            Self::ProposeRemoval => (Effect::Proposes, 1, erasing::propose_removal),
+            Self::StepRemoval => (Effect::Proposes, 1, erasing::step_removal),
+            Self::ExecuteRemoval => (Effect::Erases, 1, erasing::execute_removal),
+            // The agency is founded with these.
+            Self::CreateCluster | Self::AddUnit | Self::RegisterPrincipal | Self::RegisterPeople
+            | Self::OpenTakeover => return None,
+            // They decide how a person signs in, and name no footage.
+            Self::RotatePrincipal | Self::SetConsoles | Self::SetIdleTimeout | Self::OpenLogin | Self::OpenSsoLogin
+            | Self::AdmitProvider | Self::RemoveProvider | Self::LinkAccounts | Self::ConfirmAccounts
+            | Self::UnlinkAccount | Self::CloseLogin | Self::InvitePasskey | Self::OfferPasskey | Self::RegisterPasskey
+            | Self::ConfirmPasskey | Self::RevokePasskey => return None,
+            // They are other ways to an approval, a withdrawal or a revocation that is played.
+            Self::GiveMandate | Self::ConfirmMandate | Self::RevokeMandate | Self::AttestPaper | Self::EnterOral
+            | Self::ConfirmOral | Self::DisownDecision | Self::LeavePrincipal | Self::StayPrincipal => return None,
+            // They file papers, which belong to no recording.
+            Self::FilePaper | Self::FileStatement | Self::RecordInterruption | Self::RecordExemption => return None,
+            // They write registers and notes that neither keep nor show footage.
+            Self::AskHelp | Self::CloseHelp | Self::NoteRefusal | Self::ReportFault | Self::ConfirmFault
+            | Self::SendToRepair | Self::CorrectEntry | Self::ClearPerson | Self::NameKeeper | Self::AnswerDelay
+            | Self::AnswerRectification | Self::EnterConsequence | Self::ClearDevice | Self::FinishDocking
+            | Self::ReportStation | Self::NoteSm3 => return None,
+            // They only admit or stop uploads.
+            Self::ResumeUpload | Self::SetQuota | Self::NoteRoom | Self::FinishTakeover => return None,
+            // They account for what is already erased or handed out.
+            Self::SignDisposal | Self::NoteErasure | Self::AttestKeys | Self::CloseLost | Self::ReplacePerson
+            | Self::NoteErasedAgain | Self::OpenPackage | Self::RecordPackage | Self::ReceivePackage
+            | Self::ReportCopies | Self::OrderCopies | Self::CloseHolder => return None,
+            // A draw needs the voters' commitments. The inspection of a complaint is played in its place.
+            Self::RecordDraw | Self::CommitDraw | Self::RevealDraw => return None,
+            // They concern machines, keys and the ledger.
+            Self::SteerScrub | Self::ProposeVoter | Self::ApproveVoter | Self::WithdrawVoter | Self::ProposeKeys
+            | Self::ApproveKeys | Self::WithdrawKeys | Self::StepKeys | Self::ChangeMachine | Self::ApplyPlan
+            | Self::ProposeNode | Self::ApproveNode | Self::WithdrawNode | Self::NoteCertificate | Self::NoteAuthorities
+            | Self::SetWitness | Self::NoteWitness | Self::SetTimeAuthority | Self::StampCheckpoint
+            | Self::AnnounceMaintenance => return None,
+            // They need shards, backups or archives, which this world lacks.
+            Self::ReleaseSlots | Self::RestoreCluster | Self::ReturnNode | Self::BeginBackup | Self::FinishBackup
+            | Self::ForgetFolder | Self::NoteLoss | Self::RecoverChunks | Self::WriteOff | Self::ResumeDisposal
+            | Self::TransferDisk | Self::ProposeArchive | Self::ApproveArchive | Self::WithdrawArchive
+            | Self::VerifyArchive | Self::NoteArchive | Self::ReencodeChunks | Self::DiscardHistory | Self::RecordDrill
+            | Self::QuarantineErased | Self::NoteOrphans | Self::AdoptOrphans | Self::DisposeOrphans => return None,
+        })
+    }
+}
