@@ -11,7 +11,7 @@ mod told;
 mod waiting;
 
 use strongroom_types::{
-    ActivityId, CaseId, HoldId, ItemId, PrincipalId, ProfileName, RecordSeq, ToMessage, UnitId, UnixMillis,
+    ActivityId, CaseId, HoldId, ItemId, PrincipalId, ProfileName, RecordSeq, UnitId, UnixMillis,
     rows::{RowError, Rows},
 };
 

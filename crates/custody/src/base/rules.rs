@@ -43,6 +43,7 @@
 //!
 //! - What keeps or restricts one member of a recording does so for all, and a removal names them all.
 //! - A companion that comes without its film is tied to it by name. A part shares its film's quarantine.
+//! - No camera is registered under another's number.
 //! - Restrictions add up, and each kind has its offices. Those that were overwritten are restored.
 //! - A hold matches all that the catalogue has shown, by the search's words. More holds by query can stand.
 //! - A hold or a trigger on an item reaches an activity that is named later.

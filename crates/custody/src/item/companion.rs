@@ -38,8 +38,13 @@ pub(crate) fn tie(rows: &mut dyn Rows, id: ItemId, about: &Description, named: O
     if about.device.is_desk() || derived::recording_of(about).is_some() {
         return Ok(());
     }
+    // The film may be gone, or be filed under the camera that had this number before.
+    let is_film = |it: trace::Counted| {
+        !it.item.description.device.is_desk()
+            && fits(about, &Description { device: about.device.clone(), ..it.item.description })
+    };
     if let Some(film) = named
-        && trace::read(rows, film)?.is_some_and(|gone| fits(about, &gone.item.description))
+        && trace::read(rows, film)?.is_some_and(is_film)
     {
         derived::tie(rows, film, id);
     }

@@ -302,6 +302,12 @@ pub(crate) fn write_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Resu
 pub(crate) fn add_device(decision: &mut Decision<'_>, command: &AddDevice) -> Result<RecordSeq, Stop> {
     let custodian = decision.authorize(Act::DeviceAdd)?;
     within_unit(&custodian, &command.unit)?;
+    // Its footage would be filed under two cameras, and a log would not find its film.
+    let other = crate::field::strays::meant(&*decision.rows, &command.device)?;
+    if other != command.device && decision.rules.protects_recordings() {
+        let message = msg!("device-number-taken", number = command.device, device = other);
+        refuse!(AlreadyExists, "C1", message, msg!("hint-device-number-taken"));
+    }
     write_device(decision, command, Some(custodian.id))
 }
 

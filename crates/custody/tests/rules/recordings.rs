@@ -264,4 +264,7 @@ fn a_log_finds_its_film_after_its_cameras_number_is_registered() {
     cluster.done("custodian", crate::stations::number("D1", &["A123456"]));
     send(&mut cluster, [film(1, 1)]);
     assert_eq!(members(&cluster, 1), [1, 2]);
+    let same =
+        strongroom_custody::command::AddDevice { device: id("A123456"), ..crate::fixture::created().devices.remove(0) };
+    cluster.refused("custodian", same.into(), Reason::AlreadyExists);
 }
