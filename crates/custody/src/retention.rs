@@ -114,10 +114,11 @@ pub fn effective_until(kept: &[Kept]) -> Option<UnixMillis> {
         .try_fold(UnixMillis(i64::MIN), |latest, until| Some(latest.max(until?)))
 }
 
-/// Whether every term has ended by then, and no question is open.
+/// Whether every term and every open question has ended by then. What people are asking for is not announced as due.
 #[must_use]
 pub fn is_due(kept: &[Kept], by: UnixMillis) -> bool {
-    kept.iter().all(|one| !one.is_waiting() && one.until.is_some_and(|until| until <= by))
+    let is_asked = |one: &Kept| matches!(one.by.root(), Keeper::Waiting(_, Wait::Request(_) | Wait::List));
+    kept.iter().all(|one| !is_asked(one) && one.until.is_some_and(|until| until <= by))
 }
 
 /// By what the strongest reason is known: a hold, then what has no end, then what lasts longest.

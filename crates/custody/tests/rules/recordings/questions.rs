@@ -102,6 +102,8 @@ fn a_complaint_keeps_until_its_result_and_a_spot_check_for_ninety_days() {
     let (first, of) = (number(drawn[0]), InspectionOf::Target(next_seq(&cluster)));
     let target = TargetInspection { items: vec![drawn[0]], complaint: "12345".to_owned(), reason: "投诉".to_owned() };
     cluster.done(draw.inspector.as_str(), target.into());
+    let by = cluster.wall.plus_ms(400 * DAY);
+    assert_eq!([first, number(drawn[1])].map(|it| retention::is_due(&cluster.kept(it), by)), [false, true]);
     cluster.pass(90 * DAY - 1);
     assert_eq!(waits(&cluster, first), [of, InspectionOf::Draw(draw.id)].map(Wait::Inspection));
     cluster.pass(1);
