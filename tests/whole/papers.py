@@ -237,7 +237,9 @@ def derive(office, item):
         office.form("masked", f"publish-approval {request}")
         office.must("孙悦", f"request withdraw {request} --reason 不发")
     secret = office.must(who, f"derive stills --at 3 {source}").json[0]["item"]
-    office.must("孙悦", f"item restrict {secret} --kind suspected-secret --reason 疑似")
+    record = office.must("孙悦", f"item restrict {secret} --kind suspected-secret --reason 疑似").json["record"]
+    # The suspicion closes the film too. This leaves it on the still alone.
+    office.must("孙悦", f"item unrestrict {item} --record {record} --reason 原件不涉密")
     (office.world.folder / "对话.srt").write_text("1\n00:00:01,000 --> 00:00:02,000\n<i>不是我的</i>\n", encoding="gbk")
     line = f"derive import 对话.srt --from {item} --request {name} --method transcript --tool 记事本"
     words = office.sealed(office.must(who, line).json[0]["item"], "对话.srt", office.began, method="文字记录")
