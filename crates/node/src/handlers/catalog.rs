@@ -309,10 +309,13 @@ fn list(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListItemsResp
         if hides && !filter.fits(id, &row, &activities, true) {
             return Ok(None);
         }
-        if let Some(latest) = latest
-            && !retention::is_due(&keepers.of(id, &row)?, latest)
-        {
-            return Ok(None);
+        if let Some(latest) = latest {
+            let kept = keepers.of(id, &row)?;
+            // An open question delays a disposal, but does not move the end of retention.
+            let has_ended = retention::effective_until(&kept).is_some_and(|until| until <= latest);
+            if !has_ended || (asked.due && !retention::is_due(&kept, latest)) {
+                return Ok(None);
+            }
         }
         item_message(look, &keepers, &mut names, id, &row).map(Some)
     };

@@ -133,7 +133,8 @@ fn a_hold_that_names_no_unit_reaches_the_system_of_one(world: &World) {
 fn an_open_question_is_no_term(world: &World, item: &str) {
     says(world, &format!("item explain {item}"), &["while a question is open", "until it is decided"]);
     assert_eq!(run(world, &format!("disposal propose --dry-run --item {item}"))[0]["reasons"][0]["waits"], true);
-    assert!(!run(world, "item list --due-before 2099-01-01").to_string().contains(item));
+    assert!(!run(world, "disposal propose --dry-run").to_string().contains(item));
+    assert!(run(world, "item list --due-before 2099-01-01").to_string().contains(item), "its retention has ended");
     world.visitor("legal").get(&format!("/items/{item}")).says("待定事项办结前不得销毁");
 }
 
