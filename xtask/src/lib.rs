@@ -3,7 +3,6 @@
 //! Nothing here writes: what it finds, a person mends.
 
 pub mod api;
-pub mod durability;
 pub mod requirements;
 pub mod tidy;
 

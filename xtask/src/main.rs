@@ -1,14 +1,13 @@
-//! Repository chores: `cargo xtask tidy`, `cargo xtask requirements`, `cargo xtask api`, `cargo xtask durability`.
+//! Repository chores: `cargo xtask tidy`, `cargo xtask requirements`, `cargo xtask api`.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
 
 use std::process::ExitCode;
 
 use anyhow::Result;
-use xtask::{Repository, api, durability, requirements, tidy};
+use xtask::{Repository, api, requirements, tidy};
 
 const USAGE: &str = "usage: cargo xtask tidy\n       cargo xtask requirements > docs/reference/rules.md\n       \
-                     cargo xtask api > docs/reference/api.md\n       \
-                     cargo xtask durability HOURS    how seldom footage is lost, where a lost disk is rebuilt in so many hours";
+                     cargo xtask api > docs/reference/api.md";
 
 fn main() -> Result<ExitCode> {
     let words: Vec<String> = std::env::args().skip(1).collect();
@@ -20,12 +19,6 @@ fn main() -> Result<ExitCode> {
         }
         ["api"] => {
             print!("{}", api::page(&Repository::here()?.files));
-            Ok(ExitCode::SUCCESS)
-        }
-        ["durability", hours] => {
-            let repair_hours = hours.parse()?;
-            let assumed = durability::Assumed { repair_hours, ..durability::USUAL };
-            print!("{}\n{}", durability::table(&assumed), durability::film_table(&assumed));
             Ok(ExitCode::SUCCESS)
         }
         _ => {

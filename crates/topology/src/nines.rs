@@ -1,4 +1,4 @@
-//! How seldom a cluster loses footage: `cargo xtask durability`, the table of `docs/operate/durability.md`.
+//! How seldom a volume is lost, in nines: 6 means one in a million each year. It advises people, and `apply` never uses it.
 //!
 //! A volume is a Markov chain. Its state says, for each district, how many of its shards are missing, and whether the district is gone.
 //! Shards go with their disk or node, or with the district; they are rebuilt one after the other, on nodes of other
@@ -6,9 +6,12 @@
 //! one begins: how often that happens in a year is what is looked for.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt::Write as _;
+
+use strongroom_types::ErasureScheme;
 
 const HOURS_OF_A_YEAR: f64 = 8766.0;
+/// Where there are spare nodes, a district that goes beyond so many loses its shards and is replaced at once. That keeps the chain small.
+const GONE_MAX: usize = 2;
 
 /// What is taken for given. `docs/operate/durability.md` says where each figure comes from.
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +25,7 @@ pub struct Assumed {
     /// From a loss until its shards are rebuilt elsewhere.
     pub repair_hours: f64,
     /// From the loss of a district until there are machines in its place.
-    pub rebuild_hours: f64,
+    pub replace_hours: f64,
     /// Whether the other districts have nodes to spare for its shards meanwhile.
     pub spare_nodes: bool,
 }
@@ -33,35 +36,52 @@ pub const USUAL: Assumed = Assumed {
     nodes_lost: 0.005,
     districts_lost: 0.001,
     repair_hours: 24.0,
-    rebuild_hours: 30.0 * 24.0,
+    replace_hours: 30.0 * 24.0,
     spare_nodes: true,
 };
 
-/// One district: how many of its shards are missing.
+/// The nines of a volume that is spread evenly over `districts`, with the [`USUAL`] failures.
+#[must_use]
+pub fn of_volume(scheme: ErasureScheme, districts: usize, repair_hours: f64) -> Option<f64> {
+    Assumed { repair_hours, ..USUAL }.nines(scheme, districts)
+}
+
+impl Assumed {
+    /// The nines of a volume. There are none unless each district gets a shard, and a repair takes time and ends.
+    #[must_use]
+    pub fn nines(&self, scheme: ErasureScheme, districts: usize) -> Option<f64> {
+        let is_possible =
+            (1..=scheme.total()).contains(&districts) && self.repair_hours > 0.0 && self.repair_hours.is_finite();
+        is_possible.then(|| -lost_in_a_year(scheme.data(), scheme.parity(), districts, self).log10())
+    }
+}
+
+/// One district's shards of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Part {
-    missing: u32,
+    shards: usize,
+    missing: usize,
     is_gone: bool,
 }
 
+/// The parts are sorted, so that states which differ only in the order of the districts are one.
 type State = Vec<Part>;
 
 /// How many volumes of one are lost in a year, with `data` and `parity` shards spread evenly over the districts.
-#[must_use]
-pub fn lost_in_a_year(data: u32, parity: u32, districts: u32, assumed: &Assumed) -> f64 {
-    let shards = data + parity;
-    let sizes: Vec<u32> =
-        (0..districts).map(|district| shards / districts + u32::from(district < shards % districts)).collect();
-    let whole: State = vec![Part { missing: 0, is_gone: false }; sizes.len()];
+fn lost_in_a_year(data: usize, parity: usize, districts: usize, assumed: &Assumed) -> f64 {
+    let whole: State = (0..districts)
+        .map(|at| Part { shards: (data + parity + at) / districts, missing: 0, is_gone: false })
+        .collect();
     let mut numbers = BTreeMap::from([(whole.clone(), 0_usize)]);
     let (mut waiting, mut rates, mut losses) = (VecDeque::from([whole]), Vec::new(), Vec::new());
     while let Some(state) = waiting.pop_front() {
         let (mut row, mut loss) = (BTreeMap::new(), 0.0);
-        for (next, rate) in steps(&state, &sizes, assumed) {
-            if next.iter().map(|part| part.missing).sum::<u32>() > parity {
+        for (mut next, rate) in steps(&state, assumed) {
+            if next.iter().map(|part| part.missing).sum::<usize>() > parity {
                 loss += rate;
                 continue;
             }
+            next.sort_unstable();
             let count = numbers.len();
             let number = *numbers.entry(next.clone()).or_insert_with(|| {
                 waiting.push_back(next);
@@ -78,42 +98,42 @@ pub fn lost_in_a_year(data: u32, parity: u32, districts: u32, assumed: &Assumed)
 }
 
 /// What can happen next, with how often it does in a year.
-fn steps(state: &State, sizes: &[u32], assumed: &Assumed) -> Vec<(State, f64)> {
+fn steps(state: &State, assumed: &Assumed) -> Vec<(State, f64)> {
     let mut steps = Vec::new();
-    for (at, (size, Part { missing, is_gone })) in sizes.iter().zip(state).enumerate() {
+    for (at, &part) in state.iter().enumerate() {
         let mut step = |part, rate| {
             let mut next = state.clone();
             next[at] = part;
             steps.push((next, rate));
         };
-        let part = |missing| Part { missing, is_gone: *is_gone };
-        if missing < size {
-            step(part(missing + 1), f64::from(size - missing) * (assumed.disks_lost + assumed.nodes_lost));
+        let Part { shards, missing, is_gone } = part;
+        if missing < shards {
+            step(
+                Part { missing: missing + 1, ..part },
+                (shards - missing) as f64 * (assumed.disks_lost + assumed.nodes_lost),
+            );
         }
-        if *missing > 0 && (!is_gone || assumed.spare_nodes) {
-            step(part(missing - 1), HOURS_OF_A_YEAR / assumed.repair_hours);
+        if missing > 0 && (!is_gone || assumed.spare_nodes) {
+            step(Part { missing: missing - 1, ..part }, HOURS_OF_A_YEAR / assumed.repair_hours);
         }
-        if *is_gone {
-            step(Part { missing: *missing, is_gone: false }, HOURS_OF_A_YEAR / assumed.rebuild_hours);
+        if is_gone {
+            step(Part { is_gone: false, ..part }, HOURS_OF_A_YEAR / assumed.replace_hours);
         } else {
-            steps.push((without(state, sizes, at), assumed.districts_lost));
+            steps.push((without(state, at, assumed), assumed.districts_lost));
         }
     }
     steps
 }
 
 /// A district goes, with what it had taken over from others that are gone.
-fn without(state: &State, sizes: &[u32], at: usize) -> State {
-    let standing = state.iter().filter(|part| !part.is_gone).count();
-    let standing = u32::try_from(standing).expect("few districts");
-    let lost = |(other, (part, size)): (usize, (&Part, &u32))| {
-        if other == at {
-            return Part { missing: *size, is_gone: true };
-        }
-        let taken_over = if part.is_gone { (size - part.missing).div_ceil(standing) } else { 0 };
-        Part { missing: part.missing + taken_over, ..*part }
-    };
-    state.iter().zip(sizes).enumerate().map(lost).collect()
+fn without(state: &State, at: usize, assumed: &Assumed) -> State {
+    let gone = state.iter().filter(|part| part.is_gone).count();
+    let mut next = state.clone();
+    for part in next.iter_mut().filter(|part| part.is_gone) {
+        part.missing += (part.shards - part.missing).div_ceil(state.len() - gone);
+    }
+    next[at] = Part { missing: state[at].shards, is_gone: gone < GONE_MAX || !assumed.spare_nodes, ..state[at] };
+    next
 }
 
 /// Which share of the time a chain spends in each state. States are taken out one after the other, and nothing is ever subtracted
@@ -125,7 +145,7 @@ fn shares(rates: &[BTreeMap<usize, f64>]) -> Vec<f64> {
     for last in (1..count).rev() {
         let out: f64 = left[last][..last].iter().sum();
         let row = left[last].clone();
-        for from in &mut left[..last] {
+        for from in left[..last].iter_mut().filter(|from| from[last] > 0.0) {
             from[last] /= out;
             let through = from[last];
             from[..last].iter_mut().zip(&row).for_each(|(rate, next)| *rate += through * next);
@@ -140,55 +160,6 @@ fn shares(rates: &[BTreeMap<usize, f64>]) -> Vec<f64> {
     shares.iter().map(|share| share / all).collect()
 }
 
-/// The table, in Markdown.
-#[must_use]
-pub fn table(assumed: &Assumed) -> String {
-    let heads = ["chunks", "districts", "nines", "without spare nodes", "if no district is ever lost"];
-    let mut text = format!("| {} |\n|{}\n", heads.join(" | "), "---|".repeat(heads.len()));
-    for (data, parity) in [(4, 2), (6, 3), (8, 4)] {
-        for districts in [3, 4] {
-            let nines = |assumed| -lost_in_a_year(data, parity, districts, &assumed).log10();
-            let (usual, tight) = (nines(*assumed), nines(Assumed { spare_nodes: false, ..*assumed }));
-            let steady = nines(Assumed { districts_lost: 0.0, ..*assumed });
-            let _ = writeln!(text, "| {data}+{parity} | {districts} | {usual:.1} | {tight:.1} | {steady:.1} |");
-        }
-    }
-    text
-}
-
-/// A film's chunks go to this many open volumes at most, and it is lost with any of them.
-const VOLUMES_OF_A_FILM: f64 = 32.0;
-/// The shortest retention, over which the time before an item is archived is spread.
-const KEPT_HOURS: f64 = HOURS_OF_A_YEAR / 2.0;
-
-/// How many films of one are lost in a year, at most. Disks fail under single volumes. Districts take all volumes that are spread
-/// alike, so that part counts once for each way to spread the shards.
-#[must_use]
-pub fn films_lost_in_a_year(data: u32, parity: u32, districts: u32, assumed: &Assumed) -> f64 {
-    let together = lost_in_a_year(data, parity, districts, &Assumed { disks_lost: 0.0, nodes_lost: 0.0, ..*assumed });
-    let ways = (0..(data + parity) % districts).fold(1, |ways, at| ways * (districts - at) / (at + 1));
-    together * f64::from(ways) + (lost_in_a_year(data, parity, districts, assumed) - together) * VOLUMES_OF_A_FILM
-}
-
-/// The share of the cluster's losses that an archive does not make good: it lags, and `fails` so often when it is needed.
-fn unsaved(lag_hours: f64, fails: f64) -> f64 {
-    lag_hours / KEPT_HOURS + fails
-}
-
-/// The table for films, in Markdown.
-#[must_use]
-pub fn film_table(assumed: &Assumed) -> String {
-    let heads = ["scheme", "districts", "no archive", "lag 10 min", "lag 1 day", "lag 10 min, archive fails 1 in 100"];
-    let mut text = format!("| {} |\n|{}\n", heads.join(" | "), "---|".repeat(heads.len()));
-    for (data, parity, districts) in [(4, 2, 3), (4, 2, 4), (6, 3, 3), (8, 4, 4)] {
-        let lost = films_lost_in_a_year(data, parity, districts, assumed);
-        let shares = [1.0, unsaved(1.0 / 6.0, 1e-4), unsaved(24.0, 1e-4), unsaved(1.0 / 6.0, 1e-2)];
-        let nines = shares.map(|share| format!("{:.1}", -(lost * share).log10()));
-        let _ = writeln!(text, "| {data}+{parity} | {districts} | {} |", nines.join(" | "));
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -198,7 +169,7 @@ mod tests {
         nodes_lost: 0.0,
         districts_lost: 0.0,
         repair_hours: 24.0,
-        rebuild_hours: 720.0,
+        replace_hours: 720.0,
         spare_nodes: true,
     };
 
@@ -211,10 +182,20 @@ mod tests {
     }
 
     #[test]
-    fn a_film_is_lost_with_any_of_its_volumes_and_districts_take_them_together() {
-        let ratio = |assumed: &Assumed| films_lost_in_a_year(4, 2, 3, assumed) / lost_in_a_year(4, 2, 3, assumed);
-        assert!((ratio(&ASSUMED) - VOLUMES_OF_A_FILM).abs() < 1e-6);
-        assert!((ratio(&Assumed { disks_lost: 0.0, districts_lost: 0.001, ..ASSUMED }) - 1.0).abs() < 1e-6);
+    fn the_nines_are_those_of_the_manual() {
+        for (scheme, districts, hours, nines) in
+            [("4+2", 3, 24.0, 5.7), ("4+2", 4, 64.0, 5.5), ("6+3", 3, 64.0, 5.2), ("8+4", 4, 24.0, 7.0)]
+        {
+            let found = of_volume(scheme.parse().unwrap(), districts, hours).unwrap();
+            assert!((found - nines).abs() < 0.05, "{scheme} over {districts}: {found}");
+        }
+    }
+
+    #[test]
+    fn an_impossible_volume_has_no_nines() {
+        for (districts, hours) in [(0, 24.0), (7, 24.0), (3, 0.0), (3, f64::INFINITY), (3, f64::NAN)] {
+            assert_eq!(of_volume("4+2".parse().unwrap(), districts, hours), None);
+        }
     }
 
     #[test]
