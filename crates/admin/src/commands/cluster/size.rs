@@ -1,0 +1,187 @@
+//! `strongroom cluster size`: the disks and lines that so many cameras need. It asks no cluster, and changes nothing.
+
+mod estimate;
+
+use clap::{Args, value_parser};
+use strongroom_client::Failure;
+use strongroom_i18n::{cell, fields, keys};
+use strongroom_terminal::session::Globals;
+use strongroom_types::{ErasureScheme, Message, message::MessageError, msg, quantity::ByteSize};
+
+use estimate::{Archive, City, Load};
+
+use crate::show;
+
+/// 10 EB, which 64 bits still count.
+const STORED_BYTES_MAX: f64 = 1e19;
+
+#[derive(Debug, Args)]
+pub(crate) struct Size {
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(1..=1_000_000))]
+    cameras: u32,
+    #[arg(long, value_name = "HOURS", value_parser = hours, default_value = "2")]
+    hours: f64,
+    #[arg(long, value_name = "RATE", value_parser = rate, default_value = "8mbit")]
+    bit_rate: u64,
+    #[arg(long, value_name = "DAYS", value_parser = value_parser!(u32).range(1..=36_600), default_value = "183")]
+    retention_days: u32,
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=1000), default_value = "3")]
+    districts: u16,
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(2..=10_000))]
+    nodes: Option<u16>,
+    #[arg(long, value_name = "SIZE", value_parser = disk_size, default_value = "16TB")]
+    disk_size: u64,
+    #[arg(long, value_name = "K+M", default_value = "4+2")]
+    scheme: ErasureScheme,
+    #[arg(long, value_name = "COUNT")]
+    span: Option<usize>,
+    #[arg(long, value_name = "RATE", value_parser = rate, default_value = "1gbit")]
+    line: u64,
+    #[arg(long, value_name = "KIND", value_enum, default_value = "none")]
+    archive: Archive,
+}
+
+impl Size {
+    pub(super) fn run(&self, globals: &Globals) -> Result<(), Failure> {
+        let city = self.city()?;
+        let City { nodes, span, .. } = city;
+        let (load, rebuild, nines) = (city.load(), city.rebuild(), city.nines());
+        let (daily_bytes, stored_bytes) = (whole(city.daily_bytes), whole(city.stored_bytes()));
+        let disks_per_node = whole(city.disks_per_node());
+        let disks = disks_per_node * nodes as u64;
+        let time = |hours: f64| cell::span(i64::try_from(whole(hours.ceil() * 3_600_000.0)).unwrap_or(i64::MAX));
+        let disk_rebuild = rebuild.map(|it| time(it.disk_hours));
+        let node_rebuild = rebuild.map(|it| time(it.node_hours));
+        let mut json = keys![
+            daily_bytes, stored_bytes, nodes, disks_per_node, disks, span, line_bits_per_s: self.line,
+            in_bits_per_s: whole(load.inward), out_bits_per_s: whole(load.outward), peak_bits_per_s: whole(load.peak),
+            line_suffices: rebuild.is_some(), line_suffices_at_peak: city.line > load.peak,
+            disk_rebuild_ms: disk_rebuild, node_rebuild_ms: node_rebuild, has_spare_node: city.has_spare_node(),
+            survives_a_district: city.survives_a_district(),
+        ]
+        .json();
+        json["nines"] = nines.map(|nines| (nines * 10.0).round() / 10.0).into();
+        let fields = fields![
+            footage_a_day: cell::size(daily_bytes), stored_with_parity: cell::size(stored_bytes), nodes, disks_per_node,
+            disks, districts_per_volume: span, each_line_in: rate_text(load.inward),
+            each_line_out: rate_text(load.outward), evening_peak: rate_text(load.peak), disk_rebuild, node_rebuild,
+            nines: nines.map(|nines| format!("{nines:.1}")),
+        ];
+        show::with_steps(globals.output(), &json, fields, notes(&city, load))
+    }
+
+    fn city(&self) -> Result<City, Failure> {
+        let (districts, shards) = (usize::from(self.districts), self.scheme.total());
+        let span_max = districts.min(shards);
+        let span = self.span.unwrap_or(span_max);
+        if !(1..=span_max).contains(&span) {
+            return Err(Failure::usage(msg!("sizing-span-invalid", districts, shards, span_max)));
+        }
+        let advised = districts * (shards.div_ceil(span) + 1);
+        let nodes = self.nodes.map_or(advised, usize::from);
+        let city = City {
+            daily_bytes: f64::from(self.cameras) * self.hours * 3600.0 * self.bit_rate as f64 / 8.0,
+            retention_days: self.retention_days.into(),
+            districts,
+            nodes,
+            disk_bytes: self.disk_size as f64,
+            scheme: self.scheme,
+            span,
+            line: self.line as f64,
+            archive: self.archive,
+        };
+        if !city.fits_a_volume() {
+            return Err(Failure::usage(msg!("sizing-nodes-too-few", nodes, shards, span))
+                .hint(msg!("hint-sizing-nodes", advised)));
+        }
+        if city.stored_bytes() > STORED_BYTES_MAX {
+            return Err(Failure::usage(msg!("sizing-too-large")));
+        }
+        Ok(city)
+    }
+}
+
+fn notes(city: &City, load: Load) -> Vec<Message> {
+    let line = rate_text(city.line);
+    let mut notes = vec![if city.line > load.peak {
+        msg!("sizing-line-suffices", line)
+    } else if city.line > load.outward {
+        msg!("sizing-line-full-at-peak", line)
+    } else {
+        msg!("sizing-line-too-slow", line)
+    }];
+    notes.extend((!city.has_spare_node()).then(|| msg!("sizing-no-spare-node")));
+    notes.extend((!city.survives_a_district()).then(|| msg!("sizing-district-not-survived")));
+    notes.push(match city.archive {
+        Archive::None => msg!("sizing-counts-uploads"),
+        Archive::OwnLine => msg!("sizing-counts-gathering"),
+        Archive::SameLine => msg!("sizing-counts-archive"),
+    });
+    notes
+}
+
+fn hours(text: &str) -> Result<f64, MessageError> {
+    let hours = text.parse::<f64>().ok();
+    hours.filter(|hours| (0.01..=24.0).contains(hours)).ok_or_else(|| msg!("hint-sizing-hours").into_error())
+}
+
+fn disk_size(text: &str) -> Result<u64, MessageError> {
+    let bytes = text.parse::<ByteSize>().ok().map(|size| size.0);
+    bytes
+        .filter(|bytes| (10_u64.pow(9)..=10_u64.pow(15)).contains(bytes))
+        .ok_or_else(|| msg!("hint-sizing-disk").into_error())
+}
+
+/// Bits a second, from `20mbit` or `1.5 Gbit/s`. The prefixes are those of a size.
+fn rate(text: &str) -> Result<u64, MessageError> {
+    let text = text.to_ascii_lowercase();
+    let size = text.strip_suffix("it").or_else(|| text.strip_suffix("it/s"));
+    let bits = size.and_then(|size| size.parse::<ByteSize>().ok()).map(|size| size.0);
+    bits.filter(|bits| (1000..=10_u64.pow(12)).contains(bits)).ok_or_else(|| msg!("hint-sizing-rate").into_error())
+}
+
+fn rate_text(bits_per_s: f64) -> String {
+    format!("{:.1} Mbit/s", bits_per_s / 1e6)
+}
+
+#[allow(clippy::cast_possible_truncation, reason = "a float has no `try_from`, and the cast saturates")]
+fn whole(amount: f64) -> u64 {
+    amount.round() as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Command, FromArgMatches};
+
+    use super::*;
+
+    fn city(options: &str) -> Option<City> {
+        let words = ["size", "--cameras", "25"].into_iter().chain(options.split_whitespace());
+        let matches = Size::augment_args(Command::new("size")).try_get_matches_from(words).ok()?;
+        Size::from_arg_matches(&matches).unwrap().city().ok()
+    }
+
+    #[test]
+    fn by_default_each_district_has_a_spare_node() {
+        let city = city("--line 1.5Gbit/s").unwrap();
+        assert_eq!((city.daily_bytes, city.nodes, city.span, city.line), (180e9, 9, 3, 1.5e9));
+    }
+
+    #[test]
+    fn impossible_figures_are_refused() {
+        for options in [
+            "--hours NaN",
+            "--hours 25",
+            "--line 0mbit",
+            "--line 20MB",
+            "--disk-size 0",
+            "--districts 0",
+            "--span 0",
+            "--span 4",
+            "--nodes 5",
+            "--bit-rate 1tbit --hours 24",
+        ] {
+            assert!(city(options).is_none(), "{options} was taken");
+        }
+    }
+}
