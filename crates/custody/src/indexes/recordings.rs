@@ -21,11 +21,12 @@ use crate::{
     item::{
         ITEMS,
         bytes::{CAUGHT_UP, CaughtUp, FILLED, Filled},
+        companion,
         derived::{COMPANIONS, DERIVED_ITEMS},
         recording::Recording,
     },
     keeping::{
-        self, KEEPING, RestrictionKind, TriggerRow,
+        self, KEEPING, KeepingRow, RestrictionKind, TriggerRow,
         hold::HOLDS_BY_ITEM,
         restriction::{TO_DECIDE, overwritten},
         shared::{self, ACTIVITIES_BY_ITEM, ACTIVITY_KEEPING, NAMED_BY_ACTIVITY, TRIGGERED_THROUGH},
@@ -45,6 +46,9 @@ const SOURCES: [(TableId, &[u8]); 5] = [
 
 /// A row of [`KEEPING`] takes all records of its item.
 const ROWS_PER_TICK: usize = 500;
+
+/// A restricted item counts as so many rows, because its companions are looked for among all items of its camera.
+const ROWS_PER_RESTRICTED: usize = 25;
 
 /// Whose protection a change to an item may alter.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,20 +83,28 @@ pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
         let (table, prefix) = SOURCES[usize::from(*source)];
         let mut page = decision.rows.scan(table, prefix.max(from), Bound::Unbounded, left)?;
         page.retain(|(key, _)| key.starts_with(prefix));
+        let mut last = None;
         for (key, value) in &page {
             if let Some(item) = key.first_chunk().filter(|_| table == KEEPING.id) {
                 overwritten::restore(decision, ItemId::new(*item))?;
+                if bears_on_reading(&keeping::read(&*decision.rows, ItemId::new(*item))?) {
+                    left = left.saturating_sub(ROWS_PER_RESTRICTED);
+                }
             }
             if table == ACTIVITY_KEEPING.id {
                 trace_triggers(decision, &ACTIVITY_KEEPING.decode(value)?.triggers)?;
             }
             touched.note(table, key, value)?;
+            left = left.saturating_sub(1);
+            if left == 0 {
+                last = Some(key);
+                break;
+            }
         }
-        left -= page.len();
-        at = match page.last() {
-            Some((last, _)) if left == 0 => Filled::Before(*source, [last.as_slice(), &[0]].concat().into()),
-            Some(_) | None if usize::from(*source) + 1 == SOURCES.len() => Filled::All,
-            Some(_) | None => Filled::Before(source + 1, Vec::new().into()),
+        at = match last {
+            Some(last) => Filled::Before(*source, [last.as_slice(), &[0]].concat().into()),
+            None if usize::from(*source) + 1 == SOURCES.len() => Filled::All,
+            None => Filled::Before(source + 1, Vec::new().into()),
         };
     }
     FILLED.write(decision.rows, (), &at);
@@ -139,14 +151,19 @@ impl Touched {
         }
         let (mut members, mut protected) = (BTreeSet::new(), BTreeSet::new());
         let (mut recording, mut is_decided) = (Recording::default(), false);
-        for (id, reach) in self.items {
+        for (id, mut reach) in self.items {
             if !recording.is_of(id) {
                 (recording, is_decided) = (Recording::of(rows, id)?, false);
-                members.extend(recording.members());
                 for member in recording.members() {
-                    let row = keeping::read(rows, member)?;
-                    is_decided |= row.restrictions.is_some() || row.last_restriction.is_some() || row.class.is_some();
+                    is_decided |= bears_on_reading(&keeping::read(rows, member)?);
                 }
+                while is_decided
+                    && reach != Reach::Nobody
+                    && let Some(grown) = companion::tie_ahead(rows, id, &recording)?
+                {
+                    (recording, reach) = (grown, Reach::Recording);
+                }
+                members.extend(recording.members());
             }
             let is_reached = |member: &ItemId| reach == Reach::Recording || (reach == Reach::Itself && *member == id);
             protected.extend(recording.stored().filter(|member| is_decided && is_reached(member)));
@@ -156,6 +173,10 @@ impl Touched {
         copies::follow(rows, &protected, now)?;
         holders::follow(rows, &protected)
     }
+}
+
+const fn bears_on_reading(row: &KeepingRow) -> bool {
+    row.restrictions.is_some() || row.last_restriction.is_some() || row.class.is_some()
 }
 
 /// Lists an item for what people have decided about it.

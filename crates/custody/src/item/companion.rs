@@ -3,7 +3,7 @@
 //! They belong together if camera, unit and the name before its ending are the same. Cameras use their names again, so the
 //! times must be near as well. If several films fit, the companion is tied to each: that protects too much, and never too little.
 
-use std::ops::Bound;
+use std::{collections::BTreeSet, ops::Bound};
 
 use strongroom_types::{
     ItemId, NameDigest, UnixMillis, limits,
@@ -14,12 +14,13 @@ use strongroom_types::{
 use crate::{
     base::{
         check::sha256,
+        scan,
         subtable::{Number, Subtable},
     },
     item::{
-        Description, ITEMS, derived,
+        Description, ITEMS, ItemRow, derived,
         index::{self, Indexed, Recorded},
-        recording::SAME_PARTS_MAX,
+        recording::{Recording, SAME_PARTS_MAX},
         trace,
     },
 };
@@ -51,10 +52,7 @@ pub(crate) fn tie(rows: &mut dyn Rows, id: ItemId, about: &Description, named: O
     let (own, is_companion) =
         (Recorded { item: id, start: about.recorded_start, end: about.recorded_end }, about.is_companion());
     NAMESAKES.write(rows, (name_of(about, is_companion), own.start, id), &own);
-    // A film may itself last a day.
-    let [first, last] = [-2, 2].map(|days| {
-        (NAMESAKES.number, name_of(about, !is_companion), own.start.plus_ms(days * APART_MS_MAX)).to_bytes()
-    });
+    let [first, last] = around(own.start).map(|at| (NAMESAKES.number, name_of(about, !is_companion), at).to_bytes());
     for (_, other) in rows.scan(NAMESAKES.table.id, &first, Bound::Excluded(&last), limits::PAGE_ROWS_MAX)? {
         let other = NAMESAKES.table.decode(&other)?;
         let (film, companion) = if is_companion { (other, own) } else { (own, other) };
@@ -69,12 +67,42 @@ pub(crate) fn tie(rows: &mut dyn Rows, id: ItemId, about: &Description, named: O
 /// Ties the next page of the items that earlier rules sealed. It reads the whole catalogue, so only companions wait for it.
 pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
     let page = index::next_page(rows, &FILED.table, &(FILED.number, ()))?;
-    for (id, item) in page {
-        for device in item.filed_before.iter().chain([&item.description.device]) {
-            tie(rows, id, &Description { device: device.clone(), ..item.as_sealed() }, None)?;
+    page.iter().try_for_each(|(id, item)| tie_older(rows, *id, item))
+}
+
+/// Ties the namesakes of a recording that cannot wait for [`catch_up`], and returns it if it has grown.
+///
+/// It reads the whole list of each camera, so it is only for the few recordings with a restriction or a class.
+pub(crate) fn tie_ahead(rows: &mut dyn Rows, id: ItemId, known: &Recording) -> Result<Option<Recording>, RowError> {
+    if FILED.read(rows, ())? == Some(Indexed::All) {
+        return Ok(None);
+    }
+    let mut tied = BTreeSet::new();
+    for member in known.stored() {
+        let Some(own) = ITEMS.read(rows, &member)?.map(|row| row.description) else { continue };
+        if own.device.is_desk() || tied.contains(&member) {
+            continue;
+        }
+        let [first, last] = around(own.recorded_start);
+        let of_camera = scan::values(&index::ITEMS_BY_DEVICE, rows, &(own.device.clone(), own.unit.clone()))?;
+        for near in of_camera.iter().filter(|other| (first..last).contains(&other.start)) {
+            if let Some(row) = ITEMS.read(rows, &near.item)?.filter(|row| stem(&row.description) == stem(&own)) {
+                tie_older(rows, near.item, &row)?;
+                tied.insert(near.item);
+            }
         }
     }
-    Ok(())
+    Ok(Some(Recording::of(rows, id)?).filter(|now| now.members().ne(known.members())))
+}
+
+fn tie_older(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    let mut devices = item.filed_before.iter().chain([&item.description.device]);
+    devices.try_for_each(|device| tie(rows, id, &Description { device: device.clone(), ..item.as_sealed() }, None))
+}
+
+/// The starts between which a namesake may fit. A film may itself last a day.
+fn around(start: UnixMillis) -> [UnixMillis; 2] {
+    [-2, 2].map(|days| start.plus_ms(days * APART_MS_MAX))
 }
 
 /// Done when the bytes of a stored companion come again. They make no new item, so this one stands beside the other film too.

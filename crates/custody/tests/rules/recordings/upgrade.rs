@@ -3,7 +3,7 @@
 use strongroom_custody::{
     base::rules::VERSION,
     indexes,
-    item::query::HoldQuery,
+    item::{ITEMS, query::HoldQuery},
     keeping::{
         self, RestrictItem,
         RestrictionKind::{NonDuty, PersonalInformation, SuspectedSecret},
@@ -11,7 +11,7 @@ use strongroom_custody::{
     search::Query,
 };
 use strongroom_profile::{derived::Method, inbox::Kind};
-use strongroom_types::Reason;
+use strongroom_types::{ItemId, Reason};
 
 use super::{
     dispose, film,
@@ -182,4 +182,24 @@ fn a_companion_without_a_film_stays_until_all_films_are_filed_by_name() {
     assert_eq!([1, 2, 3].map(|it| super::may_go(&cluster, it)), [true, true, false]);
     cluster.pass(1000);
     assert!(super::may_go(&cluster, 3));
+}
+
+#[test]
+fn a_restriction_does_not_wait_until_all_films_are_filed_by_name() {
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, [1, 3, 5, 7].into_iter().flat_map(|it| [film(it, it), super::loose(it + 1, it)]));
+    // Filing goes by id, so its first page has none of the above.
+    let mut filler = cluster.item(7);
+    filler.description.device = crate::fixture::id("desk");
+    let fillers = (1..=1000_u128).map(|number| ItemId::new(number.to_be_bytes()));
+    fillers.clone().for_each(|id| ITEMS.write(&mut cluster.rows, &id, &filler));
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    upgrade(&mut cluster);
+    fillers.for_each(|id| ITEMS.remove(&mut cluster.rows, &id));
+    restrict(&mut cluster, 3, NonDuty, "申请");
+    restrict(&mut cluster, 6, SuspectedSecret, "疑似");
+    assert_eq!([2, 4, 5, 8].map(|it| is_open(&cluster, it)), [false, false, false, true]);
+    assert_eq!(super::members(&cluster, 7), [7], "the others still wait");
+    cluster.pass(1000);
+    assert_eq!(super::members(&cluster, 7), [7, 8]);
 }
