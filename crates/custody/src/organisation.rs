@@ -11,6 +11,7 @@ pub mod genesis;
 pub mod help;
 pub(crate) mod lapsed;
 pub mod leave;
+pub mod lines;
 pub mod machines;
 pub mod maintenance;
 pub mod orphans;

@@ -846,6 +846,12 @@ declare! {
     /// Announces or ends the maintenance of nodes.
     490 NodeMaintenance "node.maintenance" [Ops]
         => 472 organisation::maintenance::{AnnounceMaintenance, announce} since 5;
+    /// Limits background work on a district's line, or removes the limit.
+    515 LineLimit "line.limit" [Ops]
+        => 512 organisation::lines::{LimitLine, limit} since 6;
+    /// Sets over how many districts a new volume spreads.
+    516 VolumeSpan "volume.span" [Ops]
+        => 513 organisation::lines::{SetSpan, set_span} in Box since 6;
     /// Records a jump of most voters' wall clocks.
     491 ClockJump "clock.jump" [];
     /// Records that an archive has new copies of items.

@@ -177,6 +177,9 @@ pub enum Command {
         #[n(1)]
         to: NodeId,
     },
+    /// Sets over how many districts a new volume spreads; none for as many as possible.
+    #[n(47)]
+    SetSpan(#[n(0)] Option<u32>),
 }
 
 impl Command {
@@ -211,6 +214,7 @@ impl Command {
             | Self::AdoptSlots(_) => 1,
             Self::DropRepairs { .. } | Self::AbandonVolume(_) | Self::ReviveVolume(_) | Self::TransferDisk { .. } => 3,
             Self::AdvanceReencoding(..) | Self::CountReencoded(..) => 5,
+            Self::SetSpan(_) => 6,
         }
     }
 }

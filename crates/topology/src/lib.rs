@@ -21,10 +21,12 @@ pub mod losses;
 pub mod moves;
 pub mod name;
 pub mod narrow;
+pub mod nines;
 pub mod read;
 pub mod rebalance;
 pub mod row;
 pub mod scrubs;
+pub mod span;
 pub mod unreachable;
 pub mod voters;
 
@@ -115,6 +117,7 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::ReviveVolume(volume) => losses::revive(rows, *volume),
         Command::AdvanceReencoding(volume, stage) => narrow::advance(rows, *volume, *stage),
         Command::CountReencoded(volume, bytes) => narrow::count(rows, *volume, *bytes),
+        Command::SetSpan(districts) => span::set(rows, *districts),
         Command::TransferDisk { disk, to } => losses::transfer_disk(rows, *disk, *to),
     };
     outcome::split(outcome)

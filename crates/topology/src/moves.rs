@@ -31,6 +31,7 @@ use crate::{
         CLASSES, ClassRow, DISK_USE, DiskState, LEFT, LeftPlace, META, MOVES, MoveCause, MoveRow, NODES, NodeRow,
         NodeState, OLD_PLACES, REBALANCE, Slot, VOLUMES, VolumeRow,
     },
+    span,
     unreachable::Lost,
     volumes,
 };
@@ -43,11 +44,12 @@ pub const MOVES_MAX: usize = 64;
 pub(crate) struct Standing {
     nodes: Vec<NodeRow>,
     lost: Lost,
+    pub(crate) has_span: bool,
 }
 
 impl Standing {
     pub(crate) fn read(rows: &dyn Rows) -> Result<Self, RowError> {
-        Ok(Self { nodes: read::nodes(rows)?, lost: Lost::read(rows)? })
+        Ok(Self { nodes: read::nodes(rows)?, lost: Lost::read(rows)?, has_span: span::read(rows)?.is_some() })
     }
 
     pub(crate) fn nodes(&self) -> &[NodeRow] {
@@ -130,7 +132,14 @@ impl Standing {
         }
         let elsewhere = |slot: ShardIndex, may_break: bool| {
             let position = usize::from(slot.0);
-            let leaving = Leaving { volume, position, places: &places, promise: class.promise, may_break };
+            let leaving = Leaving {
+                volume,
+                position,
+                places: &places,
+                promise: class.promise,
+                may_break,
+                has_span: self.has_span,
+            };
             candidates.elsewhere(&leaving, load)
         };
         let (to_go, is_broken) = (self.to_go(volume), !self.keeps(class, volume, |_| true));

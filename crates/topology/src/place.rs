@@ -14,6 +14,7 @@ use crate::{
     command::DiskSpace,
     durability::{self, DurabilityPolicy},
     row::{ClassRow, DiskRow, DiskState, DiskUseRow, NodeRow, NodeState, Slot, VolumeRow},
+    span,
 };
 
 /// Names in a refusal's remedy, beyond which the rest is counted.
@@ -51,12 +52,7 @@ impl<'a> Candidates<'a> {
 
     /// The widest scheme of the class that they can carry and that keeps its promise; none if even 1+m does not fit.
     pub(crate) fn widest(&self, class: &ClassRow) -> Option<ErasureScheme> {
-        let slots_max: usize = match class.promise {
-            DurabilityPolicy::SurviveNode => self.count(),
-            DurabilityPolicy::SurviveDistrict => {
-                self.by_district().values().map(|nodes| nodes.len().min(class.widest.parity())).sum()
-            }
-        };
+        let slots_max: usize = self.by_district().values().map(|nodes| class.room(nodes.len())).sum();
         let data = class.widest.data().min(slots_max.saturating_sub(class.widest.parity()));
         let data = u8::try_from(data).expect("at most 16");
         let parity = u8::try_from(class.widest.parity()).expect("at most 4");
@@ -77,8 +73,31 @@ impl<'a> Candidates<'a> {
             .collect()
     }
 
-    /// The place to which a slot of a volume goes. Promise first; then another disk of the same node, which costs no network; then
-    /// the district with the fewest slots, then load.
+    /// Whether one of their districts has no slot in these volumes.
+    pub(crate) fn lack_a_district(&self, open: &[VolumeRow]) -> bool {
+        self.by_district().values().any(|nodes| slots_on(nodes, open) == 0)
+    }
+
+    /// Those in the districts that the next volume takes under a span: the districts with the fewest open slots for
+    /// each node, then the least loaded. One that has no open slot is among them, however small it is.
+    pub(crate) fn within(
+        &self,
+        span: u32,
+        (class, scheme): (&ClassRow, ErasureScheme),
+        open: &[VolumeRow],
+        load: &Load,
+    ) -> Self {
+        let mut districts: Vec<_> = self.by_district().into_values().collect();
+        districts.sort_by_cached_key(|nodes| {
+            (slots_on(nodes, open) * crate::NODES_MAX / nodes.len(), DistrictQueue::new(nodes, self.avoid, load).rank())
+        });
+        let rooms: Vec<_> = districts.iter().map(|nodes| class.room(nodes.len())).collect();
+        let picked = span::pick(&rooms, usize::from(self.lack_a_district(open)), span, scheme.total());
+        Self { nodes: picked.into_iter().flat_map(|index| &districts[index]).copied().collect(), avoid: self.avoid }
+    }
+
+    /// The place to which a slot of a volume goes. Promise first; then, under a span, the volume's districts; then another
+    /// disk of the same node, which costs no network; then the district with the fewest slots, then load.
     pub(crate) fn elsewhere(&self, leaving: &Leaving<'_>, load: &Load) -> Option<Slot> {
         let (before, rest) = leaving.places.split_at(leaving.position);
         let others = || before.iter().chain(&rest[1..]);
@@ -99,7 +118,15 @@ impl<'a> Candidates<'a> {
             let is_kept = durability::meets(leaving.promise, leaving.volume.scheme, &places, &vec![true; places.len()]);
             let neighbours = others().filter(|(_, district)| *district == node.district).count();
             let is_possible = is_kept || leaving.may_break || is_crowded && neighbours < parity;
-            is_possible.then_some((!is_kept, node.id != from.node, neighbours, disk_load, Slot { node: node.id, disk }))
+            let strays = is_kept && leaving.strays_to(&node.district);
+            is_possible.then_some((
+                !is_kept,
+                strays,
+                node.id != from.node,
+                neighbours,
+                disk_load,
+                Slot { node: node.id, disk },
+            ))
         };
         self.nodes.iter().filter_map(place).min().map(|(.., to)| to)
     }
@@ -120,11 +147,12 @@ impl<'a> Candidates<'a> {
         let mut places = leaving.places.to_vec();
         places[leaving.position] = (node.id, node.district.clone());
         others().all(|(other, _)| *other != node.id)
+            && !leaving.strays_to(&node.district)
             && in_district(&node.district) <= in_district(&rest[0].1)
             && durability::meets(leaving.promise, leaving.volume.scheme, &places, &vec![true; places.len()])
     }
 
-    fn by_district(&self) -> BTreeMap<&'a DistrictName, Vec<&'a NodeRow>> {
+    pub(crate) fn by_district(&self) -> BTreeMap<&'a DistrictName, Vec<&'a NodeRow>> {
         let mut districts: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for node in &self.nodes {
             districts.entry(&node.district).or_default().push(*node);
@@ -142,6 +170,18 @@ pub(crate) struct Leaving<'a> {
     pub(crate) promise: DurabilityPolicy,
     /// Whether a place will do with which the volume does not keep its promise.
     pub(crate) may_break: bool,
+    pub(crate) has_span: bool,
+}
+
+impl Leaving<'_> {
+    /// Whether a span is set and the volume has no slot in this district.
+    fn strays_to(&self, district: &DistrictName) -> bool {
+        self.has_span && self.places.iter().all(|(_, own)| own != district)
+    }
+}
+
+fn slots_on(nodes: &[&NodeRow], volumes: &[VolumeRow]) -> usize {
+    volumes.iter().flat_map(|volume| &volume.slots).filter(|slot| nodes.iter().any(|node| node.id == slot.node)).count()
 }
 
 /// A disk's load, in order of importance: open volumes share its bandwidth now, bytes its space.

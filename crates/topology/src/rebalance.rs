@@ -149,6 +149,7 @@ struct Lying {
 /// How full disks are, and what could go from one to another.
 struct Level<'a> {
     candidates: Candidates<'a>,
+    has_span: bool,
     disks: BTreeMap<DiskId, Disk>,
     volumes: Vec<Lying>,
     /// Slots on each disk, the largest first.
@@ -182,8 +183,13 @@ impl<'a> Level<'a> {
             let disk = Disk { place, bytes: load.bytes(place.disk), total, free: load.free(place.disk) };
             (total > 0).then_some((place.disk, disk))
         };
-        let mut level =
-            Self { candidates, disks: places.filter_map(disk).collect(), volumes: Vec::new(), slots: BTreeMap::new() };
+        let mut level = Self {
+            candidates,
+            has_span: standing.has_span,
+            disks: places.filter_map(disk).collect(),
+            volumes: Vec::new(),
+            slots: BTreeMap::new(),
+        };
         let under_way = moves::under_way(rows)?;
         let kept_below = META.read(rows, &())?.and_then(|meta| meta.kept_below);
         read::each_volume(rows, |row| {
@@ -245,7 +251,14 @@ impl<'a> Level<'a> {
     fn may(&self, volume: usize, slot: ShardIndex, to: &Disk) -> bool {
         let Lying { row, places, class } = &self.volumes[volume];
         let position = usize::from(slot.0);
-        let leaving = Leaving { volume: row, position, places, promise: class.promise, may_break: false };
+        let leaving = Leaving {
+            volume: row,
+            position,
+            places,
+            promise: class.promise,
+            may_break: false,
+            has_span: self.has_span,
+        };
         self.candidates.may_spread(&leaving, &to.place)
     }
 

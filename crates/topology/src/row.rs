@@ -147,6 +147,16 @@ pub struct ClassRow {
     pub widest: ErasureScheme,
 }
 
+impl ClassRow {
+    /// The slots of one volume that a district with so many nodes may hold.
+    pub(crate) fn room(&self, nodes: usize) -> usize {
+        match self.promise {
+            DurabilityPolicy::SurviveNode => nodes,
+            DurabilityPolicy::SurviveDistrict => nodes.min(self.widest.parity()),
+        }
+    }
+}
+
 /// Where one shard of every chunk of a volume lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
 pub struct Slot {
@@ -420,6 +430,13 @@ pub(crate) struct MetaRow {
     /// Since the cluster began anew: places that volumes below this one leave are kept.
     #[n(1)]
     pub kept_below: Option<VolumeId>,
+    /// Over how many districts a new volume spreads; none for as many as possible.
+    #[n(2)]
+    pub span: Option<u32>,
+}
+
+impl MetaRow {
+    pub(crate) const FIRST: Self = Self { next_volume: VolumeId(1), kept_below: None, span: None };
 }
 
 named! {

@@ -9,6 +9,7 @@ mod orphans;
 mod rebalance;
 mod scrubs;
 mod shapes;
+mod spans;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -26,6 +26,7 @@ use crate::{
         CLASSES, ClassRow, CloseReason, DISK_USE, DiskUseRow, META, MOVES, MetaRow, MoveRow, NODES, OPEN_VOLUMES, Slot,
         VOLUMES, VolumeRow, VolumeState,
     },
+    span,
     unreachable::Lost,
 };
 
@@ -36,6 +37,7 @@ const EPOCHS_UNKNOWN_MAX: u32 = 1 << 16;
 
 /// Answers with the open volumes that new chunks can go to: all of the widest scheme that the reachable nodes can
 /// carry, as many as those nodes can carry side by side. Repeating it with the same nodes opens nothing more.
+/// With a span, there are also enough of them for every district to have a slot.
 ///
 /// `whole` asks for volumes of 1+m instead: a chunk of a few KiB takes as much of the disks there as cut, and half the calls
 /// and syncs. They stand open beside the others.
@@ -53,10 +55,16 @@ pub(crate) fn ensure(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, wh
     let (mut fitting, others): (Vec<_>, Vec<_>) = read::open_volumes(rows, name)?
         .into_iter()
         .partition(|volume| volume.scheme == scheme && volume.slots.iter().all(|slot| candidates.hold(slot)));
-    if fitting.len() < wanted {
+    let span = span::read(rows)?;
+    let are_too_few = |fitting: &[VolumeRow]| {
+        fitting.len() < wanted
+            || span.is_some() && fitting.len() < OPEN_VOLUMES_WANTED_MAX && candidates.lack_a_district(fitting)
+    };
+    if are_too_few(&fitting) {
         let mut load = Load::new(&read::all(&DISK_USE, rows, &())?, &read::open_volumes_of_all_classes(rows)?);
-        while fitting.len() < wanted {
-            let slots = candidates.choose(scheme, &load);
+        while are_too_few(&fitting) {
+            let near = span.map(|span| candidates.within(span, (&class, scheme), &fitting, &load));
+            let slots = near.as_ref().unwrap_or(&candidates).choose(scheme, &load);
             let opened = open(rows, &class, scheme, slots)?;
             load.add(&opened);
             fitting.push(opened);
@@ -191,7 +199,7 @@ fn open(
     scheme: ErasureScheme,
     mut slots: Vec<Slot>,
 ) -> Result<VolumeRow, RowError> {
-    let meta = META.read(rows, &())?.unwrap_or(MetaRow { next_volume: VolumeId(1), kept_below: None });
+    let meta = META.read(rows, &())?.unwrap_or(MetaRow::FIRST);
     // Reads ask the data slots first: each volume starts elsewhere, so that no node only ever holds parity.
     let start = meta.next_volume.0 % u64::try_from(slots.len()).expect("at most 20 slots");
     slots.rotate_left(usize::try_from(start).expect("less than 20"));
@@ -218,9 +226,9 @@ fn open(
 /// the next numbers, so none of these is given. And what they wrote may lie where volumes of before have their slots, so these places are
 /// not erased when a slot goes elsewhere.
 pub(crate) fn begin_anew(rows: &mut dyn Rows) -> Outcome {
-    let meta = META.read(rows, &())?.unwrap_or(MetaRow { next_volume: VolumeId(1), kept_below: None });
+    let meta = META.read(rows, &())?.unwrap_or(MetaRow::FIRST);
     let next_volume = VolumeId(meta.next_volume.0 + VOLUMES_LEFT_OUT);
-    META.write(rows, &(), &MetaRow { next_volume, kept_below: Some(next_volume) });
+    META.write(rows, &(), &MetaRow { next_volume, kept_below: Some(next_volume), ..meta });
     // Their slots may have moved since, and a disk refuses shards for a place that was released.
     for volume in read::open_volumes_of_all_classes(rows)? {
         close_row(rows, volume, CloseReason::Superseded)?;

@@ -353,6 +353,12 @@ named! {
         510 Provider = "provider",
         /// An account at that provider.
         511 Account = "account",
+        /// The limit of background work on a line.
+        512 BitsPerSecondMax = "bits_per_second_max",
+        /// When it applies, in Beijing time.
+        513 HoursOfDay = "hours_of_day",
+        /// Over how many districts a new volume spreads.
+        514 DistrictCount = "district_count",
     }
 }
 

@@ -18,6 +18,7 @@ pub(crate) enum Number {
     RestrictionsToDecide = 6,
     NamesakesFiled = 7,
     TriggeredThrough = 8,
+    LineLimits = 9,
 }
 
 pub(crate) struct Subtable<K, V> {

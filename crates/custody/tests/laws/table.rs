@@ -180,7 +180,7 @@ impl Name {
             | Self::ApproveKeys | Self::WithdrawKeys | Self::StepKeys | Self::ChangeMachine | Self::ApplyPlan
             | Self::ProposeNode | Self::ApproveNode | Self::WithdrawNode | Self::NoteCertificate | Self::NoteAuthorities
             | Self::SetWitness | Self::NoteWitness | Self::SetTimeAuthority | Self::StampCheckpoint
-            | Self::AnnounceMaintenance => return None,
+            | Self::AnnounceMaintenance | Self::LimitLine | Self::SetSpan => return None,
             // They need shards, backups or archives, which this world lacks.
             Self::ReleaseSlots | Self::RestoreCluster | Self::ReturnNode | Self::BeginBackup | Self::FinishBackup
             | Self::ForgetFolder | Self::NoteLoss | Self::RecoverChunks | Self::WriteOff | Self::ResumeDisposal

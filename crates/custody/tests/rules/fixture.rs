@@ -716,6 +716,8 @@ fn act_of(command: &Command) -> Act {
         Command::AdvanceClock(_) => Act::ClockAdvance,
         Command::SteerScrub(_) => Act::ScrubSteer,
         Command::AnnounceMaintenance(_) => Act::NodeMaintenance,
+        Command::LimitLine(_) => Act::LineLimit,
+        Command::SetSpan(_) => Act::VolumeSpan,
         Command::BeginBackup(_) => Act::BackupBegin,
         Command::FinishBackup(_) => Act::BackupFinish,
         Command::ForgetFolder(_) => Act::BackupForget,

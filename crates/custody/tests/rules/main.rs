@@ -74,6 +74,7 @@ mod units;
 mod visits;
 
 mod admissions;
+mod lines;
 mod machines;
 mod names;
 mod orphans;

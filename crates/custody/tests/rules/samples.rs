@@ -296,6 +296,8 @@ pub(crate) fn written_out() -> Vec<Command> {
             reason: "new fans".to_owned(),
             unknown: None,
         }),
+        crate::lines::limit("d1", Some(20_000_000)),
+        crate::lines::span(None),
         Command::SteerScrub(SteerScrub { rest_ms: 1000, reason: "a move of racks".to_owned() }),
         Command::BeginBackup(BeginBackup { folder: id("f1"), place: "desk:/srv/backup".to_owned(), keep_ms: 1000 }),
         Command::FinishBackup(FinishBackup { holds_older: false, folder: id("f1"), begun: RecordSeq(3) }),

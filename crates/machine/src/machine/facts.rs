@@ -1,6 +1,8 @@
 //! Completes a custody command, before it is decided, with facts that custody cannot know: disks and replicas, voters,
 //! node keys, and shards whose slots have moved meanwhile.
 
+use std::collections::BTreeSet;
+
 use strongroom_custody::{
     Actor,
     base::{
@@ -20,6 +22,7 @@ use strongroom_custody::{
     organisation::disk_transfer::TransferDisk,
     organisation::{
         admission::{self, ApproveNode, Candidate, ProposeNode},
+        lines::{LimitLine, SetSpan},
         machines::ChangeMachine,
         maintenance::AnnounceMaintenance,
         orphans::AdoptOrphans,
@@ -78,6 +81,14 @@ pub(super) fn filled_in(
         let living = living(rows)?;
         let unknown = told.nodes.iter().copied().find(|node| living.iter().all(|row| row.id != *node));
         return Ok(Ok(Some(AnnounceMaintenance { unknown, ..told.clone() }.into())));
+    }
+    if let Of::LimitLine(told) = command {
+        let known: BTreeSet<_> = living(rows)?.into_iter().map(|node| node.district).collect();
+        return Ok(Ok(Some(LimitLine { known: known.into_iter().collect(), ..told.clone() }.into())));
+    }
+    if let Of::SetSpan(told) = command {
+        let impossible = topology::apply(&mut Overlay::new(rows), &topology::Command::SetSpan(told.districts))?.err();
+        return Ok(Ok(Some(Box::new(SetSpan { impossible, ..(**told).clone() }).into())));
     }
     if let Of::ApplyPlan(told) = command {
         let impossible = match &told.impossible {

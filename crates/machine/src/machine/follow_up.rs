@@ -79,6 +79,11 @@ pub(super) fn follow_up(
     {
         return Err(RowError::Corrupt { table: "nodes", detail: refusal.to_string() });
     }
+    if let strongroom_custody::Command::SetSpan(span) = command
+        && let Err(refusal) = topology::apply(rows, &topology::Command::SetSpan(span.districts))?
+    {
+        return Err(RowError::Corrupt { table: "volumes", detail: refusal.to_string() });
+    }
     if let strongroom_custody::Command::AdoptOrphans(adopted) = command
         && !orphans::awaits_second(rows, Act::OrphanAdopt)?
         && let Err(refusal) = topology::apply(rows, &topology::Command::AdoptSlots(adopted.slots.clone()))?

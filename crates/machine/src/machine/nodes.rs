@@ -195,6 +195,7 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
             (!crate::reencoding::is_due(rows, *volume, *stage)?).then(|| narrow::not_due(*volume))
         }
         topology::Command::DropRepairs { .. } => refusal(msg!("volume-change-follows-loss"), Message::none()),
+        topology::Command::SetSpan(_) => refusal(msg!("span-set-by-operators"), Message::none()),
         topology::Command::TransferDisk { .. } => refusal(msg!("disk-transfer-needs-two-people"), Message::none()),
         topology::Command::AdoptSlots(_) => refusal(msg!("orphan-decision-needs-two-people"), Message::none()),
         topology::Command::RestoreCluster => refusal(msg!("restore-decision-needs-two-people"), Message::none()),
@@ -297,6 +298,7 @@ pub(super) const fn is_recorded(command: &topology::Command) -> bool {
         | topology::Command::AbandonVolume(_)
         | topology::Command::ReviveVolume(_)
         | topology::Command::TransferDisk { .. }
+        | topology::Command::SetSpan(_)
         // A node that reports nonsense must not be able to fill the ledger with it.
         | topology::Command::NoteShardFault(_)
         | topology::Command::SettleRepairs(_)

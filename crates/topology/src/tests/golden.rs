@@ -85,8 +85,9 @@ fn rows_have_these_bytes() {
         &DiskUseRow { disk: DiskId::new([0xd1; 16]), volumes: 2, closed_bytes: 300 },
         "8350d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d10219012c",
     );
-    check(&MetaRow { next_volume: VolumeId(8), kept_below: None }, "8108");
-    check(&MetaRow { next_volume: VolumeId(8), kept_below: Some(VolumeId(7)) }, "820807");
+    check(&MetaRow { next_volume: VolumeId(8), ..MetaRow::FIRST }, "8108");
+    check(&MetaRow { next_volume: VolumeId(8), kept_below: Some(VolumeId(7)), span: None }, "820807");
+    check(&MetaRow { span: Some(3), ..MetaRow::FIRST }, "8301f603");
 }
 
 #[test]
@@ -97,7 +98,7 @@ fn keys_sort_as_their_ids_and_tables_keep_their_numbers() {
     OPEN_VOLUMES.write(&mut store, &(class_name(), VolumeId(7)), &VolumeId(7));
     let used = DiskUseRow { disk: slot().disk, volumes: 1, closed_bytes: 0 };
     DISK_USE.write(&mut store, &(NodeId(1), slot().disk), &used);
-    META.write(&mut store, &(), &MetaRow { next_volume: VolumeId(8), kept_below: None });
+    META.write(&mut store, &(), &MetaRow { next_volume: VolumeId(8), ..MetaRow::FIRST });
     let keys: Vec<String> = store
         .iter()
         .map(|(table, key, _)| format!("{} {}", table.0, key.iter().map(|b| format!("{b:02x}")).collect::<String>()))
