@@ -21,6 +21,7 @@ pub mod uplink;
 
 mod data;
 mod history;
+mod lines;
 mod ports;
 mod random;
 mod wait;

@@ -1,4 +1,4 @@
-//! Faults between the nodes of a cluster: delay, loss, silence and resets, for each pair of nodes and each direction.
+//! Faults between the nodes of a cluster: delay, loss, slow lines, silence and resets, for each pair and each direction.
 //!
 //! Every connection between nodes goes through a relay in this process. Each node's `[peer-addresses]` name a port of the
 //! relay for each other node, so that a fault can be between two nodes and affect no others. It needs no root.
@@ -9,13 +9,13 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{ReadHalf, WriteHalf};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 
@@ -25,6 +25,11 @@ use crate::random::Random;
 const PIECE_BYTES: usize = 64 << 10;
 /// So many pieces may be on their way in one direction of a connection.
 const PIECES: usize = 64;
+/// Connections take turns on a [`Line`] with so much each.
+const TURN_BYTES: usize = 4 << 10;
+/// Left to itself, the kernel would acknowledge megabytes that have yet to cross a [`Line`].
+const RECEIVE_BUFFER_BYTES: u32 = 64 << 10;
+const BACKLOG: u32 = 1024;
 /// TCP sends again after this long at least.
 const RETRANSMISSION: Duration = Duration::from_millis(200);
 
@@ -49,8 +54,39 @@ pub enum Link {
     Firewalled,
 }
 
-/// The links that are not open, by sender and receiver.
-type Links = BTreeMap<(String, String), Link>;
+/// One direction of a slow line, which all connections over it share.
+#[derive(Debug)]
+pub struct Line {
+    bytes_per_second: u64,
+    free_at: Mutex<Instant>,
+    carried_bytes: AtomicU64,
+}
+
+impl Line {
+    /// Bytes that have crossed it, those of TLS included.
+    #[must_use]
+    pub fn carried_bytes(&self) -> u64 {
+        self.carried_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Returns when so many bytes have crossed, behind those that wait already.
+    async fn cross(&self, bytes: u64) {
+        let crossed_at = {
+            let mut free_at = self.free_at.lock().expect("nobody panics with the lock");
+            *free_at = Instant::now().max(*free_at) + Duration::from_micros(bytes * 1_000_000 / self.bytes_per_second);
+            *free_at
+        };
+        sleep_until(crossed_at).await;
+        self.carried_bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+}
+
+/// The links that are not open, and those that lead over a slow line, by sender and receiver.
+#[derive(Debug, Default)]
+struct Links {
+    states: BTreeMap<(String, String), Link>,
+    lines: BTreeMap<(String, String), Arc<Line>>,
+}
 
 /// The network between the nodes of a cluster. Faults end with the value, and so do all connections.
 pub struct Network {
@@ -102,12 +138,16 @@ impl Network {
             .enable_all()
             .build()
             .expect("a runtime for the relay");
-        Self { runtime, links: watch::Sender::new(Links::new()), connections: Arc::default() }
+        Self { runtime, links: watch::Sender::new(Links::default()), connections: Arc::default() }
     }
 
     /// Listens for connections of the node `from` to the node `to`, which is at `behind`. Answers where it listens.
     fn relay(&self, from: &str, to: &str, behind: SocketAddr) -> SocketAddr {
-        let listener = self.runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("a free port");
+        let listener = self.runtime.block_on(async {
+            let socket = socket();
+            socket.bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("a free port");
+            socket.listen(BACKLOG).expect("listens")
+        });
         let at = listener.local_addr().expect("an address");
         let (from, to) = (from.to_owned(), to.to_owned());
         let (links, connections) = (self.links.clone(), Arc::clone(&self.connections));
@@ -123,11 +163,16 @@ impl Network {
 
     /// Sets the links that lead from each of these nodes to each of those, one way.
     pub fn set(&self, from: &[&str], to: &[&str], link: Link) {
-        self.links.send_modify(|links| {
-            for (from, to) in from.iter().flat_map(|from| to.iter().map(move |to| (from, to))) {
-                links.insert(((*from).to_owned(), (*to).to_owned()), link);
-            }
-        });
+        self.links.send_modify(|links| links.states.extend(pairs(from, to).into_iter().map(|pair| (pair, link))));
+    }
+
+    /// Leads all that these nodes send to those over one slow line. The state of each link applies too.
+    pub fn limit(&self, from: &[&str], to: &[&str], bytes_per_second: u64) -> Arc<Line> {
+        let line =
+            Arc::new(Line { bytes_per_second, free_at: Mutex::new(Instant::now()), carried_bytes: AtomicU64::new(0) });
+        let over_it = pairs(from, to).into_iter().map(|pair| (pair, Arc::clone(&line)));
+        self.links.send_modify(|links| links.lines.extend(over_it));
+        line
     }
 
     /// Sets the links between each of these nodes and each of those, both ways.
@@ -136,9 +181,9 @@ impl Network {
         self.set(those, these, link);
     }
 
-    /// Opens every link.
+    /// Opens every link, and lifts every limit.
     pub fn heal(&self) {
-        self.links.send_modify(Links::clear);
+        self.links.send_modify(|links| *links = Links::default());
     }
 
     /// How many connections nodes have made so far.
@@ -154,6 +199,16 @@ impl std::fmt::Debug for Network {
     }
 }
 
+fn pairs(from: &[&str], to: &[&str]) -> Vec<(String, String)> {
+    from.iter().flat_map(|from| to.iter().map(move |to| ((*from).to_owned(), (*to).to_owned()))).collect()
+}
+
+fn socket() -> TcpSocket {
+    let socket = TcpSocket::new_v4().expect("a socket");
+    socket.set_recv_buffer_size(RECEIVE_BUFFER_BYTES).expect("a buffer");
+    socket
+}
+
 /// One direction of a connection.
 struct Way {
     key: (String, String),
@@ -167,7 +222,11 @@ impl Way {
     }
 
     fn now(&self) -> Link {
-        self.links.borrow().get(&self.key).copied().unwrap_or_default()
+        self.links.borrow().states.get(&self.key).copied().unwrap_or_default()
+    }
+
+    fn line(&self) -> Option<Arc<Line>> {
+        self.links.borrow().lines.get(&self.key).cloned()
     }
 
     /// How much later the next piece comes.
@@ -183,12 +242,12 @@ impl Way {
     async fn speaks(&mut self) {
         let key = self.key.clone();
         // Where the network is gone, so is this task.
-        let _ = self.links.wait_for(|links| links.get(&key) != Some(&Link::Silent)).await;
+        let _ = self.links.wait_for(|links| links.states.get(&key) != Some(&Link::Silent)).await;
     }
 
     /// Returns when connections of this way break.
     async fn breaks(mut links: watch::Receiver<Links>, key: (String, String), by: &[Link]) {
-        if links.wait_for(|links| links.get(&key).is_some_and(|link| by.contains(link))).await.is_err() {
+        if links.wait_for(|links| links.states.get(&key).is_some_and(|link| by.contains(link))).await.is_err() {
             std::future::pending::<()>().await;
         }
     }
@@ -203,7 +262,7 @@ async fn carry(mut client: TcpStream, behind: SocketAddr, (there, back): (Way, W
             tokio::select! { () = there => (), () = back => () }
         }
     };
-    let Ok(mut server) = TcpStream::connect(behind).await else {
+    let Ok(mut server) = socket().connect(behind).await else {
         reset(&client);
         return;
     };
@@ -233,9 +292,17 @@ async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: Way) {
         let mut way = way;
         let mut last = Instant::now();
         loop {
-            let mut piece = vec![0; PIECE_BYTES];
+            if from.peek(&mut [0]).await.is_err() {
+                return;
+            }
+            // The line is looked up only now, because it may have changed while the connection was idle.
+            let line = way.line();
+            let mut piece = vec![0; if line.is_some() { TURN_BYTES } else { PIECE_BYTES }];
             let Ok(length @ 1..) = from.read(&mut piece).await else { return };
             piece.truncate(length);
+            if let Some(line) = line {
+                line.cross(length as u64).await;
+            }
             last = last.max(Instant::now() + way.delay());
             if queue.send((last, piece)).await.is_err() {
                 return;
@@ -357,6 +424,21 @@ mod tests {
         }
         (0..8).for_each(|_| hear(&mut a));
         assert!(start.elapsed() < DELAY * 3, "{:?}", start.elapsed());
+    }
+
+    #[test]
+    fn connections_share_a_slow_line_until_it_is_healed() {
+        let stage = Stage::new();
+        let (mut a, mut b) = (stage.call("a"), stage.call("b"));
+        let line = stage.network.limit(&["a", "b"], &["s"], 8);
+        let start = std::time::Instant::now();
+        a.write_all(b"word").expect("sends");
+        round_trip(&mut b);
+        hear(&mut a);
+        assert!(start.elapsed() >= Duration::from_secs(1));
+        stage.network.heal();
+        round_trip(&mut a);
+        assert_eq!(line.carried_bytes(), 8);
     }
 
     #[test]

@@ -18,6 +18,8 @@ use serde_json::Value;
 use crate::cluster::{Cluster, Shape};
 use crate::data;
 use crate::history::History;
+use crate::lines::BadLine;
+use crate::network::Network;
 use crate::powercut::Loss;
 use crate::random::Random;
 use crate::shim::{Rule, Shim};
@@ -44,6 +46,7 @@ enum Fault {
     CutAll(Loss),
     CutOne(usize, Loss),
     KillClient(usize),
+    Line(BadLine),
 }
 
 impl Fault {
@@ -111,6 +114,25 @@ pub fn play(
     binary: &Path,
     seed: u64,
     range: std::ops::RangeInclusive<u64>,
+    tell: impl FnMut(u64, &Report),
+) -> Result<Summary, Failed> {
+    play_on(|| Stage::new(binary), seed, range, tell)
+}
+
+/// As [`play`], where each fault is a district's line that is slow, full, or bad in one direction.
+pub fn play_lines(
+    binary: &Path,
+    seed: u64,
+    range: std::ops::RangeInclusive<u64>,
+    tell: impl FnMut(u64, &Report),
+) -> Result<Summary, Failed> {
+    play_on(|| Stage::with_network(binary), seed, range, tell)
+}
+
+fn play_on(
+    new_stage: impl Fn() -> Stage,
+    seed: u64,
+    range: std::ops::RangeInclusive<u64>,
     mut tell: impl FnMut(u64, &Report),
 ) -> Result<Summary, Failed> {
     let mut summary = Summary::default();
@@ -119,7 +141,7 @@ pub fn play(
         let played = catch_unwind(AssertUnwindSafe(|| {
             if stage.as_ref().is_none_or(|stage| stage.rounds == ROUNDS_OF_A_CLUSTER) {
                 stage = None;
-                stage = Some(Stage::new(binary));
+                stage = Some(new_stage());
             }
             let random = Random::new(Random::new(seed).number() ^ round.wrapping_mul(0x9e37_79b9_7f4a_7c15));
             stage.as_mut().expect("made above").play(round, random)
@@ -169,6 +191,8 @@ pub(crate) struct Stage {
     pub(crate) history: History,
     pub(crate) cluster: Cluster,
     pub(crate) shim: Shim,
+    /// With it, the faults are those of lines.
+    network: Option<Network>,
     rounds: u64,
 }
 
@@ -191,13 +215,24 @@ impl Stage {
         fs::write(&profile, text).expect("writes");
         let shape = Shape { nodes: NODES, scheme, profile: Some(profile), ..Shape::default() };
         let cluster = Cluster::up_in(folder, binary, shape, shim.environment(Some("node run")));
-        Self { history: History::default(), cluster, shim, rounds: 0 }
+        Self { history: History::default(), cluster, shim, network: None, rounds: 0 }
+    }
+
+    fn with_network(binary: &Path) -> Self {
+        let mut stage = Self::new(binary);
+        stage.network = Some(Network::between(&stage.cluster));
+        stage
     }
 
     fn play(&mut self, round: u64, mut random: Random) -> Report {
         let start = Instant::now();
-        let fault = Fault::draw(&mut random);
-        let moment = Duration::from_millis(random.below(700));
+        let (fault, moment_ms_max) = if self.network.is_some() {
+            // A line goes bad early, while most footage has yet to cross it.
+            (Fault::Line(BadLine::draw(&mut random)), 100)
+        } else {
+            (Fault::draw(&mut random), 700)
+        };
+        let moment = Duration::from_millis(random.below(moment_ms_max));
         let errands = self.work(round, fault, moment, &mut random);
         self.cluster.bring_up();
         let files = self.finish(errands);
@@ -292,6 +327,7 @@ impl Stage {
             Fault::CutAll(loss) => self.cut(&names, loss, random),
             Fault::CutOne(node, loss) => self.cut(&names[node..=node], loss, random),
             Fault::KillClient(_) => client.store(true, Ordering::Relaxed),
+            Fault::Line(line) => line.strike(self.network.as_ref().expect("drawn only with a network")),
         }
         // Killed processes start again while the clients still try.
         self.cluster.bring_up();

@@ -1,5 +1,5 @@
 //! A real cluster whose network fails between nodes: what was acknowledged stays, who is cut off promises nothing and
-//! shows nothing old, and one slow node holds up nobody.
+//! shows nothing old, one slow node holds up nobody, and a slow line stops nothing.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use strongroom_testkit::{Cluster, Link, Network, Shape, bytes};
+use strongroom_types::limits::CHUNK_BYTES;
 
 use crate::BINARY;
 
@@ -173,4 +174,44 @@ fn a_node_that_is_slow_or_silent_stalls_no_upload() {
         let copy = cluster.copy_out(id(item), &format!("copy-{position}"));
         assert!(fs::read(copy).expect("reads") == fs::read(file).expect("reads"), "{}", file.display());
     }
+}
+
+#[test]
+fn behind_a_slow_line_a_film_is_sealed_read_back_and_copied_and_nothing_crosses_twice() {
+    // A shard alone takes 6.5 s, and the two that leave n1 take longer than the client's patience.
+    const BYTES_PER_SECOND: u64 = 320_000;
+    const PATIENCE: &str = "8s";
+    const SHARD_BYTES: u64 = CHUNK_BYTES as u64 / 2;
+    // Raft, pings and TLS need some of the line too.
+    const SLACK_BYTES: u64 = SHARD_BYTES / 2;
+
+    let cluster = Cluster::up(BINARY, Shape { scheme: "2+1", ..Shape::three() });
+    let network = Network::between(&cluster);
+    let (context, file, film) = (cluster.context_of(&["n1"]), cluster.path("film"), bytes(CHUNK_BYTES, 1));
+    fs::write(&file, &film).expect("writes");
+    let outward = network.limit(&["n1"], &["n2", "n3"], BYTES_PER_SECOND);
+    let inward = network.limit(&["n2", "n3"], &["n1"], BYTES_PER_SECOND);
+    let carried_bytes = || outward.carried_bytes() + inward.carried_bytes();
+    let run = |words: &[&str]| -> (Value, u64) {
+        let before = carried_bytes();
+        let output = cluster.run_in(&context, &[words, &["--output", "json"]].concat());
+        assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
+        (serde_json::from_slice(&output.stdout).expect("JSON"), carried_bytes() - before)
+    };
+
+    let mut words = ingest_words(&file);
+    words.extend(["--timeout", PATIENCE].map(str::to_owned));
+    let (sealed, carried) = run(&texts(&words));
+    assert!((2 * SHARD_BYTES..2 * SHARD_BYTES + SLACK_BYTES).contains(&carried), "the upload took {carried} bytes");
+
+    // The cluster reads an item back before it tells a client that it has it already.
+    let (again, carried) = run(&texts(&words));
+    assert_eq!(again[0]["already_ingested"], true);
+    assert!(carried < SHARD_BYTES / 4, "the read-back took {carried} bytes");
+
+    let (request, to) = (cluster.submit(id(&sealed[0])), cluster.path("copy"));
+    cluster.done(&["--as", "approver", "request", "approve", &request]);
+    let (copied, carried) = run(&["--as", "archivist", "copy-out", &request, "--to", to.to_str().expect("UTF-8")]);
+    assert!(fs::read(copied["items"][0]["path"].as_str().expect("a path")).expect("reads") == film);
+    assert!(carried < SHARD_BYTES + SLACK_BYTES, "the copy took {carried} bytes, though n1 has one shard of two");
 }

@@ -1,4 +1,4 @@
-//! Plays fault rounds: `fault-rounds BINARY --seed S [--of repairs|healing] (--rounds N | --from A --to B)`.
+//! Plays fault rounds: `fault-rounds BINARY --seed S [--of lines|repairs|healing] (--rounds N | --from A --to B)`.
 //! docs/dev/fault-testing.md says what they are. Exits 1 at the first that fails and names the folder that it kept.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
 
@@ -7,8 +7,7 @@ use std::process::ExitCode;
 
 use strongroom_testkit::{healing, repairs, rounds};
 
-const USAGE: &str =
-    "usage: fault-rounds BINARY --seed SEED [--of rounds|repairs|healing] (--rounds COUNT | --from ROUND --to ROUND)";
+const USAGE: &str = "usage: fault-rounds BINARY --seed SEED [--of rounds|lines|repairs|healing] (--rounds COUNT | --from ROUND --to ROUND)";
 
 struct Wanted {
     binary: PathBuf,
@@ -20,6 +19,7 @@ struct Wanted {
 
 enum Kind {
     Rounds,
+    Lines,
     Repairs,
     Healing,
 }
@@ -42,6 +42,10 @@ fn main() -> ExitCode {
         }
         Kind::Healing => healing::play(&wanted.binary, seed, range, |round, report| {
             println!("seed {seed} healing {round}: {report}")
+        })
+        .map(|summary| summary.to_string()),
+        Kind::Lines => rounds::play_lines(&wanted.binary, seed, range, |round, report| {
+            println!("seed {seed} lines {round}: {report}")
         })
         .map(|summary| summary.to_string()),
         Kind::Rounds => {
@@ -72,6 +76,7 @@ fn parse(words: &[String]) -> Option<Wanted> {
         if name == "--of" {
             wanted.kind = match value.as_str() {
                 "rounds" => Kind::Rounds,
+                "lines" => Kind::Lines,
                 "repairs" => Kind::Repairs,
                 "healing" => Kind::Healing,
                 _ => return None,
