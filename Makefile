@@ -39,7 +39,7 @@ DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test t
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev test test-rest test-all check soak slowest long stores only crate console pictures whole lives laws flips faults crashes disasters upgrade build deb dist bundle portable mixed browser ffmpegs installed machines station whisper ceph bench \
+.PHONY: help demo dev test test-rest test-all check soak slowest long stores only crate console pictures whole lives laws flips faults crashes disasters upgrade build deb dist bundle portable mixed browser ffmpegs installed machines station whisper ceph bench lines \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -203,6 +203,10 @@ bench: build ## what the path costs, stage by stage and end to end: make bench A
 	$(if $(ARGS),,benches/instructions.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/takeover.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/key_device.py "$(RELEASE)/strongroom")
+
+lines: build ## three districts behind slow lines, beside MinIO: make lines ARGS="--only rate --mbit 6"
+	@scripts/bootstrap.sh --bench
+	minio=$$(scripts/tools.sh minio-server) && python3 -B benches/lines.py "$(RELEASE)/strongroom" "$$minio/bin/minio" $(ARGS)
 
 ## Tidy up
 verify: lint doc tidy ## lints, documentation and tidiness; changes no source

@@ -23,14 +23,15 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 MIB = 1 << 20
 # MinIO refuses a loopback address for a server of several.
-ADDRESS, PORTS = "198.51.100.1", range(9001, 9007)
+ADDRESS = "198.51.100.1"
+ENDPOINTS = [f"{ADDRESS}:{port}" for port in range(9001, 9007)]
 Work = Callable[[], object]
 
 
@@ -88,9 +89,9 @@ class Ours:
         return lambda: strongroom("--as", "archivist", "copy-out", asked["request"], "--to", to)
 
 
-def s3(port: int) -> http.client.HTTPSConnection:
+def s3(endpoint: str) -> http.client.HTTPSConnection:
     trust = ssl.create_default_context(cafile="certs/public.crt")
-    return http.client.HTTPSConnection(ADDRESS, port, context=trust, blocksize=MIB, timeout=300)
+    return http.client.HTTPSConnection(endpoint, context=trust, blocksize=MIB, timeout=300)
 
 
 def answer_of(server: http.client.HTTPSConnection) -> http.client.HTTPResponse:
@@ -100,8 +101,8 @@ def answer_of(server: http.client.HTTPSConnection) -> http.client.HTTPResponse:
     return answer
 
 
-def put(port: int, bucket: str, digests: dict[Path, str]) -> None:
-    server = s3(port)
+def put(endpoint: str, bucket: str, digests: dict[Path, str]) -> None:
+    server = s3(endpoint)
     for file, digest in digests.items():
         headers = {"content-length": str(file.stat().st_size), "x-amz-server-side-encryption": "AES256"}
         if digest:
@@ -111,8 +112,8 @@ def put(port: int, bucket: str, digests: dict[Path, str]) -> None:
         answer_of(server).read()
 
 
-def get(bucket: str, digests: dict[Path, str], to: Path) -> None:
-    server, buffer = s3(PORTS[0]), memoryview(bytearray(MIB))
+def get(endpoint: str, bucket: str, digests: dict[Path, str], to: Path) -> None:
+    server, buffer = s3(endpoint), memoryview(bytearray(MIB))
     for file, digest in digests.items():
         server.request("GET", f"/{bucket}/{file.name}")
         answer, sha256 = answer_of(server), hashlib.sha256()
@@ -125,9 +126,13 @@ def get(bucket: str, digests: dict[Path, str], to: Path) -> None:
             raise OSError(f"the copy of {file.name} has another SHA-256")
 
 
-def start_minio(stack: ExitStack, password: str) -> list[int]:
+def start_minio(
+    stack: ExitStack, binary: str, password: str, places: dict[str, AbstractContextManager[None]]
+) -> list[int]:
+    """Starts a server for each endpoint, within its place, such as a network namespace."""
+    hosts = ",".join({f"IP:{endpoint.split(':')[0]}" for endpoint in places})
     Path("certs/CAs").mkdir(parents=True)
-    names = f"-subj /CN=minio -addext subjectAltName=IP:{ADDRESS} -keyout certs/private.key -out certs/public.crt"
+    names = f"-subj /CN=minio -addext subjectAltName={hosts} -keyout certs/private.key -out certs/public.crt"
     call(*f"openssl req -x509 -noenc -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 {names}".split())
     shutil.copy("certs/public.crt", "certs/CAs")
     settings = {
@@ -141,10 +146,11 @@ def start_minio(stack: ExitStack, password: str) -> list[int]:
         "UPDATE": "off",
     }
     environment = {"HOME": str(Path.cwd()), "PATH": os.defpath} | {f"MINIO_{k}": v for k, v in settings.items()}
-    drives, pids = [f"https://{ADDRESS}:{port}{Path.cwd()}/drive-{port}" for port in PORTS], []
-    for port in PORTS:
-        line = [arguments.minio, "server", "--certs-dir", "certs", "--address", f"{ADDRESS}:{port}", *drives]
-        server = subprocess.Popen(line, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    drives, pids = [f"https://{endpoint}{Path.cwd()}/drive-{n}" for n, endpoint in enumerate(places)], []
+    for endpoint, place in places.items():
+        line = [binary, "server", "--certs-dir", "certs", "--address", endpoint, *drives]
+        with place:
+            server = subprocess.Popen(line, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         stack.enter_context(server)
         stack.callback(server.kill)
         pids.append(server.pid)
@@ -163,8 +169,8 @@ def eventually(work: Work) -> None:
 
 
 class Minio:
-    def __init__(self, pids: list[int], password: str, bucket: str) -> None:
-        self.pids, self.bucket, self.password = pids, bucket, password
+    def __init__(self, pids: list[int], password: str, bucket: str, endpoints: list[str] = ENDPOINTS) -> None:
+        self.pids, self.bucket, self.password, self.endpoints = pids, bucket, password, endpoints
         eventually(lambda: self.configure("", "", "x-amz-bucket-object-lock-enabled: true"))
         rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Years>1</Years></DefaultRetention></Rule>"
         lock = (
@@ -179,17 +185,17 @@ class Minio:
     def configure(self, query: str, body: str, header: str) -> None:
         options = f"--fail-with-body -sS --noproxy * --cacert certs/public.crt -X PUT -u bench:{self.password}"
         signing = ("--aws-sigv4", "aws:amz:us-east-1:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD")
-        address = f"https://{ADDRESS}:{PORTS[0]}/{self.bucket}{query}"
+        address = f"https://{self.endpoints[0]}/{self.bucket}{query}"
         call("curl", *options.split(), *signing, "-H", header, "--data-binary", "@-", address, given=body)
 
     def check_width(self) -> None:
         """A server that misses a drive writes fewer shards."""
-        for port in PORTS:
+        for endpoint in self.endpoints:
             probe = Path(secrets.token_hex(8))
             probe.write_bytes(bytes(2 * MIB))
-            put(port, self.bucket, {probe: ""})
-            if len(list(Path().glob(f"drive-*/{self.bucket}/{probe}/*/part.1"))) != len(PORTS):
-                raise OSError(f"the server at port {port} does not write to every drive")
+            put(endpoint, self.bucket, {probe: ""})
+            if len(list(Path().glob(f"drive-*/{self.bucket}/{probe}/*/part.1"))) != len(self.endpoints):
+                raise OSError(f"the server at {endpoint} does not write to every drive")
 
     def digests(self, files: list[Path]) -> dict[Path, str]:
         if self.bucket != "hashed":
@@ -197,12 +203,12 @@ class Minio:
         return {file: base64.b64encode(hashlib.sha256(file.read_bytes()).digest()).decode() for file in files}
 
     def upload(self, files: list[Path], clients: int) -> Work:
-        shares = [(PORTS[n], self.bucket, self.digests(files[n::clients])) for n in range(clients)]
+        shares = [(self.endpoints[n], self.bucket, self.digests(files[n::clients])) for n in range(clients)]
         return lambda: side_by_side(put, shares)
 
     def download(self, files: list[Path], to: Path) -> Work:
         digests = self.digests(files)
-        return lambda: side_by_side(get, [(self.bucket, digests, to)])
+        return lambda: side_by_side(get, [(self.endpoints[0], self.bucket, digests, to)])
 
 
 @contextmanager
@@ -274,7 +280,7 @@ def measure(stack: ExitStack) -> None:
     systems: dict[str, Ours | Minio] = {"strongroom": Ours(stack)}
     if arguments.minio:
         password = secrets.token_hex(16)
-        pids = start_minio(stack, password)
+        pids = start_minio(stack, arguments.minio, password, dict.fromkeys(ENDPOINTS, nullcontext()))
         systems |= {"minio": Minio(pids, password, "plain"), "minio+sha": Minio(pids, password, "hashed")}
     results: dict[str, dict[str, list[tuple[float, ...]]]] = {}
     for _ in range(arguments.rounds):
