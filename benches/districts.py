@@ -173,8 +173,8 @@ class Cluster:
         return name
 
     def committed_bytes(self) -> dict[str, int]:
-        """Of each station, with its unfinished uploads."""
-        return {it["name"]: it["stored_bytes"] for it in self.run("cluster quota") if it["name"].startswith("station")}
+        """Of each station, with its unfinished uploads. The count starts again at midnight in Beijing."""
+        return {it["name"]: it["today_bytes"] for it in self.run("cluster quota") if it["name"].startswith("station")}
 
     def term(self, node: str) -> int:
         with within(self.homes[node].machines):
