@@ -12,7 +12,7 @@
 //! | verify what nodes sign | [`node_request`], [`registrations`], [`readings`] |
 //! | checkpoints | [`policies`], [`witnesses`], [`packages`] |
 //! | keys | [`key_ring`], [`rotation`] |
-//! | compare manifests with volumes | [`chunk`], `late`, `repaired`, [`loss`], [`reencoding`] |
+//! | compare manifests with volumes | [`chunk`], `late`, [`repaired`], [`loss`], [`reencoding`] |
 //! | find copies in the ledger | [`removal`] |
 
 pub mod chunk;
@@ -31,7 +31,7 @@ pub mod readings;
 pub mod reencoding;
 pub mod registrations;
 pub mod removal;
-mod repaired;
+pub mod repaired;
 pub mod restore;
 pub mod rotation;
 pub mod rules;

@@ -25,7 +25,7 @@ const RING: Table<u64, ByteVec> = Table::new(177, "repaired_ring");
 const REMEMBERED: u64 = 65_536;
 
 /// How many repairs have ended.
-pub(crate) fn count(rows: &dyn Rows) -> Result<u64, RowError> {
+pub fn count(rows: &dyn Rows) -> Result<u64, RowError> {
     Ok(COUNT.read(rows, &())?.unwrap_or(0))
 }
 

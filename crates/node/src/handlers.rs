@@ -21,6 +21,7 @@ mod ingest;
 mod inspection;
 mod keys;
 mod ledger;
+mod lines;
 pub(crate) mod loss;
 mod machines;
 mod mandate;
@@ -46,6 +47,7 @@ mod stopping;
 mod takeover;
 mod wire;
 mod witnesses;
+mod work;
 
 use std::sync::Arc;
 

@@ -13,12 +13,13 @@ use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use strongroom_custody::field::station::{Concern, StationRow};
 use strongroom_custody::item::quota::Standing;
 use strongroom_metastore::{MetastoreMetrics, RaftRole};
+use strongroom_proto::cluster::LineStatus;
 use strongroom_shardstore::{DiskStat, DiskState};
 use strongroom_topology::{FaultKind, ScrubRow};
 use strongroom_types::{NodeId, Reason, UnixMillis};
 use tokio::{net::TcpListener, sync::watch};
 
-use crate::ready::Ready;
+use crate::{lines, ready::Ready};
 
 /// Each line has a name without its prefix, and what the metric means.
 const HELP: &str = include_str!("metrics.txt");
@@ -211,6 +212,20 @@ pub(crate) fn checkpoint_lag(lag_ms: i64) {
 /// `answers` is `None` for a removed node.
 pub(crate) fn peer(peer: NodeId, answers: Option<bool>) {
     gauge!("strongroom_peer_reachable", "peer" => peer.to_string()).set(answers.map_or(f64::NAN, f64::from));
+}
+
+/// What is unknown is NaN.
+pub(crate) fn line(line: &LineStatus) {
+    let set = |name: &'static str, value: Option<f64>| {
+        gauge!(name, "district" => line.district.clone()).set(value.unwrap_or(f64::NAN));
+    };
+    let bytes = |bits: u64| bits as f64 / 8.0;
+    let limit = line.limit_bits_per_second.filter(|_| line.limited);
+    set("strongroom_line_out_bytes_per_second", line.out_bits_per_second.map(bytes));
+    set("strongroom_line_in_bytes_per_second", line.in_bits_per_second.map(bytes));
+    set("strongroom_line_limit_bytes_per_second", Some(limit.map_or(f64::INFINITY, bytes)));
+    set("strongroom_line_round_trip_seconds", line.round_trip_ms.map(|ms| ms as f64 / 1000.0));
+    set("strongroom_line_full", (line.state != lines::UNKNOWN).then(|| f64::from(line.state == lines::FULL)));
 }
 
 pub(crate) fn maintenance(node: NodeId, is_in: bool) {

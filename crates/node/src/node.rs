@@ -36,8 +36,10 @@ use crate::{
     heartbeats::Heartbeats,
     jobs::IncomingMoves,
     keys::ClockKey,
+    lines::Lines,
     measured::MeasuredShards,
     metadata_space::{MetadataSpace, VotersSpace},
+    progress::Progress,
     ready::Ready,
     remote_shards::{RemoteShards, ShardDeadlines},
     renewal::Renewing,
@@ -70,6 +72,8 @@ pub(crate) struct Node {
     pub(crate) fingerprint: String,
     pub(crate) directory: Arc<Directory>,
     pub(crate) beats: Heartbeats,
+    pub(crate) lines: Lines,
+    pub(crate) progress: Progress,
     pub(crate) samples: Samples,
     pub(crate) clock_key: ClockKey,
     pub(crate) history: History,
@@ -161,6 +165,8 @@ impl Node {
 
     /// Connects to the shard store of every other node at its current address.
     pub(crate) fn connect_shards(&self) {
+        let nodes = self.directory.nodes();
+        self.engine.lines().set_districts(nodes.iter().map(|row| (row.id, row.district.clone())).collect());
         for node in self.directory.others(self.id) {
             match self.channels.shards(node.id, &node.peer_address) {
                 Ok(links) => {
@@ -312,6 +318,7 @@ impl Node {
             key_place: (*self.key_place.borrow()).to_owned(),
             lacks_key: votes && !self.catalog.has_key_in_force(),
             metadata_encrypted: self.is_volume_encrypted,
+            lines: Some(self.lines.told()),
             have_voted: Vec::new(),
             voters: None,
             follows_caller: false,

@@ -31,7 +31,7 @@ use strongroom_topology::{
 };
 use strongroom_types::{VolumeId, argument};
 
-use super::{keys, machines, prelude::*, quota, samples, stopping};
+use super::{keys, lines, machines, prelude::*, quota, samples, stopping, work};
 use crate::{jobs, node::Node, views::Views};
 
 /// The most rows of each list in one answer, such as volumes or bad shards.
@@ -77,6 +77,14 @@ service! { cluster_service_server::ClusterService, caller, asked;
     show_repair(ShowRepairRequest) => {
         caller.look(Act::ClusterStatus, asked, |look, _| machines::repair(look.node, look.rows)).await?
     };
+    list_work(ListWorkRequest) => caller.look(Act::ClusterStatus, asked, work::list).await?;
+    limit_line(LimitLineRequest) records lines::asked(asked)?;
+    plan_span(PlanSpanRequest) => caller.look(Act::ClusterStatus, asked, lines::plan_span).await?;
+    set_span(SetSpanRequest) records Box::new(SetSpan {
+        districts: asked.district_count,
+        reason: asked.reason,
+        impossible: None,
+    });
     list_samples(ListSamplesRequest) => caller.look(Act::ClusterStatus, asked, samples::list).await?;
     set_quota(SetQuotaRequest) records quota::asked(asked)?;
     list_quotas(ListQuotasRequest) => caller.look(Act::ClusterStatus, asked, quota::list).await?;
@@ -202,6 +210,7 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
         reencoding: reencoding(node, rows)?,
         checkpoint_lag_ms: super::checkpoint_lag_ms(node, rows)?,
         maintenances: maintenances(look, &nodes)?,
+        lines: crate::lines::status(node, rows)?,
         days_until_full: node.samples.days_until_full(),
         risks,
     })

@@ -255,7 +255,7 @@ pub(super) fn repair(node: &Node, rows: &dyn Rows) -> Result<ShowRepairResponse,
     })
 }
 
-const COPYING: &str = "copying";
+pub(super) const COPYING: &str = "copying";
 
 fn moving(node: &Node, rows: &dyn Rows, row: &MoveRow) -> Result<MovingSlot, RowError> {
     let size_bytes = read::volume(rows, row.volume)?.map_or(0, |volume| volume.slot_bytes());
@@ -470,6 +470,7 @@ pub(super) fn concerns(
     if bad_shards > 0 {
         concerns.push(msg!("bad-shards-await-repair", count = bad_shards));
     }
+    concerns.extend(node.lines.concerns());
     concerns.extend(super::quota::concerns(look)?);
     concerns.extend(super::archive::concerns(look)?);
     concerns.extend(super::backup::concerns(look)?);

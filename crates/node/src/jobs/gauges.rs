@@ -37,7 +37,7 @@ pub(super) async fn run(node: Arc<Node>) {
         // Counting cameras reads the whole register of devices.
         if let Err(error) = archives(&node, &mut named)
             .and_then(|()| health(&node))
-            .and_then(|()| if round % 5 == 0 { quotas(&node) } else { Ok(()) })
+            .and_then(|()| if round % 5 == 0 { quotas(&node).and_then(|()| progress(&node)) } else { Ok(()) })
             .and_then(|()| stations(&node))
             .and_then(|()| if round % 30 == 0 { cameras(&node) } else { Ok(()) })
         {
@@ -74,6 +74,14 @@ fn quotas(node: &Node) -> Result<(), Stop> {
     quota::standings(&*rows, clock::read(&*rows)?.bounded_wall(node.system.clock.wall()))?
         .iter()
         .for_each(metrics::quota);
+    Ok(())
+}
+
+/// A node that catches up sees hours of work in seconds, so it takes no readings before it has settled.
+fn progress(node: &Node) -> Result<(), Stop> {
+    if node.settled.is_known() {
+        node.progress.note(&*node.metastore.view().rows(), node.boottime_ms())?;
+    }
     Ok(())
 }
 

@@ -858,6 +858,23 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
                 ..Default::default()
             }
         }),
+        row("/strongroom.cluster.v1.ClusterService/LimitLine", Act::LineLimit, |key| {
+            strongroom_proto::cluster::LimitLineRequest {
+                idempotency_key: key,
+                district: "d1".to_owned(),
+                reason: "a test".to_owned(),
+                ..Default::default()
+            }
+        }),
+        row("/strongroom.cluster.v1.ClusterService/SetSpan", Act::VolumeSpan, |key| {
+            strongroom_proto::cluster::SetSpanRequest { idempotency_key: key, ..Default::default() }
+        }),
+        row("/strongroom.cluster.v1.ClusterService/PlanSpan", Act::ClusterStatus, |_| {
+            strongroom_proto::cluster::PlanSpanRequest::default()
+        }),
+        row("/strongroom.cluster.v1.ClusterService/ListWork", Act::ClusterStatus, |_| {
+            strongroom_proto::cluster::ListWorkRequest {}
+        }),
         row("/strongroom.admin.v1.AdminService/RegisterPeople", Act::PrincipalRegister, |key| {
             strongroom_proto::admin::RegisterPeopleRequest { idempotency_key: key, ..Default::default() }
         }),

@@ -1,0 +1,145 @@
+//! The lines between districts. Each node measures its own calls and tells the others in its ping response. From all
+//! reports it works out each line's state, and its own share of each limit.
+
+mod measure;
+mod sum;
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use strongroom_custody::organisation::lines::{self, Limit};
+use strongroom_i18n::units::length_text;
+use strongroom_proto::{cluster::LineStatus, peer::PingLines};
+use strongroom_topology::NodeState;
+use strongroom_types::{
+    DistrictName, Message, NodeId, msg,
+    rows::{RowError, Rows},
+    time::MINUTE_MS,
+};
+
+use crate::{metrics, node::Node};
+use measure::Meters;
+use sum::Reports;
+
+pub(crate) const FULL: &str = "full";
+pub(crate) const UNKNOWN: &str = "unknown";
+const FREE: &str = "free";
+
+/// A line is a concern once it has been full for this long.
+const CONCERN_MS: i64 = 10 * MINUTE_MS;
+/// A shorter break does not end the time for which a line has been full.
+const BREAK_MS: i64 = 30_000;
+
+/// What [`follow`] found last.
+#[derive(Default)]
+pub(crate) struct Lines(Mutex<Seen>);
+
+#[derive(Default)]
+struct Seen {
+    meters: Meters,
+    own: PingLines,
+    lines: Vec<LineStatus>,
+    /// When each line was first and last seen full.
+    full_ms: BTreeMap<String, (i64, i64)>,
+}
+
+impl Lines {
+    /// This node's report.
+    pub(crate) fn told(&self) -> PingLines {
+        self.lock().own.clone()
+    }
+
+    pub(crate) fn concerns(&self) -> Vec<Message> {
+        let concern = |line: &LineStatus| {
+            let ms = line.full_for_ms.filter(|ms| *ms >= CONCERN_MS)?;
+            Some(msg!("health-line-full", district = line.district, length = length_text(ms - ms % MINUTE_MS)))
+        };
+        self.lock().lines.iter().filter_map(concern).collect()
+    }
+
+    /// Keeps the lines, each with how long it has been full, and returns those of districts that are gone.
+    fn note(&self, mut lines: Vec<LineStatus>, now_ms: i64) -> Vec<LineStatus> {
+        let mut seen = self.lock();
+        seen.full_ms.retain(|_, (_, last_ms)| now_ms - *last_ms <= BREAK_MS);
+        for line in lines.iter_mut().filter(|line| line.state == FULL) {
+            let (first_ms, last_ms) = seen.full_ms.entry(line.district.clone()).or_insert((now_ms, now_ms));
+            *last_ms = now_ms;
+            line.full_for_ms = Some(now_ms - *first_ms);
+        }
+        seen.lines.retain(|before| lines.iter().all(|line| line.district != before.district));
+        std::mem::replace(&mut seen.lines, lines)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Seen> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Measures, sums up the reports, and tells the engine its shares. It runs once a second.
+pub(crate) fn follow(node: &Node) {
+    let own = measure::report(node, &mut node.lines.lock().meters);
+    node.lines.lock().own = own;
+    let reports = reports(node);
+    node.engine.set_uploaders_elsewhere(uploaders_elsewhere(&reports, node.id));
+    for gone in node.lines.note(reports.lines(), node.boottime_ms()) {
+        metrics::line(&sum::unknown(&gone.district));
+    }
+    if let Err(error) = follow_limits(node, &reports) {
+        tracing::error!(%error, "the limits of the lines could not be read");
+    }
+}
+
+/// Each line, with the limit that these rows give it.
+pub(crate) fn status(node: &Node, rows: &dyn Rows) -> Result<Vec<LineStatus>, RowError> {
+    let now = node.known_wall(rows)?;
+    let mut shown = node.lines.lock().lines.clone();
+    for (district, limit) in lines::limits(rows)? {
+        if let Some(line) = shown.iter_mut().find(|line| line.district == district.as_str()) {
+            line.limit_bits_per_second = Some(limit.bits_per_second);
+            line.limit_hours = limit.hours.map(|hours| hours.to_string()).unwrap_or_default();
+            line.limited = limit.applies(now);
+        }
+    }
+    Ok(shown)
+}
+
+fn reports(node: &Node) -> Reports {
+    let mut reports = Reports::default();
+    for row in node.directory.nodes().iter().filter(|row| row.state != NodeState::Removed) {
+        reports.districts.insert(row.id, row.district.clone());
+        reports.told.extend(node.beats.fresh(row.id, node.boottime_ms()).map(|answer| (row.id, answer.lines)));
+    }
+    reports.told.insert(node.id, Some(node.lines.told()));
+    reports
+}
+
+fn follow_limits(node: &Node, reports: &Reports) -> Result<(), RowError> {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    let now = node.known_wall(&*rows)?;
+    let in_force = lines::limits(&*rows)?.into_iter().filter(|(_, limit)| limit.applies(now));
+    let shares = in_force.map(|(district, limit)| (district.clone(), share(reports, node.id, &district, limit)));
+    node.engine.lines().set_limits(shares.collect());
+    status(node, &*rows)?.iter().for_each(metrics::line);
+    Ok(())
+}
+
+/// A node's share of a limit, in bytes per second. The nodes that use a line share it equally.
+fn share(reports: &Reports, own: NodeId, district: &DistrictName, limit: Limit) -> u64 {
+    let wants = |told: &&PingLines| told.wanted_node_ids.iter().any(|id| reports.district(*id) == Some(district));
+    limit.bits_per_second / 8 / (reports.of_others(own).filter(wants).count() as u64 + 1)
+}
+
+/// At how many other nodes each station uploads.
+fn uploaders_elsewhere(reports: &Reports, own: NodeId) -> HashMap<u32, u64> {
+    let mut counts = HashMap::new();
+    for tag in reports.of_others(own).flat_map(|told| &told.uploaders) {
+        *counts.entry(*tag).or_default() += 1;
+    }
+    counts
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,83 @@
+//! Works out each line from the nodes' reports. Only the node that makes a call counts its bytes, so none counts twice.
+//!
+//! A transfer crosses two lines, and cannot tell for which it waits. A full line strains all paths of its district, so
+//! the end that has more strained paths counts as full. Where they have as many, both do.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_proto::{
+    cluster::LineStatus,
+    peer::{PingDistrict, PingLines},
+};
+use strongroom_types::{DistrictName, NodeId};
+
+use super::{FREE, FULL, UNKNOWN};
+
+#[derive(Default)]
+pub(super) struct Reports {
+    /// The district of each node that is not removed.
+    pub(super) districts: BTreeMap<NodeId, DistrictName>,
+    /// The nodes that answer. One of an earlier release has no report.
+    pub(super) told: BTreeMap<NodeId, Option<PingLines>>,
+}
+
+/// Reported calls as one district sees them, after the district at their other end.
+type Paths<'a> = Vec<(&'a DistrictName, PingDistrict)>;
+
+impl Reports {
+    pub(super) fn district(&self, node_id: u64) -> Option<&DistrictName> {
+        self.districts.get(&NodeId(node_id))
+    }
+
+    pub(super) fn of_others(&self, own: NodeId) -> impl Iterator<Item = &PingLines> {
+        self.told.iter().filter(move |(id, _)| **id != own).filter_map(|(_, told)| told.as_ref())
+    }
+
+    /// Each line, by district. A lone district has none.
+    pub(super) fn lines(&self) -> Vec<LineStatus> {
+        let all = self.paths();
+        let strained: BTreeMap<_, _> = all.iter().map(|(district, paths)| (*district, strained(paths))).collect();
+        let line = |(district, paths): (&&DistrictName, &Paths<'_>)| {
+            let reports = self.told.iter().any(|(id, told)| told.is_some() && self.district(id.0) == Some(*district));
+            if !reports || paths.is_empty() {
+                return unknown(district.as_str());
+            }
+            let calls = || paths.iter().map(|(_, calls)| calls);
+            let bits =
+                |kbit: fn(&PingDistrict) -> u64| calls().map(kbit).fold(0, u64::saturating_add).saturating_mul(1000);
+            let is_full = paths.iter().any(|(far, calls)| calls.full && strained[district] >= strained[far]);
+            LineStatus {
+                state: if is_full { FULL } else { FREE }.to_owned(),
+                out_bits_per_second: Some(bits(|calls| calls.sent_kbit_per_second)),
+                in_bits_per_second: Some(bits(|calls| calls.received_kbit_per_second)),
+                partial: self.told.values().any(Option::is_none),
+                round_trip_ms: calls().map(|calls| i64::from(calls.round_trip_ms)).filter(|ms| *ms > 0).min(),
+                ..unknown(district.as_str())
+            }
+        };
+        if all.len() > 1 { all.iter().map(line).collect() } else { Vec::new() }
+    }
+
+    fn paths(&self) -> BTreeMap<&DistrictName, Paths<'_>> {
+        let mut paths: BTreeMap<_, _> = self.districts.values().map(|district| (district, Vec::new())).collect();
+        for (id, told) in &self.told {
+            for calls in told.iter().flat_map(|told| &told.districts) {
+                let Some((near, far)) = self.district(id.0).zip(self.district(calls.node_id)) else { continue };
+                let mut mirrored = *calls;
+                std::mem::swap(&mut mirrored.sent_kbit_per_second, &mut mirrored.received_kbit_per_second);
+                paths.entry(near).or_default().push((far, *calls));
+                paths.entry(far).or_default().push((near, mirrored));
+            }
+        }
+        paths
+    }
+}
+
+pub(super) fn unknown(district: &str) -> LineStatus {
+    LineStatus { district: district.to_owned(), state: UNKNOWN.to_owned(), ..LineStatus::default() }
+}
+
+/// To how many districts the path is full or delayed.
+fn strained(paths: &Paths<'_>) -> usize {
+    paths.iter().filter(|(_, calls)| calls.full || calls.delayed).map(|(far, _)| far).collect::<BTreeSet<_>>().len()
+}

@@ -1,0 +1,83 @@
+//! Lines and shares from made-up reports.
+
+use strongroom_proto::peer::PingDistrict;
+
+use super::*;
+
+/// Node n stands in district dn. `change` gets each node's number and its calls to another.
+fn town(districts: u64, change: impl Fn(u64, &mut PingDistrict)) -> Reports {
+    let mut reports = Reports::default();
+    for id in 1..=districts {
+        let idle = |node_id| PingDistrict { node_id, round_trip_ms: 20, ..PingDistrict::default() };
+        let mut districts: Vec<_> = (1..=districts).filter(|far| *far != id).map(idle).collect();
+        districts.iter_mut().for_each(|calls| change(id, calls));
+        reports.districts.insert(NodeId(id), format!("d{id}").parse().expect("a name"));
+        reports.told.insert(NodeId(id), Some(PingLines { districts, ..PingLines::default() }));
+    }
+    reports
+}
+
+fn states(reports: &Reports) -> Vec<String> {
+    reports.lines().into_iter().map(|line| line.state).collect()
+}
+
+#[test]
+fn a_byte_leaves_by_one_line_and_enters_by_another() {
+    let reports = town(3, |id, calls| {
+        if id == 1 {
+            (calls.sent_kbit_per_second, calls.received_kbit_per_second) = (5, calls.node_id);
+        }
+    });
+    let rates: Vec<_> = reports.lines().iter().map(|it| (it.out_bits_per_second(), it.in_bits_per_second())).collect();
+    assert_eq!(rates, [(10_000, 5000), (2000, 5000), (3000, 5000)]);
+    assert!(reports.lines().iter().all(|line| line.round_trip_ms == Some(20) && !line.partial));
+    assert_eq!(town(1, |_, _| {}).lines(), []);
+}
+
+#[test]
+fn the_end_with_more_strained_paths_is_full() {
+    for (full, delayed, expected) in [
+        (vec![(1, 2), (1, 3)], None, [FULL, FREE, FREE]),
+        (vec![(1, 2)], Some((3, 2)), [FREE, FULL, FREE]),
+        (vec![(1, 2)], None, [FULL, FULL, FREE]),
+        (vec![], Some((1, 2)), [FREE; 3]),
+    ] {
+        let reports = town(3, |id, calls| {
+            (calls.full, calls.delayed) = (full.contains(&(id, calls.node_id)), delayed == Some((id, calls.node_id)));
+        });
+        assert_eq!(states(&reports), expected, "{full:?} {delayed:?}");
+    }
+}
+
+#[test]
+fn a_district_that_reports_nothing_is_unknown_and_the_other_rates_are_partial() {
+    let mut reports = town(3, |_, _| {});
+    reports.told.insert(NodeId(3), None);
+    assert_eq!(states(&reports), [FREE, FREE, UNKNOWN]);
+    assert_eq!((reports.lines()[0].partial, reports.lines()[2].out_bits_per_second), (true, None));
+}
+
+#[test]
+fn only_other_nodes_lessen_a_share() {
+    let mut reports = town(3, |_, _| {});
+    for told in reports.told.values_mut().flatten().take(2) {
+        (told.wanted_node_ids, told.uploaders) = (vec![3, 99], vec![7]);
+    }
+    let limit = Limit { bits_per_second: 480_000, hours: None };
+    let of = |(own, line)| share(&reports, NodeId(own), &reports.districts[&NodeId(line)], limit);
+    assert_eq!([(1, 3), (3, 3), (1, 2)].map(of), [30_000, 20_000, 60_000]);
+    assert_eq!(uploaders_elsewhere(&reports, NodeId(1)), HashMap::from([(7, 1)]));
+}
+
+#[test]
+fn a_line_is_a_concern_once_it_has_been_full_for_long_without_a_real_break() {
+    let lines = Lines::default();
+    let concerns = |is_full, now_ms| {
+        lines.note(town(2, |_, calls| calls.full = is_full).lines(), now_ms);
+        lines.concerns().len()
+    };
+    assert!((0..CONCERN_MS).step_by(10_000).all(|now_ms| concerns(now_ms != 50_000, now_ms) == 0));
+    assert_eq!(concerns(true, CONCERN_MS), 2);
+    assert_eq!(concerns(false, CONCERN_MS + 1), 0);
+    assert_eq!(concerns(true, CONCERN_MS + BREAK_MS + 1), 0);
+}

@@ -1,0 +1,52 @@
+//! How fast background work goes in the whole cluster, from totals that the rows keep anyway.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, PoisonError},
+};
+
+use strongroom_custody::archive::Register;
+use strongroom_machine::repaired;
+use strongroom_topology::narrow;
+use strongroom_types::{
+    RecordSeq,
+    rows::{RowError, Rows},
+    time::HOUR_MS,
+};
+
+use crate::meter::Meter;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Total {
+    RepairedShards,
+    ReencodedBytes,
+    ArchivedBytes(RecordSeq),
+    VerifiedBytes(RecordSeq),
+}
+
+/// Five minutes of readings, because an archive reports whole packs.
+#[derive(Default)]
+pub(crate) struct Progress(Mutex<BTreeMap<Total, Meter<31>>>);
+
+impl Progress {
+    /// Reads the totals. It runs every ten seconds.
+    pub(crate) fn note(&self, rows: &dyn Rows, now_ms: i64) -> Result<(), RowError> {
+        let reencoded = narrow::all(rows)?.iter().map(|row| row.moved_bytes).fold(0, u64::saturating_add);
+        let mut totals =
+            BTreeMap::from([(Total::RepairedShards, repaired::count(rows)?), (Total::ReencodedBytes, reencoded)]);
+        for row in Register::read(rows)?.archives {
+            totals.insert(Total::ArchivedBytes(row.id), row.counts.copied_bytes);
+            totals.insert(Total::VerifiedBytes(row.id), row.verification.map_or(0, |pass| pass.bytes));
+        }
+        let mut meters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        meters.retain(|of, _| totals.contains_key(of));
+        totals.into_iter().for_each(|(of, total)| meters.entry(of).or_default().note(now_ms, total));
+        Ok(())
+    }
+
+    /// None where no step was seen: the work may stand still, or be in the middle of a long one.
+    pub(crate) fn per_hour(&self, of: Total) -> Option<u64> {
+        let meters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        meters.get(&of)?.per(HOUR_MS.unsigned_abs()).filter(|rate| *rate > 0)
+    }
+}
