@@ -757,6 +757,30 @@ def the_idle_timeout_is_set(world):
 
 
 @world_event
+def a_line_is_limited_or_freed(world):
+    """Repairs and the archive go on under the limit."""
+    line = eventually(lambda: world.look("ops", "cluster line"), "each district has a line")[0]
+    if line["limited"]:
+        world.must("ops", f"cluster line unlimit {line['district']} --reason r")
+    else:
+        world.must("ops", f"cluster line limit {line['district']} 50mbit --reason r")
+    shown = world.look("ops", "cluster line")[0]
+    require(shown["limited"] != line["limited"], "a limit comes and goes at once", shown)
+    work = world.look("ops", "cluster work")
+    require(all(it["state"] == "running" or it["left_ms"] is None for it in work), "halted work has no end", work)
+
+
+@world_event
+def the_span_changes(world):
+    """It closes the open volumes, also under uploads that are half done."""
+    span = None if world.look("ops", "cluster span")["span"] else 3
+    require(world.look(None, "cluster size --cameras 25 --span 3")["nines"], "a span can be planned")
+    world.must("ops", f"cluster span set {span or 'all'} --reason r")
+    require(not world.run("ops", "cluster span set 0 --reason r"), "no span weakens the durability policy")
+    require(world.look("ops", "cluster span")["span"] == span, "the span is the last one that was accepted")
+
+
+@world_event
 def the_voters_keys_move(world):
     """Under devices, or back into files. The nodes then start again, so all that follows needs what the files give."""
     world.tokens = {} if world.tokens else {node: peers.Token(world, f"t{next(world.serial)}") for node in VOTERS}

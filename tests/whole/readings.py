@@ -92,6 +92,11 @@ cluster samples
 cluster quota
 cluster maintenance
 cluster scrub
+cluster line
+cluster span
+cluster span set 3 --dry-run
+cluster work
+cluster size --cameras 500
 cluster orphans
 cluster rebalance
 cluster repair

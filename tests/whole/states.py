@@ -439,6 +439,7 @@ def operations(office):
     office.play("""
         ops: cluster quota set --unit U1 --stored 50TB {why}
         ops: cluster quota set --principal station --daily 500GB {why}
+        ops: cluster line limit d1 1gbit --hours 22:00-06:00 {why}
         ops: backup write backups
         auditor: ledger checkpoint --to checkpoint
         auditor: ledger rows --to rows.jsonl

@@ -13,6 +13,7 @@ pub mod signing;
 pub mod staying;
 pub mod table;
 pub mod text_file;
+pub mod traffic;
 pub mod units;
 pub mod version_1;
 pub mod words;

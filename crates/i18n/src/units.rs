@@ -1,6 +1,6 @@
-//! Sizes and durations as people read and type them.
+//! Sizes, rates and durations as people read and type them.
 
-use strongroom_types::{message::MessageError, msg};
+use strongroom_types::{message::MessageError, msg, quantity::ByteSize};
 
 /// A size as people read it, with the exact number of bytes.
 pub fn size(bytes: u64) -> String {
@@ -19,6 +19,22 @@ pub fn short_size(bytes: u64) -> String {
         }
     }
     unit.map_or_else(|| format!("{bytes} B"), |unit| format!("{amount:.2} {unit}"))
+}
+
+/// Bits a second, from `20mbit` or `1.5 Gbit/s`. The prefixes are those of a size.
+pub fn bit_rate(text: &str) -> Result<u64, MessageError> {
+    let text = text.to_ascii_lowercase();
+    let size = text.strip_suffix("it").or_else(|| text.strip_suffix("it/s"));
+    let bits = size.and_then(|size| size.parse::<ByteSize>().ok()).map(|size| size.0);
+    bits.filter(|bits| (1000..=10_u64.pow(12)).contains(bits)).ok_or_else(|| msg!("hint-rate-format").into_error())
+}
+
+/// A rate as [`bit_rate`] reads it.
+pub fn bit_rate_text(bits_per_second: u64) -> String {
+    match bits_per_second {
+        ..1_000_000 => format!("{} kbit/s", bits_per_second.div_ceil(1000)),
+        _ => format!("{:.1} Mbit/s", bits_per_second as f64 / 1e6),
+    }
 }
 
 /// Units of a length of time, the longest first.
@@ -65,6 +81,14 @@ pub fn length_text(ms: i64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_rate_is_in_bits_and_reads_back() {
+        for (text, bits) in [("64kbit", 64_000), ("20mbit", 20_000_000), ("1.5 Gbit/s", 1_500_000_000)] {
+            assert_eq!([bit_rate(text), bit_rate(&bit_rate_text(bits))], [Ok(bits), Ok(bits)]);
+        }
+        assert!(["20", "20MB", "20m", "0mbit", "-1mbit"].iter().all(|text| bit_rate(text).is_err()));
+    }
 
     #[test]
     fn sizes_name_their_bytes() {

@@ -5,6 +5,7 @@ mod arguments;
 pub(super) mod create;
 mod deploy;
 mod keys;
+mod line;
 mod machines;
 mod maintenance;
 mod orphans;
@@ -13,6 +14,8 @@ mod plans;
 mod quota;
 mod restore;
 mod risks;
+mod size;
+mod span;
 mod transfer;
 mod views;
 
@@ -56,7 +59,17 @@ pub(crate) enum Cluster {
     },
     #[command(subcommand)]
     Admission(Admission),
+    Size(size::Size),
     Status,
+    Line {
+        #[command(subcommand)]
+        step: Option<line::Line>,
+    },
+    Span {
+        #[command(subcommand)]
+        step: Option<span::Span>,
+    },
+    Work,
     Clock,
     Samples {
         #[arg(long = "for", value_name = "LENGTH", value_parser = length, default_value = "1h")]
@@ -153,6 +166,10 @@ impl Cluster {
             Self::Machine(machine) => machine.run(globals, &ops()?).await,
             Self::Quota { step } => quota::run(globals, &ops()?, step).await,
             Self::Maintenance { step } => maintenance::run(globals, &ops()?, step).await,
+            Self::Size(size) => size.run(globals),
+            Self::Line { step } => line::run(globals, &ops()?, step).await,
+            Self::Span { step } => span::run(globals, &ops()?, step).await,
+            Self::Work => line::work(globals, &ops()?).await,
             Self::Status => show_status(globals.output(), &ops()?).await,
             Self::Clock => show_clock(globals.output(), &ops()?.ask(ShowClockRequest {}).await?),
             Self::Samples { span_ms } => {
@@ -299,6 +316,7 @@ async fn show_status(output: Output, client: &Client) -> Result<(), Failure> {
         }
         show_nodes(page, &status.nodes);
         at_rest(&status.nodes).for_each(|remark| page.print(remark));
+        page.sublist(&status.lines, &line::columns());
         page.sublist(&status.maintenances, &maintenance::columns());
         show_risks(page, &status.risks);
         page.sublist(

@@ -1,6 +1,7 @@
 //! 运行状况: first what works and what must not be switched off, then what needs hands, then plots. It counts items and never
 //! names one.
 
+mod lines;
 mod plot;
 mod trends;
 
@@ -37,6 +38,7 @@ async fn health(v: &Visit) -> Answer {
     let year = v.ask(ListSamplesRequest { span_ms: 365 * DAY_MS }).await?.samples;
     // A node of an earlier release does not know this call.
     let listed = v.ask(ListArchivesRequest::default()).await.ok();
+    let work = lines::work(v).await;
     let verdict = verdict(v, &status).await?;
     let now = day.last().copied().unwrap_or_default();
     let age = html! { span.small.dim {
@@ -58,7 +60,13 @@ async fn health(v: &Visit) -> Answer {
             (trends::checkpoint(v, &day, status.ledger_size.saturating_sub(status.checkpoint_size)))
         }
         .split {
-            .stack { .box { (nodes(v, &status, &repair)) } (moves(v, &repair)) (off_site(v, listed.as_ref().map(|listed| &listed.archives[..]))) }
+            .stack {
+                .box { (nodes(v, &status, &repair)) }
+                (lines::lines(v, &status.lines))
+                (work)
+                (moves(v, &repair))
+                (off_site(v, listed.as_ref().map(|listed| &listed.archives[..])))
+            }
             (capacity(v, &status, &now))
         }
     })

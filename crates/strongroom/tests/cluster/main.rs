@@ -33,6 +33,7 @@ mod json_api;
 mod keys;
 mod language;
 mod leaving;
+mod line_commands;
 mod links;
 mod losses;
 mod moves;

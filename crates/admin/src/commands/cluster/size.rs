@@ -4,7 +4,7 @@ mod estimate;
 
 use clap::{Args, value_parser};
 use strongroom_client::Failure;
-use strongroom_i18n::{cell, fields, keys};
+use strongroom_i18n::{cell, fields, keys, units};
 use strongroom_terminal::session::Globals;
 use strongroom_types::{ErasureScheme, Message, message::MessageError, msg, quantity::ByteSize};
 
@@ -21,7 +21,7 @@ pub(crate) struct Size {
     cameras: u32,
     #[arg(long, value_name = "HOURS", value_parser = hours, default_value = "2")]
     hours: f64,
-    #[arg(long, value_name = "RATE", value_parser = rate, default_value = "8mbit")]
+    #[arg(long, value_name = "RATE", value_parser = units::bit_rate, default_value = "8mbit")]
     bit_rate: u64,
     #[arg(long, value_name = "DAYS", value_parser = value_parser!(u32).range(1..=36_600), default_value = "183")]
     retention_days: u32,
@@ -35,7 +35,7 @@ pub(crate) struct Size {
     scheme: ErasureScheme,
     #[arg(long, value_name = "COUNT")]
     span: Option<usize>,
-    #[arg(long, value_name = "RATE", value_parser = rate, default_value = "1gbit")]
+    #[arg(long, value_name = "RATE", value_parser = units::bit_rate, default_value = "1gbit")]
     line: u64,
     #[arg(long, value_name = "KIND", value_enum, default_value = "none")]
     archive: Archive,
@@ -132,16 +132,8 @@ fn disk_size(text: &str) -> Result<u64, MessageError> {
         .ok_or_else(|| msg!("hint-sizing-disk").into_error())
 }
 
-/// Bits a second, from `20mbit` or `1.5 Gbit/s`. The prefixes are those of a size.
-fn rate(text: &str) -> Result<u64, MessageError> {
-    let text = text.to_ascii_lowercase();
-    let size = text.strip_suffix("it").or_else(|| text.strip_suffix("it/s"));
-    let bits = size.and_then(|size| size.parse::<ByteSize>().ok()).map(|size| size.0);
-    bits.filter(|bits| (1000..=10_u64.pow(12)).contains(bits)).ok_or_else(|| msg!("hint-sizing-rate").into_error())
-}
-
 fn rate_text(bits_per_s: f64) -> String {
-    format!("{:.1} Mbit/s", bits_per_s / 1e6)
+    units::bit_rate_text(whole(bits_per_s))
 }
 
 #[allow(clippy::cast_possible_truncation, reason = "a float has no `try_from`, and the cast saturates")]

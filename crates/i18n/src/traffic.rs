@@ -1,0 +1,51 @@
+//! The figures of lines and of background work, as the command line and the console both show them.
+
+use strongroom_proto::cluster::{LineStatus, Work};
+use strongroom_types::msg;
+
+use crate::{
+    cell::{self, Cell},
+    units::{bit_rate_text, short_size},
+};
+
+/// One of a line's rates.
+pub fn rate(line: &LineStatus, bits_per_second: Option<u64>) -> Cell {
+    match bits_per_second.map(bit_rate_text) {
+        Some(rate) if line.partial => cell::text(format!("≥ {rate}")),
+        Some(rate) => cell::text(rate),
+        None => unknown(),
+    }
+}
+
+/// A round trip or a remaining time.
+pub fn time(ms: Option<i64>) -> Cell {
+    ms.map_or_else(unknown, Cell::Span)
+}
+
+/// A line's limit with its hours.
+pub fn limit(line: &LineStatus) -> Cell {
+    let hours = &line.limit_hours;
+    match line.limit_bits_per_second.map(bit_rate_text) {
+        Some(rate) if hours.is_empty() => cell::text(rate),
+        Some(rate) => Cell::Message(msg!("label-limit-in-hours", rate, hours)),
+        None => Cell::Empty,
+    }
+}
+
+pub fn work_name(work: &Work) -> Cell {
+    Cell::Parts(vec![cell::code("work_kind", &work.kind), cell::text(&work.archive)])
+}
+
+pub fn work_left(work: &Work) -> Cell {
+    let shards = work.left_shards.map(|count| Cell::Message(msg!("label-shards-left", count)));
+    work.left_bytes.map(Cell::Size).or(shards).unwrap_or_else(unknown)
+}
+
+pub fn work_rate(work: &Work) -> Cell {
+    let shards = work.shards_per_hour.map(|count| Cell::Message(msg!("label-shards-an-hour", count)));
+    work.bytes_per_second.map(|bytes| cell::text(short_size(bytes) + "/s")).or(shards).unwrap_or_else(unknown)
+}
+
+fn unknown() -> Cell {
+    Cell::Message(msg!("label-view-unknown"))
+}
