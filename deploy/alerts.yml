@@ -110,6 +110,11 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "the archive {{ $labels.archive }} needs somebody", what_to_do: "archive status names cause and remedy"}
+      - alert: StrongroomLineFull
+        expr: max by (district) (avg_over_time(strongroom_line_full[10m])) > 0.8
+        for: 6h
+        labels: {severity: warning}
+        annotations: {summary: "the line of {{ $labels.district }} has been full for six hours", what_to_do: "cluster work lists the background work; cluster size says what line the cameras need"}
       - alert: StrongroomStationSilent
         expr: max by (station) (strongroom_station_concern{concern="silent"}) == 1
         for: 5m
