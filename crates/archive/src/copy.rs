@@ -17,7 +17,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::last_source;
 use strongroom_machine::StoredChunk;
-use strongroom_types::{ItemId, limits, rows::Rows};
+use strongroom_types::{ItemId, Priority, limits, rows::Rows};
 use tokio::{task::JoinSet, time::Instant};
 
 use crate::{
@@ -169,7 +169,7 @@ fn one_pack(mut queued: Vec<Queued>) -> Vec<Queued> {
 
 /// Reads a chunk's ciphertext and tag. It runs as its own task, so that a slow target does not make it time out.
 fn read(site: &Site, chunk: StoredChunk) -> impl Future<Output = (StoredChunk, Option<[Bytes; 2]>)> + use<> {
-    let (mut task, engine, asked) = (JoinSet::new(), site.host.engine.clone(), chunk.clone());
+    let (mut task, engine, asked) = (JoinSet::new(), site.host.engine.at(Priority::Background), chunk.clone());
     task.spawn(async move { engine.sealed(&asked).await.ok() });
     async move {
         let read = task.join_next().await.and_then(Result::ok).flatten();

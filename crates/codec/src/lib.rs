@@ -17,6 +17,7 @@
 pub mod backup;
 pub mod chunker;
 pub mod erasure;
+pub mod excerpt;
 pub mod recovery;
 pub mod seal;
 pub mod sha;

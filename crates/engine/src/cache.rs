@@ -13,6 +13,7 @@ use strongroom_types::{
 use crate::{
     catalog::Catalog,
     health::{Avoided, Health},
+    lines::Lines,
 };
 
 /// A volume, with the facts that decide which of its shards must be durable.
@@ -45,6 +46,7 @@ pub struct Volumes {
     catalog: Arc<dyn Catalog>,
     health: Arc<Health>,
     node: NodeId,
+    lines: Arc<Lines>,
     /// Index 0 is for erasure-coded chunks, index 1 for small chunks that are replicated whole.
     known: [RwLock<CachedVolumes>; 2],
 }
@@ -57,8 +59,8 @@ struct CachedVolumes {
 }
 
 impl Volumes {
-    pub(crate) fn new(catalog: Arc<dyn Catalog>, health: Arc<Health>, node: NodeId) -> Self {
-        Self { catalog, health, node, known: Default::default() }
+    pub(crate) fn new(catalog: Arc<dyn Catalog>, health: Arc<Health>, node: NodeId, lines: Arc<Lines>) -> Self {
+        Self { catalog, health, node, lines, known: Default::default() }
     }
 
     /// Picks a volume for a new chunk of `bytes`. Its nodes and disks all seem writable, and none is slow unless the
@@ -88,12 +90,13 @@ impl Volumes {
         if known.avoided != *avoided {
             return None;
         }
-        // A small chunk prefers a volume with a local slot, which saves a call. Large chunks use all volumes alike.
-        let here = |volume: &&Arc<OpenVolume>| whole && volume.places.iter().any(|(node, _)| *node == self.node);
-        let mut volumes: Vec<_> = known.volumes.iter().filter(here).collect();
-        if volumes.is_empty() {
-            volumes.extend(&known.volumes);
-        }
+        // A small chunk prefers a volume with a local slot, which saves a call. Any chunk prefers one with a slot in
+        // this district, which saves the line a shard now and at every read.
+        let nearness = |volume: &Arc<OpenVolume>| {
+            volume.places.iter().map(|(node, _)| (whole && *node == self.node, !self.lines.is_far(*node))).max()
+        };
+        let nearest = known.volumes.iter().map(nearness).max()?;
+        let volumes: Vec<_> = known.volumes.iter().filter(|volume| nearness(volume) == nearest).collect();
         let count = u64::try_from(volumes.len()).ok()?;
         let position = usize::try_from(spread.checked_rem(count)?).ok()?;
         Some(Arc::clone(volumes[position]))

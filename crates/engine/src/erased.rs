@@ -11,13 +11,13 @@ use strongroom_custody::{
     },
 };
 use strongroom_machine::StoredChunk;
-use strongroom_shardstore::{GetError, ShardAddress};
+use strongroom_shardstore::{GetError, ShardAddress, Transfer};
 use strongroom_topology::{Slot, moves};
 use strongroom_types::{ItemId, Refusal, ShardIndex, UploadEpoch, VolumeId};
 
 use crate::{
     Engine,
-    gather::{Addressed, GET_DEADLINE},
+    gather::{Addressed, GET_SILENCE},
 };
 
 impl Engine {
@@ -53,9 +53,8 @@ impl Engine {
 
     async fn has_erased(&self, slot: Slot, address: ShardAddress) -> bool {
         let Some(store) = self.shards.of(slot.node) else { return false };
-        matches!(
-            tokio::time::timeout(GET_DEADLINE, store.get(slot.disk, &address)).await,
-            Ok(Err(GetError::Erased { .. }))
-        )
+        let transfer = Transfer::begin(self.priority);
+        let got = transfer.unless_silent(GET_SILENCE, store.fetch(slot.disk, &address, &transfer)).await;
+        matches!(got, Some(Err(GetError::Erased { .. })))
     }
 }

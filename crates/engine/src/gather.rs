@@ -5,7 +5,7 @@
 //! decides which shards are right: other combinations are tried, and the wrong shard is identified. A bad shard is
 //! reported and skipped.
 
-use std::{convert::Infallible, time::Duration};
+use std::{collections::BTreeMap, convert::Infallible, time::Duration};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream::FuturesUnordered};
@@ -14,9 +14,10 @@ use strongroom_codec::{
     seal::GcmTag,
 };
 use strongroom_machine::StoredChunk;
-use strongroom_shardstore::{GetError, PutShard, ShardAddress, ShardHeader, VerifiedShard};
-use strongroom_topology::FaultKind;
-use strongroom_types::{Reason, Refusal, ShardIndex, msg};
+use strongroom_shardstore::{GetError, PutShard, ShardAddress, ShardHeader, Transfer, VerifiedShard, transfer};
+use strongroom_topology::{FaultKind, Slot};
+use strongroom_types::{Priority, Reason, Refusal, ShardIndex, msg};
+use tokio::time::Instant;
 use tracing::warn;
 
 use crate::{
@@ -25,12 +26,14 @@ use crate::{
     system::{Engine, off_the_runtime},
 };
 
-/// A fetch that takes longer than this is hedged with the fetch of another shard.
+/// A fetch that stands still for this long is hedged with the fetch of another shard.
 const HEDGE_AFTER: Duration = Duration::from_millis(250);
-/// Repair hedges later: it already saturates the link, so an extra fetch only slows the others.
+/// Background work hedges later: it already saturates the link, so an extra fetch only slows the others.
 const HEDGE_IN_REPAIR_AFTER: Duration = Duration::from_secs(1);
-/// Timeout for fetching one shard.
-pub(crate) const GET_DEADLINE: Duration = Duration::from_secs(5);
+/// A reader's fetch that moves is hedged once, when it has taken so many times as long as one over another line.
+const HEDGE_FACTOR: u32 = 4;
+/// A fetch that stands still for this long has failed.
+pub(crate) const GET_SILENCE: Duration = Duration::from_secs(5);
 
 /// A chunk as the disks know it.
 pub trait Addressed {
@@ -139,11 +142,6 @@ impl Engine {
         Ok(decoded)
     }
 
-    /// Whether the reachable shards decode to a chunk with the right name.
-    pub(crate) async fn verify(&self, chunk: &StoredChunk) -> bool {
-        self.sealed(chunk).await.is_ok()
-    }
-
     /// The chunk for a reader who has its key.
     pub(crate) async fn gather_open(&self, chunk: &StoredChunk, opening: &Opening) -> Result<Gathered<Bytes>, Refusal> {
         self.gather(chunk, None, |pieces| open(chunk, opening, pieces)).await
@@ -159,25 +157,50 @@ impl Engine {
         at_once: impl FnOnce(Pieces) -> F,
     ) -> Result<Gathered<T>, Refusal> {
         let needed = chunk.volume.scheme.data();
-        let hedge_after = if left_out.is_some() { HEDGE_IN_REPAIR_AFTER } else { HEDGE_AFTER };
+        let hedge_after = if left_out.is_some() || self.priority == Priority::Background {
+            HEDGE_IN_REPAIR_AFTER
+        } else {
+            HEDGE_AFTER
+        };
         let mut waiting: Vec<_> = self.by_preference(chunk);
         waiting.retain(|slot| Some(*slot) != left_out);
         waiting.reverse();
         let mut running = FuturesUnordered::new();
         let mut good: Vec<(ShardIndex, VerifiedShard)> = Vec::new();
         let start = |running: &FuturesUnordered<_>, waiting: &mut Vec<ShardIndex>| {
-            if let Some(slot) = waiting.pop() {
-                running.push(self.fetch(chunk, slot));
-            }
+            let (slot, transfer) = (waiting.pop()?, Transfer::begin(self.priority));
+            running.push(self.fetch(chunk, slot, transfer.clone()));
+            Some((slot, transfer))
         };
-        for _ in 0..needed {
-            start(&running, &mut waiting);
-        }
-        while good.len() < needed && !running.is_empty() {
-            match tokio::time::timeout(hedge_after, running.next()).await {
-                Ok(Some((slot, Ok(shard)))) => good.push((slot, shard)),
-                Ok(Some((_, Err(_)))) | Err(_) => start(&running, &mut waiting),
-                Ok(None) => break,
+        // The fetches that are counted on: those that have neither ended nor been hedged.
+        let (mut counted, mut lags_from, began) = (BTreeMap::new(), None, Instant::now());
+        let mut may_lag = self.priority <= Priority::Foreground;
+        while good.len() < needed {
+            while good.len() + counted.len() < needed && !waiting.is_empty() {
+                counted.extend(start(&running, &mut waiting));
+            }
+            let stillest = || counted.iter().map(|(slot, transfer)| (transfer.silent_from(), *slot)).min();
+            let hedge_at =
+                || stillest().map(|(at, _)| at).into_iter().chain(lags_from).min().unwrap_or(began) + hedge_after;
+            let ended = if waiting.is_empty() {
+                Some(running.next().await)
+            } else {
+                transfer::before(hedge_at, running.next()).await
+            };
+            match ended {
+                Some(Some((slot, shard))) => {
+                    counted.remove(&slot);
+                    if may_lag && shard.is_ok() && self.lines.is_far(chunk.volume.slots[usize::from(slot.0)].node) {
+                        (lags_from, may_lag) = (Some(began + began.elapsed() * HEDGE_FACTOR), false);
+                    }
+                    good.extend(shard.ok().map(|shard| (slot, shard)));
+                }
+                Some(None) => break,
+                None => {
+                    let hedged = stillest().map(|(_, slot)| slot);
+                    counted.retain(|slot, _| Some(*slot) != hedged);
+                    lags_from = None;
+                }
             }
         }
         if let Some(wanted) = at_once(pieces_of(&good)).await {
@@ -211,7 +234,8 @@ impl Engine {
     }
 
     /// Orders the slots for fetching. The local slot comes first, even if it is parity: computing a shard costs a tenth
-    /// of fetching one. Data slots follow, since they need no decoding. Unreachable, slow and bad slots come last.
+    /// of fetching one. The own district follows, and data before parity, since it needs no decoding. Unreachable, slow
+    /// and bad slots come last.
     fn by_preference(&self, chunk: &StoredChunk) -> Vec<ShardIndex> {
         let now = self.system.clock.boottime_ms();
         let data = chunk.volume.scheme.data();
@@ -219,7 +243,7 @@ impl Engine {
         slots.sort_by_key(|(index, slot)| {
             let bad = chunk.bad.contains(&ShardIndex(*index));
             let doubted = !self.health.is_up(slot.node, now) || self.health.is_slow(slot.node, now);
-            (bad, doubted, slot.node != self.node, usize::from(*index) >= data, *index)
+            (bad, doubted, slot.node != self.node, self.lines.is_far(slot.node), usize::from(*index) >= data, *index)
         });
         slots.into_iter().map(|(index, _)| ShardIndex(index)).collect()
     }
@@ -228,31 +252,43 @@ impl Engine {
         &self,
         chunk: &StoredChunk,
         slot: ShardIndex,
+        transfer: Transfer,
     ) -> (ShardIndex, Result<VerifiedShard, Lack>) {
         let place = chunk.volume.slots[usize::from(slot.0)];
-        let address = chunk.address(slot);
-        let Some(store) = self.shards.of(place.node) else { return (slot, Err(Lack::Silent)) };
-        let got = tokio::time::timeout(GET_DEADLINE, store.get(place.disk, &address)).await;
+        if self.shards.of(place.node).is_none() {
+            return (slot, Err(Lack::Silent));
+        }
+        let got = self.fetch_at(chunk, (place, &chunk.address(slot)), &transfer).await;
         let is_silent = matches!(
             got,
-            Ok(Err(GetError::Unavailable { .. } | GetError::DiskUnavailable { .. } | GetError::UnknownDisk { .. }))
-                | Err(_)
+            Err(GetError::Unavailable { .. } | GetError::DiskUnavailable { .. } | GetError::UnknownDisk { .. })
         );
         if is_silent {
             self.health.unread(place.disk, self.system.clock.boottime_ms());
         }
         match got {
-            Ok(Ok(shard)) if chunk.is_claimed_by(shard.header()) => return (slot, Ok(shard)),
-            Ok(Ok(_)) => self.report(chunk, slot, FaultKind::Lying),
-            Ok(Err(error)) => self.get_failed(chunk, slot, &error),
-            Err(_) => {
-                self.health.failed(place.node, self.system.clock.boottime_ms());
-            }
+            Ok(shard) if chunk.is_claimed_by(shard.header()) => return (slot, Ok(shard)),
+            Ok(_) => self.report(chunk, slot, FaultKind::Lying),
+            Err(error) => self.get_failed(chunk, slot, &error),
         }
         (slot, Err(if is_silent { Lack::Silent } else { Lack::Bad }))
     }
 
-    fn get_failed(&self, chunk: &StoredChunk, slot: ShardIndex, error: &GetError) {
+    /// Fetches a shard of a chunk from any place, within the limits of the lines.
+    pub(crate) async fn fetch_at(
+        &self,
+        chunk: &StoredChunk,
+        (place, address): (Slot, &ShardAddress),
+        transfer: &Transfer,
+    ) -> Result<VerifiedShard, GetError> {
+        let unavailable = |why: &str| GetError::Unavailable { why: why.to_owned() };
+        let store = self.shards.of(place.node).ok_or_else(|| unavailable("no address is known"))?;
+        self.lines.admit(place.node, chunk.volume.scheme.shard_bytes(chunk.plain_bytes), transfer).await;
+        let got = transfer.unless_silent(GET_SILENCE, store.fetch(place.disk, address, transfer)).await;
+        got.ok_or_else(|| unavailable("no answer in time"))?
+    }
+
+    pub(crate) fn get_failed(&self, chunk: &StoredChunk, slot: ShardIndex, error: &GetError) {
         let place = chunk.volume.slots[usize::from(slot.0)];
         match error.reason() {
             Reason::Corrupt => self.report(chunk, slot, FaultKind::Corrupt),

@@ -28,8 +28,8 @@ use strongroom_machine::{
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ChunkIndex, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, UploadEpoch, limits,
-    msg,
+    ChunkIndex, ItemDigest, ItemId, Message, Priority, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
+    UploadEpoch, limits, msg,
     rows::{RowError, encode},
 };
 
@@ -216,7 +216,7 @@ impl Engine {
 
     /// Stores a small original under a new id, and makes the command that seals it.
     async fn small_seal(&self, actor: &Actor, offered: Offered, data: Bytes) -> Result<SealOriginal, Refusal> {
-        let _permit = self.chunks.take(caller_of(actor)).await;
+        let _permits = [self.small_chunks.take(caller_of(actor)).await, self.chunks.take(caller_of(actor)).await];
         let (key, open) = self.new_item(offered).await?;
         let (step, end) = self.place_small(open.item, key, data).await?;
         Ok(SealOriginal { open, step, end })
@@ -258,7 +258,9 @@ impl Engine {
             (done, stage.sha256.finish())
         })
         .await;
-        let placed = self.place(id.chunk(ChunkIndex(0)), &done.sealed).await?;
+        let placed = self.at(Priority::SmallOriginal).place(id.chunk(ChunkIndex(0)), &done.sealed).await?;
+        // Only a line is a reason to hold small originals back: disks sync many of them as quickly as one.
+        self.small_chunks.pace_over_line(placed.on_line, placed.on_line);
         let value = done.value.settle(true);
         let entry = ChunkEntry { name: done.sealed.name, value };
         let run = run_of(id.epoch, ChunkIndex(0), entry, &placed);

@@ -24,6 +24,7 @@ use strongroom_custody::{
     organisation::orphans::ORPHAN_SLOTS,
 };
 use strongroom_machine::{StoredChunk, error::broken, loss::has_nothing_to_keep};
+use strongroom_shardstore::Transfer;
 use strongroom_topology::{self as topology, CloseReason, VolumeRow, losses, moves, read};
 use strongroom_types::{
     ChunkIndex, ItemId, Message, Reason, Refusal, ShardIndex, VolumeId, limits, msg,
@@ -168,9 +169,9 @@ impl Engine {
         };
         let marked = &marked;
         let probes = stream::iter(chunks).map(|chunk| async move {
-            let _permit = self.chunks.take(None).await;
+            let _permit = self.chunks.take(self.caller).await;
             // Nearly always the first k shards are good.
-            let is_read = !marked.contains(chunk.index) && self.verify(&chunk).await;
+            let is_read = !marked.contains(chunk.index) && self.read_back(&chunk).await;
             Ok((if is_read { Probe::Readable(Vec::new()) } else { self.probe(&chunk).await? }, chunk))
         });
         let probes: Vec<Result<_, Refusal>> = probes.buffer_unordered(AT_ONCE).boxed().collect().await;
@@ -237,7 +238,8 @@ impl Engine {
         let needed = chunk.volume.scheme.data();
         let (mut good, mut bad, mut silent) = (Vec::new(), Vec::new(), 0);
         if alive.len() >= needed {
-            for (slot, shard) in futures::future::join_all(alive.iter().map(|slot| self.fetch(&chunk, *slot))).await {
+            let fetches = alive.iter().map(|slot| self.fetch(&chunk, *slot, Transfer::begin(self.priority)));
+            for (slot, shard) in futures::future::join_all(fetches).await {
                 match shard {
                     Ok(shard) => good.push((slot, shard)),
                     Err(Lack::Bad) => bad.push(slot),
@@ -245,7 +247,8 @@ impl Engine {
                 }
             }
         }
-        if gather::decode(&chunk, &good).await.is_ok() {
+        if let Ok(decoded) = gather::decode(&chunk, &good).await {
+            decoded.liars.iter().for_each(|slot| self.report(&chunk, *slot, topology::FaultKind::Lying));
             return Ok(Probe::Readable(bad));
         }
         let is_open = may_be_elsewhere || (silent > 0 && good.len() + silent >= needed);

@@ -23,18 +23,18 @@ use std::{
 use futures::{StreamExt, stream::FuturesUnordered};
 use strongroom_custody::{Actor, item::manifest, organisation::restore};
 use strongroom_machine::{StoredChunk, error::broken, machine::machine_time};
-use strongroom_shardstore::{DiskKeeper, GetError, ListError, PutError, PutShard, ShardAddress};
+use strongroom_shardstore::{DiskKeeper, GetError, ListError, PutError, PutShard, ShardAddress, Transfer};
 use strongroom_topology::{
     Command, FaultKind, MoveCause, MoveRow, Slot, SlotMove, VolumeRow, moves, read, rebalance, unreachable,
 };
 use strongroom_types::{
-    ChunkIndex, DiskId, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UploadEpoch, VolumeId, limits, msg,
-    rows::RowError,
+    ChunkIndex, DiskId, ItemId, PlacementEpoch, Priority, Reason, Refusal, ShardIndex, UploadEpoch, VolumeId, limits,
+    msg, rows::RowError,
 };
 use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{
-    gather::{Addressed, GET_DEADLINE},
+    gather::Addressed,
     repair::{Busy, give_way},
     system::Engine,
 };
@@ -366,18 +366,22 @@ impl Engine {
         let _under_way = at.under_way.acquire().await.expect("it is never closed");
         let lane = at.lanes.acquire().await.expect("the lanes are never closed");
         let begun = Instant::now();
+        // Asked for each shard, because a page can take hours, and another slot may be lost meanwhile.
+        let is_urgent =
+            moves::alive_slots(&*self.catalog.read_here()?, &chunk.volume)?.len() <= chunk.volume.scheme.data();
+        let engine = self.at(if is_urgent { Priority::UrgentRepair } else { Priority::Background });
         let is_doubted = chunk.bad.contains(&row.slot);
-        let copied = if is_doubted { Err(Asked::Silent) } else { self.copied(row, &chunk, others).await };
+        let copied = if is_doubted { Err(Asked::Silent) } else { engine.copied(row, &chunk, others).await };
         let shard = match copied {
             Ok(shard) => shard,
-            Err(asked) => match self.rebuild(&chunk, row.slot).await {
+            Err(asked) => match engine.rebuild(&chunk, row.slot).await {
                 Ok(shard) => shard,
                 Err(refusal) if refusal.reason == Reason::ShardsMissing && self.all_answer(&others.alive) => {
                     let is_unread = self.has_unread_disk(&others.alive);
                     // A shard that was reported bad is better than none, unless a good one may still be rebuilt. After
                     // the move, such a report is about the new place, so the old place is always asked.
                     let copied = if is_doubted && (row.moved || !is_unread) {
-                        self.copied(row, &chunk, others).await
+                        engine.copied(row, &chunk, others).await
                     } else {
                         Err(asked)
                     };
@@ -405,7 +409,7 @@ impl Engine {
         }
         put?;
         // A volume with no redundancy left is not throttled for uploads and reads.
-        if lane.is_some() && others.alive.len() > chunk.volume.scheme.data() {
+        if lane.is_some() && !is_urgent {
             give_way(&*at.is_busy, begun).await;
         }
         Ok(Shard::Here(bytes))
@@ -418,22 +422,24 @@ impl Engine {
             return Err(Asked::HasNot);
         }
         let now = self.system.clock.boottime_ms();
-        let Some(store) = self.shards.of(row.from.node).filter(|_| self.health.is_up(row.from.node, now)) else {
+        if !self.health.is_up(row.from.node, now) {
             return Err(Asked::Silent);
-        };
+        }
         let written: PlacementEpoch = chunk.placement_epoch;
         let address = ShardAddress { placement_epoch: written.max(row.since), ..chunk.address(row.slot) };
-        let (header, payload) = match tokio::time::timeout(GET_DEADLINE, store.get(row.from.disk, &address)).await {
-            Ok(Ok(shard)) => shard.into_parts(),
-            Ok(Err(GetError::Unavailable { .. })) | Err(_) if row.cause != MoveCause::Lost => {
-                self.health.failed(row.from.node, now);
+        let (header, payload) = match self.fetch_at(chunk, (row.from, &address), &Transfer::begin(self.priority)).await
+        {
+            Ok(shard) => shard.into_parts(),
+            Err(GetError::Unavailable { .. }) if row.cause != MoveCause::Lost => {
+                self.health.failed(row.from.node, self.system.clock.boottime_ms());
                 return Err(Asked::Silent);
             }
-            Ok(Err(GetError::NotFound { .. } | GetError::Erased { .. } | GetError::Corrupt { .. })) => {
+            Err(GetError::NotFound { .. } | GetError::Erased { .. } | GetError::Corrupt { .. }) => {
                 return Err(Asked::HasNot);
             }
-            Ok(Err(GetError::Unavailable { .. } | GetError::DiskUnavailable { .. } | GetError::UnknownDisk { .. }))
-            | Err(_) => return Err(Asked::Silent),
+            Err(GetError::Unavailable { .. } | GetError::DiskUnavailable { .. } | GetError::UnknownDisk { .. }) => {
+                return Err(Asked::Silent);
+            }
         };
         if !chunk.is_claimed_by(&header) {
             return Err(Asked::HasNot);

@@ -9,17 +9,14 @@ use strongroom_custody::{
     organisation::orphans::{self, NoteOrphans, ORPHANS_MAX},
 };
 use strongroom_machine::{StoredChunk, error::broken};
-use strongroom_shardstore::{DiskKeeper, GetError, ShardAddress};
+use strongroom_shardstore::{DiskKeeper, GetError, ShardAddress, Transfer};
 use strongroom_topology::read;
 use strongroom_types::{
     DiskId, ItemId, OrphanSlot, Refusal, argument, limits, msg,
     rows::{RowError, Rows},
 };
 
-use crate::{
-    gather::{Addressed, GET_DEADLINE},
-    system::Engine,
-};
+use crate::{gather::Addressed, system::Engine};
 
 /// The items and slots on a disk that the metadata does not expect there.
 #[derive(Default)]
@@ -79,11 +76,11 @@ impl Engine {
             after = Some(item);
             if held.get(&item).copied().unwrap_or(0) < chunks.len() {
                 let Some(named) = chunks[0].volume.slots.get(usize::from(slot.slot.0)) else { return Ok(false) };
-                let Some(store) = self.shards.of(named.node) else { return Ok(true) };
-                match tokio::time::timeout(GET_DEADLINE, store.get(named.disk, &chunks[0].address(slot.slot))).await {
-                    Ok(Ok(_)) => return Ok(false),
-                    Ok(Err(GetError::NotFound { .. } | GetError::Erased { .. } | GetError::Corrupt { .. })) => {}
-                    Ok(Err(_)) | Err(_) => return Ok(true),
+                let address = chunks[0].address(slot.slot);
+                match self.fetch_at(&chunks[0], (*named, &address), &Transfer::begin(self.priority)).await {
+                    Ok(_) => return Ok(false),
+                    Err(GetError::NotFound { .. } | GetError::Erased { .. } | GetError::Corrupt { .. }) => {}
+                    Err(_) => return Ok(true),
                 }
             }
         }

@@ -1,8 +1,8 @@
 //! Limits the chunks that a node works on at once, and shares the permits fairly among uploaders and readers.
 //!
 //! A free permit goes to the caller that has had the fewest recently: start-time fair queuing, in which an idle caller
-//! keeps a little credit. Stations rotate through the nodes, so a caller that waits at all nodes at once gets no more
-//! than they do.
+//! keeps a little credit. A permit counts once for each node at which its caller uploads, so using more nodes gains
+//! nothing.
 //!
 //! Fairness applies only while chunks wait for a permit, so the number of [paced](Permits::paced) permits shrinks when
 //! chunks are slow. That also keeps puts within their timeout, after which a busy node counts as failed and chunks get
@@ -10,7 +10,7 @@
 //! disks settle on the same number, and none has permits to spare for a greedy caller while stations wait at the others.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeSet, HashMap},
     ops::RangeInclusive,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -24,6 +24,11 @@ const CREDIT: u64 = 4;
 /// Chunks that take this long, half of a put's timeout, leave one permit. Half the time allows four times as many.
 const SLOW: Duration = Duration::from_secs(2);
 
+/// Time on a line counts up to this, which leaves two permits: the line stays busy while a chunk waits for its last shard.
+const ON_LINE_MAX: Duration = Duration::from_millis(1400);
+/// The most callers that a node tells the others of.
+const CALLERS_TOLD_MAX: usize = 64;
+
 /// A client's key; none for the cluster's own work.
 pub(crate) type Caller = Option<KeyHash>;
 
@@ -35,7 +40,10 @@ pub(crate) struct Permits {
 #[derive(Default)]
 struct State {
     count: usize,
-    held: usize,
+    /// The caller of each permit that is out.
+    held: Vec<Caller>,
+    /// By tag, the number of other nodes at which a caller is active.
+    elsewhere: HashMap<u32, u64>,
     /// The round of each caller's next permit. A caller has one permit in a round.
     rounds: HashMap<Caller, u64>,
     /// The round of callers that are not in `rounds`: [`CREDIT`] before the latest.
@@ -47,6 +55,7 @@ struct State {
 /// Room for one chunk, given back when it is dropped.
 pub(crate) struct Permit {
     of: Arc<Permits>,
+    caller: Caller,
 }
 
 impl Permits {
@@ -84,15 +93,31 @@ impl Permits {
         self.give();
     }
 
+    /// Like [`Self::pace`], for a chunk that spent a part of that time moving over a line.
+    pub(crate) fn pace_over_line(self: &Arc<Self>, took: Duration, on_line: Duration) {
+        self.pace(took.saturating_sub(on_line).max(took.min(ON_LINE_MAX)));
+    }
+
     pub(crate) fn is_busy(&self) -> bool {
-        self.lock().held > 0
+        !self.lock().held.is_empty()
+    }
+
+    /// The tags of the clients that have a permit or wait for one.
+    pub(crate) fn callers(&self) -> Vec<u32> {
+        let state = self.lock();
+        let all = state.held.iter().chain(state.waiting.iter().map(|(caller, _)| caller));
+        all.flatten().map(tag).collect::<BTreeSet<_>>().into_iter().take(CALLERS_TOLD_MAX).collect()
+    }
+
+    pub(crate) fn set_elsewhere(&self, nodes: HashMap<u32, u64>) {
+        self.lock().elsewhere = nodes;
     }
 
     fn give(self: &Arc<Self>) {
         // Send without the lock: if the caller has just gone, the permit is dropped here and passes to the next.
         let next = || self.lock().next();
-        while let Some(give) = next() {
-            let _ = give.send(Permit { of: Arc::clone(self) });
+        while let Some((caller, give)) = next() {
+            let _ = give.send(Permit { of: Arc::clone(self), caller });
         }
     }
 
@@ -104,25 +129,34 @@ impl Permits {
 
 impl State {
     /// Takes a free permit, and returns the waiter that gets it.
-    fn next(&mut self) -> Option<oneshot::Sender<Permit>> {
-        if self.held >= self.count {
+    fn next(&mut self) -> Option<(Caller, oneshot::Sender<Permit>)> {
+        if self.held.len() >= self.count {
             return None;
         }
         self.waiting.retain(|(_, give)| !give.is_closed());
         let rounds = self.waiting.iter().map(|(caller, _)| self.rounds.get(caller).copied().unwrap_or(self.earliest));
         let (round, position) = rounds.zip(0..).min()?;
         let (caller, give) = self.waiting.remove(position);
-        self.held += 1;
-        self.rounds.insert(caller, round + 1);
+        self.held.push(caller);
+        let elsewhere = caller.and_then(|key| self.elsewhere.get(&tag(&key)).copied()).unwrap_or(0);
+        self.rounds.insert(caller, round + 1 + elsewhere);
         self.earliest = self.earliest.max((round + 1).saturating_sub(CREDIT));
         self.rounds.retain(|_, round| *round > self.earliest);
-        Some(give)
+        Some((caller, give))
     }
+}
+
+/// Two of a thousand stations share a tag once in 8,000 cities, and then only their share.
+fn tag(key: &KeyHash) -> u32 {
+    u32::from_be_bytes(*key.as_bytes().first_chunk().expect("a hash has 32 bytes"))
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        self.of.lock().held -= 1;
+        let mut state = self.of.lock();
+        let position = state.held.iter().position(|caller| *caller == self.caller).expect("a permit is listed");
+        state.held.swap_remove(position);
+        drop(state);
         self.of.give();
     }
 }
@@ -171,6 +205,20 @@ mod tests {
             futures::future::join_all((0..40).map(|_| store())).await;
             assert_eq!(permits.lock().count, count, "after chunks of {took:?}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_station_that_also_uploads_at_another_node_gets_half_as_much_here() {
+        let (permits, order) = (Permits::fixed(1), Mutex::new(Vec::new()));
+        let first = permits.take(caller(1)).await;
+        permits.set_elsewhere(permits.callers().into_iter().map(|tag| (tag, 1)).collect());
+        let store = async |station| {
+            let _permit = permits.take(caller(station)).await;
+            order.lock().expect("unpoisoned").push(station);
+            tokio::task::yield_now().await;
+        };
+        tokio::join!(futures::future::join_all([1, 2].repeat(15).into_iter().map(&store)), async { drop(first) });
+        assert_eq!(order.lock().expect("unpoisoned")[..18].iter().filter(|station| **station == 1).count(), 6);
     }
 
     /// The disks store sixteen chunks in a second, so 24 in flight take a second and a half.

@@ -18,6 +18,9 @@ const ATTEMPTS_MAX: u64 = 8;
 /// Pause between two attempts that found no volume: a peer may be restarting.
 const ATTEMPT_PAUSE: Duration = Duration::from_millis(400);
 
+/// A gibibyte of a film stays in one volume, because a film is lost with any of its volumes.
+const CHUNKS_PER_VOLUME: u64 = 256;
+
 /// Identifies a chunk of an upload stream.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ChunkId {
@@ -29,7 +32,7 @@ pub(crate) struct ChunkId {
 impl ChunkId {
     /// Chooses among several open volumes.
     pub(crate) fn spread(self) -> u64 {
-        self.index.0.wrapping_add(u64::from(self.item.as_bytes()[15]))
+        (self.index.0 / CHUNKS_PER_VOLUME).wrapping_add(u64::from(self.item.as_bytes()[15]))
     }
 }
 
@@ -41,6 +44,8 @@ pub(crate) struct Placed {
     pub(crate) shards: DurableShards,
     /// If true, the write's duration says nothing about the load.
     pub(crate) has_slow_node: bool,
+    /// For how long its shards were moving to other nodes, or waiting for the line.
+    pub(crate) on_line: Duration,
 }
 
 impl Engine {
@@ -82,12 +87,12 @@ impl Engine {
         volume: &Arc<OpenVolume>,
         again: bool,
     ) -> Result<Placed, Refusal> {
-        let shards = self.put_shards(chunk, sealed, volume).await;
+        let (shards, on_line) = self.put_shards(chunk, sealed, volume).await;
         let durable = shards.flags();
         // A small chunk that lacks a copy tries another volume first, which costs less than a repair.
         if volume.settles(&durable) || (volume.counts(&durable) && (again || !volume.row.scheme.keeps_whole_chunks())) {
             let (row, has_slow_node) = (&volume.row, self.has_slow_node(volume));
-            return Ok(Placed { volume: row.id, placement_epoch: row.placement_epoch, shards, has_slow_node });
+            return Ok(Placed { volume: row.id, placement_epoch: row.placement_epoch, shards, has_slow_node, on_line });
         }
         // The shards that did become durable are debris of this volume: the manifest will name another, and a
         // committed permit erases them after the upload is sealed or expired.

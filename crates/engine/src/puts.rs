@@ -4,8 +4,10 @@
 //!  all at once ─┬─ all answered ────────────────────────────────────┐
 //!               ├─ the policy is met, or out of reach ─ GRACE ──────┤
 //!               ├─ most are durable, the rest takes far longer ─────┼─► judged by what is durable
-//!               └─ PUT_DEADLINE ────────────────────────────────────┘
+//!               └─ PUT_SILENCE ─────────────────────────────────────┘
 //! ```
+//!
+//! All these times count from the last byte that a put has moved, so they judge nodes and disks, and not lines.
 //!
 //! If a chunk meets the policy before all its puts have ended, the rest continue in the background for a while. The
 //! manifest includes each shard that becomes durable before it is written. A later one is listed as absent, which costs
@@ -22,12 +24,12 @@ use std::{
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::item::manifest::AbsentShard;
-use strongroom_shardstore::{PutError, PutShard, ShardAddress};
+use strongroom_shardstore::{PutError, PutShard, ShardAddress, Transfer, transfer};
 use strongroom_topology::Slot;
-use strongroom_types::{ChunkIndex, NodeId, ShardIndex};
+use strongroom_types::{ChunkIndex, NodeId, Priority, ShardIndex};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
-    time::{Instant, timeout_at},
+    time::Instant,
 };
 use tracing::warn;
 
@@ -37,17 +39,21 @@ use crate::{
     system::{Engine, off_the_runtime},
 };
 
-/// Timeout for a put. The shard may still become durable afterwards.
-const PUT_DEADLINE: Duration = Duration::from_secs(4);
+/// A put may stand still for this long. The shard may still become durable afterwards.
+const PUT_SILENCE: Duration = Duration::from_secs(4);
 /// The timeout in a volume with a known slow node, which is used only if no other exists. It is shorter than the
 /// timeout of calls between nodes, so that this one fires first.
-const SLOW_PUT_DEADLINE: Duration = Duration::from_secs(9);
+const SLOW_PUT_SILENCE: Duration = Duration::from_secs(9);
 /// Extra time for the remaining puts once it is clear whether the chunk meets the policy.
 const GRACE: Duration = Duration::from_millis(200);
 /// A put is slow if it takes `SLOW_FACTOR` times the median of its chunk, plus `SLOW_BY`. Disks that share a machine or
 /// flush a cache differ by less.
 const SLOW_FACTOR: u32 = 3;
 const SLOW_BY: Duration = Duration::from_millis(1500);
+
+/// A put that moves is slow too once it has taken this much longer than `SLOW_FACTOR` times the median. Otherwise one
+/// failing line would hold up a whole city that could do without it.
+const TRICKLE_BY: Duration = Duration::from_secs(120);
 
 /// Which shards of a chunk are durable. A put that ends late still sets its flag.
 #[derive(Clone, Debug)]
@@ -78,6 +84,7 @@ impl DurableShards {
 struct Ended {
     index: usize,
     node: NodeId,
+    /// Since its last byte had moved.
     took: Duration,
     durable: bool,
 }
@@ -85,17 +92,18 @@ struct Ended {
 type Puts = FuturesUnordered<BoxFuture<'static, Ended>>;
 
 impl Engine {
-    /// Puts all shards at once. Returns when it is clear whether the chunk meets the policy, or on timeout.
+    /// Puts all shards at once. Returns when it is clear whether the chunk meets the policy, or on timeout. Also
+    /// returns the time that the lines took.
     pub(crate) async fn put_shards(
         &self,
         chunk: ChunkId,
         sealed: &SealedChunk,
         volume: &Arc<OpenVolume>,
-    ) -> DurableShards {
+    ) -> (DurableShards, Duration) {
         let scheme = volume.row.scheme;
         let of_chunk = sealed.clone();
         let shards = off_the_runtime(sealed.bytes.len(), move || of_chunk.shards(scheme)).await;
-        let mut race = Race::new(Arc::clone(volume), self.patience(volume));
+        let mut race = Race::new(Arc::clone(volume), self.patience(volume), self.priority);
         let durable = race.durable.clone();
         let mut puts: Puts = shards
             .into_iter()
@@ -111,21 +119,23 @@ impl Engine {
                     payload,
                     payload_crc32c: None,
                 };
-                self.clone().put_one(*slot, put, durable.clone()).boxed()
+                self.clone().put_one(*slot, put, race.transfers[usize::from(index)].clone(), durable.clone()).boxed()
             })
             .collect();
         self.follow(&mut race, &mut puts, Race::waits_until).await;
         self.note_unanswered(&race);
+        let moved = race.transfers.iter().map(Transfer::silent_from).max().unwrap_or(race.began);
+        let on_line = moved.min(Instant::now()) - race.began;
         // Late shards of a chunk that misses the policy would be debris anyway, so their puts are cancelled here.
         if race.may_finish_late() && !puts.is_empty() {
             tokio::spawn(self.clone().finish_late(race, puts));
         }
-        durable
+        (durable, on_line)
     }
 
     /// Takes note of puts as they end.
     async fn follow(&self, race: &mut Race, puts: &mut Puts, until: fn(&Race) -> Instant) {
-        while let Ok(Some(ended)) = timeout_at(until(race), puts.next()).await {
+        while let Some(Some(ended)) = transfer::before(|| until(race), puts.next()).await {
             race.note(&ended, &self.late_chunks);
             if ended.durable && race.slow_after().is_some_and(|after| ended.took >= after) {
                 self.note_slow(ended.node);
@@ -149,21 +159,22 @@ impl Engine {
         volume.row.slots.iter().any(|slot| self.health.is_slow(slot.node, now))
     }
 
-    async fn put_one(self, slot: Slot, shard: PutShard, durable: DurableShards) -> Ended {
-        let (began, index) = (Instant::now(), usize::from(shard.address.slot.0));
-        let stored = self.put(slot, shard).await;
+    async fn put_one(self, slot: Slot, shard: PutShard, transfer: Transfer, durable: DurableShards) -> Ended {
+        let index = usize::from(shard.address.slot.0);
+        let stored = self.put(slot, shard, &transfer).await;
         if stored {
             durable.set(index);
         }
-        Ended { index, node: slot.node, took: began.elapsed(), durable: stored }
+        Ended { index, node: slot.node, took: transfer.silent_from().elapsed(), durable: stored }
     }
 
-    async fn put(&self, slot: Slot, shard: PutShard) -> bool {
+    async fn put(&self, slot: Slot, shard: PutShard, transfer: &Transfer) -> bool {
         let Some(store) = self.shards.of(slot.node) else {
             self.avoid(slot.node, "no address is known");
             return false;
         };
-        match store.put(shard).await {
+        self.lines.admit(slot.node, shard.payload.len(), transfer).await;
+        match store.send(shard, transfer).await {
             Ok(()) => {
                 self.health.stored(slot);
                 true
@@ -199,11 +210,13 @@ impl Engine {
 
     /// Marks the nodes that have not answered as unreachable or slow, if they have had enough time.
     fn note_unanswered(&self, race: &Race) {
-        let waited = race.began.elapsed();
-        for node in race.unanswered() {
+        for (node, silent_from) in race.unanswered() {
+            let waited = silent_from.elapsed();
             if waited >= race.patience.longest() {
                 self.avoid(node, "no answer in time");
-            } else if race.slow_after().is_some_and(|after| waited >= after) {
+            } else if race.slow_after().is_some_and(|after| waited >= after)
+                || race.trickles_from.is_some_and(|from| from <= Instant::now())
+            {
                 self.note_slow(node);
             }
         }
@@ -239,8 +252,8 @@ enum Deadline {
 impl Deadline {
     const fn longest(self) -> Duration {
         match self {
-            Self::Short => PUT_DEADLINE,
-            Self::Long => SLOW_PUT_DEADLINE,
+            Self::Short => PUT_SILENCE,
+            Self::Long => SLOW_PUT_SILENCE,
         }
     }
 }
@@ -259,21 +272,26 @@ struct Race {
     patience: Deadline,
     began: Instant,
     durable: DurableShards,
+    transfers: Vec<Transfer>,
     answered: Vec<bool>,
-    /// The duration of each successful put: ascending, since all started together.
+    /// From when a put that still moves counts as slow.
+    trickles_from: Option<Instant>,
+    /// What each successful put took, ascending.
     took: Vec<Duration>,
     settled: Option<(Settled, Instant)>,
 }
 
 impl Race {
-    fn new(volume: Arc<OpenVolume>, patience: Deadline) -> Self {
+    fn new(volume: Arc<OpenVolume>, patience: Deadline, priority: Priority) -> Self {
         let total = volume.row.scheme.total();
         Self {
             volume,
             patience,
             began: Instant::now(),
             durable: DurableShards::none_of(total),
+            transfers: (0..total).map(|_| Transfer::begin(priority)).collect(),
             answered: vec![false; total],
+            trickles_from: None,
             took: Vec::new(),
             settled: None,
         }
@@ -284,6 +302,11 @@ impl Race {
         self.answered[ended.index] = true;
         if ended.durable {
             self.took.push(ended.took);
+            self.took.sort_unstable();
+        }
+        // Background work trickles by design.
+        if self.slow_after().is_some() && self.transfers[ended.index].priority <= Priority::Foreground {
+            self.trickles_from.get_or_insert_with(|| self.began + self.began.elapsed() * SLOW_FACTOR + TRICKLE_BY);
         }
         if self.settled.is_none() {
             let settled = if self.volume.settles(&self.durable.flags()) {
@@ -305,22 +328,33 @@ impl Race {
     }
 
     fn waits_until(&self) -> Instant {
-        let longest = self.began + self.patience.longest();
+        let longest = self.silent_from() + self.patience.longest();
         let until = match (&self.settled, self.patience) {
-            (Some((_, at)), _) => *at + GRACE,
+            (Some((Settled::OutOfReach, at)), _) => *at + GRACE,
+            // A shard that is listed as absent is rebuilt, which costs the lines several times what is left of it.
+            (Some((Settled::Met { .. }, at)), _) => self.unless_trickling(self.silent_from().max(*at) + GRACE),
             (None, Deadline::Short) => self.is_slow_from(),
             (None, Deadline::Long) => longest,
         };
         until.min(longest)
     }
 
+    /// From when all puts that are under way stand still. One that fails before ends by the timeout of its call.
+    fn silent_from(&self) -> Instant {
+        self.unanswered().map(|(_, silent_from)| silent_from).max().unwrap_or(self.began)
+    }
+
+    fn unless_trickling(&self, until: Instant) -> Instant {
+        self.trickles_from.map_or(until, |from| from.min(until))
+    }
+
     /// The instant from which an unfinished put counts as slow.
     fn is_slow_from(&self) -> Instant {
-        self.slow_after().map_or_else(|| self.ends_at(), |after| self.began + after)
+        self.slow_after().map_or_else(|| self.ends_at(), |after| self.unless_trickling(self.silent_from() + after))
     }
 
     fn ends_at(&self) -> Instant {
-        self.began + SLOW_PUT_DEADLINE
+        self.silent_from() + SLOW_PUT_SILENCE
     }
 
     /// The duration from which a put of this chunk counts as slow. None until more than half are durable: if most puts
@@ -329,8 +363,9 @@ impl Race {
         self.took.get(self.answered.len() / 2).map(|middle| *middle * SLOW_FACTOR + SLOW_BY)
     }
 
-    fn unanswered(&self) -> impl Iterator<Item = NodeId> {
-        let slots = self.volume.row.slots.iter().zip(&self.answered);
-        slots.filter(|(_, answered)| !**answered).map(|(slot, _)| slot.node)
+    /// The node of each put that is under way, and from when that stands still.
+    fn unanswered(&self) -> impl Iterator<Item = (NodeId, Instant)> {
+        let puts = self.volume.row.slots.iter().zip(&self.transfers).zip(&self.answered);
+        puts.filter(|(_, answered)| !**answered).map(|((slot, transfer), _)| (slot.node, transfer.silent_from()))
     }
 }

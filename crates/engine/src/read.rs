@@ -31,8 +31,8 @@ use strongroom_machine::{
 };
 use strongroom_topology::read;
 use strongroom_types::{
-    ChunkIndex, ItemId, KeyHash, Message, Reason, RecordSeq, Refusal, SessionId, SubtreeValue, VolumeId, limits, msg,
-    rows::Rows,
+    ChunkIndex, ItemId, KeyHash, Message, Priority, Reason, RecordSeq, Refusal, SessionId, SubtreeValue, VolumeId,
+    limits, msg, rows::Rows,
 };
 use tokio::task::JoinSet;
 
@@ -221,7 +221,8 @@ impl Engine {
         let (engine, reader) = (self.clone(), Some(ticket.reader));
         let newest = Arc::new(Mutex::new(ticket));
         let pieces = stream::iter(indices).map(move |index| {
-            let (engine, newest) = (engine.clone(), Arc::clone(&newest));
+            let priority = if index == offset_bytes / chunk { Priority::FirstChunk } else { Priority::Foreground };
+            let (engine, newest) = (engine.at(priority), Arc::clone(&newest));
             // Spawn a task, which is aborted with the stream. A stalled reader stops polling, so a plain future would
             // keep its permit and run into timeouts, for which other nodes would be blamed.
             let mut reading = JoinSet::new();

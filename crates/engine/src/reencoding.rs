@@ -27,7 +27,7 @@ use strongroom_topology::{
     read,
 };
 use strongroom_types::{
-    DiskId, ItemId, Refusal, UnixMillis, VolumeId, limits,
+    DiskId, ItemId, Priority, Refusal, UnixMillis, VolumeId, limits,
     rows::{RowError, Rows},
 };
 use tokio::time::Instant;
@@ -157,9 +157,10 @@ impl Engine {
             self.volumes.forget();
             return Err(waits());
         }
-        let Ok(read) = self.sealed(chunk).await else { return Ok(None) };
+        let engine = self.at(Priority::Background);
+        let Ok(read) = engine.sealed(chunk).await else { return Ok(None) };
         let sealed = SealedChunk::named(chunk.entry.name, read.sealed, read.tag);
-        let placed = self.place_in(id, &sealed, &volume, false).await?;
+        let placed = engine.place_in(id, &sealed, &volume, false).await?;
         drop(sealed);
         give_way(worker.is_busy, began).await;
         Ok(Some(run_of(id.epoch, id.index, chunk.entry, &placed)))

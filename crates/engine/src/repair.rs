@@ -25,7 +25,7 @@ use strongroom_topology::{
     read,
 };
 use strongroom_types::{
-    ChunkIndex, DiskId, ItemId, Refusal, ShardIndex, VolumeId, limits,
+    ChunkIndex, DiskId, ItemId, Priority, Refusal, ShardIndex, VolumeId, limits,
     rows::{RowError, Rows},
 };
 use tokio::time::Instant;
@@ -39,6 +39,8 @@ use crate::{
 
 /// Shards per round. Their outcomes are committed together.
 const CHOSEN_MAX: usize = 128;
+/// A round begins no shard after this long, so that on a slow line a more urgent one need not wait for all of them.
+const ROUND_MAX: Duration = Duration::from_secs(60);
 /// Concurrent rebuilds on one disk. A few are enough to hide the network latency.
 const AT_ONCE: usize = 4;
 /// Bounds of the backoff for a failed repair, which equals the time for which repairs have been failing. It starts
@@ -105,14 +107,17 @@ impl Repairer {
             return Ok(Repaired::default());
         }
         let (keeper, disk) = (&*self.keeper, self.disk);
-        let tries = stream::iter(chosen).map(|Waiting { shard, spares, .. }| async move {
-            let began = Instant::now();
-            let tried = engine.mend(keeper, disk, &shard).await;
-            if spares > 0 {
-                give_way(busy, began).await;
-            }
-            (shard, tried)
-        });
+        let tries = stream::iter(chosen).take_until(tokio::time::sleep(ROUND_MAX)).map(
+            |Waiting { shard, spares, .. }| async move {
+                let began = Instant::now();
+                let priority = if spares > 0 { Priority::Background } else { Priority::UrgentRepair };
+                let tried = engine.at(priority).mend(keeper, disk, &shard).await;
+                if spares > 0 {
+                    give_way(busy, began).await;
+                }
+                (shard, tried)
+            },
+        );
         let tried: Vec<_> = tries.buffer_unordered(AT_ONCE).collect().await;
         let (mut mended, mut report) = (Repaired::default(), Vec::new());
         let mut lost = BTreeMap::<ItemId, Vec<ChunkIndex>>::new();

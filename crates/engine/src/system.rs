@@ -1,13 +1,20 @@
 //! The engine of one node, with the clock and randomness that its use cases work with.
 
-use std::sync::Arc;
+use std::{collections::HashMap, sync::Arc};
 
-use strongroom_types::{Clock, NodeId, limits};
+use strongroom_types::{Clock, KeyHash, NodeId, Priority, limits};
 use tokio::sync::Semaphore;
 
 use crate::{
-    cache::Volumes, catalog::Catalog, faults::Faults, first_streams::FirstStreams, health::Health, permits::Permits,
-    shards::Shards, turns::Turns,
+    cache::Volumes,
+    catalog::Catalog,
+    faults::Faults,
+    first_streams::FirstStreams,
+    health::Health,
+    lines::Lines,
+    permits::{Caller, Permits},
+    shards::Shards,
+    turns::Turns,
 };
 
 /// Fills a buffer with random bytes fit for keys.
@@ -48,6 +55,11 @@ pub(crate) async fn off_the_runtime<T: Send + 'static>(bytes: usize, work: impl 
 #[derive(Clone)]
 pub struct Engine {
     pub(crate) node: NodeId,
+    /// Of the transfers that this clone begins.
+    pub(crate) priority: Priority,
+    /// Whose share this clone's read-backs count against.
+    pub(crate) caller: Caller,
+    pub(crate) lines: Arc<Lines>,
     pub(crate) catalog: Arc<dyn Catalog>,
     pub(crate) shards: Arc<Shards>,
     pub(crate) system: System,
@@ -60,8 +72,10 @@ pub struct Engine {
     pub(crate) last_source: Arc<std::sync::OnceLock<Arc<dyn crate::last_source::LastSource>>>,
     /// One permit for each chunk in memory for an upload, read, check or recovery.
     pub(crate) chunks: Arc<Permits>,
-    /// A second permit for each chunk of an upload stream. Reads and small originals have timeouts, and skip these.
+    /// A second permit for each chunk of an upload stream. Reads have timeouts, and skip these.
     pub(crate) streamed_chunks: Arc<Permits>,
+    /// The same for small originals, whose calls cannot wait for as long as a full chunk may take.
+    pub(crate) small_chunks: Arc<Permits>,
     /// One permit for each chunk that meets its policy and stays in memory for its late puts.
     pub(crate) late_chunks: Arc<Semaphore>,
 }
@@ -75,9 +89,13 @@ impl Engine {
         system: System,
         health: Arc<Health>,
     ) -> Self {
+        let lines = Arc::new(Lines::new(node));
         Self {
             node,
-            volumes: Arc::new(Volumes::new(Arc::clone(&catalog), Arc::clone(&health), node)),
+            priority: Priority::Foreground,
+            caller: None,
+            volumes: Arc::new(Volumes::new(Arc::clone(&catalog), Arc::clone(&health), node, Arc::clone(&lines))),
+            lines,
             catalog,
             shards,
             system,
@@ -89,8 +107,37 @@ impl Engine {
             last_source: Arc::default(),
             chunks: Permits::fixed(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             streamed_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
+            small_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
         }
+    }
+
+    /// This engine for work of another priority.
+    #[must_use]
+    pub fn at(&self, priority: Priority) -> Self {
+        Self { priority, ..self.clone() }
+    }
+
+    /// This engine for the read-backs of one client.
+    #[must_use]
+    pub fn for_client(&self, key: KeyHash) -> Self {
+        Self { caller: Some(key), ..self.clone() }
+    }
+
+    #[must_use]
+    pub fn lines(&self) -> &Lines {
+        &self.lines
+    }
+
+    /// A short tag for each client whose streams are being stored here.
+    #[must_use]
+    pub fn uploaders(&self) -> Vec<u32> {
+        self.streamed_chunks.callers()
+    }
+
+    /// At how many other nodes each of them uploads. It gets that much less here.
+    pub fn set_uploaders_elsewhere(&self, nodes: HashMap<u32, u64>) {
+        self.streamed_chunks.set_elsewhere(nodes);
     }
 
     #[must_use]

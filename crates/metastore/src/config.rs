@@ -5,7 +5,7 @@ use std::{path::PathBuf, sync::Arc, time::Duration};
 use openraft::SnapshotPolicy;
 use strongroom_types::NodeId;
 
-/// Raft's timeouts. The defaults suit districts a few milliseconds apart.
+/// Raft's timeouts. The defaults suit districts a few milliseconds apart, on lines that footage fills.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RaftTiming {
     /// Interval of the leader's heartbeats; also the timeout of one small append to a follower.
@@ -17,7 +17,7 @@ pub struct RaftTiming {
 impl Default for RaftTiming {
     fn default() -> Self {
         Self {
-            heartbeat: Duration::from_millis(250),
+            heartbeat: Duration::from_millis(500),
             election_min: Duration::from_millis(1000),
             election_max: Duration::from_millis(2000),
         }

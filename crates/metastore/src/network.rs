@@ -19,7 +19,7 @@ use strongroom_proto::peer::{
     self, InstallSnapshotRequest, install_snapshot_request::Part, meta_service_client::MetaServiceClient,
 };
 use strongroom_types::{NodeId, limits};
-use tokio::{io::AsyncReadExt, sync::mpsc, task::JoinSet};
+use tokio::{io::AsyncReadExt, sync::mpsc, task::JoinSet, time::Instant};
 use tonic::{Code, transport::Channel};
 
 use crate::{
@@ -59,9 +59,13 @@ pub(crate) fn client(
     Ok(MetaServiceClient::new(channel))
 }
 
-/// Timeout of a whole snapshot transfer: this base, plus [`SNAPSHOT_PER_MEBIBYTE`] for each MiB.
+/// A snapshot may stand still for this long. Installing it may take as long, plus [`SNAPSHOT_PER_MEBIBYTE`] for each MiB.
 const SNAPSHOT_BASE: Duration = Duration::from_secs(60);
 const SNAPSHOT_PER_MEBIBYTE: Duration = Duration::from_secs(1);
+/// A snapshot shares its connection with heartbeats and pings, so its pieces are sized to take about this long.
+const PIECE_TAKES: Duration = Duration::from_millis(250);
+const PIECE_BYTES_MIN: usize = 8 << 10;
+const PIECE_BYTES_MAX: usize = limits::MESSAGE_DATA_BYTES;
 /// Capacity of a snapshot's send queue, in messages.
 const SNAPSHOT_QUEUE: usize = 4;
 /// Delay before retrying a snapshot that a majority of voters has not signed yet.
@@ -162,9 +166,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             return Err(StreamingError::StorageError(StorageIoError::read_snapshot(None, &absent).into()));
         };
         let _under_way = self.transfers.begin(snapshot.meta.last_log_id.map_or(0, |id| id.index));
-        let deadline = snapshot_deadline(folder.manifest());
-        let timeout =
-            Timeout { action: RPCTypes::InstallSnapshot, id: self.node.0, target: self.target.0, timeout: deadline };
+
         let sent = async {
             let Some(proof) = folder.proof().cloned() else {
                 tracing::warn!(peer_id = %self.target, "a node needs a snapshot, and most voters have not signed one yet");
@@ -175,7 +177,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             self.send_snapshot(vote, folder, proof).await
         };
         tokio::select! {
-            sent = tokio::time::timeout(deadline, sent) => sent.unwrap_or(Err(StreamingError::Timeout(timeout))),
+            sent = sent => sent,
             closed = cancel => Err(StreamingError::Closed(closed)),
         }
     }
@@ -242,11 +244,26 @@ impl Peer {
         let mut client = self.client().map_err(|error| StreamingError::Unreachable(Unreachable::new(&error)))?;
         let (parts, mut queue) = mpsc::channel(SNAPSHOT_QUEUE);
         let stream = futures::stream::poll_fn(move |context| queue.poll_recv(context));
-        // Read and send concurrently. If the call ends early, the queue closes and reading stops.
-        let (read, answer) = tokio::join!(read_parts(vote, &folder, proof, parts), client.install_snapshot(stream));
-        if let Err(error) = read {
-            return Err(StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()));
-        }
+        let feed = Feed { parts, client: client.clone(), piece_bytes: PIECE_BYTES_MIN };
+        let failure = async {
+            let timeout = match read_parts(vote, &folder, proof, feed).await {
+                Err(error) => return StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()),
+                Ok(true) => install_timeout(folder.manifest()),
+                // If the call has ended early, its answer is about to come.
+                Ok(false) => SNAPSHOT_BASE,
+            };
+            tokio::time::sleep(timeout).await;
+            StreamingError::Timeout(Timeout {
+                action: RPCTypes::InstallSnapshot,
+                id: self.node.0,
+                target: self.target.0,
+                timeout,
+            })
+        };
+        let answer = tokio::select! {
+            answer = client.install_snapshot(stream) => answer,
+            error = failure => return Err(error),
+        };
         let form = match answer {
             Ok(answer) => answer.into_inner().response_cbor,
             Err(status) => {
@@ -270,18 +287,40 @@ async fn own_files_are_good(folder: Arc<SnapshotFolder>) -> Result<(), Streaming
     verified.map_err(|error| StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()))
 }
 
-/// Puts a snapshot into the queue: header, then each file and its data.
-async fn read_parts(
-    vote: Vote,
-    folder: &SnapshotFolder,
-    proof: Opaque,
+/// The queue of a snapshot's call, filled no faster than the line takes it.
+struct Feed {
     parts: mpsc::Sender<InstallSnapshotRequest>,
-) -> io::Result<()> {
+    client: MetaServiceClient,
+    piece_bytes: usize,
+}
+
+impl Feed {
+    /// False if the call has ended or stands still.
+    async fn send(&mut self, part: Part) -> bool {
+        let (began, is_full) = (Instant::now(), matches!(&part, Part::Data(data) if data.len() == self.piece_bytes));
+        let sent = async {
+            self.parts.send(InstallSnapshotRequest { part: Some(part) }).await.ok()?;
+            // A call on the same connection waits behind the piece, so any answer tells what that took.
+            let _ = self.client.ping(peer::PingRequest::default()).await;
+            Some(())
+        };
+        let is_sent = tokio::time::timeout(SNAPSHOT_BASE, sent).await == Ok(Some(()));
+        if began.elapsed() > PIECE_TAKES {
+            self.piece_bytes = (self.piece_bytes / 2).max(PIECE_BYTES_MIN);
+        } else if is_full {
+            self.piece_bytes = (self.piece_bytes * 3 / 2).min(PIECE_BYTES_MAX);
+        }
+        is_sent
+    }
+}
+
+/// Puts a snapshot into the queue: header, then each file and its data. Returns whether all was taken.
+async fn read_parts(vote: Vote, folder: &SnapshotFolder, proof: Opaque, mut feed: Feed) -> io::Result<bool> {
     let manifest = Opaque(folder.sealed_manifest().into());
     let header = SnapshotHeaderRow { vote: vote.into(), manifest, proof: Some(proof) };
-    let send = async |part| parts.send(InstallSnapshotRequest { part: Some(part) }).await.is_ok();
-    if !send(Part::HeaderCbor(encoding::to_bytes(&header).into())).await {
-        return Ok(());
+
+    if !feed.send(Part::HeaderCbor(encoding::to_bytes(&header).into())).await {
+        return Ok(false);
     }
     for file in &folder.manifest().files {
         let begun = peer::SnapshotFile {
@@ -289,26 +328,25 @@ async fn read_parts(
             size_bytes: file.size_bytes,
             blake3: Bytes::copy_from_slice(&file.blake3),
         };
-        if !send(Part::File(begun)).await {
-            return Ok(());
+        if !feed.send(Part::File(begun)).await {
+            return Ok(false);
         }
         let mut source = tokio::fs::File::open(folder.file(&file.name)).await?;
         loop {
-            let mut data = Vec::with_capacity(limits::MESSAGE_DATA_BYTES);
-            let piece = u64::try_from(limits::MESSAGE_DATA_BYTES).expect("a mebibyte fits 64 bits");
+            let mut data = Vec::with_capacity(feed.piece_bytes);
+            let piece = u64::try_from(feed.piece_bytes).expect("a mebibyte fits 64 bits");
             if (&mut source).take(piece).read_to_end(&mut data).await? == 0 {
                 break;
             }
-            if !send(Part::Data(data.into())).await {
-                return Ok(());
+            if !feed.send(Part::Data(data.into())).await {
+                return Ok(false);
             }
         }
     }
-    Ok(())
+    Ok(true)
 }
 
-/// The timeout of a snapshot transfer, for sender and receiver alike.
-pub(crate) fn snapshot_deadline(manifest: &ManifestRow) -> Duration {
+fn install_timeout(manifest: &ManifestRow) -> Duration {
     let mebibytes = u32::try_from(manifest.size_bytes() >> 20).unwrap_or(u32::MAX);
     SNAPSHOT_BASE.saturating_add(SNAPSHOT_PER_MEBIBYTE.saturating_mul(mebibytes))
 }

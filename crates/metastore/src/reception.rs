@@ -11,7 +11,6 @@ use tonic::Status;
 use crate::{
     durable::FileError,
     encoding::{self, EncodingError, FileRow, SnapshotHeaderRow},
-    network,
     raft::Vote,
     snapshot::{self, Reception},
     store_error::StoreError,
@@ -29,9 +28,6 @@ pub enum ReceiveError {
     /// The idle timeout expired.
     #[error("nothing of the snapshot came for {} seconds", SILENCE_MAX.as_secs())]
     Silent,
-    /// The transfer exceeded the timeout for its size.
-    #[error("the snapshot took longer than {} seconds", .0.as_secs())]
-    Late(Duration),
     /// The snapshot would fill the file system of the metadata.
     #[error(
         "the snapshot needs {needed} bytes while it is taken in, and the metadata's file system has {free} free: make room there"
@@ -85,12 +81,6 @@ where
         if needed > free {
             return Err(ReceiveError::NoRoom { needed, free });
         }
-        let deadline = network::snapshot_deadline(reception.manifest());
-        let received = tokio::time::timeout(deadline, self.files_in_time(reception)).await;
-        received.map_err(|_| ReceiveError::Late(deadline))?
-    }
-
-    async fn files_in_time(&mut self, reception: Reception) -> Result<Reception, ReceiveError> {
         let mut begun = self.next().await?;
         for expected in &reception.manifest().files {
             let Some(Part::File(file)) = begun else {
@@ -113,6 +103,9 @@ where
         let mut size_bytes = 0_u64;
         let next = loop {
             let data = match self.next().await? {
+                Some(Part::Data(data)) if data.is_empty() => {
+                    return Err(ReceiveError::OutOfOrder("a message is empty"));
+                }
                 Some(Part::Data(data)) => data,
                 other => break other,
             };

@@ -20,7 +20,7 @@ use tonic::{Code, Status};
 
 use crate::listen::{READ_AHEAD_BYTES, SEND_BYTES_MAX};
 use crate::pki::peer_name;
-use crate::shard_link::{ALPN_SHARDS, ShardLinks};
+use crate::shard_link::{ALPN_PACED, ALPN_SHARDS, ShardLinks};
 use crate::tuning::{NetTuning, tune_endpoint, tune_socket};
 
 /// An address or name that cannot be called.
@@ -73,7 +73,7 @@ impl Channels {
     #[must_use]
     pub fn new(tls: Arc<ClientConfig>, tuning: NetTuning) -> Self {
         let mut for_shards = ClientConfig::clone(&tls);
-        for_shards.alpn_protocols = vec![ALPN_SHARDS.to_vec()];
+        for_shards.alpn_protocols = vec![ALPN_PACED.to_vec(), ALPN_SHARDS.to_vec()];
         let inner = Inner {
             tls: TlsConnector::from(tls),
             tls_for_shards: TlsConnector::from(Arc::new(for_shards)),

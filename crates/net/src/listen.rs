@@ -26,7 +26,7 @@ use tonic::transport::{Server, server::Connected};
 use tonic::{Extensions, Status, service::Routes};
 
 use crate::pki::{PkiError, inspect, public_key_of_certificate};
-use crate::shard_link::ALPN_SHARDS;
+use crate::shard_link::{ALPN_PACED, ALPN_SHARDS};
 use crate::tuning::{NetTuning, tune_server, tune_socket};
 
 /// Read ahead under TLS. rustls asks for 4 to 16 KiB at a time; this cuts the receive calls tenfold.
@@ -353,7 +353,11 @@ impl TlsConnection {
     /// Whether it carries shards and no calls: see [`crate::shard_link`].
     #[must_use]
     pub fn carries_shards(&self) -> bool {
-        self.stream.get_ref().1.alpn_protocol() == Some(ALPN_SHARDS)
+        self.is_paced() || self.stream.get_ref().1.alpn_protocol() == Some(ALPN_SHARDS)
+    }
+
+    pub(crate) fn is_paced(&self) -> bool {
+        self.stream.get_ref().1.alpn_protocol() == Some(ALPN_PACED)
     }
 }
 

@@ -7,7 +7,11 @@
 //!            payload                 the shard's bytes, where the message speaks of any
 //! ```
 //!
-//! A caller offers the protocol `ALPN_SHARDS` in its handshake; certificates, authority and key are those of the calls
+//! The caller [paces](crate::line) a payload in either direction with counts: a number of bytes and the sender's stamp, both
+//! u32 BE. The called node counts what it has received of a call's payload. Of an answer's payload it sends only the pieces
+//! that the caller's counts ask for, each behind a count. Nodes before 0.3.0 know only `ALPN_SHARDS`, which has no counts.
+//!
+//! A caller offers both protocols in its handshake; certificates, authority and key are those of the calls
 //! between nodes. The caller keeps connections that were used lately and opens more while calls are under way. One that is
 //! given up half-way is closed, so an answer never meets the wrong call. `docs/dev/design/data-path.md` has what
 //! this saves.
@@ -17,30 +21,32 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use futures::FutureExt;
 use prost::Message;
-use strongroom_types::{buffer, limits};
+use strongroom_types::{Priority, buffer, limits};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
 use crate::channel::{Connector, PeerStream};
+use crate::line::{self, Direction, Flight, Line, Moving};
+use crate::listen::TlsConnection;
 
-/// The ALPN id of connections that carry shards.
+/// The ALPN ids of connections that carry shards.
+pub(crate) const ALPN_PACED: &[u8] = b"strongroom-shards/2";
 pub(crate) const ALPN_SHARDS: &[u8] = b"strongroom-shards/1";
 
 /// No message is longer: an address, two digests, or a sentence about a fault.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
 const LENGTHS_BYTES: usize = 8;
 
-/// Calls to one node that are under way at once; more wait. As many as a gateway has chunks, so that calls to a disk that hangs
-/// hold up none to the others of its node.
-const CALLS_MAX: usize = limits::GATEWAY_CHUNKS_IN_FLIGHT + limits::GATEWAY_LATE_CHUNKS;
 /// A connection that carried nothing for this long is closed by the node that calls.
 const IDLE_MAX: Duration = Duration::from_secs(30);
 /// The node that is called closes it later, so that it does not end under a call that begins.
 const IDLE_MAX_CALLED: Duration = Duration::from_secs(120);
-/// The rest of a frame must have come within this.
-const FRAME_TIMEOUT: Duration = Duration::from_secs(10);
+/// A call that has begun to arrive may stand still for this long.
+const SILENCE_MAX: Duration = Duration::from_secs(20);
+/// An answer may wait this long for its caller to ask for more. Background work waits behind all else on a full line.
+const ASKED_WITHIN: Duration = Duration::from_secs(3600);
 
 /// The connections to one other node. Clones share them.
 #[derive(Clone)]
@@ -49,7 +55,7 @@ pub struct ShardLinks(Arc<Inner>);
 struct Inner {
     connector: Connector,
     idle: Mutex<Vec<Idle>>,
-    calls: Semaphore,
+    line: Line,
 }
 
 struct Idle {
@@ -59,32 +65,56 @@ struct Idle {
 
 impl ShardLinks {
     pub(crate) fn new(connector: Connector) -> Self {
-        Self(Arc::new(Inner { connector, idle: Mutex::default(), calls: Semaphore::new(CALLS_MAX) }))
+        Self(Arc::new(Inner { connector, idle: Mutex::default(), line: Line::new() }))
     }
 
-    /// Asks the other node, and waits for its answer. Both calls that there are may be made twice: where a connection had
-    /// ended since its last call, another one carries this one.
-    pub async fn call<Q: Message, A: Message + Default>(&self, message: &Q, payload: &Bytes) -> io::Result<(A, Bytes)> {
-        let _turn = self.0.calls.acquire().await.expect("the semaphore is never closed");
+    #[must_use]
+    pub fn line(&self) -> &Line {
+        &self.0.line
+    }
+
+    /// Asks the other node, and waits for its answer. Every call may be made twice: where a connection had ended since its
+    /// last call, another one carries this one.
+    pub async fn call<Q: Message, A: Message + Default>(
+        &self,
+        message: &Q,
+        payload: &Bytes,
+        (priority, moving): (Priority, Moving<'_>),
+    ) -> io::Result<(A, Bytes)> {
+        let direction = if payload.is_empty() { Direction::In } else { Direction::Out };
+        let (head, flight) = (head(message, payload)?, || self.0.line.flight(direction, priority, moving));
+        let _admission = flight().admission().await;
         if let Some(link) = self.take_idle() {
-            match self.call_on(link, message, payload).await {
+            match self.call_on(link, [head.clone(), payload.clone()], flight()).await {
                 Err(error) if has_ended(&error) => {}
                 outcome => return outcome,
             }
         }
-        self.call_on(self.0.connector.connect().await?, message, payload).await
+        let link = self.0.connector.connect().await?;
+        moving(Instant::now() + self.0.line.usual_silence());
+        self.call_on(link, [head, payload.clone()], flight()).await
     }
 
-    async fn call_on<Q: Message, A: Message + Default>(
+    async fn call_on<A: Message + Default>(
         &self,
         mut link: PeerStream,
-        message: &Q,
-        payload: &Bytes,
+        [head, payload]: [Bytes; 2],
+        flight: Flight<'_>,
     ) -> io::Result<(A, Bytes)> {
-        send(&mut link, message, payload.clone()).await?;
-        let answer = receive(&mut link).await?;
+        let (is_paced, sent_bytes) = (link.get_ref().1.alpn_protocol() == Some(ALPN_PACED), payload.len());
+        if is_paced && sent_bytes > 0 {
+            send_paced(&mut link, [head, payload], &flight).await?;
+        } else {
+            write(&mut link, head.chain(payload)).await?;
+        }
+        let lengths = read_lengths(&mut link).await?;
+        let answer = read_message(&mut link, &lengths).await?;
+        if !is_paced && sent_bytes > 0 {
+            flight.arrived(sent_bytes, 0);
+        }
+        let payload = fetch(&mut link, lengths.payload, is_paced, &flight).await?;
         self.idle().push(Idle { link, since: Instant::now() });
-        Ok(answer)
+        Ok((answer, payload))
     }
 
     /// The connection that was used last, without those that nobody needed for a while.
@@ -105,6 +135,58 @@ impl std::fmt::Debug for ShardLinks {
     }
 }
 
+async fn send_paced(link: &mut PeerStream, [mut head, mut payload]: [Bytes; 2], flight: &Flight<'_>) -> io::Result<()> {
+    let ((mut from, mut to), mut missing_bytes) = (tokio::io::split(link), payload.len());
+    let sending = async {
+        let _turn = flight.turn().await;
+        while !payload.is_empty() {
+            // The head waits for the first piece, because the other node sets memory aside when it sees it.
+            let piece = payload.split_to(flight.piece(payload.len()).await);
+            write(&mut to, std::mem::take(&mut head).chain(piece)).await?;
+        }
+        io::Result::Ok(())
+    };
+    let counting = async {
+        while missing_bytes > 0 {
+            let (bytes, stamp) = read_count(&mut from, missing_bytes).await?;
+            missing_bytes -= bytes;
+            flight.arrived(bytes, stamp);
+        }
+        Ok(())
+    };
+    tokio::try_join!(sending, counting).map(drop)
+}
+
+/// The payload of an answer.
+async fn fetch(link: &mut PeerStream, length: usize, is_paced: bool, flight: &Flight<'_>) -> io::Result<Bytes> {
+    if length == 0 {
+        return Ok(Bytes::new());
+    }
+    let ((mut from, mut to), mut payload) = (tokio::io::split(link), buffer::aligned(length).limit(length));
+    let asking = async {
+        let (_turn, mut left_bytes) = (flight.turn().await, length);
+        while is_paced && left_bytes > 0 {
+            let bytes = flight.piece(left_bytes).await;
+            left_bytes -= bytes;
+            write(&mut to, &count(bytes)?[..]).await?;
+        }
+        io::Result::Ok(())
+    };
+    let receiving = async {
+        while payload.has_remaining_mut() {
+            let left_bytes = payload.remaining_mut();
+            let (bytes, stamp) = if is_paced { read_count(&mut from, left_bytes).await? } else { (left_bytes, 0) };
+            let mut piece = (&mut payload).limit(bytes);
+            while piece.has_remaining_mut() {
+                flight.arrived(read_some(&mut from, &mut piece).await?, stamp);
+            }
+        }
+        Ok(())
+    };
+    tokio::try_join!(asking, receiving)?;
+    Ok(payload.into_inner().freeze())
+}
+
 /// Whether the other end had closed the connection, or its machine forgot it.
 fn has_ended(error: &io::Error) -> bool {
     use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, NotConnected, UnexpectedEof};
@@ -121,28 +203,56 @@ pub async fn next_call(link: &mut (impl AsyncRead + Unpin)) -> io::Result<Option
 }
 
 /// The rest of that call.
-pub async fn receive_call<M: Message + Default>(
-    link: &mut (impl AsyncRead + Unpin),
-    lengths: Lengths,
-) -> io::Result<(M, Bytes)> {
-    let late = |_| Err(io::Error::new(io::ErrorKind::TimedOut, "a call did not come to its end"));
-    timeout(FRAME_TIMEOUT, read_rest(link, lengths)).await.unwrap_or_else(late)
+pub async fn receive_call<M: Message + Default>(link: &mut TlsConnection, lengths: Lengths) -> io::Result<(M, Bytes)> {
+    let message = timeout(SILENCE_MAX, read_message(link, &lengths)).await??;
+    // From there a disk writes it without another copy.
+    let mut payload = buffer::aligned(lengths.payload).limit(lengths.payload);
+    while payload.has_remaining_mut() {
+        let bytes = timeout(SILENCE_MAX, read_some(link, &mut payload)).await??;
+        if link.is_paced() {
+            timeout(SILENCE_MAX, write(link, &count(bytes)?[..])).await??;
+        }
+    }
+    Ok((message, payload.into_inner().freeze()))
 }
 
-/// Sends one frame.
-pub async fn send(link: &mut (impl AsyncWrite + Unpin), message: &impl Message, payload: Bytes) -> io::Result<()> {
-    let length = |bytes: usize| u32::try_from(bytes).map_err(|_| malformed("a frame is too long"));
+/// Answers a call.
+pub async fn answer(link: &mut TlsConnection, message: &impl Message, mut payload: Bytes) -> io::Result<()> {
+    let head = head(message, &payload)?;
+    let unasked = if link.is_paced() { Bytes::new() } else { std::mem::take(&mut payload) };
+    write(link, head.chain(unasked)).await?;
+    while !payload.is_empty() {
+        let (bytes, _) = timeout(ASKED_WITHIN, read_count(link, payload.len())).await??;
+        write(link, Buf::chain(&count(bytes)?[..], payload.split_to(bytes))).await?;
+    }
+    Ok(())
+}
+
+/// A frame without its payload.
+fn head(message: &impl Message, payload: &Bytes) -> io::Result<Bytes> {
     let mut head = BytesMut::with_capacity(LENGTHS_BYTES + message.encoded_len());
     head.put_u32(length(message.encoded_len())?);
     head.put_u32(length(payload.len())?);
     message.encode(&mut head).expect("the buffer has room for it");
-    link.write_all_buf(&mut head.chain(payload)).await?;
+    Ok(head.freeze())
+}
+
+fn length(bytes: usize) -> io::Result<u32> {
+    u32::try_from(bytes).map_err(|_| malformed("a frame is too long"))
+}
+
+async fn write(link: &mut (impl AsyncWrite + Unpin), mut bytes: impl Buf) -> io::Result<()> {
+    link.write_all_buf(&mut bytes).await?;
     link.flush().await
 }
 
-async fn receive<M: Message + Default>(link: &mut (impl AsyncRead + Unpin)) -> io::Result<(M, Bytes)> {
-    let lengths = read_lengths(link).await?;
-    read_rest(link, lengths).await
+fn count(bytes: usize) -> io::Result<[u8; 8]> {
+    Ok((u64::from(length(bytes)?) << 32 | u64::from(line::stamp())).to_be_bytes())
+}
+
+async fn read_count(link: &mut (impl AsyncRead + Unpin), left_bytes: usize) -> io::Result<(usize, u32)> {
+    let bytes = usize::try_from(link.read_u32().await?).ok().filter(|bytes| (1..=left_bytes).contains(bytes));
+    Ok((bytes.ok_or_else(|| malformed("a count does not fit its payload"))?, link.read_u32().await?))
 }
 
 /// The lengths at the beginning of a frame, in bytes.
@@ -163,24 +273,22 @@ async fn read_lengths(link: &mut (impl AsyncRead + Unpin)) -> io::Result<Lengths
     Ok(lengths)
 }
 
-async fn read_rest<M: Message + Default>(
-    link: &mut (impl AsyncRead + Unpin),
-    lengths: Lengths,
-) -> io::Result<(M, Bytes)> {
-    let message = read_into(link, BytesMut::with_capacity(lengths.message), lengths.message).await?;
-    let message = M::decode(message).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-    // From there a disk writes it without another copy.
-    Ok((message, read_into(link, buffer::aligned(lengths.payload), lengths.payload).await?))
+async fn read_message<M: Message + Default>(link: &mut (impl AsyncRead + Unpin), lengths: &Lengths) -> io::Result<M> {
+    let mut message = vec![0; lengths.message];
+    link.read_exact(&mut message).await?;
+    M::decode(Bytes::from(message)).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
-async fn read_into(link: &mut (impl AsyncRead + Unpin), buffer: BytesMut, length: usize) -> io::Result<Bytes> {
-    let mut bytes = buffer.limit(length);
-    while bytes.has_remaining_mut() {
-        if link.read_buf(&mut bytes).await? == 0 {
+/// Waits for bytes, takes all that have come, and returns how many.
+async fn read_some(link: &mut (impl AsyncRead + Unpin), buffer: &mut impl BufMut) -> io::Result<usize> {
+    let (room, mut read) = (buffer.remaining_mut(), Some(link.read_buf(buffer).await?));
+    while read.is_some() && buffer.has_remaining_mut() {
+        if read == Some(0) {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
+        read = link.read_buf(buffer).now_or_never().transpose()?;
     }
-    Ok(bytes.into_inner().freeze())
+    Ok(room - buffer.remaining_mut())
 }
 
 fn malformed(what: &'static str) -> io::Error {

@@ -25,7 +25,7 @@ use crate::pki::personal::PersonalKey;
 use crate::pki::{
     CertificateFacts, PkiError, PrivateKeyPem, inspect, key_hash_of_certificate, write_private, write_public,
 };
-use crate::shard_link::ALPN_SHARDS;
+use crate::shard_link::{ALPN_PACED, ALPN_SHARDS};
 
 /// The ALPN id of HTTP/2.
 const ALPN_HTTP2: &[u8] = b"h2";
@@ -316,7 +316,7 @@ pub fn peer_server(
     time: TlsTime,
 ) -> Result<Arc<ServerConfig>, TlsError> {
     let mut config = Arc::unwrap_or_clone(server(own, callers, time)?);
-    config.alpn_protocols = vec![ALPN_HTTP2.to_vec(), ALPN_SHARDS.to_vec()];
+    config.alpn_protocols = vec![ALPN_HTTP2.to_vec(), ALPN_PACED.to_vec(), ALPN_SHARDS.to_vec()];
     Ok(Arc::new(config))
 }
 

@@ -401,9 +401,12 @@ impl Check<'_> {
     fn timing(&self, raw: &RawRaft) -> Result<RaftTiming, ConfigError> {
         let default = RaftTiming::default();
         let span = |key, text: &Option<String>| self.span(key, text.as_ref());
+        let election_min = span("raft.election-min", &raw.election_min)?.unwrap_or(default.election_min);
+        // Files that were written for the heartbeat of 0.2.0, which was half as long, stay valid.
+        let usual_heartbeat = (election_min / 2).clamp(default.heartbeat / 2, default.heartbeat);
         let timing = RaftTiming {
-            heartbeat: span("raft.heartbeat", &raw.heartbeat)?.unwrap_or(default.heartbeat),
-            election_min: span("raft.election-min", &raw.election_min)?.unwrap_or(default.election_min),
+            heartbeat: span("raft.heartbeat", &raw.heartbeat)?.unwrap_or(usual_heartbeat),
+            election_min,
             election_max: span("raft.election-max", &raw.election_max)?.unwrap_or(default.election_max),
         };
         self.that(timing.election_min >= timing.heartbeat * 2, "raft.election-min", || {

@@ -322,6 +322,7 @@ impl Node {
             have_voted: Vec::new(),
             voters: None,
             follows_caller: false,
+            line_stamp_us: Some(strongroom_net::line::stamp()),
             restored: false,
             // 0 would mean "not reported".
             metadata_free_bytes: self.room.free_bytes().map_or(0, |free| free.max(1)),

@@ -1,7 +1,7 @@
 //! Shards on another node's disks, and the only conversion of shards and their errors to and from wire messages.
 //!
-//! Payloads are not copied. The receiver verifies crc32c: the remote store on a put, this side on a get. Each call has
-//! a timeout, after which the node counts as unreachable.
+//! Payloads are not copied. The receiver verifies crc32c: the remote store on a put, this side on a get. If a call
+//! stands still for its timeout, the node counts as unreachable.
 //!
 //! Scrubbing, listing, statistics and erasing are not offered between nodes, on purpose: each node does these to its
 //! own disks ([`strongroom_shardstore::DiskKeeper`]), and erases only against a permit that it has verified itself.
@@ -19,20 +19,20 @@ use strongroom_net::{
 };
 use strongroom_proto::convert::{fixed, required};
 use strongroom_proto::peer::{
-    GetShard, PutShard as WirePut, ShardAddress as WireAddress, ShardAnswer, ShardCall, ShardFault, ShardFound,
-    ShardStored, shard_answer::Answer, shard_call::Call,
+    GetShard, PutShard as WirePut, ShardAddress as WireAddress, ShardAnswer, ShardCall, ShardExcerpt, ShardFault,
+    ShardFound, ShardStored, shard_answer::Answer, shard_call::Call,
 };
 use strongroom_shardstore::{
-    Corruption, GetError, PutError, PutShard, ShardAddress, ShardHeader, ShardStore, VerifiedShard, crc32c,
+    Corruption, GetError, PutError, PutShard, ShardAddress, ShardHeader, ShardStore, Transfer, VerifiedShard, crc32c,
 };
 use strongroom_types::{
-    ChunkIndex, DiskId, KeyHash, PlacementEpoch, Refusal, ShardIndex, UploadEpoch, VolumeId, limits, msg,
+    ChunkIndex, DiskId, KeyHash, PlacementEpoch, Priority, Refusal, ShardIndex, UploadEpoch, VolumeId, limits, msg,
 };
 use tokio::io::AsyncReadExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
-/// The timeouts of shard calls.
+/// For how long a shard call may stand still.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShardDeadlines {
     /// Includes the fsync.
@@ -61,15 +61,17 @@ impl RemoteShards {
     }
 
     /// The answer of the other node, or why there is none.
-    async fn ask(&self, within: Duration, call: Call, payload: Bytes) -> Result<(Answer, Bytes), String> {
-        let call = ShardCall { call: Some(call) };
-        match timeout(within, self.links.call::<_, ShardAnswer>(&call, &payload)).await {
-            Ok(Ok((ShardAnswer { answer: Some(answer) }, payload))) => Ok((answer, payload)),
-            Ok(Ok((ShardAnswer { answer: None }, _))) => {
+    async fn ask(&self, call: Call, payload: Bytes, transfer: &Transfer) -> Result<(Answer, Bytes), String> {
+        let silence = if matches!(call, Call::Put(_)) { self.deadlines.put } else { self.deadlines.get };
+        let (call, moving) = (ShardCall { call: Some(call) }, |until| transfer.moves_until(until));
+        let asked = Box::pin(self.links.call::<_, ShardAnswer>(&call, &payload, (transfer.priority, &moving)));
+        match transfer.unless_silent(silence, asked).await {
+            Some(Ok((ShardAnswer { answer: Some(answer) }, payload))) => Ok((answer, payload)),
+            Some(Ok((ShardAnswer { answer: None }, _))) => {
                 Err("it gave an answer that this version does not know".into())
             }
-            Ok(Err(error)) => Err(error.to_string()),
-            Err(_) => Err(format!("no answer within {within:?}")),
+            Some(Err(error)) => Err(error.to_string()),
+            None => Err(format!("no answer within {silence:?}")),
         }
     }
 }
@@ -77,30 +79,57 @@ impl RemoteShards {
 #[async_trait]
 impl ShardStore for RemoteShards {
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
+        self.send(shard, &Transfer::begin(Priority::Foreground)).await
+    }
+
+    async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
+        self.fetch(disk, address, &Transfer::begin(Priority::Foreground)).await
+    }
+
+    async fn send(&self, shard: PutShard, transfer: &Transfer) -> Result<(), PutError> {
         let (disk, address) = (shard.disk, shard.address);
         let (message, payload) = put_message(shard);
-        match self.ask(self.deadlines.put, Call::Put(message), payload).await {
+        match self.ask(Call::Put(message), payload, transfer).await {
             Ok((Answer::Stored(ShardStored {}), _)) => Ok(()),
             Ok((Answer::Fault(fault), _)) => Err(put_error(disk, address, &fault)),
-            Ok((Answer::Found(_), _)) => Err(PutError::Unavailable { why: strange("a shard") }),
+            Ok((Answer::Found(_) | Answer::Excerpt(_), _)) => Err(PutError::Unavailable { why: strange() }),
             Err(why) => Err(PutError::Unavailable { why }),
         }
     }
 
-    async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
-        let message =
-            GetShard { disk_id: Bytes::copy_from_slice(disk.as_bytes()), address: Some(wire_address(address)) };
-        match self.ask(self.deadlines.get, Call::Get(message), Bytes::new()).await {
+    async fn fetch(
+        &self,
+        disk: DiskId,
+        address: &ShardAddress,
+        transfer: &Transfer,
+    ) -> Result<VerifiedShard, GetError> {
+        match self.ask(Call::Get(get_message(disk, address)), Bytes::new(), transfer).await {
             Ok((Answer::Found(found), payload)) => verified(disk, address, &found, payload),
             Ok((Answer::Fault(fault), _)) => Err(get_error(disk, *address, &fault)),
-            Ok((Answer::Stored(_), _)) => Err(GetError::Unavailable { why: strange("a word of success") }),
+            Ok((Answer::Stored(_) | Answer::Excerpt(_), _)) => Err(GetError::Unavailable { why: strange() }),
+            Err(why) => Err(GetError::Unavailable { why }),
+        }
+    }
+
+    async fn excerpt(
+        &self,
+        disk: DiskId,
+        address: &ShardAddress,
+        transfer: &Transfer,
+    ) -> Result<(ShardHeader, Bytes), GetError> {
+        match self.ask(Call::Excerpt(get_message(disk, address)), Bytes::new(), transfer).await {
+            Ok((Answer::Excerpt(ShardExcerpt { found, payload_bytes, excerpt }), _)) => {
+                Ok((header(address, &found.unwrap_or_default(), payload_bytes)?, excerpt))
+            }
+            Ok((Answer::Fault(fault), _)) => Err(get_error(disk, *address, &fault)),
+            Ok((Answer::Stored(_) | Answer::Found(_), _)) => Err(GetError::Unavailable { why: strange() }),
             Err(why) => Err(GetError::Unavailable { why }),
         }
     }
 }
 
-fn strange(answer: &str) -> String {
-    format!("it answered with {answer}, which was not asked for")
+fn strange() -> String {
+    "it answered with something that was not asked for".to_owned()
 }
 
 /// The most bytes of other nodes' shards that are being received or stored at once. Further calls wait at the sender.
@@ -151,7 +180,7 @@ impl ShardPort {
                 // the disk hangs.
                 _ = connection.read_u8() => return Ok(()),
             };
-            shard_link::send(&mut connection, &ShardAnswer { answer: Some(answer) }, payload).await?;
+            shard_link::answer(&mut connection, &ShardAnswer { answer: Some(answer) }, payload).await?;
         }
     }
 
@@ -173,6 +202,7 @@ impl ShardPort {
         let answered = match call {
             Some(Call::Put(message)) => self.put(message, payload).await,
             Some(Call::Get(message)) => self.get(message).await,
+            Some(Call::Excerpt(message)) => self.excerpt(message).await,
             None => Err(Fault::new("unavailable").with("why", "this version of the node does not know the call")),
         };
         answered.unwrap_or_else(|fault| (Answer::Fault(fault.0), Bytes::new()))
@@ -185,16 +215,16 @@ impl ShardPort {
     }
 
     async fn get(&self, message: GetShard) -> Result<(Answer, Bytes), Fault> {
-        let (disk, address) = (fixed("disk_id", &message.disk_id)?, required("address", message.address)?);
-        let address = address_from_wire(&address)?;
+        let (disk, address) = asked_shard(message)?;
         let (header, payload) = self.store.get(disk, &address).await.map_err(|error| get_fault(&error))?.into_parts();
-        let found = ShardFound {
-            chunk_digest: Bytes::copy_from_slice(header.chunk.as_bytes()),
-            tag: Bytes::copy_from_slice(&header.tag),
-            sealed_bytes: header.sealed_bytes,
-            payload_crc32c: header.payload_crc32c,
-        };
-        Ok((Answer::Found(found), payload))
+        Ok((Answer::Found(found(&header)), payload))
+    }
+
+    async fn excerpt(&self, message: GetShard) -> Result<(Answer, Bytes), Fault> {
+        let ((disk, address), here) = (asked_shard(message)?, Transfer::begin(Priority::Foreground));
+        let (header, excerpt) = self.store.excerpt(disk, &address, &here).await.map_err(|error| get_fault(&error))?;
+        let read = ShardExcerpt { found: Some(found(&header)), payload_bytes: header.payload_bytes, excerpt };
+        Ok((Answer::Excerpt(read), Bytes::new()))
     }
 }
 
@@ -230,16 +260,37 @@ fn put_shard(message: WirePut, payload: Bytes) -> Result<PutShard, Refusal> {
     })
 }
 
-fn verified(disk: DiskId, asked: &ShardAddress, found: &ShardFound, payload: Bytes) -> Result<VerifiedShard, GetError> {
+fn get_message(disk: DiskId, address: &ShardAddress) -> GetShard {
+    GetShard { disk_id: Bytes::copy_from_slice(disk.as_bytes()), address: Some(wire_address(address)) }
+}
+
+fn asked_shard(message: GetShard) -> Result<(DiskId, ShardAddress), Refusal> {
+    Ok((fixed("disk_id", &message.disk_id)?, address_from_wire(&required("address", message.address)?)?))
+}
+
+fn found(header: &ShardHeader) -> ShardFound {
+    ShardFound {
+        chunk_digest: Bytes::copy_from_slice(header.chunk.as_bytes()),
+        tag: Bytes::copy_from_slice(&header.tag),
+        sealed_bytes: header.sealed_bytes,
+        payload_crc32c: header.payload_crc32c,
+    }
+}
+
+fn header(asked: &ShardAddress, found: &ShardFound, payload_bytes: u32) -> Result<ShardHeader, GetError> {
     let unavailable = |refusal: Refusal| GetError::Unavailable { why: refusal.to_string() };
-    let header = ShardHeader {
+    Ok(ShardHeader {
         address: *asked,
         chunk: fixed("chunk_digest", &found.chunk_digest).map_err(unavailable)?,
         tag: tag_from_wire(&found.tag).map_err(unavailable)?,
         sealed_bytes: found.sealed_bytes,
-        payload_bytes: u32::try_from(payload.len()).expect("no frame is longer than a shard"),
+        payload_bytes,
         payload_crc32c: found.payload_crc32c,
-    };
+    })
+}
+
+fn verified(disk: DiskId, asked: &ShardAddress, found: &ShardFound, payload: Bytes) -> Result<VerifiedShard, GetError> {
+    let header = header(asked, found, u32::try_from(payload.len()).expect("no frame is longer than a shard"))?;
     VerifiedShard::verify(asked, header, payload).map_err(|what| GetError::Corrupt { disk, address: *asked, what })
 }
 

@@ -29,6 +29,7 @@
 
 mod shard;
 mod store;
+pub mod transfer;
 
 mod local;
 mod memory;
@@ -62,4 +63,5 @@ pub use recovery::{DamagedRange, RecoveryReport};
 pub use shard::{Corruption, PAYLOAD_BYTES_MAX, PutShard, ShardAddress, ShardHeader, VerifiedShard, crc32c};
 pub use store::{DiskKeeper, DiskStat, DiskState, EraseError, GetError, ListError, ListedShard, PutError, ShardStore};
 pub use sys::{Space, allocate, space};
+pub use transfer::Transfer;
 pub use trust::{DiskTrust, TrustError};

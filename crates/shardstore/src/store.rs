@@ -3,9 +3,11 @@
 use std::path::PathBuf;
 
 use async_trait::async_trait;
+use bytes::Bytes;
+use strongroom_codec::excerpt;
 use strongroom_types::{DiskId, ErrorKind, Reason};
 
-use crate::{Corruption, ErasePermit, Erasure, PutShard, ShardAddress, ShardHeader, VerifiedShard};
+use crate::{Corruption, ErasePermit, Erasure, PutShard, ShardAddress, ShardHeader, Transfer, VerifiedShard};
 
 /// Shards by disk: on this node ([`crate::LocalShards`]), on a peer (`RemoteShards` in `net`), or in memory
 /// ([`crate::MemoryShards`]).
@@ -19,6 +21,30 @@ pub trait ShardStore: Send + Sync {
 
     /// Reads a shard and verifies it. Never returns other bytes than those that were put.
     async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError>;
+
+    /// Like [`Self::put`]. A store behind a line keeps to the transfer's priority, and reports its progress.
+    async fn send(&self, shard: PutShard, _: &Transfer) -> Result<(), PutError> {
+        self.put(shard).await
+    }
+
+    /// The same for [`Self::get`].
+    async fn fetch(&self, disk: DiskId, address: &ShardAddress, _: &Transfer) -> Result<VerifiedShard, GetError> {
+        self.get(disk, address).await
+    }
+
+    /// Reads and verifies a shard where it is, and returns only its [`excerpt`].
+    async fn excerpt(
+        &self,
+        disk: DiskId,
+        address: &ShardAddress,
+        _: &Transfer,
+    ) -> Result<(ShardHeader, Bytes), GetError> {
+        let (header, payload) = self.get(disk, address).await?.into_parts();
+        let sealed_bytes = usize::try_from(header.sealed_bytes).unwrap_or(usize::MAX);
+        let hashed =
+            tokio::task::spawn_blocking(move || excerpt::of_shard(header.address.slot, &payload, sealed_bytes));
+        Ok((header, hashed.await.map_err(|error| GetError::Unavailable { why: error.to_string() })?.into()))
+    }
 }
 
 /// Operations that only the node with the disk may ask for.

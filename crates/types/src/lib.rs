@@ -20,6 +20,7 @@ pub mod media_type;
 pub mod message;
 mod named;
 mod orphan;
+mod priority;
 pub mod quantity;
 pub mod reason;
 pub mod role;
@@ -53,6 +54,7 @@ pub use id::{
 pub use media_type::MediaType;
 pub use message::{Joint, Message, ToMessage};
 pub use orphan::OrphanSlot;
+pub use priority::Priority;
 pub use reason::{Cite, ErrorKind, Reason, Refusal};
 pub use role::Role;
 pub use scheme::ErasureScheme;

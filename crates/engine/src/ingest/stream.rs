@@ -352,7 +352,7 @@ impl UploadStream {
             .await;
             let placed = engine.place(chunk, &sealed).await?;
             if !placed.has_slow_node {
-                engine.streamed_chunks.pace(began.elapsed());
+                engine.streamed_chunks.pace_over_line(began.elapsed(), placed.on_line);
             }
             drop(permits);
             Ok(DurableChunk { index, name: sealed.name, value, bytes: bytes as u64, midstate, placed })

@@ -62,7 +62,7 @@ pub(crate) struct Cluster {
     pub(crate) clock: Arc<TestClock>,
     #[allow(dead_code, reason = "the tests of archives read it")]
     pub(crate) genesis: Genesis,
-    shards: Arc<Shards>,
+    pub(crate) shards: Arc<Shards>,
     calls: AtomicU64,
 }
 

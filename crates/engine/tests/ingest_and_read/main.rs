@@ -2,6 +2,7 @@
 
 mod cluster;
 mod leaderless;
+mod lines;
 mod losses;
 mod moving;
 #[path = "../people/mod.rs"]

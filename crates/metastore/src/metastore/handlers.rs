@@ -108,9 +108,7 @@ impl From<HandleError> for Status {
             | HandleError::Propose(ProposeError::TooLarge { .. }) => Self::invalid_argument(message),
             HandleError::NotTheSender { .. } | HandleError::Doubted { .. } => Self::permission_denied(message),
             // Not `DATA_LOSS`, which would make the sender check its files for damage.
-            HandleError::Receive(ReceiveError::NoRoom { .. } | ReceiveError::Late(_)) => {
-                Self::resource_exhausted(message)
-            }
+            HandleError::Receive(ReceiveError::NoRoom { .. }) => Self::resource_exhausted(message),
             HandleError::Receive(_) => Self::data_loss(message),
             HandleError::NotSigned(why) => why.into(),
             HandleError::Receiving | HandleError::Stopped(_) => Self::unavailable(message),

@@ -145,7 +145,9 @@ pub(crate) async fn listen(
     let listener = TcpListener::bind(at).await.expect("binds");
     let address = listener.local_addr().expect("bound");
     let (tell, refused) = mpsc::channel(64);
-    let connections = incoming(listener, tls, limits, move |refusal| tell.try_send(refusal).expect("room"));
+    let connections = incoming(listener, tls, limits, move |refusal| {
+        assert!(tell.try_send(refusal).is_ok() || tell.is_closed(), "there is room")
+    });
     (Running { address, refused }, connections)
 }
 

@@ -1,7 +1,7 @@
 //! Ingests originals. A stream reads its next message only when the engine has capacity, which gives clients
 //! backpressure.
 
-use std::time::Duration;
+use std::{pin::pin, time::Duration};
 
 use minicbor::bytes::ByteVec;
 use strongroom_custody::{
@@ -19,7 +19,7 @@ use strongroom_machine::{Idempotency, error::broken};
 use strongroom_profile::derived::Method;
 use strongroom_proto::ingest::{upload_response::Part, *};
 use strongroom_types::media_facts::Finding;
-use tokio::sync::mpsc;
+use tokio::{sync::mpsc, time::Instant};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
@@ -27,7 +27,7 @@ use super::prelude::*;
 use crate::{
     edge::{idempotency_of, status_of},
     metrics,
-    streams::{Answers, Streams},
+    streams::Answers,
 };
 
 /// The capacity of an upload's response queue. Progress messages are dropped when it is full: more will come.
@@ -35,6 +35,9 @@ const ANSWERS: usize = 8;
 /// The idle timeout of an upload. It is long because one message takes minutes if several uploads share a slow link.
 /// The transport notices a broken connection sooner.
 const SILENCE_MAX: Duration = Duration::from_secs(600);
+
+/// A stream that waits for the lines repeats its progress this often, so that its client keeps waiting too.
+const REASSURE_EVERY: Duration = Duration::from_secs(2);
 
 type Sender = mpsc::Sender<Result<UploadResponse, Status>>;
 
@@ -151,7 +154,7 @@ async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<Fet
     if asked.check_stored {
         // This comes before the unit check, because a client takes that refusal to mean that the item is stored.
         caller.look(reading, id, |look, id| item::sealed(look.rows, id).map(drop)).await?;
-        if caller.engine().check_stored(id).await? == Stored::Lost {
+        if caller.engine().for_client(caller.key).check_stored(id).await? == Stored::Lost {
             return Ok(FetchReceiptResponse { receipt: Bytes::new(), lost: true });
         }
     }
@@ -196,18 +199,19 @@ async fn receive(
     answers: &Sender,
 ) -> Result<(), Status> {
     let refused = |refusal: Refusal| status_of(&refusal);
-    let seal = match receive_all(&mut stream, &mut messages, answers, &caller.edge.streams).await {
+    let seal = match receive_all(&mut stream, &mut messages, answers, caller).await {
         Ok(seal) => seal,
         Err(status) => {
             stream.leave().await;
             return Err(status);
         }
     };
+    let waiting = (caller, answers, stream.committed_bytes());
     let (end, sealed) = match seal {
-        None => (stream.finish().await.map_err(refused)?, None),
+        None => (reassuring(waiting, pin!(stream.finish())).await.map_err(refused)?, None),
         Some(Seal { size_bytes, announced, idempotency }) => {
-            let ended = stream.finish_and_seal(caller.actor(), size_bytes, announced, idempotency).await;
-            let (end, sealed) = ended.map_err(refused)?;
+            let ended = pin!(stream.finish_and_seal(caller.actor(), size_bytes, announced, idempotency));
+            let (end, sealed) = reassuring(waiting, ended).await.map_err(refused)?;
             (end, Some(sealed))
         }
     };
@@ -243,7 +247,7 @@ async fn receive_all(
     stream: &mut UploadStream,
     messages: &mut Streaming<UploadRequest>,
     answers: &Sender,
-    streams: &Streams,
+    caller: &Caller,
 ) -> Result<Option<Seal>, Status> {
     let accepted = Part::Accepted(UploadAccepted { offset_bytes: stream.offset() });
     let gone = || Status::cancelled("the client has gone");
@@ -258,7 +262,7 @@ async fn receive_all(
         // is noticed.
         let part = tokio::select! {
             biased;
-            () = streams.stopped() => return Err(Status::unavailable("the node stops; go on at another")),
+            () = caller.edge.streams.stopped() => return Err(Status::unavailable("the node stops; go on at another")),
             part = next(messages) => part?,
             () = stream.is_wanted() => return Err(status_of(&taken_over())),
             () = answers.closed() => return Err(gone()),
@@ -275,10 +279,29 @@ async fn receive_all(
             }
         };
         metrics::bytes_in(data.data.len());
-        stream.push(data.offset_bytes, data.data).await.map_err(|refusal| status_of(&refusal))?;
+        let pushed = reassuring((caller, answers, told), pin!(stream.push(data.offset_bytes, data.data))).await;
+        pushed.map_err(|refusal| status_of(&refusal))?;
         if stream.committed_bytes() > told {
             told = stream.committed_bytes();
             let _ = answers.try_send(Ok(response(Part::Progress(UploadProgress { committed_bytes: told }))));
+        }
+    }
+}
+
+/// Waits for `work`, and repeats the committed offset for as long as this node's shards move.
+async fn reassuring<T>(
+    (caller, answers, committed_bytes): (&Caller, &Sender, u64),
+    mut work: impl Future<Output = T> + Unpin,
+) -> T {
+    loop {
+        let (node, since) = (&caller.edge.node, Instant::now());
+        if let Ok(done) = tokio::time::timeout(REASSURE_EVERY, &mut work).await {
+            return done;
+        }
+        let peers = node.directory.others(node.id);
+        let mut links = peers.iter().flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address));
+        if links.any(|links| links.line().has_moved_since(since)) {
+            let _ = answers.try_send(Ok(response(Part::Progress(UploadProgress { committed_bytes }))));
         }
     }
 }

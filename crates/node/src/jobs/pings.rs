@@ -6,6 +6,7 @@ use futures::future::join_all;
 use strongroom_proto::peer::{PingRequest, PingResponse, meta_service_client::MetaServiceClient};
 use strongroom_topology::NodeRow;
 use strongroom_types::NodeId;
+use tokio::time::Instant;
 use tonic::Code;
 
 use crate::{
@@ -32,6 +33,7 @@ pub(super) async fn run(node: Arc<Node>) {
         }
         join_all(node.directory.others(node.id).iter().map(|other| ask(&node, other))).await;
         node.follow_clocks();
+        crate::lines::follow(&node);
         match (std::mem::replace(&mut was_out, node.clock.is_out()), was_out) {
             (false, true) => tracing::error!(
                 offset_ms = node.clock.offset_ms(),
@@ -63,9 +65,12 @@ pub(crate) async fn unanswered(node: &Node) -> Vec<NodeId> {
 /// Pings a node, and returns whether it answered.
 async fn ask(node: &Node, other: &NodeRow) -> bool {
     let Some(mut client) = node.meta_client(other) else { return false };
-    let asked_at_ms = node.boottime_ms();
-    let (answer, follows) = match tokio::time::timeout(DEADLINE, client.ping(PingRequest::default())).await {
+    let Ok(links) = node.channels.shards(other.id, &other.peer_address) else { return false };
+    let (line, asked_at, asked_at_ms) = (links.line(), Instant::now(), node.boottime_ms());
+    let deadline = DEADLINE + line.usual_silence().min(DEADLINE);
+    let (answer, follows) = match tokio::time::timeout(deadline, client.ping(PingRequest::default())).await {
         Ok(Ok(answer)) => {
+            line.note_ping(asked_at.elapsed(), answer.get_ref().line_stamp_us);
             let answer = answer.into_inner();
             let wall = answer.wall_unix_ms.or_else(|| wall_in_reading(other, &answer));
             node.clock.hear(other.id, (wall, answer.clock_offset_ms), asked_at_ms);
@@ -77,6 +82,8 @@ async fn ask(node: &Node, other: &NodeRow) -> bool {
             // A peer that does not know this node does not know that it votes, either.
             (None, status.code() != Code::PermissionDenied)
         }
+        // A full line loses packets. A node whose shards still move is not avoided for that.
+        Err(_) if line.has_moved_since(asked_at + deadline / 2) => return false,
         Err(_) => (None, true),
     };
     // A voter that a restore set aside may still accept this node as a voter of the old group, so it must be told of

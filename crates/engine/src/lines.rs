@@ -1,0 +1,151 @@
+//! Which nodes are behind a line, and the operators' limits on background work there.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use strongroom_shardstore::Transfer;
+use strongroom_types::{DistrictName, NodeId, Priority};
+use tokio::time::Instant;
+
+/// A transfer that waits looks at least this often whether the limit has changed.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// A line counts as wanted for this long after a background transfer was paid for.
+const WANTED_FOR: Duration = Duration::from_secs(3);
+
+pub struct Lines {
+    own: NodeId,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    districts: BTreeMap<NodeId, DistrictName>,
+    /// In bytes per second.
+    limits: BTreeMap<DistrictName, u64>,
+    /// When the background transfers that have begun on each line are paid for.
+    paid_at: BTreeMap<DistrictName, Instant>,
+}
+
+impl Lines {
+    pub(crate) fn new(own: NodeId) -> Self {
+        Self { own, state: Mutex::default() }
+    }
+
+    /// The district of every node, this one included.
+    pub fn set_districts(&self, districts: BTreeMap<NodeId, DistrictName>) {
+        self.lock().districts = districts;
+    }
+
+    /// This node's share of each limited line, in bytes per second. It also applies to what is still owed.
+    pub fn set_limits(&self, limits: BTreeMap<DistrictName, u64>) {
+        let (state, now) = (&mut *self.lock(), Instant::now());
+        for (line, paid_at) in state.paid_at.iter_mut().filter(|(_, paid_at)| **paid_at > now) {
+            let owed_bytes = (*paid_at - now).as_secs_f64() * state.limits.get(line).map_or(0.0, |rate| *rate as f64);
+            *paid_at = now + cost(owed_bytes, limits.get(line));
+        }
+        state.limits = limits;
+    }
+
+    /// The lines on which this node has background work.
+    #[must_use]
+    pub fn wanted(&self) -> BTreeSet<DistrictName> {
+        self.lock().paid_at.iter().filter(|(_, at)| at.elapsed() < WANTED_FOR).map(|(line, _)| line.clone()).collect()
+    }
+
+    /// Whether a node is known to be in another district.
+    pub(crate) fn is_far(&self, node: NodeId) -> bool {
+        self.crossed(node).is_some()
+    }
+
+    /// Waits until the limits allow a transfer with `node`.
+    pub(crate) async fn admit(&self, node: NodeId, bytes: usize, transfer: &Transfer) {
+        let Some(lines) = self.crossed(node).filter(|_| transfer.priority == Priority::Background) else { return };
+        while let Some(free_at) = self.charge(&lines, bytes) {
+            let until = free_at.min(Instant::now() + LOOK_EVERY);
+            transfer.moves_until(until);
+            tokio::time::sleep_until(until).await;
+        }
+    }
+
+    /// Charges both lines, or says until when one is taken.
+    fn charge(&self, lines: &[DistrictName; 2], bytes: usize) -> Option<Instant> {
+        let (state, now) = (&mut *self.lock(), Instant::now());
+        let free_at = lines.iter().filter_map(|line| state.paid_at.get(line).copied()).max().filter(|at| *at > now);
+        for line in lines.iter().filter(|_| free_at.is_none()) {
+            state.paid_at.insert(line.clone(), now + cost(bytes as f64, state.limits.get(line)));
+        }
+        free_at
+    }
+
+    fn crossed(&self, node: NodeId) -> Option<[DistrictName; 2]> {
+        let state = self.lock();
+        let (here, there) = (state.districts.get(&self.own)?, state.districts.get(&node)?);
+        (here != there).then(|| [here.clone(), there.clone()])
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        // The state is consistent after every operation, so a poisoned lock is safe to use.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn cost(bytes: f64, bytes_per_second: Option<&u64>) -> Duration {
+    bytes_per_second.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(bytes / (*rate).max(1) as f64))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn name(text: &str) -> DistrictName {
+        text.parse().expect("a name")
+    }
+
+    /// Nodes 1 and 2 are in the east. One line takes 1,000 bytes a second.
+    fn limited(line: &str) -> Lines {
+        let lines = Lines::new(NodeId(1));
+        lines.set_districts((1..).map(NodeId).zip(["east", "east", "west", "north"].map(name)).collect());
+        lines.set_limits([(name(line), 1000)].into());
+        lines
+    }
+
+    /// The seconds until the third transfer of 10,000 bytes may begin. None may time out meanwhile.
+    async fn wait(lines: &Lines, node: u64, priority: Priority) -> u64 {
+        let began = Instant::now();
+        for _ in 0..3 {
+            let transfer = Transfer::begin(priority);
+            transfer.unless_silent(LOOK_EVERY, lines.admit(NodeId(node), 10_000, &transfer)).await.expect("moves");
+        }
+        began.elapsed().as_secs()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_limit_holds_back_only_background_work_that_crosses_its_line() {
+        for (line, node, priority, seconds) in [
+            ("west", 3, Priority::Background, 20),
+            ("east", 4, Priority::Background, 20),
+            ("east", 2, Priority::Background, 0),
+            ("west", 4, Priority::Background, 0),
+            ("west", 3, Priority::UrgentRepair, 0),
+            ("west", 3, Priority::Foreground, 0),
+        ] {
+            assert_eq!(wait(&limited(line), node, priority).await, seconds, "{line} {node} {priority:?}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn lifting_a_limit_frees_what_waits() {
+        let lines = limited("west");
+        let lifting = async {
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            assert!(lines.wanted().contains(&name("west")));
+            lines.set_limits(BTreeMap::new());
+        };
+        assert_eq!(tokio::join!(wait(&lines, 3, Priority::Background), lifting).0, 2);
+        tokio::time::sleep(WANTED_FOR).await;
+        assert!(lines.wanted().is_empty());
+    }
+}

@@ -1,0 +1,49 @@
+//! Reads a chunk back where its shards are. `docs/dev/design/lines.md` says what that proves.
+//!
+//! Each node reads its shard from the disk and answers with an excerpt. Unless the excerpts give the chunk's name, the shards
+//! are fetched, so a mismatch, an absent node or one of an earlier release costs only bandwidth.
+
+use bytes::Bytes;
+use futures::future::join_all;
+use strongroom_codec::{excerpt, seal::GcmTag};
+use strongroom_machine::StoredChunk;
+use strongroom_shardstore::{GetError, ShardHeader, Transfer};
+use strongroom_topology::FaultKind;
+use strongroom_types::ShardIndex;
+
+use crate::{
+    gather::{Addressed, GET_SILENCE},
+    system::Engine,
+};
+
+impl Engine {
+    /// Whether the disks hold shards that make a chunk with the right name. If not, the caller asks for every shard.
+    pub(crate) async fn read_back(&self, chunk: &StoredChunk) -> bool {
+        let scheme = chunk.volume.scheme;
+        // Parity shards add nothing to the name. They are read so that a bad one is repaired now.
+        let read = join_all((0..).take(scheme.total()).map(|slot| self.excerpt(chunk, ShardIndex(slot)))).await;
+        let data: Vec<_> = read.iter().take(scheme.data()).flatten().collect();
+        let excerpts: Vec<_> = data.iter().map(|(_, excerpt)| &excerpt[..]).collect();
+        let tag = data.first().map(|(header, _)| header.tag).filter(|tag| data.iter().all(|(it, _)| it.tag == *tag));
+        let name = tag.and_then(|tag| excerpt::name_of(scheme, chunk.plain_bytes, &excerpts, &GcmTag::new(tag)));
+        // If all answered, one is wrong, and the nearest shards alone might decode without showing which.
+        name == Some(chunk.entry.name) || (data.len() < scheme.data() && self.sealed(chunk).await.is_ok())
+    }
+
+    async fn excerpt(&self, chunk: &StoredChunk, slot: ShardIndex) -> Option<(ShardHeader, Bytes)> {
+        let (place, address) = (chunk.volume.slots[usize::from(slot.0)], chunk.address(slot));
+        let now = self.system.clock.boottime_ms();
+        let answers = self.health.is_up(place.node, now) && !self.health.is_unread(place.disk, now);
+        let (store, transfer) = (self.shards.of(place.node).filter(|_| answers)?, Transfer::begin(self.priority));
+        match transfer.unless_silent(GET_SILENCE, store.excerpt(place.disk, &address, &transfer)).await {
+            Some(Ok(read)) if chunk.is_claimed_by(&read.0) => return Some(read),
+            Some(Ok(_)) => self.report(chunk, slot, FaultKind::Lying),
+            // A healthy node of an earlier release says this too.
+            Some(Err(GetError::Unavailable { .. })) => {}
+            Some(Err(_)) if chunk.bad.contains(&slot) => {}
+            Some(Err(error)) => self.get_failed(chunk, slot, &error),
+            None => self.health.unread(place.disk, self.system.clock.boottime_ms()),
+        }
+        None
+    }
+}

@@ -1,0 +1,121 @@
+//! Other districts are behind lines. What crosses them is counted, and takes its time.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use strongroom_engine::{Engine, gather::Addressed, health::Avoided, last_source::chunks_of, loss::Stored};
+use strongroom_shardstore::{
+    GetError, MemoryShards, PutError, PutShard, ShardAddress, ShardHeader, ShardStore, Transfer, VerifiedShard,
+};
+use strongroom_topology::{DurabilityPolicy, read};
+use strongroom_types::{DiskId, NodeId, ShardIndex, limits::CHUNK_BYTES};
+use tokio::time::{Instant, sleep};
+
+use crate::{cluster::Cluster, footage};
+
+struct Far {
+    disks: Arc<MemoryShards>,
+    seconds_per_shard: u64,
+    /// Shards that began to cross any line.
+    crossed: Arc<AtomicUsize>,
+}
+
+impl Far {
+    async fn cross(&self, transfer: &Transfer) {
+        self.crossed.fetch_add(1, Ordering::Relaxed);
+        for _ in 0..10 * self.seconds_per_shard {
+            sleep(Duration::from_millis(100)).await;
+            transfer.moves_until(Instant::now());
+        }
+    }
+}
+
+#[async_trait]
+impl ShardStore for Far {
+    async fn put(&self, _: PutShard) -> Result<(), PutError> {
+        unreachable!("a put that reports no progress times out on a slow line")
+    }
+
+    async fn get(&self, _: DiskId, _: &ShardAddress) -> Result<VerifiedShard, GetError> {
+        unreachable!("a get that reports no progress times out on a slow line")
+    }
+
+    async fn send(&self, shard: PutShard, transfer: &Transfer) -> Result<(), PutError> {
+        self.cross(transfer).await;
+        self.disks.put(shard).await
+    }
+
+    async fn fetch(&self, disk: DiskId, at: &ShardAddress, transfer: &Transfer) -> Result<VerifiedShard, GetError> {
+        self.cross(transfer).await;
+        self.disks.get(disk, at).await
+    }
+
+    async fn excerpt(&self, disk: DiskId, at: &ShardAddress, by: &Transfer) -> Result<(ShardHeader, Bytes), GetError> {
+        self.disks.excerpt(disk, at, by).await
+    }
+}
+
+/// The engine of node 1, and the number of shards that crossed since that was last asked. Each far node has its own pace.
+fn behind_lines(cluster: &Cluster, seconds_per_shard: [u64; 4]) -> (Engine, impl Fn() -> usize + use<>) {
+    let (engine, nodes) = (cluster.engine(), read::nodes(&cluster.catalog.state()).expect("reads"));
+    engine.lines().set_districts(nodes.iter().map(|node| (node.id, node.district.clone())).collect());
+    let crossed = Arc::<AtomicUsize>::default();
+    let far = nodes.iter().zip(&cluster.disks).filter(|(node, _)| node.district != nodes[0].district);
+    for ((node, disks), seconds_per_shard) in far.zip(seconds_per_shard) {
+        let store = Far { disks: Arc::clone(disks), seconds_per_shard, crossed: Arc::clone(&crossed) };
+        cluster.shards.set(node.id, Arc::new(store));
+    }
+    (engine, move || crossed.swap(0, Ordering::Relaxed))
+}
+
+#[tokio::test(start_paused = true)]
+async fn over_slow_lines_nothing_crosses_twice_and_no_node_is_blamed() {
+    for promise in DurabilityPolicy::ALL {
+        let (cluster, bytes) = (Cluster::promising(promise).await, footage(CHUNK_BYTES + 100_001));
+        let (engine, crossed) = behind_lines(&cluster, [30, 30, 40, 70]);
+        let (item, ..) = cluster.ingest(&engine, &bytes).await.expect("ingests");
+        let chunks = chunks_of(&cluster.catalog.state(), item).expect("reads");
+        assert!(chunks.iter().all(|chunk| chunk.bad.is_empty() && chunk.volume.slots.len() == 6), "{promise}");
+        assert_eq!(crossed(), 2 * 4);
+        assert_eq!((engine.check_stored(item).await, crossed()), (Ok(Stored::Readable), 0));
+        assert!(cluster.copy_out(&engine, item).await.expect("is read") == bytes);
+        assert_eq!(crossed(), 2 * 2, "the own district gives two shards of four");
+        assert_eq!(engine.health().avoided(0), Avoided::default());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_line_that_only_trickles_holds_up_neither_uploads_nor_reads() {
+    let (cluster, bytes) = (Cluster::new().await, footage(100_000));
+    let (item, ..) = cluster.ingest(&cluster.engine(), &bytes).await.expect("ingests");
+    for trickling in 0..4 {
+        let (engine, _) = behind_lines(&cluster, std::array::from_fn(|node| if node == trickling { 3600 } else { 1 }));
+        let began = Instant::now();
+        assert!(cluster.copy_out(&engine, item).await.expect("is read") == bytes);
+        cluster.ingest(&engine, &footage(200_000 + trickling)).await.expect("ingests");
+        assert!(began.elapsed() < Duration::from_secs(150), "{trickling}: {:?}", began.elapsed());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn g1_a_read_back_in_place_believes_no_shard_that_only_has_a_good_checksum() {
+    let cluster = Cluster::new().await;
+    let (engine, crossed) = behind_lines(&cluster, [1; 4]);
+    let (item, ..) = cluster.ingest(&engine, &footage(100_000)).await.expect("ingests");
+    let chunk = chunks_of(&cluster.catalog.state(), item).expect("reads").remove(0);
+    for (slot, stored) in [(0, Stored::Readable), (1, Stored::Readable), (2, Stored::Lost)] {
+        let place = chunk.volume.slots[usize::from(slot)];
+        let disks = (1..).map(NodeId).zip(&cluster.disks).find(|(node, _)| *node == place.node).expect("a node").1;
+        assert!(disks.forge(place.disk, &chunk.address(ShardIndex(slot)), vec![7; 25_000].into()));
+        crossed();
+        assert_eq!(engine.check_stored(item).await, Ok(stored));
+        assert!(crossed() >= 4, "every shard is fetched, so that the wrong one is found");
+    }
+}

@@ -1,0 +1,125 @@
+//! Lanes of several nodes behind one simulated router with an endless queue, in simulated time.
+
+use std::sync::Arc;
+
+use tokio::{sync::mpsc, task::JoinSet, time::sleep};
+
+use super::*;
+
+const TRIP: Duration = Duration::from_millis(20);
+const CLOCKS_APART: u32 = 3_000_000_000;
+const RUN: Duration = Duration::from_secs(30);
+
+/// The queues that other people's traffic keeps, on the way there and back.
+#[derive(Clone, Copy, Default)]
+struct Others {
+    there: Duration,
+    back: Duration,
+}
+
+struct Router {
+    bytes_per_second: f64,
+    free_at: Mutex<Instant>,
+    others: Others,
+}
+
+/// What the lanes did once they had settled.
+#[derive(Debug)]
+struct Settled {
+    /// Each lane's part of the line.
+    shares: Vec<f64>,
+    longest_queue: Duration,
+    is_full: bool,
+}
+
+async fn send_for_ever(line: Arc<Line>, priority: Priority, router: Arc<Router>) {
+    let (flight, (send, mut sent)) = (line.flight(Direction::Out, priority, &|_| ()), mpsc::unbounded_channel());
+
+    let sending = async {
+        loop {
+            let bytes = flight.piece(1 << 20).await;
+            let mut free_at = lock(&router.free_at);
+            *free_at = free_at.max(Instant::now()) + Duration::from_secs_f64(bytes as f64 / router.bytes_per_second);
+            let Others { there, back } = router.others;
+            if send.send((*free_at + TRIP + there + back, bytes, back)).is_err() {
+                break;
+            }
+        }
+    };
+    let arriving = async {
+        while let Some((at, bytes, back)) = sent.recv().await {
+            sleep_until(at).await;
+            flight.arrived(bytes, stamp().wrapping_sub(CLOCKS_APART + u32::try_from(back.as_micros()).expect("short")));
+        }
+    };
+    tokio::join!(sending, arriving);
+}
+
+async fn share(mbit: f64, priorities: &[Priority]) -> Settled {
+    share_with(Others::default(), mbit, priorities).await
+}
+
+/// The lanes begin one after the other.
+async fn share_with(others: Others, mbit: f64, priorities: &[Priority]) -> Settled {
+    let router = Arc::new(Router { bytes_per_second: mbit * 125_000.0, free_at: Mutex::new(Instant::now()), others });
+    let (mut lanes, lines) = (JoinSet::new(), Vec::from_iter(priorities.iter().map(|_| Arc::new(Line::new()))));
+    for (line, priority) in lines.iter().zip(priorities) {
+        line.note_ping(TRIP, Some(stamp().wrapping_sub(CLOCKS_APART)));
+        lanes.spawn(send_for_ever(Arc::clone(line), *priority, Arc::clone(&router)));
+        sleep(Duration::from_secs(1)).await;
+    }
+    sleep(RUN).await;
+    let (before, mut longest_queue) =
+        (Vec::from_iter(lines.iter().map(|line| line.state().sent_bytes)), Duration::ZERO);
+    for _ in 0..1000 {
+        sleep(RUN / 1000).await;
+        longest_queue = longest_queue.max(*lock(&router.free_at) - Instant::now());
+    }
+    let sent = lines.iter().zip(before).map(|(line, before)| (line.state().sent_bytes - before) as f64);
+    let shares = sent.map(|bytes| bytes / router.bytes_per_second / RUN.as_secs_f64()).collect();
+    Settled { shares, longest_queue, is_full: lines[0].state().is_full }
+}
+
+#[tokio::test(start_paused = true)]
+async fn uploads_fill_any_line_in_equal_parts_and_leave_its_queue_short() {
+    for (mbit, lanes) in [(0.5, 2), (2.0, 8), (6.0, 40), (20.0, 1), (100.0, 8)] {
+        let settled = share(mbit, &vec![Priority::Foreground; lanes]).await;
+        assert!(settled.shares.iter().sum::<f64>() > 0.97 && settled.is_full, "{mbit}: {settled:?}");
+        assert!(settled.shares.iter().all(|share| (0.5..1.5).contains(&(share * lanes as f64))), "{mbit}: {settled:?}");
+        assert!(settled.longest_queue < Duration::from_millis(220), "{mbit}: {settled:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_priority_gives_way_to_the_one_before_and_never_stops() {
+    use Priority::{Background, FirstChunk, Foreground, UrgentRepair};
+    for pair in [Background, UrgentRepair, Foreground, FirstChunk].windows(2) {
+        let shares = share(20.0, pair).await.shares;
+        assert!(shares[0] > 0.0 && shares[1] > 0.8, "{pair:?}: {shares:?}");
+    }
+    assert!(share(20.0, &[Background]).await.shares[0] > 0.97, "alone, it has the whole line");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_transfer_that_waits_moves_only_while_the_one_before_it_does() {
+    let (line, moved) = (Line::new(), Mutex::new(Instant::now()));
+    let note = |until| *lock(&moved) = until;
+    let first = line.flight(Direction::In, Priority::Foreground, &|_| ());
+    let second = line.flight(Direction::In, Priority::Foreground, &note);
+    while timeout(TRIP, first.piece(1 << 20)).await.is_ok() {}
+    let mut waiting = std::pin::pin!(second.piece(1));
+    assert!(timeout(RUN, &mut waiting).await.is_err() && lock(&moved).elapsed() >= RUN);
+    first.arrived(1, 0);
+    assert!(timeout(2 * LOOK_EVERY, &mut waiting).await.is_err() && lock(&moved).elapsed() <= 2 * LOOK_EVERY);
+    drop(first);
+    assert_eq!(timeout(TRIP, waiting).await, Ok(1), "what was given up leaves the window");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_queue_on_the_way_back_slows_nothing_and_other_peoples_queue_does_not_starve_uploads() {
+    let (queue, none) = (Duration::from_millis(100), Duration::ZERO);
+    for (there, back, priority) in [(none, queue, Priority::Background), (queue, none, Priority::Foreground)] {
+        let settled = share_with(Others { there, back }, 20.0, &[priority]).await;
+        assert!(settled.shares[0] > 0.9, "{priority:?}: {settled:?}");
+    }
+}
