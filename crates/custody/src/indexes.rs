@@ -3,6 +3,7 @@
 //! [`crate::apply()`] shows every index the rows that a command changes, so no rule has to remember it. Each tick has it fill
 //! a page from the rows that are older than the index. Filling it again gives the same rows.
 
+mod mergers;
 mod recordings;
 
 use std::collections::BTreeMap;
@@ -132,6 +133,13 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         rows: &[(SHARED.id, &[Number::NamesakesFiled as u8])],
         follow: None,
         fill: |decision| Ok(companion::catch_up(decision.rows)?),
+    },
+    Index {
+        name: "search in merged units",
+        since: Rules(6),
+        rows: &[],
+        follow: Some(mergers::follow),
+        fill: |decision| Ok(mergers::fill(decision.rows)?),
     },
 ];
 

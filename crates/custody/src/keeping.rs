@@ -294,21 +294,8 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
         restriction::within_copies(&*decision.rows, &by, command.item)?;
         row.restrictions = Some(restriction::Restrictions { class_lowered: Some(seq), ..row.restricted() });
     }
-    let lowers_own = row.class.is_some_and(|own| command.class < own.class);
     row.class = Some(ClassRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     KEEPING.write(decision.rows, &command.item, &row);
-    // A copy with the same bytes keeps its class, so this command would change nothing.
-    if let Some(higher) =
-        in_effect(&*decision.rows, command.item)?.class.filter(|it| it.class > command.class && !lowers_own)
-    {
-        let message = msg!(
-            "class-is-of-copy",
-            item = command.item,
-            class = Message::term(higher.class.name()),
-            record = higher.seq
-        );
-        refuse!(WrongState, "G11", message, msg!("hint-lower-class-of-copy"));
-    }
     if command.class == Class::StateSecret {
         twins::share_secret(decision, command.item, &by.id)?;
     }

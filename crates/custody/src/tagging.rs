@@ -16,8 +16,8 @@ use strongroom_profile::act::Act;
 use strongroom_types::{ItemId, limits, time::DAY_MS};
 
 use crate::{
-    base::{clock, record::Fact, step::Stop},
-    field::matter::{DECLINED, DOUBTS, MATTERS, MatterRow, SYSTEMS, UNSETTLED},
+    base::{clock, record::Fact, scan, step::Stop},
+    field::matter::{DECLINED, DOUBTS, Doubt, DoubtRow, MATTERS, MatterRow, SYSTEMS, UNSETTLED},
     item,
     registers::decision::Decision,
 };
@@ -39,7 +39,8 @@ const CAUSES: [Act; 6] = [
 /// Matches the recordings that a command has brought or changed, and forgets those that it has taken out.
 pub(crate) fn follow(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let causes = || decision.records.iter().filter(|record| CAUSES.contains(&record.act) && record.refused.is_none());
-    if causes().next().is_none() && decision.gone.is_empty() {
+    let cleared = with_cleared_doubts(decision)?;
+    if causes().next().is_none() && cleared.is_empty() && decision.gone.is_empty() {
         return Ok(());
     }
     let Some(systems) = SYSTEMS.read(&*decision.rows, &())? else { return Ok(()) };
@@ -53,6 +54,7 @@ pub(crate) fn follow(decision: &mut Decision<'_>) -> Result<(), Stop> {
     for item in lifted.flat_map(|record| &record.items) {
         items.extend(item::recording::Recording::of(&*decision.rows, *item)?.stored());
     }
+    items.extend(cleared);
     let detached = causes().filter(|record| record.text(Fact::State) == Some("detached"));
     let detached = detached.filter_map(|it| Some((it.text(Fact::Activity)?.parse().ok()?, it.items.clone())));
     for (activity, items) in detached.collect::<Vec<_>>() {
@@ -69,6 +71,29 @@ pub(crate) fn follow(decision: &mut Decision<'_>) -> Result<(), Stop> {
         }
     }
     Ok(())
+}
+
+/// The recordings that could not be bound, and that a person has now bound, or whose matter's case is open again.
+fn with_cleared_doubts(decision: &Decision<'_>) -> Result<Vec<ItemId>, Stop> {
+    let (rows, mut items) = (&*decision.rows, Vec::new());
+    let is_unbound = |doubt: &DoubtRow| [Doubt::Restricted, Doubt::CaseEnded, Doubt::Refused].contains(&doubt.why);
+    for record in decision.records.iter().filter(|it| it.refused.is_none() && decision.rules.protects_recordings()) {
+        for id in record.items.iter().filter(|_| record.act == Act::CaseBind) {
+            let Some(unit) = item::unit_of(rows, *id)? else { continue };
+            items.extend(DOUBTS.read(rows, &(unit, *id))?.filter(is_unbound).map(|doubt| doubt.item));
+        }
+        if record.act == Act::CaseReopen {
+            for doubt in scan::values(&DOUBTS, rows, &())?.into_iter().filter(is_unbound) {
+                for activity in &doubt.matters {
+                    let case = matching::case_of(rows, &matching::matter(rows, activity)?)?;
+                    items.extend(
+                        case.filter(|case| record.text(Fact::Case) == Some(case.id.as_str())).map(|_| doubt.item),
+                    );
+                }
+            }
+        }
+    }
+    Ok(items)
 }
 
 /// Settles the next matters whose wait is over. Every tick does.

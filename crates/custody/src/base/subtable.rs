@@ -19,6 +19,7 @@ pub(crate) enum Number {
     NamesakesFiled = 7,
     TriggeredThrough = 8,
     LineLimits = 9,
+    UnitsToRefile = 10,
 }
 
 pub(crate) struct Subtable<K, V> {

@@ -99,11 +99,18 @@ pub(super) fn with_film(
     original: &UploadEnd,
 ) -> Result<Option<UnixMillis>, Stop> {
     let rows = &*decision.rows;
-    let film = derived::recording_of(about).filter(|_| decision.rules.protects_recordings());
-    let Some(film) = film else { return Ok(None) };
+    if !about.is_companion() || !decision.rules.protects_recordings() {
+        return Ok(None);
+    }
+    let films = match derived::recording_of(about) {
+        Some(film) if companion::may_accompany(rows, about, film)? => vec![film],
+        Some(_) | None => companion::namesakes(rows, about)?,
+    };
     let mut start = None;
-    if companion::may_accompany(rows, about, film)? && ITEMS.read(rows, &film)?.is_some_and(|row| row.is_sealed_again())
-    {
+    for film in films {
+        if !ITEMS.read(rows, &film)?.is_some_and(|row| row.is_sealed_again()) {
+            continue;
+        }
         for member in Recording::of(rows, film)?.members() {
             if let Some(Tombstone::Disposed(was)) = tombstone::tombstone(rows, member)?
                 && was.original == *original

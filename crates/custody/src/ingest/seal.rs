@@ -115,6 +115,8 @@ pub(super) fn seal_item(
     }
     if decision.rules.protects_recordings() {
         companion::tie(decision.rows, item, &row.description, film)?;
+        let numbers = crate::field::device::numbers::of(&*decision.rows, &row.description.device)?;
+        companion::tie_under(decision.rows, item, &row.description, numbers)?;
     }
     naming::number(decision.rows, item, &row, &profile.profile)?;
     ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);

@@ -6,7 +6,7 @@
 use std::{collections::BTreeSet, ops::Bound};
 
 use strongroom_types::{
-    ItemId, NameDigest, UnixMillis, limits,
+    DeviceId, ItemId, NameDigest, UnixMillis, limits,
     rows::{Key, RowError, Rows, encode},
     time::DAY_MS,
 };
@@ -49,19 +49,42 @@ pub(crate) fn tie(rows: &mut dyn Rows, id: ItemId, about: &Description, named: O
     {
         derived::tie(rows, film, id);
     }
-    let (own, is_companion) =
-        (Recorded { item: id, start: about.recorded_start, end: about.recorded_end }, about.is_companion());
-    NAMESAKES.write(rows, (name_of(about, is_companion), own.start, id), &own);
-    let [first, last] = around(own.start).map(|at| (NAMESAKES.number, name_of(about, !is_companion), at).to_bytes());
-    for (_, other) in rows.scan(NAMESAKES.table.id, &first, Bound::Excluded(&last), limits::PAGE_ROWS_MAX)? {
-        let other = NAMESAKES.table.decode(&other)?;
-        let (film, companion) = if is_companion { (other, own) } else { (own, other) };
-        let near = film.start.plus_ms(-APART_MS_MAX)..=film.end.max(film.start).plus_ms(APART_MS_MAX);
-        if near.contains(&companion.start) && other.item != id {
-            derived::tie(rows, film.item, companion.item);
-        }
+    NAMESAKES.write(rows, (name_of(about, about.is_companion()), about.recorded_start, id), &recorded(id, about));
+    tie_namesakes(rows, id, about)
+}
+
+/// Done at a seal, with the numbers of its camera. What came under a number and went before that was registered is
+/// filed under no camera.
+pub(crate) fn tie_under(
+    rows: &mut dyn Rows,
+    id: ItemId,
+    about: &Description,
+    numbers: Vec<DeviceId>,
+) -> Result<(), RowError> {
+    let mut numbers = numbers.into_iter().filter(|_| derived::recording_of(about).is_none());
+    numbers.try_for_each(|device| tie_namesakes(rows, id, &Description { device, ..about.clone() }))
+}
+
+fn tie_namesakes(rows: &mut dyn Rows, id: ItemId, about: &Description) -> Result<(), RowError> {
+    for other in namesakes(rows, about)?.into_iter().filter(|other| *other != id) {
+        let (film, companion) = if about.is_companion() { (other, id) } else { (id, other) };
+        derived::tie(rows, film, companion);
     }
     Ok(())
+}
+
+/// The films that fit a companion, or the companions that fit a film.
+pub(crate) fn namesakes(rows: &dyn Rows, about: &Description) -> Result<Vec<ItemId>, RowError> {
+    let (name, mut found) = (name_of(about, !about.is_companion()), Vec::new());
+    let [first, last] = around(about.recorded_start).map(|at| (NAMESAKES.number, name, at).to_bytes());
+    for (_, other) in rows.scan(NAMESAKES.table.id, &first, Bound::Excluded(&last), limits::PAGE_ROWS_MAX)? {
+        let other = NAMESAKES.table.decode(&other)?;
+        let own = recorded(other.item, about);
+        let (film, companion) = if about.is_companion() { (other, own) } else { (own, other) };
+        let near = film.start.plus_ms(-APART_MS_MAX)..=film.end.max(film.start).plus_ms(APART_MS_MAX);
+        found.extend(near.contains(&companion.start).then_some(other.item));
+    }
+    Ok(found)
 }
 
 /// Ties the next page of the items that earlier rules sealed. It reads the whole catalogue, so only companions wait for it.
@@ -129,6 +152,10 @@ pub(crate) fn awaits_tie(rows: &(impl Rows + ?Sized), about: &Description) -> Re
     Ok(about.is_companion() && derived::recording_of(about).is_none() && FILED.read(rows, ())? != Some(Indexed::All))
 }
 
+const fn recorded(item: ItemId, about: &Description) -> Recorded {
+    Recorded { item, start: about.recorded_start, end: about.recorded_end }
+}
+
 fn fits(companion: &Description, film: &Description) -> bool {
     companion.is_companion()
         && !film.is_companion()
@@ -136,7 +163,9 @@ fn fits(companion: &Description, film: &Description) -> bool {
 }
 
 fn name_of(about: &Description, is_companion: bool) -> NameDigest {
-    NameDigest::new(sha256(&encode(&(&about.device, &about.unit, stem(about), is_companion))))
+    // The spellings of an unknown camera's number, as `field::strays` reads them, are one camera.
+    let device = about.device.as_str().trim_start_matches("usb-").to_ascii_uppercase();
+    NameDigest::new(sha256(&encode(&(device, &about.unit, stem(about), is_companion))))
 }
 
 fn stem(about: &Description) -> String {

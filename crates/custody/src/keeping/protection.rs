@@ -2,10 +2,10 @@
 //!
 //! They are looked up and never copied, so the order in which items and decisions arrive does not matter.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use strongroom_types::{
-    ItemId,
+    ItemId, RecordSeq,
     rows::{RowError, Rows},
 };
 
@@ -25,6 +25,8 @@ pub struct Protection {
     pub restrictions: Vec<(ItemId, RestrictionRow)>,
     pub class: Option<ClassRow>,
     is_removed: bool,
+    /// The records of restrictions in its recording that do not reach it.
+    released_from: Vec<RecordSeq>,
 }
 
 impl Protection {
@@ -38,6 +40,11 @@ impl Protection {
     #[must_use]
     pub fn strongest(&self) -> Option<RestrictionKind> {
         self.restrictions.iter().map(|(_, restriction)| restriction.kind).max()
+    }
+
+    /// The records of its suspected secrets.
+    pub(crate) fn suspicions(&self) -> impl Iterator<Item = RecordSeq> {
+        self.restrictions.iter().filter(|(_, one)| one.kind == RestrictionKind::SuspectedSecret).map(|(_, one)| one.seq)
     }
 
     pub(crate) fn cited(&self) -> Option<&RestrictionRow> {
@@ -61,15 +68,15 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
     for (id, member) in recording.iter() {
         said.extend(KEEPING.read(rows, &id)?.map(|row| (id, member, row)));
     }
-    let (mut restrictions, mut classes) = (Vec::new(), Vec::new());
+    let (mut restrictions, mut released_from, mut classes) = (Vec::new(), Vec::new(), Vec::new());
     for (id, source, row) in &said {
-        // Only a decision about an item between the source and this one can narrow what comes from the source.
-        let is_between = |other: &Member| {
-            other.kin != Kin::Part && (other.kin < source.kin || (other.kin == source.kin && !source.is_stored))
-        };
+        // Only a decision about a copy of the source, or an item between it and this one, narrows what comes from it.
+        let is_between = |other: &Member| other.copy_of == source.copy_of || other.kin < source.kin;
         let between = || said.iter().filter(|(_, other, _)| is_between(other)).map(|(.., row)| row);
         for restriction in row.restricted().own {
-            if !between().any(|row| row.restricted().released_from.contains(&restriction.seq)) {
+            if between().any(|row| row.restricted().released_from.contains(&restriction.seq)) {
+                released_from.push(restriction.seq);
+            } else {
                 restrictions.push((*id, restriction));
             }
         }
@@ -85,7 +92,21 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
     }
     restrictions.sort_by_key(|(_, restriction)| Reverse((restriction.kind, restriction.seq)));
     let class = classes.into_iter().max_by_key(|set| (set.class, set.seq)).cloned();
-    Ok(Protection { restrictions, class, is_removed: false })
+    Ok(Protection { restrictions, class, is_removed: false, released_from })
+}
+
+/// The suspicions that the item has been released from, each with a stored member that it still concerns.
+pub(crate) fn suspected_beside(
+    rows: &(impl Rows + ?Sized),
+    recording: &Recording,
+    own: &Protection,
+) -> Result<BTreeMap<RecordSeq, ItemId>, RowError> {
+    let mut found = BTreeMap::new();
+    for other in recording.stored().filter(|other| !own.released_from.is_empty() && !recording.is_of(*other)) {
+        let theirs = in_effect(rows, other)?;
+        found.extend(theirs.suspicions().filter(|seq| own.released_from.contains(seq)).map(|seq| (seq, other)));
+    }
+    Ok(found)
 }
 
 /// Before rules version 6, only a stored part had anything from another item, and only from its original.
@@ -98,7 +119,7 @@ fn with_original(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Protection
         |theirs: &ClassRow| own.class.as_ref().is_none_or(|own| own.seq < theirs.seq && own.class < theirs.class);
     let class = original.class.filter(wins).or(own.class);
     let restrictions = Some(item).zip(own.last_restriction).into_iter().chain(source.zip(original.last_restriction));
-    Ok(Protection { restrictions: restrictions.collect(), class, is_removed })
+    Ok(Protection { restrictions: restrictions.collect(), class, is_removed, released_from: Vec::new() })
 }
 
 fn is_removed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<bool, RowError> {

@@ -136,14 +136,14 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
     }
     let is_masked = item.description.derived.is_some_and(|derived| derived.method == Method::Masked);
     let (on, set) = match recording.member(source).expect("a restriction comes from a member") {
-        Member { kin: Kin::Same, is_stored: true } => {
+        Member { kin: Kin::Same, is_stored: true, .. } => {
             within_item(&*decision.rows, &by, source, &sealed(&*decision.rows, source)?)?;
             let mut set = keeping::read(&*decision.rows, source)?.restricted();
             set.own.retain(|own| own.seq != lifted.seq);
             set.restored.retain(|(seq, _)| *seq != lifted.seq);
             (source, set)
         }
-        Member { kin: Kin::Whole(_), is_stored: true } if !is_masked => {
+        Member { kin: Kin::Whole(_), is_stored: true, .. } if !is_masked => {
             let message = msg!("restriction-is-of-original", item = id, original = source);
             refuse!(WrongState, "C1", message, msg!("hint-lift-on-original", original = source));
         }

@@ -20,7 +20,7 @@ use crate::{
         trace,
     },
     keeping::{
-        self, RestrictionKind,
+        self,
         case::{self, BindingRow, CASES, CaseRow},
         hold::{self, HoldRow},
         paper, protection,
@@ -125,9 +125,12 @@ impl<'a, R: Rows + ?Sized> Keepers<'a, R> {
     fn of_recording(&self, id: ItemId, item: &ItemRow) -> Result<Vec<Kept>, RowError> {
         let recording = self.recording(id)?;
         let mut kept = remembered(&self.of_items, &id, || self.own(id, item, true))?.to_vec();
-        let restrictions = protection::within(self.rows, &recording)?.restrictions.into_iter();
-        let suspicions = restrictions.filter(|(_, one)| one.kind == RestrictionKind::SuspectedSecret);
-        kept.extend(suspicions.map(|(_, one)| Wait::Secret.of(id, one.seq)));
+        let own = protection::within(self.rows, &recording)?;
+        kept.extend(own.suspicions().map(|seq| Wait::Secret.of(id, seq)));
+        for (seq, other) in protection::suspected_beside(self.rows, &recording, &own)? {
+            let waits = Wait::Secret.of(other, seq);
+            kept.push(Kept { by: Keeper::Recording(other, Box::new(waits.by)), ..waits });
+        }
 
         let mut others: BTreeSet<_> = recording.members().collect();
         // A part is filed as a paper about its film too. Going up from another film's log would join two recordings.

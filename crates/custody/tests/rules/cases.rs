@@ -28,11 +28,11 @@ pub(crate) fn archive(case: &str, date: UnixMillis, term: Option<Term>) -> Comma
     Command::ArchiveCase(ArchiveCase { case: id(case), date, term })
 }
 
-fn reopen(case: &str) -> Command {
+pub(crate) fn reopen(case: &str) -> Command {
     Command::ReopenCase(ReopenCase { case: id(case), reason: "appeal".to_owned() })
 }
 
-fn close(case: &str, outcome: Outcome) -> Command {
+pub(crate) fn close(case: &str, outcome: Outcome) -> Command {
     Command::CloseCase(CloseCase { case: id(case), outcome, reason: "decision 5".to_owned() })
 }
 

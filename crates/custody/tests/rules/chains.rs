@@ -558,3 +558,30 @@ fn a_sentence_that_says_the_contrary_names_no_purpose() {
     let pairs = [("reason", "x"), ("purpose", "作为证据")];
     cluster.request("legal", submit(RequestAct::Copy, &[SHIER], &pairs));
 }
+
+#[test]
+fn a_later_class_closes_its_item_alone_to_a_grant_and_to_a_view_on_duty() {
+    use strongroom_custody::request::{
+        self,
+        reading::{self, Way},
+    };
+    // Neiqiu asks for no approval for the dossier's copy, and its classes for one.
+    let toml = PROFILES[4].replacen("code = \"trade_secret\"", "approvers = \"head\"\ncode = \"trade_secret\"", 1);
+    assert_ne!(toml, PROFILES[4]);
+    let mut cluster = Cluster::under(&toml);
+    for number in [1, 2] {
+        cluster.done("station", Command::SealOriginal(small(number, "U5")));
+    }
+    let asked = cluster.request("recorder", submit(RequestAct::Copy, &[1, 2], &[("reason", "附卷")]));
+    let grant = request::read(&cluster.rows, asked).expect("reads");
+    cluster.done("legal-2", classify(1, Class::TradeSecret));
+    cluster.done("legal-2", classify(2, Class::Open));
+    for way in [Way::Duty, Way::Grant(&grant)] {
+        assert_eq!([1, 2].map(|it| reading::check(&cluster.rows, way, item(it)).is_ok()), [false, true], "{way:?}");
+    }
+    cluster.done("legal-2", classify(2, Class::PersonalPrivacy));
+    assert!(
+        reading::check(&cluster.rows, Way::Grant(&grant), item(2)).is_ok(),
+        "the profile asks nothing for this class"
+    );
+}

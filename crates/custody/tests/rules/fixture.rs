@@ -605,7 +605,7 @@ fn split_followed<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record]
         | (Command::NumberDevice(_), Act::ItemRefile)
         | (Command::ExecuteDisposal(_) | Command::ExecuteRemoval(_), Act::UploadExpire)
         | (Command::ReplacePerson(_), Act::DisposalReplace) => index > 0,
-        (Command::PlaceHold(_) | Command::BindCase(_), _) => index > 0 && record.refused.is_some(),
+        (Command::PlaceHold(_) | Command::BindCase(_), _) if record.refused.is_some() => index > 0,
         (Command::PostMatters(_) | Command::AnswerDoubts(_), _) | (_, Act::MatterDoubt) => index > 0,
         (Command::SealOriginal(seal), Act::CaseOpen | Act::CaseBind) if seal.open.description.is_taken_over() => true,
         (Command::ReleaseQuarantine(_), Act::CaseOpen | Act::CaseBind) => true,

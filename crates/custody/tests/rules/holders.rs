@@ -59,7 +59,7 @@ pub(crate) fn replace(person: &str, successor: &str) -> Command {
         .into()
 }
 
-fn order_at(cluster: &Cluster, holder: &str, number: u8) -> Option<Order> {
+pub(crate) fn order_at(cluster: &Cluster, holder: &str, number: u8) -> Option<Order> {
     COPIES.read(&cluster.rows, &(id::<HolderId>(holder), digest(number))).expect("reads").expect("is registered").order
 }
 

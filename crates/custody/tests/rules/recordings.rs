@@ -1,5 +1,6 @@
 //! A recording is kept and restricted as a whole. The laws try this at random; these tests pin the edges.
 
+mod companions;
 mod holds;
 mod questions;
 mod restrictions;
@@ -172,6 +173,7 @@ fn a_log_finds_its_film_whichever_comes_first() {
             let (media_type, reason) = (Some(MediaType::Audio), "实为录音".to_owned());
             cluster.done("custodian", CorrectItem { item: item(2), start: None, end: None, media_type, reason }.into());
             assert_eq!(members(&cluster, 2) == [1, 2], is_tied, "a correction unties nothing");
+            assert_ne!(cluster.item(2).as_sealed().media_type, media_type);
         }
     }
 }

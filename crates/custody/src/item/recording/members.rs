@@ -27,6 +27,8 @@ pub struct Recording(BTreeMap<ItemId, Member>);
 pub struct Member {
     pub kin: Kin,
     pub is_stored: bool,
+    /// Members with the same bytes have the same one of them here.
+    pub(crate) copy_of: ItemId,
 }
 
 /// What a member is to the item that was asked about, the nearest first.
@@ -116,7 +118,7 @@ impl Walk {
                 is_common = same.len() > SAME_PARTS_MAX;
                 open.extend(same.into_iter().filter(|_| !(is_part && is_common)));
             }
-            self.found.0.insert(id, Member { kin, is_stored: counted.gone.is_none() });
+            self.found.0.insert(id, Member { kin, is_stored: counted.gone.is_none(), copy_of: first });
             self.wholes.extend(wholes);
             self.unopened.push(id);
         }

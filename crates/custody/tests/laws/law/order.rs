@@ -1,10 +1,12 @@
 //! Order does not matter: two independent events in either order leave the same items kept and restricted.
 
-use strongroom_custody::Command;
+use strongroom_custody::{Command, field::matter::DOUBTS};
 
 use crate::{
     draw::Lot,
+    footage::Item,
     law::{Clause, Faults},
+    sight,
     table::{Effect, Name},
     world::{Step, World},
 };
@@ -48,15 +50,28 @@ pub(super) fn swap(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Opti
     }
     let after = |steps: [&Step; 2]| {
         let mut fork = world.fork();
-        steps.into_iter().all(|step| fork.send(step).is_some()).then(|| fork.look())
+        steps.into_iter().all(|step| fork.send(step).is_some()).then(|| (fork.look(), fork.list(&DOUBTS)))
     };
-    let (forward, backward) = (after([&one, &other])?, after([&other, &one])?);
-    faults.require_same(SAME, &forward, &backward);
+    let ((forward, doubts), (backward, more_doubts)) = (after([&one, &other])?, after([&other, &one])?);
+    // A post tags a recording, or leaves that to a person if it is restricted or placed by then. Terms and holds follow the answer.
+    let posts = [&one, &other].iter().any(|step| matches!(step.command, Command::PostMatters(_)));
+    for (item, one, other) in sight::pairs(&forward, &backward) {
+        let waits = posts && doubts.iter().chain(&more_doubts).any(|it| Item::of(it.item).recording == item.recording);
+        let is_kept_alike =
+            if waits { one.keeping.may_go == other.keeping.may_go } else { one.keeping == other.keeping };
+        faults.require(SAME, is_kept_alike && one.access == other.access, || {
+            format!("{item:?} differs: {one:?}, {other:?}")
+        });
+    }
     Some(())
 }
 
 /// Whether the manual lets the meaning of a command depend on whether the other came first.
 fn depends(command: &Command, on: &Command) -> bool {
+    // What an unknown camera has sent stays in quarantine until two people release it.
+    if let (Command::SealOriginal(seal), Command::NumberDevice(numbered)) = (command, on) {
+        return numbered.numbers.contains(&seal.open.description.device);
+    }
     let Command::PostMatters(post) = command else { return Effect::of(command) == Effect::Opens };
     // What is put in a matter is bound at once to the case that the matter has then, and no later post undoes that.
     let matter = Some(&post.matters[0].activity);

@@ -214,3 +214,23 @@ fn every_character_has_the_readings_of_rules_version_6() {
         "an update of `pinyin` needs a new rules version"
     );
 }
+
+#[test]
+fn after_a_merger_a_film_is_found_by_the_words_of_the_other_units_activity() {
+    let mut cluster =
+        sent((1..=220).map(|it| file(it, it, 1000, |about| about.activity = (it == 1).then(|| id("A-1")))));
+    cluster.done("legal", activities::open("A-1", "U2"));
+    let to = Corrected::Party("吕记餐饮店".to_owned());
+    cluster.done("custodian", CorrectActivity { activity: id("A-1"), to, reason: "笔误".to_owned() }.into());
+    let query = strongroom_custody::search::Query { text: "吕记".to_owned(), ..Default::default() };
+    assert!(crate::searches::found(&cluster, "legal", &query).is_empty());
+    units::effect(&mut cluster, units::abolish("U2", "U1"));
+    cluster.pass(1000);
+    assert_eq!(crate::searches::found(&cluster, "legal", &query), [1]);
+}
+
+#[test]
+fn a_hold_by_words_matches_a_units_name_and_not_the_digits_of_a_time() {
+    let (cluster, _) = tagging::tagged();
+    assert_eq!(["U1 中队", &START.to_string()[..10]].map(|text| covers(&cluster, worded(text), 9)), [true, false]);
+}

@@ -7,7 +7,7 @@ use strongroom_custody::{
     inspection::InspectionOf,
     keeping::{
         RestrictionKind,
-        case::{Archive, Term},
+        case::{Archive, Outcome, Term},
         correction::Mistake,
     },
     retention::{self, Keeper, Wait},
@@ -88,6 +88,7 @@ fn only_a_correction_that_lengthens_a_term_keeps_while_it_waits() {
         cluster
             .done("legal", corrections::propose(Mistake::Archive(id("C-1"), archived, Archive { date: START, term })));
         assert_eq!(waits(&cluster, 1) == [Wait::Correction(CorrectionId(1))], keeps, "{term}");
+        assert_eq!(retention::is_due(&cluster.kept(1), START.plus_ms(4000 * DAY)), term != Term::Permanent, "{term}");
         cluster.pass(200 * DAY);
         let mut approved = cluster.clone();
         approved.done("head", corrections::approve(1));
@@ -169,6 +170,29 @@ fn a_film_is_matched_again_when_the_restriction_of_its_log_is_lifted() {
     restrict(&mut cluster, 8, RestrictionKind::NonDuty, "非执法内容");
     cluster.done("system", tagging::post(&[tagging::matter("M-1", "recorder", start)], true));
     assert_eq!(waits(&cluster, 9), [Wait::Doubt(vec![id("M-1")])]);
+    let mut bound = cluster.clone();
+    bound.done("legal", cases::bind("M-1", &[9]));
+    assert_eq!(waits(&bound, 9), [], "a person has done what the system could not");
     cluster.done("legal", lift(8, None, None));
     assert_eq!(waits(&cluster, 9), []);
+}
+
+#[test]
+fn a_request_keeps_its_item_until_a_date() {
+    let mut cluster = Cluster::with_items();
+    let form = [("reason", "诉讼"), ("produced-by", "王五")];
+    cluster.request("legal", crate::fixture::submit(strongroom_profile::acts::RequestAct::Copy, &[1], &form));
+    let asked = cluster.kept(1).into_iter().find(|one| matches!(one.by, Keeper::Waiting(_, Wait::Request(_))));
+    assert!(asked.expect("it is listed").until > Some(cluster.wall));
+}
+
+#[test]
+fn a_film_that_came_while_its_case_was_closed_is_bound_when_that_is_reopened() {
+    let (mut cluster, start) = tagging::docked();
+    cluster.done("system", tagging::post(&[tagging::matter("M-1", "recorder", start)], true));
+    cluster.done("legal", cases::close("M-1", Outcome::Mistaken));
+    send(&mut cluster, [tagging::recording(9, "D1", start)]);
+    assert_eq!(waits(&cluster, 9), [Wait::Doubt(vec![id("M-1")])]);
+    cluster.done("legal", cases::reopen("M-1"));
+    assert_eq!((waits(&cluster, 9), retention::effective_until(&cluster.kept(9))), (vec![], None));
 }

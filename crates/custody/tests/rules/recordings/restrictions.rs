@@ -10,7 +10,7 @@ use strongroom_custody::{
     search::Query,
 };
 use strongroom_profile::{acts::RequestAct, inbox::Kind};
-use strongroom_types::{Reason, RecordSeq};
+use strongroom_types::{Reason, RecordSeq, limits};
 
 use super::{dispose, file, film, is_open, log, loose, send, sent};
 use crate::{
@@ -66,6 +66,7 @@ fn each_restriction_is_lifted_alone_and_by_its_own_offices() {
     cluster.refused("secrecy", lift(1, None, Some(first)), Reason::RoleNotAllowed);
     cluster.done("custodian", lift(1, None, Some(first)));
     assert_eq!(cluster.last_record().text(Fact::After), Some("suspected-secret"));
+    assert_eq!(cluster.last_record().facts.get(&Fact::Entry), Some(&first.0.into()));
     cluster.done("secrecy", lift(1, Some(SuspectedSecret), None));
     assert_eq!(kinds(&cluster, 1), [PersonalInformation]);
     cluster.done("custodian", lift(1, None, None));
@@ -153,10 +154,9 @@ fn a_class_reaches_copies_and_parts_and_only_a_state_secret_goes_up() {
     assert_eq!(classes(&cluster), [Class::Open, Class::PersonalPrivacy, Class::Open]);
     cluster.done("legal", classify(1, Class::TradeSecret));
     assert_eq!(classes(&cluster), [Class::TradeSecret; 3]);
-    cluster.refused("legal", classify(3, Class::Open), Reason::WrongState);
     cluster.done("legal", classify(3, Class::TradeSecret));
-    cluster.done("legal", classify(3, Class::Open));
-    cluster.refused("legal", classify(3, Class::Open), Reason::WrongState);
+    cluster.done("legal", classify(3, Class::PersonalPrivacy));
+    assert_eq!(classes(&cluster), [Class::PersonalPrivacy; 3], "a lowering counts for all copies");
     cluster.done("legal", classify(2, Class::StateSecret));
     assert_eq!(classes(&cluster), [Class::StateSecret; 3]);
     assert!(!is_open(&cluster, 3) && keeping::in_effect(&cluster.rows, item(3)).expect("reads").is_guarded());
@@ -208,4 +208,57 @@ fn a_sealed_camera_makes_a_suspect_only_of_what_is_new() {
     cluster.done("custodian", removals::seal("MF-1", None));
     send(&mut cluster, [film(2, 1), film(3, 3), log(5, 5, 4)]);
     assert_eq!([1, 2, 3, 5].map(|it| is_open(&cluster, it)), [true, true, false, false]);
+}
+
+#[test]
+fn a_film_that_is_released_from_the_suspicion_of_its_log_is_still_kept_with_it() {
+    let mut cluster = sent([film(1, 1), log(2, 2, 1)]);
+    let record = restrict(&mut cluster, 2, SuspectedSecret, "轨迹涉密");
+    cluster.done("secrecy", lift(1, None, Some(record)));
+    cluster.pass(200 * DAY);
+    assert!(is_open(&cluster, 1) && !super::may_go(&cluster, 1));
+    cluster.done("secrecy", lift(2, None, None));
+    assert!(super::may_go(&cluster, 1));
+}
+
+#[test]
+fn what_is_lifted_on_a_log_that_came_back_is_lifted_for_its_film() {
+    let mut cluster = sent([film(1, 1), log(2, 2, 1)]);
+    let record = restrict(&mut cluster, 2, NonDuty, "非执法内容");
+    dispose(&mut cluster, &[2]);
+    send(&mut cluster, [log(3, 2, 1)]);
+    cluster.done("custodian", lift(3, None, Some(record)));
+    assert!(is_open(&cluster, 1));
+}
+
+#[test]
+fn no_number_of_other_restrictions_stands_in_the_way_of_a_suspicion() {
+    let mut cluster = sent([film(1, 1)]);
+    for number in 0..limits::ITEM_MARKS_MAX {
+        restrict(&mut cluster, 1, NonDuty, &number.to_string());
+    }
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    assert_eq!(kinds(&cluster, 1)[0], SuspectedSecret);
+}
+
+#[test]
+fn a_grant_that_was_approved_after_a_suspicion_reads() {
+    let mut cluster = Cluster::with_items();
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    let asked =
+        cluster.request("legal", submit(RequestAct::Copy, &[1], &[("reason", "诉讼"), ("produced-by", "王五")]));
+    cluster.approve("approver", asked);
+    let grant = request::read(&cluster.rows, asked).expect("reads");
+    assert!(reading::check(&cluster.rows, reading::Way::Grant(&grant), item(1)).is_ok());
+}
+
+#[test]
+fn a_station_learns_of_a_restriction_from_the_bytes_of_any_member() {
+    let mut cluster = sent([film(1, 1), log(2, 2, 1)]);
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    let (own, bytes) = (keeping::standing::of(&cluster.rows, item(2)).expect("reads"), cluster.item(2).original.blake3);
+    assert_eq!(
+        keeping::standing::of_bytes(&cluster.rows, bytes).expect("reads"),
+        Some((own.expect("stored"), item(2)))
+    );
 }

@@ -203,3 +203,59 @@ fn a_restriction_does_not_wait_until_all_films_are_filed_by_name() {
     cluster.pass(1000);
     assert_eq!(super::members(&cluster, 7), [7, 8]);
 }
+
+#[test]
+fn under_earlier_rules_only_a_later_and_higher_class_of_its_film_counts_for_a_log() {
+    use super::restrictions::classify;
+    use keeping::Class::{Open, PersonalPrivacy, TradeSecret};
+    for (of_film, counts) in [(Open, 2), (PersonalPrivacy, 2), (TradeSecret, 1)] {
+        let mut cluster = of_version_5(Cluster::new());
+        send(&mut cluster, [film(1, 1), log(2, 2, 1)]);
+        cluster.done("legal", classify(2, PersonalPrivacy));
+        cluster.done("legal", classify(1, of_film));
+        let set = keeping::read(&cluster.rows, item(counts)).expect("reads").class;
+        assert_eq!(keeping::in_effect(&cluster.rows, item(2)).expect("reads").class, set);
+    }
+}
+
+#[test]
+fn under_earlier_rules_only_a_suspicion_is_copied_to_the_same_bytes() {
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, [film(1, 1), film(2, 1)]);
+    restrict(&mut cluster, 2, NonDuty, "申请");
+    assert_eq!(kinds(&cluster, 1), []);
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    assert_eq!(kinds(&cluster, 2), [SuspectedSecret]);
+}
+
+#[test]
+fn an_older_log_is_tied_under_the_camera_that_it_was_filed_under() {
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, [super::file(1, 1, 1000, |about| about.device = crate::fixture::id("A123456"))]);
+    cluster.done("custodian", crate::stations::number("D1", &["A123456"]));
+    send(&mut cluster, [super::loose(2, 1)]);
+    upgrade(&mut cluster);
+    assert_eq!(super::members(&cluster, 1), [1, 2]);
+}
+
+#[test]
+fn under_earlier_rules_a_station_withholds_the_log_of_a_suspected_film() {
+    use crate::holders::{copy, order_at, report};
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, [film(1, 1), log(2, 2, 1)]);
+    cluster.done("station", report(&[copy(2)], &[]));
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    assert!(order_at(&cluster, "station/1", 2).is_some());
+}
+
+#[test]
+fn under_earlier_rules_a_paper_names_the_first_of_the_films_that_keep_it_longest() {
+    use crate::interruptions::{interrupted, interruption, told};
+    use strongroom_custody::retention::Keeper;
+    let (mut cluster, mut row) = (of_version_5(interrupted()), interruption("device_fault", 20, 30));
+    (row.statement, row.reported_to) = (Some(item(9)), "队长".to_owned());
+    cluster.done("recorder", told(row));
+    send(&mut cluster, [10, 11].map(|number| crate::fixture::small(number, "U1").into()));
+    cluster.done("legal", on_items("H", &[10, 11]));
+    assert!(cluster.kept(9).iter().any(|one| matches!(one.by, Keeper::Footage(film, _) if film == item(10))));
+}
