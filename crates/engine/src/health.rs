@@ -15,6 +15,8 @@ const AVOID_MS: i64 = 15_000;
 /// A peer whose puts were far slower than the others' is avoided for this long. The next chunk that tries it is delayed
 /// a little if the peer is still slow.
 const SLOW_MS: i64 = 30_000;
+/// The same for a peer whose line only trickles. Finding that out takes a chunk minutes.
+const TRICKLES_MS: i64 = 1_800_000;
 
 /// A reason to avoid a peer or one of its disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,6 +73,11 @@ impl Health {
     /// Notes that a put to `node` took far longer than the same chunk's puts to others.
     pub fn lagged(&self, node: NodeId, boottime_ms: i64) -> bool {
         self.doubt(Suspicion::Slow(node), boottime_ms, SLOW_MS)
+    }
+
+    /// Notes that a put to `node` still moved long after the same chunk's other puts had ended.
+    pub(crate) fn trickled(&self, node: NodeId, boottime_ms: i64) -> bool {
+        self.doubt(Suspicion::Slow(node), boottime_ms, TRICKLES_MS)
     }
 
     /// Notes that a disk neither returned a shard nor said that it has none.

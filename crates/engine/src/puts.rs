@@ -214,10 +214,12 @@ impl Engine {
             let waited = silent_from.elapsed();
             if waited >= race.patience.longest() {
                 self.avoid(node, "no answer in time");
-            } else if race.slow_after().is_some_and(|after| waited >= after)
-                || race.trickles_from.is_some_and(|from| from <= Instant::now())
-            {
+            } else if race.slow_after().is_some_and(|after| waited >= after) {
                 self.note_slow(node);
+            } else if race.trickles_from.is_some_and(|from| from <= Instant::now())
+                && self.health.trickled(node, self.system.clock.boottime_ms())
+            {
+                warn!(node_id = %node, "node's line is far slower than the others and avoided for new chunks");
             }
         }
     }

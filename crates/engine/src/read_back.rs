@@ -3,6 +3,8 @@
 //! Each node reads its shard from the disk and answers with an excerpt. Unless the excerpts give the chunk's name, the shards
 //! are fetched, so a mismatch, an absent node or one of an earlier release costs only bandwidth.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use futures::future::join_all;
 use strongroom_codec::{excerpt, seal::GcmTag};
@@ -11,10 +13,10 @@ use strongroom_shardstore::{GetError, ShardHeader, Transfer};
 use strongroom_topology::FaultKind;
 use strongroom_types::ShardIndex;
 
-use crate::{
-    gather::{Addressed, GET_SILENCE},
-    system::Engine,
-};
+use crate::{gather::Addressed, system::Engine};
+
+/// Shorter than the timeout of calls between nodes, so that a disk that hangs is noticed here, and skipped for the next chunks.
+const EXCERPT_SILENCE: Duration = Duration::from_secs(3);
 
 impl Engine {
     /// Whether the disks hold shards that make a chunk with the right name. If not, the caller asks for every shard.
@@ -35,7 +37,7 @@ impl Engine {
         let now = self.system.clock.boottime_ms();
         let answers = self.health.is_up(place.node, now) && !self.health.is_unread(place.disk, now);
         let (store, transfer) = (self.shards.of(place.node).filter(|_| answers)?, Transfer::begin(self.priority));
-        match transfer.unless_silent(GET_SILENCE, store.excerpt(place.disk, &address, &transfer)).await {
+        match transfer.unless_silent(EXCERPT_SILENCE, store.excerpt(place.disk, &address, &transfer)).await {
             Some(Ok(read)) if chunk.is_claimed_by(&read.0) => return Some(read),
             Some(Ok(_)) => self.report(chunk, slot, FaultKind::Lying),
             // A healthy node of an earlier release says this too.

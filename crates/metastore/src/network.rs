@@ -72,8 +72,8 @@ const SNAPSHOT_QUEUE: usize = 4;
 const UNSIGNED_PAUSE: Duration = Duration::from_secs(5);
 /// Backoff for an unreachable peer.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// An append of more than this takes several round trips on a connection that was idle.
-const LARGE_APPEND_BYTES: usize = 32 << 10;
+/// An append of more than this can take longer than a heartbeat, when it goes to all members over a slow line.
+const LARGE_APPEND_BYTES: usize = 4 << 10;
 /// Timeout of a large append.
 const LARGE_APPEND_DEADLINE: Duration = Duration::from_secs(20);
 

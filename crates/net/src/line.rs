@@ -125,6 +125,12 @@ impl Line {
         lock(&self.seen).moved_at > Some(then)
     }
 
+    /// Whether shards of upload streams have moved to the peer since then.
+    #[must_use]
+    pub fn has_uploaded_since(&self, then: Instant) -> bool {
+        lock(&self.lanes[Direction::Out as usize][Priority::Foreground as usize].window).rests_until() > then
+    }
+
     /// For how long silence means nothing on this line.
     #[must_use]
     pub fn usual_silence(&self) -> Duration {

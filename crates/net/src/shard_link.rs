@@ -21,10 +21,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use futures::FutureExt;
+use futures::{FutureExt, future::OptionFuture};
 use prost::Message;
 use strongroom_types::{Priority, buffer, limits};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::sync::SemaphorePermit;
 use tokio::time::{Instant, timeout};
 
 use crate::channel::{Connector, PeerStream};
@@ -84,15 +85,18 @@ impl ShardLinks {
         let direction = if payload.is_empty() { Direction::In } else { Direction::Out };
         let (head, flight) = (head(message, payload)?, || self.0.line.flight(direction, priority, moving));
         let _admission = flight().admission().await;
+        // A shard can wait for its turn longer than the other node keeps a silent connection.
+        let turn = || OptionFuture::from((direction == Direction::Out).then_some(async move { flight().turn().await }));
+        let mut own_turn = turn().await;
         if let Some(link) = self.take_idle() {
-            match self.call_on(link, [head.clone(), payload.clone()], flight()).await {
-                Err(error) if has_ended(&error) => {}
+            match self.call_on(link, [head.clone(), payload.clone()], flight(), own_turn).await {
+                Err(error) if has_ended(&error) => own_turn = turn().await,
                 outcome => return outcome,
             }
         }
         let link = self.0.connector.connect().await?;
         moving(Instant::now() + self.0.line.usual_silence());
-        self.call_on(link, [head, payload.clone()], flight()).await
+        self.call_on(link, [head, payload.clone()], flight(), own_turn).await
     }
 
     async fn call_on<A: Message + Default>(
@@ -100,10 +104,11 @@ impl ShardLinks {
         mut link: PeerStream,
         [head, payload]: [Bytes; 2],
         flight: Flight<'_>,
+        turn: Option<SemaphorePermit<'_>>,
     ) -> io::Result<(A, Bytes)> {
         let (is_paced, sent_bytes) = (link.get_ref().1.alpn_protocol() == Some(ALPN_PACED), payload.len());
-        if is_paced && sent_bytes > 0 {
-            send_paced(&mut link, [head, payload], &flight).await?;
+        if let Some(turn) = turn.filter(|_| is_paced) {
+            send_paced(&mut link, [head, payload], &flight, turn).await?;
         } else {
             write(&mut link, head.chain(payload)).await?;
         }
@@ -135,10 +140,15 @@ impl std::fmt::Debug for ShardLinks {
     }
 }
 
-async fn send_paced(link: &mut PeerStream, [mut head, mut payload]: [Bytes; 2], flight: &Flight<'_>) -> io::Result<()> {
+async fn send_paced(
+    link: &mut PeerStream,
+    [mut head, mut payload]: [Bytes; 2],
+    flight: &Flight<'_>,
+    turn: SemaphorePermit<'_>,
+) -> io::Result<()> {
     let ((mut from, mut to), mut missing_bytes) = (tokio::io::split(link), payload.len());
     let sending = async {
-        let _turn = flight.turn().await;
+        let _turn = turn;
         while !payload.is_empty() {
             // The head waits for the first piece, because the other node sets memory aside when it sees it.
             let piece = payload.split_to(flight.piece(payload.len()).await);

@@ -238,12 +238,13 @@ async fn in_between(server: SocketAddr, attack: Attack) -> (SocketAddr, Arc<Mute
             let (mut from_caller, mut to_caller) = caller.into_split();
             let (mut from_server, mut to_server) = TcpStream::connect(server).await.expect("connects").into_split();
             tokio::spawn(async move { tokio::io::copy(&mut from_server, &mut to_caller).await });
-            let mut head = [0; 5];
+            let (mut head, mut attack) = ([0; 5], Some(attack));
             while from_caller.read_exact(&mut head).await.is_ok() {
                 let (mut record, length) = (head.to_vec(), u16::from_be_bytes([head[3], head[4]]));
                 let _ = (&mut from_caller).take(length.into()).read_to_end(&mut record).await;
                 heard.lock().expect("unpoisoned").extend(&record);
-                if length > 16_000 {
+                // The handshake has no record as long as the first piece of a shard.
+                if let Some(attack) = attack.take_if(|_| length > 4000) {
                     attack(&mut record);
                 }
                 let _ = to_server.write_all(&record).await;

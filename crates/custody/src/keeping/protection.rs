@@ -82,7 +82,7 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
         }
         let mut lowered = between().filter_map(|row| row.restricted().class_lowered).max();
         // Earlier rules did not note a lowering. They knew one only as the later class of a part.
-        for (part, _, row) in said.iter().filter(|(_, other, _)| row.class.is_some() && is_between(other)) {
+        for (part, _, row) in said.iter().filter(|(_, other, _)| row.class.is_some() && other.kin < source.kin) {
             let original = ITEMS.read(rows, part)?.map(|part| derived::source(rows, &part.description)).transpose()?;
             lowered = lowered.max(row.class.as_ref().filter(|_| original == Some(Some(*id))).map(|set| set.seq));
         }

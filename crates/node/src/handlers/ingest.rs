@@ -288,7 +288,7 @@ async fn receive_all(
     }
 }
 
-/// Waits for `work`, and repeats the committed offset for as long as this node's shards move.
+/// Waits for `work`, and repeats the committed offset for as long as this node's uploads move.
 async fn reassuring<T>(
     (caller, answers, committed_bytes): (&Caller, &Sender, u64),
     mut work: impl Future<Output = T> + Unpin,
@@ -300,7 +300,7 @@ async fn reassuring<T>(
         }
         let peers = node.directory.others(node.id);
         let mut links = peers.iter().flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address));
-        if links.any(|links| links.line().has_moved_since(since)) {
+        if links.any(|links| links.line().has_uploaded_since(since)) {
             let _ = answers.try_send(Ok(response(Part::Progress(UploadProgress { committed_bytes }))));
         }
     }

@@ -1,6 +1,9 @@
 //! Order does not matter: two independent events in either order leave the same items kept and restricted.
 
-use strongroom_custody::{Command, field::matter::DOUBTS};
+use strongroom_custody::{
+    Command,
+    field::matter::{DOUBTS, Doubt},
+};
 
 use crate::{
     draw::Lot,
@@ -56,7 +59,12 @@ pub(super) fn swap(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Opti
     // A post tags a recording, or leaves that to a person if it is restricted or placed by then. Terms and holds follow the answer.
     let posts = [&one, &other].iter().any(|step| matches!(step.command, Command::PostMatters(_)));
     for (item, one, other) in sight::pairs(&forward, &backward) {
-        let waits = posts && doubts.iter().chain(&more_doubts).any(|it| Item::of(it.item).recording == item.recording);
+        let waits = posts
+            && doubts
+                .iter()
+                .chain(&more_doubts)
+                .filter(|it| [Doubt::Restricted, Doubt::Overlap].contains(&it.why))
+                .any(|it| Item::of(it.item).recording == item.recording);
         let is_kept_alike =
             if waits { one.keeping.may_go == other.keeping.may_go } else { one.keeping == other.keeping };
         faults.require(SAME, is_kept_alike && one.access == other.access, || {

@@ -62,3 +62,9 @@ fn a_log_that_comes_back_after_its_film_gives_it_no_new_term() {
     send(&mut cluster, [film(3, 1), again]);
     assert!(members(&cluster, 3).contains(&4) && super::may_go(&cluster, 3));
 }
+
+#[test]
+fn very_many_previews_with_the_same_bytes_are_no_recording_even_without_their_films() {
+    let cluster = sent((1..=17).map(|number| file(number, 9, 4096, |about| as_log(about, None))));
+    assert_eq!(members(&cluster, 1), [1]);
+}

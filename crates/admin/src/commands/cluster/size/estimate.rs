@@ -87,7 +87,7 @@ impl City {
     pub(super) fn load(&self) -> Load {
         let footage = self.daily_bytes / self.districts as f64 / 86_400.0 * LINE_BITS_PER_BYTE;
         let shard = footage / self.scheme.data() as f64;
-        let upload = shard * (self.scheme.total() - self.home_shards()) as f64;
+        let upload = shard * self.scheme.total() as f64 * (1.0 - 1.0 / self.span as f64);
         // The node that archives an item may be in any district, also in one that holds none of its shards.
         let near = self.scheme.total().min(self.scheme.data() * self.span) as f64 / self.districts as f64;
         let gathering = shard * (self.scheme.data() as f64 - near);
@@ -126,7 +126,7 @@ impl City {
         self.stored_bytes() / self.nodes as f64
     }
 
-    /// The shards that an upload leaves in its own district.
+    /// The most shards of a volume in one district.
     fn home_shards(&self) -> usize {
         self.scheme.total().div_ceil(self.span)
     }
