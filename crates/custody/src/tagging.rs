@@ -48,12 +48,8 @@ pub(crate) fn follow(decision: &mut Decision<'_>) -> Result<(), Stop> {
         record.stamp.node.is_some() && record.act == Act::ItemRefile
             || record.stamp.principal.as_ref().is_some_and(|by| !systems.contains_key(by))
     });
+    let by_others = by_others.filter(|it| it.act != Act::ItemUnrestrict || !decision.rules.protects_recordings());
     let mut items: BTreeSet<ItemId> = by_others.flat_map(|record| record.items.clone()).collect();
-    // A restriction that is lifted from a log may have been the doubt of its film.
-    let lifted = causes().filter(|record| record.act == Act::ItemUnrestrict && decision.rules.protects_recordings());
-    for item in lifted.flat_map(|record| &record.items) {
-        items.extend(item::recording::Recording::of(&*decision.rows, *item)?.stored());
-    }
     items.extend(cleared);
     let detached = causes().filter(|record| record.text(Fact::State) == Some("detached"));
     let detached = detached.filter_map(|it| Some((it.text(Fact::Activity)?.parse().ok()?, it.items.clone())));
@@ -73,12 +69,17 @@ pub(crate) fn follow(decision: &mut Decision<'_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The recordings that could not be bound, and that a person has now bound, or whose matter's case is open again.
+/// The recordings that could not be bound, and that a person has now bound or unrestricted, or whose case is open again.
 fn with_cleared_doubts(decision: &Decision<'_>) -> Result<Vec<ItemId>, Stop> {
     let (rows, mut items) = (&*decision.rows, Vec::new());
     let is_unbound = |doubt: &DoubtRow| [Doubt::Restricted, Doubt::CaseEnded, Doubt::Refused].contains(&doubt.why);
     for record in decision.records.iter().filter(|it| it.refused.is_none() && decision.rules.protects_recordings()) {
-        for id in record.items.iter().filter(|_| record.act == Act::CaseBind) {
+        let mut changed = if record.act == Act::CaseBind { record.items.clone() } else { Vec::new() };
+        // A restriction that is lifted from a log may have been the doubt of its film.
+        for item in record.items.iter().filter(|_| record.act == Act::ItemUnrestrict) {
+            changed.extend(item::recording::Recording::of(rows, *item)?.stored());
+        }
+        for id in &changed {
             let Some(unit) = item::unit_of(rows, *id)? else { continue };
             items.extend(DOUBTS.read(rows, &(unit, *id))?.filter(is_unbound).map(|doubt| doubt.item));
         }

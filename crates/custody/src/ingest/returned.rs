@@ -92,7 +92,7 @@ pub(super) fn first_kept(
     Ok(start)
 }
 
-/// When the retention of a companion began that comes back with its film. A new term would keep that film as long.
+/// When the retention of a companion began that comes back after its film went. A new term would keep the returned film as long.
 pub(super) fn with_film(
     decision: &Decision<'_>,
     about: &Description,
@@ -108,7 +108,7 @@ pub(super) fn with_film(
     };
     let mut start = None;
     for film in films {
-        if !ITEMS.read(rows, &film)?.is_some_and(|row| row.is_sealed_again()) {
+        if ITEMS.read(rows, &film)?.is_some_and(|row| !row.is_sealed_again()) {
             continue;
         }
         for member in Recording::of(rows, film)?.members() {

@@ -76,6 +76,11 @@ impl Diary {
         match (command, answer) {
             (Command::PlaceHold(place), _) => self.holds.push((place.hold.clone(), place.scope.clone().into())),
             (_, Answer::Hold(row, _)) if !row.stands() => self.holds.retain(|(hold, _)| *hold != row.id),
+            // A case keeps its holds under its new number.
+            (Command::RenumberCase(renumber), _) => {
+                let cases = self.holds.iter_mut().flat_map(|(_, scope)| &mut Rc::make_mut(scope).cases);
+                cases.filter(|case| **case == renumber.case).for_each(|case| case.clone_from(&renumber.number));
+            }
             (_, Answer::SessionBegun(session, _)) => self.session = Some(*session),
             (Command::TargetInspection(target), _) => {
                 self.inspections.extend(target.items.iter().map(|item| (seq, Item::of(*item))));

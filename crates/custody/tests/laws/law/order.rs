@@ -84,7 +84,8 @@ fn depends(command: &Command, on: &Command) -> bool {
     // What is put in a matter is bound at once to the case that the matter has then, and no later post undoes that.
     let matter = Some(&post.matters[0].activity);
     match on {
-        Command::PostMatters(_) => true,
+        // A recording that is tagged and then moved in time stays tagged until a person answers the doubt `changed`.
+        Command::PostMatters(_) | Command::CorrectItem(_) => true,
         Command::AnswerDoubts(answer) => answer.activity.as_ref() == matter,
         Command::AttachItem(attach) => Some(&attach.activity) == matter,
         Command::SealOriginal(seal) => seal.open.description.activity.as_ref() == matter,

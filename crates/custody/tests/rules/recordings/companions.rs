@@ -52,15 +52,18 @@ fn a_log_finds_the_secret_that_was_removed_before_its_cameras_number_was_registe
 }
 
 #[test]
-fn a_log_that_comes_back_after_its_film_gives_it_no_new_term() {
-    let mut cluster = sent([film(1, 1), loose(2, 1)]);
-    super::dispose(&mut cluster, &[1, 2]);
+fn a_log_that_comes_back_before_or_after_its_film_gives_it_no_new_term() {
     let again = file(4, 2, 100, |about| {
-        about.file_name = "F3.LRV".to_owned();
+        about.file_name = "F1.LRV".to_owned();
         as_log(about, None);
     });
-    send(&mut cluster, [film(3, 1), again]);
-    assert!(members(&cluster, 3).contains(&4) && super::may_go(&cluster, 3));
+    let returned = file(3, 1, 1000, |about| about.file_name = "F1.MP4".to_owned());
+    for files in [[returned.clone(), again.clone()], [again, returned]] {
+        let mut cluster = sent([film(1, 1), loose(2, 1)]);
+        super::dispose(&mut cluster, &[1, 2]);
+        send(&mut cluster, files);
+        assert!(members(&cluster, 3).contains(&4) && super::may_go(&cluster, 3));
+    }
 }
 
 #[test]
