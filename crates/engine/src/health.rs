@@ -5,6 +5,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Mutex, PoisonError},
+    time::Duration,
 };
 
 use strongroom_topology::Slot;
@@ -15,8 +16,8 @@ const AVOID_MS: i64 = 15_000;
 /// A peer whose puts were far slower than the others' is avoided for this long. The next chunk that tries it is delayed
 /// a little if the peer is still slow.
 const SLOW_MS: i64 = 30_000;
-/// The same for a peer whose line only trickles. Finding that out takes a chunk minutes.
-const TRICKLES_MS: i64 = 1_800_000;
+/// A peer whose line only trickles is avoided so many times as long as it took a chunk to find that out.
+const TRICKLES_FACTOR: u32 = 10;
 
 /// A reason to avoid a peer or one of its disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,8 +77,9 @@ impl Health {
     }
 
     /// Notes that a put to `node` still moved long after the same chunk's other puts had ended.
-    pub(crate) fn trickled(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.doubt(Suspicion::Slow(node), boottime_ms, TRICKLES_MS)
+    pub(crate) fn trickled(&self, node: NodeId, boottime_ms: i64, waited: Duration) -> bool {
+        let lasts_ms = i64::try_from((waited * TRICKLES_FACTOR).as_millis()).unwrap_or(SLOW_MS);
+        self.doubt(Suspicion::Slow(node), boottime_ms, lasts_ms)
     }
 
     /// Notes that a disk neither returned a shard nor said that it has none.

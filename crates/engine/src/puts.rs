@@ -54,6 +54,10 @@ const SLOW_BY: Duration = Duration::from_millis(1500);
 /// A put that moves is slow too once it has taken this much longer than `SLOW_FACTOR` times the median. Otherwise one
 /// failing line would hold up a whole city that could do without it.
 const TRICKLE_BY: Duration = Duration::from_secs(120);
+/// It is slow much sooner if a neighbour behind the same line has its shard. The factor allows for the chunks that one of
+/// them may have queued.
+const BEHIND_NEIGHBOUR_FACTOR: u32 = 6;
+const BEHIND_NEIGHBOUR_BY: Duration = Duration::from_secs(3);
 
 /// Which shards of a chunk are durable. A put that ends late still sets its flag.
 #[derive(Clone, Debug)]
@@ -217,7 +221,7 @@ impl Engine {
             } else if race.slow_after().is_some_and(|after| waited >= after) {
                 self.note_slow(node);
             } else if race.trickles_from.is_some_and(|from| from <= Instant::now())
-                && self.health.trickled(node, self.system.clock.boottime_ms())
+                && self.health.trickled(node, self.system.clock.boottime_ms(), race.began.elapsed())
             {
                 warn!(node_id = %node, "node's line is far slower than the others and avoided for new chunks");
             }
@@ -308,7 +312,12 @@ impl Race {
         }
         // Background work trickles by design.
         if self.slow_after().is_some() && self.transfers[ended.index].priority <= Priority::Foreground {
-            self.trickles_from.get_or_insert_with(|| self.began + self.began.elapsed() * SLOW_FACTOR + TRICKLE_BY);
+            let (factor, by) = if self.has_reached_all_districts() {
+                (BEHIND_NEIGHBOUR_FACTOR, BEHIND_NEIGHBOUR_BY)
+            } else {
+                (SLOW_FACTOR, TRICKLE_BY)
+            };
+            self.trickles_from = Some(self.unless_trickling(self.began + self.began.elapsed() * factor + by));
         }
         if self.settled.is_none() {
             let settled = if self.volume.settles(&self.durable.flags()) {
@@ -318,6 +327,13 @@ impl Race {
             };
             self.settled = settled.map(|settled| (settled, Instant::now()));
         }
+    }
+
+    fn has_reached_all_districts(&self) -> bool {
+        let (places, durable) = (&self.volume.places, self.durable.flags());
+        places
+            .iter()
+            .all(|(_, wanted)| places.iter().zip(&durable).any(|((_, district), has)| *has && district == wanted))
     }
 
     const fn may_finish_late(&self) -> bool {

@@ -100,7 +100,7 @@ async fn one_line_that_only_trickles_holds_up_neither_uploads_nor_reads() {
         let began = Instant::now();
         assert!(cluster.copy_out(&engine, item).await.expect("is read") == bytes);
         cluster.ingest(&engine, &footage(200_000 + trickling)).await.expect("ingests");
-        assert!(began.elapsed() < Duration::from_secs(150), "{trickling}: {:?}", began.elapsed());
+        assert!(began.elapsed() < Duration::from_secs(30), "{trickling}: {:?}", began.elapsed());
     }
 }
 
