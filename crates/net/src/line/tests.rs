@@ -33,7 +33,7 @@ struct Settled {
 }
 
 async fn send_for_ever(line: Arc<Line>, priority: Priority, router: Arc<Router>) {
-    let (flight, (send, mut sent)) = (line.flight(Direction::Out, priority, &|_| ()), mpsc::unbounded_channel());
+    let (flight, (send, mut sent)) = (line.flight(Direction::Out, priority, &|_| ()), mpsc::channel(1024));
 
     let sending = async {
         loop {
@@ -41,7 +41,7 @@ async fn send_for_ever(line: Arc<Line>, priority: Priority, router: Arc<Router>)
             let mut free_at = lock(&router.free_at);
             *free_at = free_at.max(Instant::now()) + Duration::from_secs_f64(bytes as f64 / router.bytes_per_second);
             let Others { there, back } = router.others;
-            if send.send((*free_at + TRIP + there + back, bytes, back)).is_err() {
+            if send.try_send((*free_at + TRIP + there + back, bytes, back)).is_err() {
                 break;
             }
         }
