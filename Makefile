@@ -39,7 +39,7 @@ DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test t
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev test test-rest test-all check soak slowest long stores only crate console pictures whole lives laws flips faults crashes disasters upgrade build deb dist bundle portable mixed browser ffmpegs installed machines station whisper ceph bench lines \
+.PHONY: help demo dev test test-rest test-all check soak slowest long stores only crate console pictures whole lives laws flips faults crashes disasters upgrade build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -141,6 +141,9 @@ upgrade: ## a cluster of the last release, built from the history, is upgraded n
 build: bootstrap ## the binary that we ship, in target/release/strongroom
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom
 
+wheel: ## the Python package, in target/wheel
+	scripts/clients.sh python "$(CARGO_TARGET_DIR)/wheel"
+
 deb: build ## a Debian package for this machine, in target/deb
 	@scripts/bootstrap.sh --forms
 	$(PACK) "$(CARGO_TARGET_DIR)/deb"
@@ -168,6 +171,10 @@ mixed: root ## emulated aarch64: the codecs' bytes, the recorded logs, and a clu
 browser: build ## console, wall and the judge's page in Chromium 80
 	@scripts/bootstrap.sh --browser
 	tests/machines/browser.sh "$(RELEASE)/strongroom"
+
+java8: build ## the tests of the Java library on a real Java 8; others only compile it for that
+	@scripts/bootstrap.sh --test
+	JAVA_8=1 tests/clients/run.sh "$(RELEASE)/strongroom" java
 
 ffmpegs: ## the tests of films with other versions of ffmpeg: make ffmpegs VERSIONS="4.4 7.1"
 	tests/machines/ffmpegs.sh $(or $(VERSIONS),4.2 9.0)
@@ -203,6 +210,7 @@ bench: build ## what the path costs, stage by stage and end to end: make bench A
 	$(if $(ARGS),,benches/instructions.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/takeover.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/key_device.py "$(RELEASE)/strongroom")
+	$(if $(ARGS),,benches/python_client.py "$(RELEASE)/strongroom")
 
 lines: build ## three districts behind slow lines, beside MinIO: make lines ARGS="--only rate --mbit 6"
 	@scripts/bootstrap.sh --bench

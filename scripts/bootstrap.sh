@@ -163,11 +163,12 @@ if needs test; then
     fi
     if ! has javac; then missing+=(default-jdk-headless); fi
     if ! has mvn; then missing+=(maven); fi
-    for plugin in compiler jar resources shade; do
+    for plugin in compiler jar resources; do
         has_artifact "org/apache/maven/plugins/maven-$plugin-plugin" || missing+=("libmaven-$plugin-plugin-java")
     done
     # The compiler plugin reads it, and its package does not depend on it.
     has_artifact org/junit/junit-bom || missing+=(junit5)
+    has_artifact org/bouncycastle/bcprov || missing+=(libbcprov-java)
     has_artifact com/fasterxml/jackson/core/jackson-databind || missing+=(libjackson2-databind-java)
     has_artifact com/fasterxml/jackson/dataformat/jackson-dataformat-cbor || missing+=(libjackson2-dataformat-cbor)
 fi
@@ -280,6 +281,7 @@ if needs lint; then
     if ! scripts/conda.sh && can_install && ! apt-cache show shellcheck >/dev/null 2>&1; then update; fi
     scripts/tools.sh linters >/dev/null
 fi
+if needs lint || needs test; then scripts/tools.sh python-client >/dev/null; fi
 if needs quick; then cargo_subcommand nextest; fi
 if needs deny; then cargo_subcommand deny; fi
 

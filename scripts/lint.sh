@@ -14,7 +14,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 exempt_list=scripts/lint/exempt.txt
 declare -A exempt
-shell=() python=() python_source=() javascript=() browser_source=() node_source=() pages=() failed=()
+shell=() python=() python_source=() python_package=() javascript=() browser_source=() node_source=() pages=() failed=()
 
 main() {
     local file linters
@@ -37,6 +37,7 @@ main() {
     lint shellcheck run_shellcheck "${shell[@]}"
     lint ruff run_ruff "${python[@]}"
     lint mypy run_mypy "${python_source[@]}"
+    lint mypy run_mypy_on_package "${python_package[@]}"
     lint biome run_biome "${javascript[@]}"
     lint tsc run_tsc "${browser_source[@]}"
     types=node lint tsc run_tsc "${node_source[@]}"
@@ -73,7 +74,8 @@ sort_in() {
         '#!'*[/\ ]sh\ * | '#!'*[/\ ][bd]ash\ *) shell+=("$1") ;;
         '#!'*[/\ ]python*)
             python+=("$1")
-            is_test "$1" || python_source+=("$1")
+            if is_test "$1"; then return; fi
+            if [[ $1 == ./clients/python/* ]]; then python_package+=("$1"); else python_source+=("$1"); fi
             ;;
         '#!'*[/\ ]node\ * | '#!'*[/\ ]nodejs\ *)
             javascript+=("$1")
@@ -101,6 +103,14 @@ run_mypy() {
             --cache-dir "$linters/mypy-cache" "$file" || status=1
     done
     return "$status"
+}
+
+# The package imports its dependencies and generated messages, so it is checked as its wheel has it.
+run_mypy_on_package() {
+    scripts/clients.sh python "$scratch" || return
+    mypy --config-file=scripts/lint/package.ini --strict --python-version 3.11 --follow-imports=silent --no-error-summary \
+        --python-executable "$(scripts/tools.sh python-client)/bin/python" --cache-dir "$linters/mypy-cache-package" \
+        "${@/#.\/clients\/python\/src/$scratch/site}" | sed "s|^$scratch/site|clients/python/src|"
 }
 
 run_biome() {

@@ -10,6 +10,8 @@
 #   scripts/tools.sh minio-server                         conda-forge's build; fails without micromamba
 #   scripts/tools.sh promtool                             the one on PATH, else Debian's, whose package would start a server
 #   scripts/tools.sh sshd | qemu-user-static              Debian's, unpacked, because their packages change the whole machine
+#   scripts/tools.sh python-client                        a virtual environment with tests/clients/requirements.txt
+#   scripts/tools.sh java-8                               conda-forge's JDK 8, and Debian's Jackson compiled for it
 #   scripts/tools.sh linters                              shellcheck, and what scripts/lint/ pins from PyPI and npm
 set -euo pipefail
 # Without this, Ctrl-C fails one step, and the next way is tried.
@@ -19,7 +21,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # crates/forms/src/printer.rs names Typst's folder too.
 declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0 [minio-server]=2025.01.20.14.49.07
-    [prometheus]=2.42.0 [openssh-server]=1:9.2p1 [qemu-user-static]=1:7.2)
+    [prometheus]=2.42.0 [openssh-server]=1:9.2p1 [qemu-user-static]=1:7.2 [openjdk]=8)
 cache=$HOME/.cache/strongroom
 
 say() { printf '%s\n' "tools: $*" >&2; }
@@ -143,6 +145,47 @@ licences_of_crates() {
     cp "$1/typst-assets-${versions[typst]}"/{LICENSE,NOTICE} "$1/"
 }
 
+python_client() {
+    local folder requirements=../tests/clients/requirements.txt
+    folder=$cache/python-client-$(cksum <"$requirements" | cut -d' ' -f1)
+    lock "$folder"
+    if [ ! -e "$folder/complete" ] || ! runs "$folder/bin/python"; then
+        say "installing the tools of the Python package"
+        rm -rf "$folder"
+        python3 -m venv "$folder" >&2
+        "$folder/bin/pip" install --quiet --disable-pip-version-check --requirement "$requirements" >&2
+        touch "$folder/complete"
+    fi
+    echo "$folder"
+}
+
+java_8() {
+    local folder=$cache/openjdk-${versions[openjdk]}
+    lock "$folder"
+    [ -x "$folder/bin/javac" ] || from_conda "$folder" openjdk || fail "Java 8 comes from conda-forge, through micromamba"
+    [ -d "$folder/databind" ] || (databind_for "$folder" >&2)
+    echo "$folder"
+}
+
+# Debian compiles jackson-databind for Java 17, and its other jars for Java 8. The system's apt lists stay as they are.
+databind_for() {
+    local apt=(apt-get -qq -o Dir::Etc::SourceList="$1/source/list" -o Dir::Etc::SourceParts=- -o Dir::Cache="$1/source"
+        -o Dir::State::Lists="$1/source/lists" -o APT::Sandbox::User="$(id -un)")
+    rm -rf "$1/source"
+    mkdir -p "$1"/source/{lists/partial,classes}
+    cd "$1/source"
+    apt-get indextargets --format "deb-src \$(REPO_URI) \$(RELEASE) main" 'Codename: bookworm' 'Origin: Debian' | sort -u >list
+    "${apt[@]}" update
+    "${apt[@]}" source jackson-databind
+    mv jackson-databind-*/src .
+    sed 's/@package@/com.fasterxml.jackson.databind.cfg/' src/main/java/com/fasterxml/jackson/databind/cfg/PackageVersion.java.in \
+        >src/main/java/PackageVersion.java
+    find src/main/java -name '*.java' >files
+    "$1/bin/javac" -J-XX:TieredStopAtLevel=1 -nowarn -encoding UTF-8 -d classes \
+        -cp /usr/share/java/jackson-core.jar:/usr/share/java/jackson-annotations.jar @files
+    mv classes "$1/databind"
+}
+
 linters() {
     local folder
     folder=$cache/linters-$(cat lint/requirements.txt lint/package.json - <<<"${versions[shellcheck]}" | cksum | cut -d' ' -f1)
@@ -179,9 +222,11 @@ case "${1:-}" in
     promtool) promtool ;;
     sshd) unpacked openssh-server ;;
     qemu-user-static) unpacked "$1" ;;
+    python-client) python_client ;;
+    java-8) java_8 ;;
     linters) linters ;;
     *)
-        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-for TARGET | ffmpeg VERSION | typst-licences | minio-server | promtool | sshd | qemu-user-static | linters"
+        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-for TARGET | ffmpeg VERSION | typst-licences | minio-server | promtool | sshd | qemu-user-static | python-client | java-8 | linters"
         exit 2
         ;;
 esac

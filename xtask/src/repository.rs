@@ -9,9 +9,9 @@ use std::{
 use anyhow::{Context, Result, ensure};
 
 /// Folders below the root that hold what people write.
-const FOLDERS: [&str; 14] = [
-    ".cargo", ".ci", ".config", "benches", "crates", "deploy", "docs", "fuzz", "locales", "profiles", "proto",
-    "scripts", "tests", "xtask",
+const FOLDERS: [&str; 15] = [
+    ".cargo", ".ci", ".config", "benches", "clients", "crates", "deploy", "docs", "fuzz", "locales", "profiles",
+    "proto", "scripts", "tests", "xtask",
 ];
 
 /// Files that tools write for one checkout.

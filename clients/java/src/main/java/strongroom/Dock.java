@@ -1,0 +1,104 @@
+package strongroom;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Takes the footage of cameras. */
+public final class Dock {
+    private final Nodes nodes;
+    private final String unit;
+    private final Path state;
+
+    /** {@code state} is a folder on the dock's own disk, for receipts and for notes of uploads. */
+    public Dock(Client client, String unit, Path state) throws IOException {
+        this.nodes = client.nodes;
+        this.unit = unit;
+        this.state = state;
+        Durable.createFolder(state.resolve("uploads"));
+        Durable.createFolder(state.resolve("receipts"));
+    }
+
+    /**
+     * Records a docking and uploads all recordings of a card. After an exception or a crash, call it again.
+     * A file that fails does not hold up the others: the first exception is thrown at the end.
+     */
+    public Docking take(String device, List<Recording> recordings) throws IOException {
+        return take(device, recordings, null);
+    }
+
+    /** {@code clockOffset} is the camera's clock minus the dock's, or null if the dock has not measured it. */
+    public Docking take(String device, List<Recording> recordings, Duration clockOffset) throws IOException {
+        Map<Path, Recording> card = new LinkedHashMap<>();
+        recordings.forEach(recording -> card.put(recording.path, recording));
+        refuseSecret(device);
+        Docking docking = new Docking(nodes, device, card.size());
+        IOException first = null;
+        try {
+            docking.enter(clockOffset);
+        } catch (RefusedException refusal) {
+            // The footage of a camera that is not registered is still kept, in quarantine.
+            first = refusal;
+        }
+        boolean isEntered = first == null;
+        for (Recording recording : card.values()) {
+            try {
+                Source source = new Source(recording.path);
+                docking.stored.put(source, new Upload(nodes, state, source, recording.describe(device, unit)).run());
+            } catch (UnavailableException | InterruptedIOException outage) {
+                throw outage;
+            } catch (IOException failure) {
+                if (RefusedException.is(failure, "DISPOSED", "REMOVED")) {
+                    docking.gone.add(recording.path);
+                    continue;
+                }
+                first = first == null ? failure : first;
+                first.addSuppressed(new IOException("not taken: " + recording.path + ": " + failure));
+                if (RefusedException.is(failure, "PRINCIPAL_REVOKED")) {
+                    break;
+                }
+            }
+        }
+        if (first == null) {
+            return docking;
+        }
+        if (isEntered) {
+            try {
+                docking.finish(0);
+            } catch (IOException failure) {
+                first.addSuppressed(failure);
+            }
+        }
+        throw first;
+    }
+
+    /** Uploads one file without a docking. Its receipt alone is no reason to delete it. */
+    public Receipt upload(String device, Recording recording) throws IOException {
+        refuseSecret(device);
+        return new Upload(nodes, state, new Source(recording.path), recording.describe(device, unit)).run();
+    }
+
+    private void refuseSecret(String device) throws IOException {
+        String token = "";
+        do {
+            JsonNode asking = Client.message().put("unitId", unit).put("pageSize", 1000).put("pageToken", token);
+            JsonNode page = nodes.call("station.v1.StationService/ListRoster", asking);
+            for (JsonNode one : page.path("devices")) {
+                boolean isMeant = one.path("deviceId").asText().equals(device);
+                for (JsonNode number : one.path("numbers")) {
+                    isMeant |= number.asText().equals(device);
+                }
+                if (isMeant && one.path("sealed").asBoolean()) {
+                    throw new KeepCardException(
+                            device + " is sealed as a suspected state secret: hand it to the secrecy office");
+                }
+            }
+            token = page.path("nextPageToken").asText();
+        } while (!token.isEmpty());
+    }
+}

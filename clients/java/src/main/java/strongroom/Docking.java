@@ -1,0 +1,104 @@
+package strongroom;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** A card that was taken. End it with {@link #clear} or {@link #finish}. One doubt keeps the whole card. */
+public final class Docking {
+    private static final String SERVICE = "station.v1.StationService/";
+    private static final int BATCH_ITEMS_MAX = 1000;
+
+    final Map<Source, Receipt> stored = new LinkedHashMap<>();
+    final List<Path> gone = new ArrayList<>();
+    private final Nodes nodes;
+    private final String device;
+    private final int count;
+    private final String id = Nodes.newKey();
+    private final long atMs = System.currentTimeMillis();
+
+    Docking(Nodes nodes, String device, int count) {
+        this.nodes = nodes;
+        this.device = device;
+        this.count = count;
+    }
+
+    public Map<Path, Receipt> receipts() {
+        Map<Path, Receipt> receipts = new LinkedHashMap<>();
+        stored.forEach((source, receipt) -> receipts.put(source.path, receipt));
+        return receipts;
+    }
+
+    /** The files whose items were disposed of or removed. They stay on the card. */
+    public List<Path> gone() {
+        return Collections.unmodifiableList(gone);
+    }
+
+    /** Gets the permit, deletes the files and finishes the docking. Returns what it has deleted. */
+    public List<Path> clear() throws IOException {
+        List<Path> paths = permit();
+        for (Source source : stored.keySet()) {
+            source.checkUnchanged();
+            Files.delete(source.path);
+        }
+        for (Path folder : paths.stream().map(Path::getParent).collect(Collectors.toSet())) {
+            Durable.syncFolder(folder);
+        }
+        finish(paths.size());
+        return paths;
+    }
+
+    /** Has the cluster read every item back and record the clearing. Returns the files that may be deleted now. */
+    public List<Path> permit() throws IOException {
+        Map<Id, Path> paths = new LinkedHashMap<>();
+        stored.forEach((source, receipt) -> paths.put(receipt.item, source.path));
+        for (Id item : paths.keySet()) {
+            if (Upload.readBack(nodes, item) == null) {
+                throw new KeepCardException(
+                        "the cluster has lost " + paths.get(item) + ": dock the camera again, which sends it again");
+            }
+        }
+        for (Source source : stored.keySet()) {
+            source.checkUnchanged();
+        }
+        for (int first = 0; first < paths.size(); first += BATCH_ITEMS_MAX) {
+            ObjectNode clearing = command();
+            ArrayNode items = clearing.putArray("itemIds");
+            paths.keySet().stream().skip(first).limit(BATCH_ITEMS_MAX).forEach(item -> items.add(item.bytes()));
+            nodes.call(SERVICE + "ClearDevice", clearing);
+        }
+        return new ArrayList<>(receipts().keySet());
+    }
+
+    /** Records the end of the docking, and how many files the dock has deleted. */
+    public void finish(int deleted) throws IOException {
+        nodes.call(SERVICE + "FinishDocking", command()
+                .put("idempotencyKey", id + "-finish")
+                .put("stationTimeUnixMs", atMs)
+                .put("unIngested", count - stored.size() - gone.size())
+                .put("deleted", deleted));
+    }
+
+    /** This comes before the uploads, because each seal reads the camera's clock from it. */
+    void enter(Duration clockOffset) throws IOException {
+        nodes.call("device.v1.DeviceService/DockDevice", command()
+                .put("stationTimeUnixMs", atMs)
+                .put("unIngested", count)
+                .put("clockUnmeasured", clockOffset == null)
+                .put("offsetMs", clockOffset == null ? 0 : clockOffset.toMillis())
+                .put("against", "station"));
+    }
+
+    private ObjectNode command() {
+        return Client.command().put("deviceId", device).put("dockingId", id);
+    }
+}

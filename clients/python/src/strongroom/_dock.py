@@ -1,0 +1,153 @@
+"""Takes a camera's footage, and decides when its card may be cleared. One doubt keeps the whole card."""
+
+import contextlib
+import time
+import uuid
+from collections.abc import Iterable
+from os import PathLike
+from pathlib import Path
+
+from . import _durable, _recording, _upload
+from ._client import Client
+from ._errors import Error, KeepCard, Refused, Unverified
+from ._nodes import Nodes
+from ._receipt import Receipt
+from ._recording import Recording
+from ._source import Source
+from .device.v1.device_service_pb2 import DockDeviceRequest, DockDeviceResponse
+from .station.v1 import station_service_pb2 as station
+
+BATCH_ITEMS_MAX = 1000
+
+
+class Dock:
+    """A dock of `unit`. `state` is a folder on its own disk, for receipts and for notes of uploads."""
+
+    def __init__(self, client: Client, unit: str, state: str | PathLike[str]) -> None:
+        self._nodes, self._unit, self._state = client._nodes, unit, Path(state).absolute()
+        for folder in ("uploads", "receipts"):
+            _durable.create_folder(self._state / folder)
+
+    def take(self, device: str, recordings: Iterable[Recording], *, clock_offset_ms: int | None = None) -> "Docking":
+        """Records a docking and uploads all recordings of a card. After an error or a crash, call it again.
+
+        A file that fails does not hold up the others: the first error is raised at the end.
+        `clock_offset_ms` is the camera's clock minus the dock's, if the dock has measured it.
+        """
+        card = {Path(recording.path).absolute(): recording for recording in recordings}
+        self._refuse_secret(device)
+        docking = Docking(self._nodes, device, len(card))
+        failures: list[Exception] = []
+        try:
+            docking._enter(clock_offset_ms)
+        except Refused as refusal:
+            # The footage of a camera that is not registered is still kept, in quarantine.
+            failures.append(refusal)
+        is_entered = not failures
+        for path, recording in card.items():
+            try:
+                source = Source(path)
+                docking._stored.append((source, self._upload(device, recording, source)))
+            except (Refused, Unverified, KeepCard, OSError) as error:
+                reason = error.reason if isinstance(error, Refused) else None
+                if reason in ("DISPOSED", "REMOVED"):
+                    docking.gone.append(path)
+                    continue
+                failures.append(error)
+                failures[0].add_note(f"not taken: {path}: {error}")
+                if reason == "PRINCIPAL_REVOKED":
+                    break
+        if not failures:
+            return docking
+        if is_entered:
+            # The caller needs the first failure, and the next docking brings the register up to date.
+            with contextlib.suppress(Error):
+                docking.finish(deleted=0)
+        raise failures[0]
+
+    def upload(self, device: str, recording: Recording) -> Receipt:
+        """Uploads one file without a docking. Its receipt alone is no reason to delete it."""
+        source = Source(recording.path)
+        self._refuse_secret(device)
+        return self._upload(device, recording, source)
+
+    def _upload(self, device: str, recording: Recording, source: Source) -> Receipt:
+        original = _recording.describe(recording, device, self._unit)
+        return _upload.Upload(self._nodes, self._state, source, original).run()
+
+    def _refuse_secret(self, device: str) -> None:
+        asking = station.ListRosterRequest(unit_id=self._unit, page_size=BATCH_ITEMS_MAX)
+        while True:
+            page = self._nodes.call(asking, station.ListRosterResponse)
+            if any(one.sealed and device in (one.device_id, *one.numbers) for one in page.devices):
+                raise KeepCard(f"{device} is sealed as a suspected state secret: hand it to the secrecy office")
+            if not page.next_page_token:
+                return
+            asking.page_token = page.next_page_token
+
+
+class Docking:
+    """A card that `Dock.take` has taken. End it with `clear`, or with `finish`.
+
+    `gone` lists the files whose items were disposed of or removed. They stay on the card.
+    """
+
+    def __init__(self, nodes: Nodes, device: str, count: int) -> None:
+        self.gone: list[Path] = []
+        self._nodes, self._device, self._count = nodes, device, count
+        self._id, self._at_ms = uuid.uuid4().hex, time.time_ns() // 1_000_000
+        self._stored: list[tuple[Source, Receipt]] = []
+
+    @property
+    def receipts(self) -> dict[Path, Receipt]:
+        return {source.path: receipt for source, receipt in self._stored}
+
+    def clear(self) -> list[Path]:
+        """Gets the permit, deletes the files and finishes the docking. Returns what it has deleted."""
+        paths = self.permit()
+        for source, _ in self._stored:
+            source.check_unchanged()
+            source.path.unlink()
+        for folder in {path.parent for path in paths}:
+            _durable.sync_folder(folder)
+        self.finish(deleted=len(paths))
+        return paths
+
+    def permit(self) -> list[Path]:
+        """Has the cluster read every item back and record the clearing. Returns the files that may be deleted now."""
+        paths = {bytes.fromhex(receipt.item): source.path for source, receipt in self._stored}
+        for item, path in paths.items():
+            if _upload.read_back(self._nodes, item) is None:
+                raise KeepCard(f"the cluster has lost {path}: dock the camera again, which sends it again")
+        for source, _ in self._stored:
+            source.check_unchanged()
+        for first in range(0, len(paths), BATCH_ITEMS_MAX):
+            items = list(paths)[first : first + BATCH_ITEMS_MAX]
+            clearing = station.ClearDeviceRequest(device_id=self._device, docking_id=self._id, item_ids=items)
+            self._nodes.call(clearing, station.ClearDeviceResponse)
+        return list(self.receipts)
+
+    def finish(self, deleted: int) -> None:
+        """Records the end of the docking, and how many files the dock has deleted."""
+        finishing = station.FinishDockingRequest(
+            idempotency_key=f"{self._id}-finish",
+            device_id=self._device,
+            docking_id=self._id,
+            station_time_unix_ms=self._at_ms,
+            un_ingested=self._count - len(self._stored) - len(self.gone),
+            deleted=deleted,
+        )
+        self._nodes.call(finishing, station.FinishDockingResponse)
+
+    def _enter(self, clock_offset_ms: int | None) -> None:
+        """This comes before the uploads, because each seal reads the camera's clock from it."""
+        entering = DockDeviceRequest(
+            device_id=self._device,
+            docking_id=self._id,
+            station_time_unix_ms=self._at_ms,
+            un_ingested=self._count,
+            clock_unmeasured=clock_offset_ms is None,
+            offset_ms=clock_offset_ms,
+            against="station",
+        )
+        self._nodes.call(entering, DockDeviceResponse)

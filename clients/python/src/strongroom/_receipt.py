@@ -1,0 +1,89 @@
+"""Verifies a receipt without the cluster."""
+
+import hashlib
+import json
+from dataclasses import dataclass, field
+from datetime import datetime
+from os import PathLike
+from typing import Any
+
+import cbor2
+
+from . import _ledger
+from ._context import Context
+from ._errors import Unverified, require
+from ._recording import unix_ms
+
+RECEIPT_BYTES_MAX = 4 << 20
+ACT_SEAL, QUARANTINED, TRIAL, FINDINGS, SEALED_AT = 4, 12, 31, 33, 35
+FACTS = {"size_bytes": 1, "blake3": 2, "sha256": 3, "device": 4, "unit": 5, "file_name": 6, "cluster": 30}
+
+
+@dataclass(frozen=True)
+class Receipt:
+    """What a verified receipt proves. Ids and digests are hex. The register of devices decides `unit`."""
+
+    cluster: str
+    trial: bool
+    item: str
+    file_name: str
+    size_bytes: int
+    blake3: str
+    sha256: str
+    device: str
+    unit: str
+    sealed_at: datetime
+    quarantined: bool
+    findings: tuple[str, ...]
+    content: bytes = field(repr=False)
+
+
+def verify_receipt(content: bytes, policies: str, file: str | PathLike[str] | None = None) -> Receipt:
+    """Verifies a receipt, and `file` if given. `policies` is the text of a policy file from a source that you trust."""
+    require(len(content) <= RECEIPT_BYTES_MAX, "the receipt is larger than 4 MiB")
+    try:
+        receipt = read(content, policies)
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError, cbor2.CBORError) as error:
+        raise Unverified(f"the receipt is malformed: {error!r}") from error
+    if file is not None:
+        require(sha256_of(file) == receipt.sha256, "the file is not what was sealed")
+    return receipt
+
+
+def of_item(context: Context, item: bytes, content: bytes) -> Receipt:
+    receipt = verify_receipt(content, context.policies)
+    require(receipt.cluster == context.cluster, f"the receipt is of another cluster, {receipt.cluster}")
+    require(receipt.item == item.hex(), f"the receipt is of another item than {item.hex()}")
+    return receipt
+
+
+def sha256_of(path: str | PathLike[str]) -> str:
+    with open(path, "rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+def read(content: bytes, policies: str) -> Receipt:
+    form = json.loads(content, object_pairs_hook=without_repeats)
+    require(form["format"] == "strongroom-receipt/1", "this is no receipt of a known format")
+    act, items, facts = _ledger.trusted_record(form, policies)
+    require(act == ACT_SEAL, "the record is no seal")
+    sealed = {name: facts[number] for name, number in FACTS.items()}
+    sealed |= {"item": items[0], "trial": facts.get(TRIAL, False)}
+    # Nothing signs the fields that people read, so each must say what the record says.
+    for name, value in sealed.items():
+        require(form[name] == (value.hex() if isinstance(value, bytes) else value), f"{name} differs from the record")
+    sealed_at = datetime.fromisoformat(form["sealed_at"])
+    require(unix_ms(sealed_at) == facts[SEALED_AT], "sealed_at differs from the record")
+    return Receipt(
+        **{name: form[name] for name in sealed},
+        sealed_at=sealed_at,
+        quarantined=facts.get(QUARANTINED, False),
+        findings=tuple(facts.get(FINDINGS, "").split()),
+        content=content,
+    )
+
+
+def without_repeats(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    if len(fields := dict(pairs)) != len(pairs):
+        raise ValueError("a field is repeated")
+    return fields

@@ -1,0 +1,54 @@
+"""Reads a file once for both the upload and its digest, and notices if it changes."""
+
+import os
+import stat
+import threading
+from pathlib import Path
+
+from blake3 import blake3
+
+from ._errors import KeepCard
+
+PIECE_BYTES_MAX = 1 << 20
+
+
+class Source:
+    def __init__(self, path: str | os.PathLike[str]) -> None:
+        self.path = Path(path).absolute()
+        status = self.path.stat()
+        if not stat.S_ISREG(status.st_mode):
+            raise OSError(f"{self.path} is not a regular file")
+        self.size_bytes, self._look = status.st_size, look(status)
+        self._hash, self._hashed_bytes = blake3(), 0
+        # The thread of a stream that was given up may still be reading.
+        self._lock = threading.Lock()
+
+    def read(self, offset: int, bytes_max: int) -> bytes:
+        wanted = min(bytes_max, self.size_bytes - offset)
+        with self._lock, self.path.open("rb") as file:
+            file.seek(offset)
+            piece = file.read(wanted)
+            if len(piece) != wanted:
+                raise self._changed()
+            if offset <= self._hashed_bytes < offset + wanted:
+                self._hash.update(memoryview(piece)[self._hashed_bytes - offset :])
+                self._hashed_bytes = offset + wanted
+        return piece
+
+    def digest(self) -> bytes:
+        """The BLAKE3 of the whole file. It reads whatever a resumed upload has passed over."""
+        while self._hashed_bytes < self.size_bytes:
+            self.read(self._hashed_bytes, PIECE_BYTES_MAX)
+        self.check_unchanged()
+        return self._hash.digest()
+
+    def check_unchanged(self) -> None:
+        if look(self.path.stat()) != self._look:
+            raise self._changed()
+
+    def _changed(self) -> KeepCard:
+        return KeepCard(f"{self.path} has changed since it was first read: dock the camera again")
+
+
+def look(status: os.stat_result) -> tuple[int, ...]:
+    return status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
