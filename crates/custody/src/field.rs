@@ -46,10 +46,14 @@ pub(crate) mod undated;
 
 pub mod unassigned;
 
+pub mod owner;
+
 pub mod report;
 
 pub mod late;
 
 pub mod device_rules;
+
+pub mod device_move;
 
 pub mod activity_rules;

@@ -3,6 +3,7 @@
 mod derivation;
 pub mod label;
 pub mod quarantine;
+pub mod refiling;
 mod returned;
 mod seal;
 pub mod statement;

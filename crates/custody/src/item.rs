@@ -18,8 +18,8 @@ use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
-    ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnitId,
-    UnixMillis,
+    ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, ProfileName, Reason, RecordSeq, Refusal,
+    Sha256Digest, UnitId, UnixMillis,
     media_facts::{Finding, MediaFacts, Pause},
     msg,
     rows::{RowError, Rows, Table},
@@ -192,9 +192,32 @@ pub struct ItemRow {
     #[n(10)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub filed_before: Vec<DeviceId>,
+    /// Its moves to another unit, oldest first.
+    #[n(11)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub refilings: Vec<Refiling>,
+}
+
+/// An item's move to another unit.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Refiling {
+    #[n(0)]
+    pub from: UnitId,
+    /// That of the new unit: its floor is one more that the item has.
+    #[n(1)]
+    pub profile: ProfileName,
+    #[n(2)]
+    pub version: u64,
+    #[n(3)]
+    pub seq: RecordSeq,
 }
 
 impl ItemRow {
+    /// Every unit that it has been filed under, oldest first.
+    pub(crate) fn units(&self) -> impl Iterator<Item = &UnitId> {
+        self.refilings.iter().map(|one| &one.from).chain([&self.description.unit])
+    }
+
     /// Whether its bytes had been disposed of before it came.
     #[must_use]
     pub fn has_returned(&self) -> bool {
@@ -218,11 +241,12 @@ impl ItemRow {
         self.quarantined && self.findings.iter().any(|finding| finding == ERASED)
     }
 
-    /// The description with the device, the times and the type that its receipt has.
+    /// The description with the device, the unit, the times and the type that its receipt has.
     #[must_use]
     pub fn as_sealed(&self) -> Description {
         let mut now = self.description.clone();
         now.device = self.filed_before.first().cloned().unwrap_or(now.device);
+        now.unit = self.units().next().cloned().unwrap_or(now.unit);
         let Some(first) = self.statements.iter().find(|statement| statement.is_replaced) else { return now };
         Description { recorded_start: first.start, recorded_end: first.end, media_type: first.media_type, ..now }
     }

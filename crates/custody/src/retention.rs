@@ -86,6 +86,8 @@ pub enum TakenWith {
     Unit(UnitId),
     /// With a case that changed hands.
     Case(CaseId),
+    /// With its move to the unit that had its camera.
+    Refiling,
 }
 
 /// Retention of an item that is sealed under `profile` and starts at `start`, which [`crate::base::clock::ClockRow::start`] gives.

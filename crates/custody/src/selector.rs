@@ -20,6 +20,7 @@ use crate::{
         },
         known,
         matter::MATTERS,
+        owner::Owners,
     },
     item::{
         ItemRow, LabelValue,
@@ -34,6 +35,7 @@ use crate::{
 pub struct Selector {
     queries: Vec<Prepared>,
     rules: Rules,
+    owners: Owners,
 }
 
 struct Prepared {
@@ -75,7 +77,7 @@ impl Selector {
             let units = query.unit.as_ref().map(|unit| related[unit].clone()).unwrap_or_default();
             prepared.push(Prepared { units, labels, words: wanted(&query.text, &Field::ALL)?, query });
         }
-        Ok(Self { queries: prepared, rules: Rules::read(rows)? })
+        Ok(Self { queries: prepared, rules: Rules::read(rows)?, owners: Owners::default() })
     }
 
     /// The indexes of the queries that select an item which was ever in these activities.
@@ -94,9 +96,14 @@ impl Selector {
         }
         let times = activity::times(rows, id)?;
         let span = query::span(item, corrected_spans(item, &times).flatten());
+        let mut units = BTreeSet::new();
+        if self.queries.iter().any(|one| one.query.unit.is_some()) {
+            let starts: Vec<_> = corrected_spans(item, &times).map(|[start, _]| start).collect();
+            units = self.owners.ever(rows, item, &starts)?;
+        }
         let mut shown = None;
         for (index, one) in self.queries.iter().enumerate() {
-            let is_of_unit = one.units.get(&item.description.unit).is_some_and(|from| *from <= item.seq);
+            let is_of_unit = units.iter().filter_map(|unit| one.units.get(unit)).any(|from| *from <= item.seq);
             if !(one.query.unit.is_none() || is_of_unit) || !one.query.fits(item, span, activities, text::look_alike) {
                 continue;
             }
@@ -126,7 +133,12 @@ impl Shown {
         };
         let earlier = corrected_spans(item, times).skip(1).flat_map(known::of_span);
         known::of(rows, id, item)?.into_iter().chain(earlier).for_each(|(name, value)| label(name, value));
-        unit::former_names(rows, &item.description.unit)?.into_iter().for_each(|was| label("department", was.name));
+        for unit in item.units() {
+            unit::former_names(rows, unit)?.into_iter().for_each(|was| label("department", was.name));
+        }
+        for refiling in &item.refilings {
+            UNITS.read(rows, &refiling.from)?.into_iter().for_each(|was| label("department", was.full_name));
+        }
         for device in &item.filed_before {
             label("device_no", device.to_string());
         }

@@ -27,7 +27,8 @@ const SETTLE_MS: i64 = DAY_MS;
 /// So many matters of each system are settled in one entry.
 const SETTLED_MAX: usize = 50;
 /// The acts after which a recording may match otherwise.
-const CAUSES: [Act; 6] = [
+const CAUSES: [Act; 7] = [
+    Act::RefilingApply,
     Act::ItemUnrestrict,
     Act::ItemSeal,
     Act::ItemCorrect,

@@ -762,6 +762,20 @@ declare! {
     469 SecretSighted "secret.sighted" [];
     /// Files items under the camera whose number they were sealed with.
     470 ItemRefile "item.refile" [];
+    /// Gives a device to another unit.
+    517 DeviceMove "device.move" [Custodian]
+        => 514 field::device_move::{MoveDevice, give} since 6 about [Device device, ToUnit to]
+           call device::MoveDeviceRequest { device = device_id, to = to_unit_id, reason };
+    /// Lists footage that is not filed under the unit which had its camera.
+    518 RefilingList "refiling.list" [Custodian UnitHead Legal Head Inspector Auditor];
+    /// Takes one of the two steps that file it there.
+    519 RefilingSign "refiling.sign" [Legal Head]
+        => 515 ingest::refiling::{RefileItems, sign} since 6 about [items ..BATCH_ITEMS_MAX, ToUnit to] answers signed
+           signs catalog::RefileItemsRequest {
+               to: UnitId = to_unit_id as "unit", items: Vec<ItemId> = item_ids as "item", reason: String,
+           };
+    /// Files an item and its parts under another unit, after the second step.
+    520 RefilingApply "refiling.apply" [];
     /// A disk came back with shards that it had erased, and erased them again.
     416 DisposalEraseAgain "disposal.erase-again" []
         => 416 disposal::erasure::{NoteErasedAgain, note_again} since 3 about [Order order];
@@ -791,7 +805,7 @@ declare! {
            call station::FinishDockingRequest {
                device = device_id, docking = docking_id, docked_at = station_time_unix_ms, un_ingested, deleted,
            };
-    /// Reads a unit's devices with their numbers and holders.
+    /// Reads the agency's cameras with their numbers, and who holds those of one unit.
     433 StationRoster "station.roster" [Station];
     /// Says how a station is.
     434 StationReport "station.report" [Station]

@@ -313,7 +313,7 @@ impl Engine {
         let check = |now| {
             custody::item::quota::check(
                 &*rows,
-                (&sender.id, &offered.description),
+                (&sender.id, &custody::ingest::upload::filed(&*rows, &sender, &offered.description, now)?),
                 custody::item::quota::Coming::Announced(0),
                 now,
             )

@@ -35,6 +35,7 @@ mod proof_part;
 mod quota;
 mod record;
 mod recording;
+mod refiling;
 mod report;
 mod request;
 mod samples;

@@ -10,8 +10,8 @@ use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::device::{
     AnswerOfferRequest, ClearPersonRequest, ConfirmFaultRequest, CorrectEntryRequest, DockDeviceRequest,
     HandOverDeviceRequest, IssueDeviceRequest, ListDeviceStatesRequest, ListEntriesRequest, ListProvisionsRequest,
-    ListTiesRequest, NumberDeviceRequest, ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest,
-    ReturnDeviceRequest, SendToRepairRequest, ShowDeviceRequest,
+    ListTiesRequest, MoveDeviceRequest, NumberDeviceRequest, ReportFaultRequest, ReportLossRequest,
+    RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest, ShowDeviceRequest,
 };
 use strongroom_proto::{admin, device, request};
 use strongroom_terminal::clock::at;
@@ -135,6 +135,13 @@ pub(crate) enum Device {
         #[arg(long, conflicts_with = "numbers")]
         none: bool,
     },
+    Move {
+        device: DeviceId,
+        #[arg(long, value_name = "UNIT")]
+        to: UnitId,
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
     Correct {
         device: DeviceId,
         entry: u64,
@@ -188,6 +195,7 @@ impl Device {
             | Self::Repair { .. }
             | Self::Restore { .. }
             | Self::Numbers { .. }
+            | Self::Move { .. }
             | Self::Correct { .. }
             | Self::Ledger { .. }
             | Self::NotCollected { .. }
@@ -321,6 +329,10 @@ impl Device {
             }
             Self::Numbers { device, numbers, .. } => {
                 let request = request!(NumberDeviceRequest { device_id: &device, numbers });
+                (device, client.ask(request).await?.record_seq)
+            }
+            Self::Move { device, to, reason } => {
+                let request = request!(MoveDeviceRequest { device_id: &device, to_unit_id: to, reason });
                 (device, client.ask(request).await?.record_seq)
             }
             Self::Correct { device, entry, field, value, reason } => {

@@ -1,6 +1,7 @@
 //! `strongroom item`: what is kept, why and until when. Never footage, and never the end of any.
 
 mod find;
+mod refile;
 mod shown;
 
 use bytes::Bytes;
@@ -117,6 +118,8 @@ pub(crate) enum Item {
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
+    Misfiled(refile::Misfiled),
+    Refile(refile::Refile),
     #[command(hide = true)]
     Delete {
         item: ItemId,
@@ -156,6 +159,8 @@ impl Item {
             Self::Find(find) => return find.show(globals, &client).await,
             Self::Count(count) => return count.show(globals, &client).await,
             Self::Due(due) => return due.show(globals, &client).await,
+            Self::Misfiled(misfiled) => return misfiled.show(globals, &client).await,
+            Self::Refile(refile) => return refile.sign(globals, &client).await,
             Self::Uploads => return find::uploads(globals, &client).await,
             Self::Explain { item } => return explain(globals, &client, item).await,
             Self::History { item } => return history(globals, &client, item).await,

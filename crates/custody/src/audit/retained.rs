@@ -176,6 +176,9 @@ pub struct KeptItem {
     /// Whether it is still in quarantine.
     #[n(10)]
     pub quarantined: bool,
+    #[n(11)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub refilings: Vec<item::Refiling>,
 }
 
 /// A label that was appended.
@@ -506,6 +509,7 @@ fn item(row: &ItemRow) -> KeptItem {
         first_labels: labels_digest(&first.collect()),
         labels,
         quarantined: row.quarantined,
+        refilings: row.refilings.clone(),
     }
 }
 

@@ -51,6 +51,8 @@
 //! - A removal lists the copies of members that are gone, and names their receivers.
 //! - A unit that takes a case over reaches the parts of its evidence. A proposed correction ends no view.
 //! - A waiting signature ends with its signer's access.
+//! - Footage is filed under the unit that had its camera, and that unit's holds cover it. Any station serves any camera.
+//! - A device moves to another unit, and two people refile footage.
 //!
 //! Versions 1, 4 and 5 were released, and never change. The newest takes every change until the next release.
 
@@ -212,6 +214,12 @@ impl Rules {
     /// Whether a signature that waits for a second one ends with its signer's access.
     #[must_use]
     pub const fn drops_revoked_signatures(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether the register of devices decides whose footage it is, and not the sender.
+    #[must_use]
+    pub const fn files_by_register(self) -> bool {
         self.0 >= 6
     }
 

@@ -20,6 +20,8 @@ pub(crate) enum Number {
     TriggeredThrough = 8,
     LineLimits = 9,
     UnitsToRefile = 10,
+    DeviceMoves = 11,
+    RefilingsBegun = 12,
 }
 
 pub(crate) struct Subtable<K, V> {

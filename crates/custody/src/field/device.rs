@@ -21,6 +21,7 @@ pub mod docking;
 pub mod history;
 pub mod numbers;
 pub mod row;
+pub mod units;
 
 use strongroom_profile::Source;
 use strongroom_types::{
@@ -222,6 +223,15 @@ pub(super) fn own(
     within_unit(who, &device.unit)?;
     let row = custody(&*decision.rows, id)?;
     Ok((device, row))
+}
+
+/// As [`own`], but a station reaches every camera.
+fn docked(decision: &Decision<'_>, who: &PrincipalRow, id: &DeviceId) -> Result<(DeviceRow, DeviceCustodyRow), Stop> {
+    let rows = &*decision.rows;
+    match DEVICES.read(rows, id)? {
+        Some(device) if units::serves(rows, who, id)? => Ok((device, custody(rows, id)?)),
+        Some(_) | None => own(decision, who, id),
+    }
 }
 
 pub(super) fn wrong_place<'a>(

@@ -36,7 +36,11 @@ pub struct Unassigned {
 pub fn started(item: &ItemRow, times: &ItemTimesRow) -> Option<UnixMillis> {
     Some(times.corrected(item.description.recorded_start))
         .filter(|_| times.undated_at.is_none())
-        .filter(|at| (DEVICE_TIME_MIN..=item.sealed_at.plus_ms(AHEAD_MS_MAX)).contains(at))
+        .filter(|at| is_plausible(*at, item.sealed_at))
+}
+
+pub(super) fn is_plausible(start: UnixMillis, sealed_at: UnixMillis) -> bool {
+    (DEVICE_TIME_MIN..=sealed_at.plus_ms(AHEAD_MS_MAX)).contains(&start)
 }
 
 /// None for an item that counts for an activity, is no recording, was taken over, or came back after its disposal.

@@ -10,7 +10,7 @@ use crate::{
         scan,
         step::Stop,
     },
-    field::strays,
+    field::{device::units::Camera, strays},
     holders::{self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, ORDERED, Order},
     item::{bytes, query::HoldQuery},
     keeping::{
@@ -20,7 +20,7 @@ use crate::{
     registers::{
         access::{self, PrincipalRow},
         decision::Decision,
-        freeze, two_person,
+        freeze, two_person, unit,
     },
 };
 
@@ -155,6 +155,12 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
 fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Message) -> Result<(), Stop> {
     freeze::refuse_frozen(rows)?;
     let camera = copy.said.device.as_ref().map(|said| strays::meant(rows, said)).transpose()?;
+    let registered = camera.as_ref().map(|id| Camera::read(rows, id)).transpose()?.flatten();
+    let mut owners = Vec::new();
+    for owner in registered.iter().flat_map(Camera::units) {
+        owners.push(owner.clone());
+        owners.extend(unit::ends(rows, owner)?.into_iter().flat_map(|end| end.successors));
+    }
     let would_cover = |query: &HoldQuery| {
         let is_camera = |held: &DeviceId| {
             camera.iter().chain(&copy.said.device).any(|own| text::look_alike(own.as_str(), held.as_str()))
@@ -163,7 +169,11 @@ fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Me
             && query.labels.is_empty()
             && query.text.is_empty()
             && query.device.as_ref().is_none_or(is_camera)
-            && query.unit.as_ref().zip(holder.unit.as_ref()).is_none_or(|(held, own)| held == own)
+            && query
+                .unit
+                .as_ref()
+                .zip(holder.unit.as_ref())
+                .is_none_or(|(held, own)| held == own || owners.contains(held))
     };
     let Some(hold) = hold::by_query(rows)?.into_iter().find(|hold| hold.queries.iter().any(would_cover)) else {
         return Ok(());

@@ -19,7 +19,8 @@ use crate::{
     },
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
-        intake, long_term, mark, naming, strays, undated,
+        device::units,
+        intake, long_term, mark, naming, owner, strays, undated,
     },
     ingest::{derivation, returned, takeover, upload::count},
     item::{
@@ -73,12 +74,18 @@ pub(super) fn seal_item(
             findings.push(found);
         }
     }
+    if decision.rules.files_by_register() {
+        units::remember(decision.rows, &description.device)?;
+        let is_uncertain = owner::is_uncertain(&*decision.rows, &description, &station.id, sealed_at)?;
+        findings.extend(is_uncertain.then(|| owner::UNCERTAIN.to_owned()));
+    }
     let film = derived::recording_of(&description);
     tie_companion(decision.rows, item, &mut description)?;
     let is_marked = mark::is_on(&description, decision.rules);
     let mut row = ItemRow {
         statements: Vec::new(),
         filed_before: Vec::new(),
+        refilings: Vec::new(),
         labels: first_labels(&description, station, seq),
         findings,
         retention: if takeover.is_some() { takeover::with_grace(retention, now) } else { retention },

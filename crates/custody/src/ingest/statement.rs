@@ -17,10 +17,11 @@ use crate::{
     },
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
+        device::units::Camera,
         mark, naming,
     },
     item::{
-        DEVICE_TIME_MIN, Description, ITEMS, ItemRow, Statement, UploadEnd, companion, index,
+        DEVICE_TIME_MIN, Description, ITEMS, ItemRow, Statement, UploadEnd, bytes, companion, index,
         recording::{self, RECORDINGS},
         sealed,
     },
@@ -140,8 +141,28 @@ pub(super) fn same_recording(
     original: &UploadEnd,
 ) -> Result<Option<ItemId>, RowError> {
     let id = recording::content(said, original).map(|digest| RECORDINGS.read(rows, &digest)).transpose()?.flatten();
-    let Some((id, item)) = id.zip(id.map(|id| ITEMS.read(rows, &id)).transpose()?.flatten()) else { return Ok(None) };
-    let activities = shared::activities_of(rows, id, &item)?;
+    if let Some((id, item)) = id.zip(id.map(|id| ITEMS.read(rows, &id)).transpose()?.flatten())
+        && repeats(rows, said, (id, &item))?
+    {
+        return Ok(Some(id));
+    }
+    if !bytes::are_telling(original.size_bytes, said.is_companion()) || Camera::read(rows, &said.device)?.is_none() {
+        return Ok(None);
+    }
+    // It may be misfiled, or have come with another time before its camera moved.
+    for id in bytes::items_with(rows, original.blake3)? {
+        let Some(item) = ITEMS.read(rows, &id)?.filter(|item| item.original == *original) else { continue };
+        let is_elsewhere = item.description.unit != said.unit || !item.refilings.is_empty();
+        if is_elsewhere && item.description.device == said.device && repeats(rows, said, (id, &item))? {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether an upload of an item's bytes says nothing that the item could not take.
+fn repeats(rows: &(impl Rows + ?Sized), said: &Description, (id, item): (ItemId, &ItemRow)) -> Result<bool, RowError> {
+    let activities = shared::activities_of(rows, id, item)?;
     let has_label = |(name, text): (&String, &String)| {
         item.labels.get(name).is_some_and(|values| values.iter().any(|label| label.value == *text))
     };
@@ -149,7 +170,7 @@ pub(super) fn same_recording(
         && said.labels.iter().all(has_label)
         && (said.device_proof.is_none() || said.device_proof == item.description.device_proof);
     let has_room = item.statements.iter().filter(|statement| !statement.is_replaced).count() < STATEMENTS_MAX;
-    Ok((adds_nothing && (has_room || is_known(&item, said))).then_some(id))
+    Ok(adds_nothing && (has_room || is_known(item, said)))
 }
 
 /// Appends the name, the times and the mark under which an item's recording has come again, if they are new.

@@ -25,7 +25,7 @@ use crate::{
         step::Stop,
     },
     disposal::erasure,
-    field::strays,
+    field::{owner, strays},
     ingest::{
         returned,
         seal::seal_item,
@@ -45,7 +45,7 @@ use crate::{
     registers::decision::Decision,
 };
 
-pub use checks::{check_owner, check_quota};
+pub use checks::{check_owner, check_quota, check_reach, filed};
 
 pub use row::{CommitProgress, ExpireUploads, OpenUpload, ResumeUpload, Seal, SealOriginal, UploadRow};
 
@@ -65,10 +65,10 @@ pub const UPLOADS_BY_PROGRESS: Table<(UnixMillis, ItemId), ()> = Table::new(19, 
 /// The result of an upload that repeats an item stays this long, for callers who did not get the answer.
 const REPEATED_MS: i64 = 3600 * 1000;
 
-/// Opens an upload for a station's unit. Its epoch 0 belongs to the first stream at the node that took the call.
+/// Opens an upload. Its epoch 0 belongs to the first stream at the node that took the call.
 pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenUpload) -> Result<ItemId, Stop> {
     let station = decision.authorize(Act::UploadOpen)?;
-    let command = &as_registered(decision.rows, command)?;
+    let command = &as_registered(decision, &station, command)?;
     check_open(decision, &station, command)?;
     let now = clock::read(decision.rows)?.t;
     let row = UploadRow {
@@ -96,7 +96,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenUpload) -> Result<
 pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeUpload) -> Result<UploadEpoch, Stop> {
     let station = decision.authorize(Act::UploadResume)?;
     let mut row = read_upload(decision.rows, command.item)?;
-    check_goes_on(&station, &row)?;
+    check_goes_on(&*decision.rows, &station, &row)?;
     check_quota(&*decision.rows, &row, decision.wall)?;
     let debris = superseded_debris(command.item, &row);
     row.epoch = UploadEpoch(row.epoch.0.checked_add(1).ok_or_else(|| Refusal::invalid(msg!("upload-resume-limit")))?);
@@ -147,15 +147,20 @@ pub(crate) type Sealing = Result<(ItemId, RecordSeq, UnixMillis), Refusal>;
 pub(crate) fn seal(decision: &mut Decision<'_>, command: &Seal) -> Result<Sealing, Stop> {
     let station = decision.authorize(Act::ItemSeal)?;
     if let Some(item) = ITEMS.read(decision.rows, &command.item)? {
-        check_sender(&station, &item.description)?;
+        check_sender(&*decision.rows, &station, &item.description)?;
         return Ok(Ok(same_original(command, &item)?));
     }
     if let Some(tombstone) = tombstone::tombstone(&*decision.rows, command.item)? {
         return Err(tombstone.refusal(command.item).into());
     }
     let mut row = read_upload(decision.rows, command.item)?;
-    check_goes_on(&station, &row)?;
+    check_goes_on(&*decision.rows, &station, &row)?;
     row.description.device = strays::meant(&*decision.rows, &row.description.device)?;
+    // The camera may have been registered or docked since the upload began.
+    if let Some(unit) = owner::of_new(&*decision.rows, &row.description, &station.id, decision.wall)? {
+        row.description.unit = unit;
+        check_sender(&*decision.rows, &station, &row.description)?;
+    }
     let end = row.end.ok_or_else(|| {
         Refusal::new(
             Reason::WrongState,
@@ -206,7 +211,7 @@ fn repeated(
 /// Opens, fills and seals a small original in one entry.
 pub(crate) fn seal_original(decision: &mut Decision<'_>, command: &SealOriginal) -> Result<Sealing, Stop> {
     let station = decision.authorize(Act::ItemSeal)?;
-    let command = &SealOriginal { open: as_registered(decision.rows, &command.open)?, ..command.clone() };
+    let command = &SealOriginal { open: as_registered(decision, &station, &command.open)?, ..command.clone() };
     let item = command.open.item;
     check_open(decision, &station, &command.open)?;
     if command.end.size_bytes > limits::SMALL_ORIGINAL_BYTES_MAX as u64

@@ -1,6 +1,6 @@
 //! Ties a companion to its film where the sender could not, because the two came in different runs or by different roads.
 //!
-//! They belong together if camera, unit and the name before its ending are the same. Cameras use their names again, so the
+//! They belong together if the camera and the name before its ending are the same. Cameras use their names again, so the
 //! times must be near as well. If several films fit, the companion is tied to each: that protects too much, and never too little.
 
 use std::{collections::BTreeSet, ops::Bound};
@@ -107,7 +107,7 @@ pub(crate) fn tie_ahead(rows: &mut dyn Rows, id: ItemId, known: &Recording) -> R
             continue;
         }
         let [first, last] = around(own.recorded_start);
-        let of_camera = scan::values(&index::ITEMS_BY_DEVICE, rows, &(own.device.clone(), own.unit.clone()))?;
+        let of_camera = scan::values(&index::ITEMS_BY_DEVICE, rows, &own.device)?;
         for near in of_camera.iter().filter(|other| (first..last).contains(&other.start)) {
             if let Some(row) = ITEMS.read(rows, &near.item)?.filter(|row| stem(&row.description) == stem(&own)) {
                 tie_older(rows, near.item, &row)?;
@@ -165,7 +165,7 @@ fn fits(companion: &Description, film: &Description) -> bool {
 fn name_of(about: &Description, is_companion: bool) -> NameDigest {
     // The spellings of an unknown camera's number, as `field::strays` reads them, are one camera.
     let device = about.device.as_str().trim_start_matches("usb-").to_ascii_uppercase();
-    NameDigest::new(sha256(&encode(&(device, &about.unit, stem(about), is_companion))))
+    NameDigest::new(sha256(&encode(&(device, stem(about), is_companion))))
 }
 
 fn stem(about: &Description) -> String {

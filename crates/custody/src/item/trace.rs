@@ -122,6 +122,7 @@ pub fn read(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Counted>, 
         findings: trace.iter().filter(|trace| trace.is_sealed_again).map(|_| RETURNED.to_owned()).collect(),
         statements: Vec::new(),
         filed_before: Vec::new(),
+        refilings: Vec::new(),
     };
     let gone = trace.map_or(Gone::Untimed, |trace| Gone::Traced { unlabelled_at: trace.unlabelled_at });
     Ok(Some(Counted { item, gone: Some(gone) }))

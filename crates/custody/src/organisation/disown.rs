@@ -115,6 +115,7 @@ fn withdraw(decision: &mut Decision<'_>, row: &SignedRow, reason: String) -> Res
             }
             Ok(())
         }
+        Act::RefilingSign => crate::ingest::refiling::disown(decision.rows, seq),
         Act::TakeoverBackdate => crate::ingest::takeover::disown(decision, &row.subject, seq),
         Act::SsoAdmit | Act::SsoLink | Act::SsoConfirm => sign_on::disown(decision.rows, seq),
         Act::HoldRelease => hold::keep(decision, &subject(row)?, seq),

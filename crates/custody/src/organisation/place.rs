@@ -38,8 +38,9 @@ const FIRST_STEPS: [Act; 7] = [
     Act::PasskeyInvite,
 ];
 
-/// Acts that change the machines, or erase without a disposal.
-const BY_CERTIFICATE: [Act; 17] = [
+/// Acts that change the machines, open footage to another unit, or erase without a disposal.
+const BY_CERTIFICATE: [Act; 18] = [
+    Act::RefilingSign,
     Act::SsoAdmit,
     Act::SsoLink,
     Act::SsoConfirm,

@@ -30,7 +30,7 @@ use crate::{
         record::{Fact, Facts, Value},
         step::{RoleStepRow, Stop},
     },
-    field::device::{self, row::What},
+    field::device,
     keeping::{
         case::{self, number},
         transfer,
@@ -364,13 +364,9 @@ fn move_named(
             }
         }
         Subject::Device(id) => {
-            let Some(mut device) = DEVICES.read(decision.rows, id)? else { return Ok(None) };
+            let Some(device) = DEVICES.read(decision.rows, id)? else { return Ok(None) };
             if ends(decision.rows, &device.unit)? {
-                let before = std::mem::replace(&mut device.unit, to.clone());
-                DEVICES.write(decision.rows, id, &device);
-                let mut custody = device::custody(decision.rows, id)?;
-                device::enter(decision, id, &mut custody, None, What::UnitMoved(before, to.clone()));
-                device::write(decision.rows, id, &custody);
+                device::units::change(decision, device, to, None)?;
             }
         }
         Subject::Person(_) => {}

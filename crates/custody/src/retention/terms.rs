@@ -28,10 +28,15 @@ pub(super) fn of(
     t: UnixMillis,
 ) -> Result<Vec<Kept>, RowError> {
     let mut kept = vec![floor_of(rows, item)?];
-    for end in unit::ends(rows, &item.description.unit)? {
-        if let Some(by) = end.successors.into_iter().next().map(TakenWith::Unit) {
-            kept.extend(taken(rows, item, by, end.profile, end.version, end.seq)?);
+    for unit in item.units() {
+        for end in unit::ends(rows, unit)? {
+            if let Some(by) = end.successors.into_iter().next().map(TakenWith::Unit) {
+                kept.extend(taken(rows, item, by, end.profile, end.version, end.seq)?);
+            }
         }
+    }
+    for one in &item.refilings {
+        kept.extend(taken(rows, item, TakenWith::Refiling, one.profile.clone(), one.version, one.seq)?);
     }
     let said = keeping::read(rows, id)?;
     for one in keeping::extensions(rows, &said, t)? {

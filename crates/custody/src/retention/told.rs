@@ -315,6 +315,7 @@ impl ToMessage for TakenWith {
         match self {
             Self::Unit(unit) => msg!("the-unit-with-successor", successor = unit),
             Self::Case(case) => msg!("the-transferred-case", case),
+            Self::Refiling => msg!("the-refiling"),
         }
     }
 }
@@ -324,6 +325,7 @@ impl TakenWith {
         match self {
             Self::Unit(unit) => format!("单位并入 {unit} "),
             Self::Case(case) => format!("案件 {case} 移交"),
+            Self::Refiling => "更正所属单位".to_owned(),
         }
     }
 }

@@ -143,8 +143,8 @@ pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowErr
     let mut steps = Vec::new();
     for (id, before) in touched {
         let ((before, position), after) = (before.unzip(), ITEMS.read(rows, &id)?);
-        let start = |row: &Option<ItemRow>| row.as_ref().map(|row| row.description.recorded_start);
-        if start(&before).zip(start(&after)).is_some_and(|(was, is)| was != is) {
+        let both = before.as_ref().zip(after.as_ref()).map(|(was, is)| (&was.description, &is.description));
+        if both.is_some_and(|(was, is)| was.recorded_start != is.recorded_start || was.unit != is.unit) {
             // The card leaves its position, and is filed at another.
             steps.push((id, before.clone(), None, position));
         }

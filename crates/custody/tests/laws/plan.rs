@@ -52,6 +52,7 @@ const PROCEDURES: &[(usize, &[Deed])] = &[
     (3, deeds!(ProposeCorrection ApproveCorrection)),
     (1, deeds!(OfferCase AnswerCase)),
     (1, deeds!(OfferDevice AnswerOffer)),
+    (1, deeds!(MoveDevice 1 SealOriginal CorrectItem NumberDevice RefileItems RefileItems)),
     (1, deeds!(ProposeUnitChange ApproveUnitChange)),
     (1, deeds!(ProposeProfile ApproveProfile)),
     (1, deeds!(ProposeProfile ProposeUnitChange WithdrawProfile WithdrawUnitChange)),

@@ -116,6 +116,8 @@ impl Name {
             Self::RecordResult => (Effect::Answers, 3, reading::record_result),
             Self::AddDevice => (Effect::Adds, 2, field::add_device),
             Self::NumberDevice => (Effect::Answers, 1, field::number_device),
+            Self::MoveDevice => (Effect::Adds, 1, field::move_device),
+            Self::RefileItems => (Effect::Answers, 1, uploads::refile_items),
             Self::OfferDevice => (Effect::Proposes, 1, field::offer_device),
             Self::AnswerOffer => (Effect::Adds, 1, field::answer_offer),
             Self::DockDevice => (Effect::Adds, 2, field::dock_device),

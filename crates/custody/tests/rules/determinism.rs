@@ -24,7 +24,7 @@ use strongroom_types::{
     rows::{MemoryRows, encode},
 };
 
-use crate::fixture::{Cluster, GATEWAY, end, id, item, key, open, progress, session, signed, small, submit};
+use crate::fixture::{Cluster, GATEWAY, end, id, item, key, own, progress, session, signed, submit};
 
 const NAMES: [&str; 12] = [
     "station",
@@ -62,11 +62,11 @@ fn command(dice: Dice) -> Command {
     let number = which + 1;
     let request = RequestId(u64::from(which) + 1);
     match what {
-        0 | 1 => Command::OpenUpload(open(number, unit)),
+        0 | 1 => Command::OpenUpload(own(number, unit).open),
         2 => Command::ResumeUpload(ResumeUpload { item: item(number), gateway: NodeId(1 + u64::from(how % 2)) }),
         3..=5 => Command::CommitProgress(commit(number, how)),
         6 => Command::Seal(Seal { item: item(number), size_bytes: u64::from(how), blake3: None, sha256: None }),
-        7..=9 => Command::SealOriginal(small(number, unit)),
+        7..=9 => Command::SealOriginal(own(number, unit)),
         10 => Command::ExpireUploads(ExpireUploads { limit: u32::from(how) }),
         11 => Command::LabelItem(LabelItem { item: item(number), name: unit.to_owned(), value: "x".to_owned() }),
         12..=14 => {
@@ -121,7 +121,7 @@ fn principal(which: u8, how: u8) -> Command {
 
 /// Runs a life; every step is also applied to `replica` from its stored form.
 fn live(life: &[Dice]) -> (Cluster, MemoryRows) {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_cameras();
     let mut replica = cluster.rows.clone();
     for dice in life {
         let command = command(*dice);

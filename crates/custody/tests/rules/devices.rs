@@ -400,7 +400,7 @@ fn r_000_7_docking_records_the_clock_and_an_offset_is_a_finding() {
     let mut wrong = docking(0, 0);
     wrong.against.clear();
     cluster.refused("station", Command::DockDevice(DockDevice { device: d1(), docking: wrong }), Reason::FieldMissing);
-    cluster.refused("station-u2", dock(0, 0), Reason::OutsideUnit);
+    staffed().refused("custodian-u2", dock(0, 0), Reason::OutsideUnit);
 }
 
 #[test]

@@ -27,6 +27,7 @@ use strongroom_custody::{
         register::{AddDevice, AddUnit, RegisterPrincipal},
     },
     registers::access::{PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow},
+    registers::equipment::{DEVICES, DeviceRow},
     request::{ApproveRequest, RequestRow, SubmitRequest, mandate::MandateKind, session::Under},
     retention::{self, Kept},
     rulebook::in_force::PROFILES,
@@ -156,6 +157,13 @@ pub(crate) fn small(number: u8, unit: &str) -> SealOriginal {
     SealOriginal { open: open(number, unit), step: step(0, 0, 1), end }
 }
 
+/// As [`small`], from the unit's own camera in [`Cluster::with_cameras`].
+pub(crate) fn own(number: u8, unit: &str) -> SealOriginal {
+    let mut seal = small(number, unit);
+    seal.open.description.device = id(&unit.replace('U', "D"));
+    seal
+}
+
 pub(crate) fn submit(act: RequestAct, items: &[u8], pairs: &[(&str, &str)]) -> SubmitRequest {
     SubmitRequest { act, items: items.iter().map(|number| item(*number)).collect(), fields: fields(pairs) }
 }
@@ -217,6 +225,9 @@ pub(crate) struct Cluster {
     pub(crate) replay: Option<Replay>,
     /// With what callers sign.
     pub(crate) signing: Signing,
+    /// Whether the register shows D1, for the time of an upload, in the unit that the upload names. So tests of other
+    /// rules get footage of any unit from one camera.
+    lends_camera: bool,
 }
 
 /// With what callers sign what they decide.
@@ -251,6 +262,7 @@ impl Cluster {
             trial_ms: 0,
             replay,
             signing: Signing::Each,
+            lends_camera: true,
         }
     }
 
@@ -264,6 +276,27 @@ impl Cluster {
         // `engine/tests/replay.rs` holds the older versions.
         VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
         cluster.pass(0);
+        cluster
+    }
+
+    /// With the cameras D1 to D4 of the units U1 to U4.
+    pub(crate) fn with_cameras() -> Self {
+        let mut create = created();
+        let first = create.devices[0].clone();
+        let camera =
+            |(unit, _)| AddDevice { device: own(0, unit).open.description.device, unit: id(unit), ..first.clone() };
+        create.devices = UNITS.map(camera).into();
+        let mut cluster = Self::from(create);
+        cluster.lends_camera = false;
+        cluster
+    }
+
+    /// As [`Self::with_items`], each from its unit's own camera.
+    pub(crate) fn with_own_items() -> Self {
+        let mut cluster = Self::with_cameras();
+        for (number, unit) in [(1, "U1"), (2, "U1"), (3, "U2"), (4, "U2"), (5, "U3")] {
+            cluster.done("station", own(number, unit).into());
+        }
         cluster
     }
 
@@ -427,9 +460,25 @@ impl Cluster {
         self.records.last().expect("a record")
     }
 
+    /// Returns the camera's own row, if it has lent the camera.
+    fn lend_camera(&mut self, command: &Command) -> Option<DeviceRow> {
+        let said = match command {
+            Command::OpenUpload(open) | Command::SealOriginal(SealOriginal { open, .. }) => open.description.clone(),
+            Command::Seal(seal) => UPLOADS.read(&self.rows, &seal.item).expect("reads")?.description,
+            _ => return None,
+        };
+        let camera = DEVICES.read(&self.rows, &id("D1")).expect("reads")?;
+        let is_lent = self.lends_camera && said.device == camera.id && said.unit != camera.unit;
+        is_lent.then(|| {
+            DEVICES.write(&mut self.rows, &camera.id, &DeviceRow { unit: said.unit, ..camera.clone() });
+            camera
+        })
+    }
+
     /// Applies a command and checks what holds of every command.
     #[track_caller]
     pub(crate) fn apply(&mut self, actor: &Actor, command: &Command) -> Result<Answer, Refusal> {
+        let lent = self.lend_camera(command);
         let before = self.rows.clone();
         let next_seq = RecordSeq(self.records.len() as u64);
         let signed = match &self.signing {
@@ -458,6 +507,7 @@ impl Cluster {
         absurd::check_siblings(&before, &context, command);
         crate::inboxes::check_turn(&before, &context, command, &outcome);
         crate::pending::check_listing(&before, &context, command);
+        lent.iter().for_each(|camera| DEVICES.write(&mut self.rows, &camera.id, camera));
         self.follow(next_seq, &records);
         self.records.extend(records);
         outcome
@@ -603,6 +653,7 @@ fn split_followed<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record]
             Act::ItemRestrict | Act::ItemClassify,
         )
         | (Command::NumberDevice(_), Act::ItemRefile)
+        | (Command::RefileItems(_), Act::RefilingApply)
         | (Command::ExecuteDisposal(_) | Command::ExecuteRemoval(_), Act::UploadExpire)
         | (Command::ReplacePerson(_), Act::DisposalReplace) => index > 0,
         (Command::PlaceHold(_) | Command::BindCase(_), _) if record.refused.is_some() => index > 0,
@@ -878,6 +929,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::RecordExemption(exempt) => exempt.work_record.into_iter().collect(),
         Command::FileStatement(file) => vec![file.item],
         Command::FilePaper(file) => vec![file.form],
+        Command::RefileItems(refile) => refile.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::GiveList(give) => give.items.clone(),
         Command::AnswerDoubts(answer) => answer.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::EnterConsequence(enter) => match enter.about {

@@ -426,6 +426,7 @@ fn sealed() -> ItemRow {
     let value = |text: &str, seq| LabelValue { value: text.to_owned(), by: id("recorder"), seq: RecordSeq(seq) };
     ItemRow {
         filed_before: Vec::new(),
+        refilings: Vec::new(),
         statements: Vec::new(),
         description: description("U1"),
         original: end(1 << 33),

@@ -94,10 +94,10 @@ fn a_hold_on_a_case_covers_what_is_bound_later_and_needs_no_second_command() {
 
 #[test]
 fn a_hold_by_query_covers_what_is_sealed_later() {
-    let mut cluster = Cluster::with_items();
+    let mut cluster = Cluster::with_own_items();
     cluster.done("legal", on_query("H-1", HoldQuery { unit: Some(id("U1")), ..HoldQuery::default() }));
     cluster.done("station", Command::SealOriginal(small(6, "U1")));
-    cluster.done("station", Command::SealOriginal(small(7, "U4")));
+    cluster.done("station", Command::SealOriginal(crate::fixture::own(7, "U4")));
     assert!(is_held(&cluster, 1) && is_held(&cluster, 6));
     assert!(!is_held(&cluster, 3) && !is_held(&cluster, 7));
 }

@@ -36,7 +36,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    fixture::{Cluster, DAY, GATEWAY, HOUR, MINUTE, START, id, item, key, signed, small},
+    fixture::{Cluster, DAY, GATEWAY, HOUR, MINUTE, START, id, item, key, own, signed},
     model::{Archived, Case, Hold, Item, Model, Said, visit_of},
 };
 
@@ -107,7 +107,7 @@ struct World {
 
 impl World {
     fn new() -> Self {
-        let cluster = Cluster::new();
+        let cluster = Cluster::with_cameras();
         let (rows, replay) = (cluster.rows.clone(), cluster.replay.clone().expect("the records can be followed"));
         Self {
             replicas: vec![rows.clone(); 3],
@@ -230,7 +230,7 @@ impl World {
         let number = which % ITEMS_MAX + 1;
         let (unit, months) = UNITS[usize::from(how % 3)];
         let start = self.start();
-        let mut seal = small(number, unit);
+        let mut seal = own(number, unit);
         seal.open.description.activity = Some(visit(number));
         if self.by("station", Command::SealOriginal(seal)) {
             let floor = months.map(|months| start.plus_months_rounded_up(months));

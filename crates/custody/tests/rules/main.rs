@@ -7,6 +7,7 @@ mod absurd;
 mod fixture;
 
 mod aliases;
+mod cameras;
 mod cases;
 mod chains;
 mod corrections;

@@ -93,6 +93,7 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::HolderClose,
         Act::CaseArchive,
         Act::QuarantineRelease,
+        Act::RefilingSign,
         Act::OrphanAdopt,
         Act::OrphanDispose,
         Act::WitnessSet,

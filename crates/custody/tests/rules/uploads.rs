@@ -339,7 +339,7 @@ fn a_recording_that_comes_again_is_the_item_that_is_there() {
     // The same bytes, said to be of another device or matter, are another item.
     for (number, change) in (5..).zip([
         (|said| said.device = id("D2")) as fn(&mut Description),
-        |said| said.unit = id("U4"),
+        |said| (said.device, said.unit) = (id("D2"), id("U4")),
         |said| drop(said.labels.insert("case".to_owned(), "K17".to_owned())),
         |said| said.activity = Some(id("A-9")),
     ]) {
@@ -478,10 +478,15 @@ fn a_proposers_bad_clock_moves_retention_by_minutes_and_never_back() {
 }
 
 #[test]
-fn a_station_writes_for_its_own_unit_only() {
+fn a_station_writes_for_its_own_unit_only_unless_the_camera_is_registered() {
+    let open = |number, unit| {
+        let mut open = open(number, unit);
+        open.description.device = id("D77");
+        open
+    };
     let mut cluster = Cluster::new();
     cluster.refused("station-u2", Command::OpenUpload(open(1, "U1")), Reason::OutsideUnit);
-    cluster.refused("station-u2", Command::SealOriginal(small(1, "U1")), Reason::OutsideUnit);
+    cluster.refused("station-u2", SealOriginal { open: open(1, "U1"), ..small(1, "U1") }.into(), Reason::OutsideUnit);
     cluster.done("station", Command::OpenUpload(open(1, "U1")));
     let resume = ResumeUpload { item: item(1), gateway: GATEWAY };
     cluster.refused("station-u2", Command::ResumeUpload(resume), Reason::OutsideUnit);

@@ -22,7 +22,6 @@ use strongroom_custody::{
         ITEMS, UploadEnd,
         manifest::{ChunkEntry, ManifestRun, ManifestStep},
     },
-    registers::access::within_unit,
 };
 use strongroom_machine::{
     Answer, Idempotency,
@@ -488,7 +487,7 @@ fn resumable(rows: &dyn strongroom_types::rows::Rows, actor: &Actor, item: ItemI
     let upload = upload::read_upload(rows, item)?;
     if let Actor::Client(key) = actor {
         let station = custody::registers::access::authorize(rows, key, Act::UploadResume)?;
-        within_unit(&station, &upload.description.unit)?;
+        upload::check_reach(rows, &station, &upload)?;
     }
     Ok(upload)
 }

@@ -76,6 +76,8 @@ service! { catalog_service_server::CatalogService, caller, asked;
         class: convert::one_of("class", &asked.class, Class::from_name, &Class::ALL.map(Class::name))?,
         basis: asked.basis,
     };
+    list_misfiled(ListMisfiledRequest) => caller.look(Act::RefilingList, asked, super::refiling::list).await?;
+    refile_items(RefileItemsRequest) => super::refiling::sign(caller, asked).await?;
     release_quarantine(ReleaseQuarantineRequest) => {
         let item = item_id(&asked.item_id)?;
         let record_seq = caller.record(ReleaseQuarantine { item, reason: asked.reason }).await?;

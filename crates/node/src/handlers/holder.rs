@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     disposal::removal::{self, RemovalRow},
+    field::device::units,
     holders::{
         self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, ORDERED, Order, decisions::Verb, parts, report::HeldCopy,
     },
@@ -165,7 +166,14 @@ fn shown(look: &ReadContext<'_>, row: &CopyRow) -> Result<RegisteredCopy, Stop> 
 fn look_up(look: &ReadContext<'_>, blake3: ItemDigest) -> Result<LookUpBytesResponse, Stop> {
     let unsent = LookUpBytesResponse { item_id: Bytes::new(), standing: "unsent".to_owned() };
     let Some((standing, item)) = standing::of_bytes(look.rows, blake3)? else { return Ok(unsent) };
-    let is_own = item::unit_of(look.rows, item)?.is_some_and(|unit| look.principal.covers(&unit));
+    let mut is_own = item::unit_of(look.rows, item)?.is_some_and(|unit| look.principal.covers(&unit));
+    // A station keeps copies from every camera, and has to know what has become of them.
+    if !is_own
+        && look.principal.roles.contains(&Role::Station)
+        && let Some(known) = item::trace::read(look.rows, item)?
+    {
+        is_own = units::serves(look.rows, &look.principal, &known.item.description.device)?;
+    }
     let standing = match standing {
         Standing::Removed(_) => "removed",
         Standing::Disposed(_) | Standing::Stored(_) | Standing::Lost(_) if !is_own => return Ok(unsent),

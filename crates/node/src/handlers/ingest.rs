@@ -6,9 +6,9 @@ use std::{pin::pin, time::Duration};
 use minicbor::bytes::ByteVec;
 use strongroom_custody::{
     base::rules::Rules,
+    field::device::units,
     item::{self, Description, DeviceProof, derived::Derivation},
     keeping::{self, transfer::within_item},
-    registers::access::within_unit,
 };
 use strongroom_engine::{
     Snapshot,
@@ -35,9 +35,6 @@ const ANSWERS: usize = 8;
 /// The idle timeout of an upload. It is long because one message takes minutes if several uploads share a slow link.
 /// The transport notices a broken connection sooner.
 const SILENCE_MAX: Duration = Duration::from_secs(600);
-
-/// A stream that waits for the lines repeats its progress this often, so that its client keeps waiting too.
-const REASSURE_EVERY: Duration = Duration::from_secs(2);
 
 type Sender = mpsc::Sender<Result<UploadResponse, Status>>;
 
@@ -161,8 +158,8 @@ async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<Fet
     let sealed_by = |look: &ReadContext<'_>, id| {
         let row = item::sealed(look.rows, id)?;
         if !look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role)) {
-            // A station may fetch the receipts of its unit's originals, which it could send again anyway.
-            within_unit(&look.principal, &row.description.unit)?;
+            // A station may fetch the receipts of originals that it could send again anyway.
+            units::check_serves(look.rows, &look.principal, &row.description)?;
             // A station that does not ask for the check would clear its card on this receipt, although the item is
             // lost.
             if item::loss::LOSSES.read(look.rows, &id)?.is_some() {
@@ -171,7 +168,10 @@ async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<Fet
             }
             return Ok(row.seq);
         }
-        within_item(look.rows, &look.principal, id, &row)?;
+        // A camera can bring its new unit footage of the old one.
+        if row.sent_by != look.principal.id || !units::serves(look.rows, &look.principal, &row.description.device)? {
+            within_item(look.rows, &look.principal, id, &row)?;
+        }
         // A receipt names the file, which a restriction hides.
         if !keeping::sees_restricted(&look.principal) {
             keeping::refuse_restricted(look.rows, id)?;
@@ -295,12 +295,10 @@ async fn reassuring<T>(
 ) -> T {
     loop {
         let (node, since) = (&caller.edge.node, Instant::now());
-        if let Ok(done) = tokio::time::timeout(REASSURE_EVERY, &mut work).await {
+        if let Ok(done) = tokio::time::timeout(crate::lines::REASSURE_EVERY, &mut work).await {
             return done;
         }
-        let peers = node.directory.others(node.id);
-        let mut links = peers.iter().flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address));
-        if links.any(|links| links.line().has_uploaded_since(since)) {
+        if crate::lines::any(node, |line| line.has_uploaded_since(since)) {
             let _ = answers.try_send(Ok(response(Part::Progress(UploadProgress { committed_bytes }))));
         }
     }

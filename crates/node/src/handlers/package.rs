@@ -103,6 +103,7 @@ fn about(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String
             .rfind(|statement| statement.is_replaced)
             .map(|last| ("corrected_by_record", last.seq.0.to_string())),
     );
+    about.extend(row.refilings.last().map(|last| ("refiled_by_record", last.seq.0.to_string())));
     if let Some(clock) = &times.clock {
         about.extend([
             ("clock_offset_ms", clock.offset_ms.to_string()),

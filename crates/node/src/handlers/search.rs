@@ -111,7 +111,7 @@ fn unfinished(look: &ReadContext<'_>, asked: ListUploadsRequest) -> Result<ListU
     let page = page::Page::of(asked.page_size, &asked.page_token);
     let (uploads, next_page_token) = page.fill(look.rows, &UPLOADS, &(), |key, row| {
         let about = row.description;
-        let is_shown = row.repeats.is_none() && who.covers(&about.unit) && (oversees || row.opened_by == who.id);
+        let is_shown = row.repeats.is_none() && ((oversees && who.covers(&about.unit)) || row.opened_by == who.id);
         Ok(is_shown.then(|| UnfinishedUpload {
             item_id: Bytes::copy_from_slice(key),
             file_name: about.file_name,

@@ -44,21 +44,23 @@ fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRoster
     within_unit(&look.principal, &unit)?;
     // A station makes this call first. Refusing it makes the station keep its footage until the cluster's rules version
     // accepts the station's commands.
-    strongroom_machine::rules::refuse_newer(Rules::read(look.rows)?.0, 4)?;
+    let rules = Rules::read(look.rows)?;
+    strongroom_machine::rules::refuse_newer(rules.0, 4)?;
     let unit = unit::current(look.rows, &unit)?.id;
     let formers = unit::formers(look.rows, &unit)?;
     let page = Page::of(asked.page_size, &asked.page_token);
     let (devices, next_page_token) = page.fill(look.rows, &DEVICES, &(), |_, row| {
         let (place, is_own) =
             (device::custody(look.rows, &row.id)?.place, row.unit == unit || formers.contains(&row.unit));
-        // Sealed devices of every unit are listed: no station may take a suspected state secret.
-        if !row.device_type.records() || !(is_own || matches!(place, Place::Sealed(..))) {
+        // Even earlier rules list the sealed devices of every unit: no station may take a suspected state secret.
+        if !row.device_type.records() || !(rules.files_by_register() || is_own || matches!(place, Place::Sealed(..))) {
             return Ok(None);
         }
         Ok(Some(RosterDevice {
             device_id: row.id.to_string(),
             numbers: texts(numbers::of(look.rows, &row.id)?),
-            holder: text(matches!(place, Place::Person(_)).then(|| place.holder())),
+            // A stolen station must not have the names of the whole agency.
+            holder: text((is_own && matches!(place, Place::Person(_))).then(|| place.holder())),
             sealed: matches!(place, Place::Sealed(..)),
             sealings: device::SEALINGS.read(look.rows, &row.id)?.unwrap_or(0),
         }))

@@ -145,9 +145,10 @@ fn a_case_goes_to_another_agency_by_a_receipt_of_two_sides(cluster: &Cluster, it
     let units: Vec<_> = trail.as_array().expect("steps").iter().map(|step| &step["facts"]["unit"]).collect();
     assert!(!units.is_empty() && units.iter().all(|unit| **unit == "U3"), "{trail:#}");
 
-    // The receipt is for those who see the item; a station has only those of originals that it could have sent.
+    // The receipt is for those who see the item; a station has those of originals that it could have sent.
     register(cluster, "station-3", "station", "U3");
-    cluster.refused(REFUSED, &["--as", "station-3", "receipt", "fetch", item]);
+    let to = cluster.path("station.receipt").display().to_string();
+    cluster.done(&["--as", "station-3", "receipt", "fetch", item, "--to", &to]);
     let to = cluster.path("handed-over.receipt").display().to_string();
     cluster.done(&["--as", "head-3", "receipt", "fetch", item, "--to", &to]);
 

@@ -49,7 +49,9 @@ fn ingest(cluster: &Cluster, station: &str, unit: &str, seed: u64) -> String {
     fs::write(&file, bytes(5000, seed)).expect("writes");
     let file = file.display().to_string();
     let times = ["--recorded-start", "2026-03-01T09:30:00+08:00", "--recorded-end", "2026-03-01T09:31:00"];
-    let words = [&["--as", station, "ingest", &file, "--device", "D1", "--unit", unit], &times[..]].concat();
+    let camera = format!("camera-{seed}");
+    cluster.done(&["--as", "custodian", "device", "add", &camera, "--unit", unit, "--type", "bwc"]);
+    let words = [&["--as", station, "ingest", &file, "--device", &camera, "--unit", unit], &times[..]].concat();
     cluster.json(&words)[0]["item"].as_str().expect("an item").to_owned()
 }
 

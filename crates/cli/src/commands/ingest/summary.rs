@@ -96,6 +96,10 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
         (item.recovered, msg!("ingest-lost-item-recovered")),
         (!item.is_read_whole, msg!("ingest-known-by-samples")),
         (item.is_gone, msg!("ingest-erased-item-not-resent")),
+        (
+            !item.already_ingested && item.sealed_as.unit != asked.unit,
+            msg!("ingest-filed-by-register", unit = item.sealed_as.unit),
+        ),
         (item.size_bytes == 0, msg!("ingest-empty-file-kept")),
     ];
     let remarks = remarks.into_iter().filter_map(|(applies, note)| applies.then_some(note));

@@ -16,6 +16,7 @@ use crate::{
     },
     base::{check, cluster::newest_first, record::Fact},
     disposal::removal,
+    item::Refiling,
     keeping::{
         Class, ClassRow, ExtensionRow, KeepingRow, RestrictionKind, RestrictionRow, TriggerRow,
         case::{ArchiveRow, BindingRow, CaseState, Outcome},
@@ -32,6 +33,7 @@ type Step = fn(&mut Replay, &Said<'_>) -> Result<(), Message>;
 pub(super) const STEPS: &[(Act, Step)] = &[
     (Act::ItemSeal, seal),
     (Act::ItemLabel, label),
+    (Act::RefilingApply, refile),
     (Act::QuarantineRelease, release_quarantine),
     (Act::ItemQuarantine, quarantine),
     (Act::ItemExtend, extend),
@@ -97,6 +99,7 @@ fn seal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
         first_labels,
         labels: Vec::new(),
         quarantined: said.flag(Fact::Quarantined),
+        refilings: Vec::new(),
     };
     if let Some(from) = said.record.bytes(Fact::DerivedFrom) {
         let from = ItemId::try_from(from).map_err(|error| error.to_message())?;
@@ -115,6 +118,16 @@ fn label(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     for item in &said.record.items {
         let mut row = replay.known(&ITEMS, item, msg!("the-item", item))?;
         row.labels.push(KeptLabel { seq: said.seq, name: name.clone(), value: value.clone() });
+        replay.put(&ITEMS, item, &row)?;
+    }
+    Ok(())
+}
+
+fn refile(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
+    for item in &said.record.items {
+        let (mut row, (profile, version)) = (replay.known(&ITEMS, item, msg!("the-item", item))?, said.profile()?);
+        let from = std::mem::replace(&mut row.unit, said.name(Fact::ToUnit)?);
+        row.refilings.push(Refiling { from, profile, version, seq: said.seq });
         replay.put(&ITEMS, item, &row)?;
     }
     Ok(())

@@ -13,13 +13,13 @@ use crate::{
         step::Stop,
     },
     field::device::{
-        append, enter, facts, finding_fact, history, looked, own,
+        append, docked, enter, facts, finding_fact, history, looked,
         row::{ClockOffset, Place, What},
-        write, wrong_place,
+        units, write, wrong_place,
     },
     item::{refuse_quarantined, sealed},
     keeping::standing::{self, Standing},
-    registers::{access::within_unit, decision::Decision},
+    registers::decision::Decision,
     rulebook::in_force,
 };
 
@@ -65,7 +65,7 @@ pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<
     if docking.battery_percent.is_some_and(|percent| percent > 100) {
         return Err(Refusal::invalid(msg!("device-battery-out-of-range")).into());
     }
-    let (device, mut row) = own(decision, &who, &command.device)?;
+    let (device, mut row) = docked(decision, &who, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
     if docking.offset_ms.is_some() {
         required(msg!("the-device-clock-reference"), &docking.against, &rule)?;
@@ -107,7 +107,7 @@ pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<
 pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearDevice) -> Result<RecordSeq, Stop> {
     let station = decision.authorize(Act::DeviceClear)?;
     check_text(Message::term("docking"), &command.docking)?;
-    let (device, row) = own(decision, &station, &command.device)?;
+    let (device, row) = docked(decision, &station, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
     if !(1..=limits::BATCH_ITEMS_MAX).contains(&command.items.len()) {
         return Err(Refusal::invalid(msg!("clearing-item-count", max = limits::BATCH_ITEMS_MAX)).into());
@@ -123,7 +123,7 @@ pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearDevice) -> Resul
             Some(Standing::Removed(_) | Standing::Disposed(_) | Standing::Stored(_)) | None => false,
         };
         let item = sealed(&*decision.rows, *id)?;
-        within_unit(&station, &item.description.unit)?;
+        units::check_serves(&*decision.rows, &station, &item.description)?;
         if !item.has_returned() {
             refuse_quarantined(*id, &item)?;
         }
@@ -140,7 +140,7 @@ pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearDevice) -> Resul
 pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishDocking) -> Result<RecordSeq, Stop> {
     let station = decision.authorize(Act::DeviceFinishDocking)?;
     check_text(Message::term("docking"), &command.docking)?;
-    let (device, mut row) = own(decision, &station, &command.device)?;
+    let (device, mut row) = docked(decision, &station, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
     if is_current(decision, &command.device, Some(command.docked_at))? {
         looked(decision, &command.device, &mut row, (command.un_ingested, None), &rule)?;

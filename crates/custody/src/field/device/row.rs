@@ -241,7 +241,7 @@ pub enum What {
     /// The device's new custodian.
     #[n(11)]
     Keeper(#[n(0)] PrincipalId),
-    /// Its unit was split: the old and the new unit.
+    /// It was moved, or its unit was split: the old and the new unit.
     #[n(12)]
     UnitMoved(#[n(0)] UnitId, #[n(1)] UnitId),
     /// Sealed as a possible state secret: number of the seal, who found it, and why, without content.

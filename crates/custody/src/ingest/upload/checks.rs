@@ -10,7 +10,7 @@ use strongroom_types::{
 
 use crate::{
     base::{check::check_text, names, step::Stop},
-    field::{activity::ACTIVITIES, strays},
+    field::{activity::ACTIVITIES, device::units, owner, strays},
     ingest::{
         derivation, statement, takeover,
         upload::{
@@ -45,19 +45,27 @@ pub fn check_owner(
     if row.epoch == epoch && row.gateway == gateway { Ok(row) } else { Err(superseded(item).into()) }
 }
 
-/// A camera whose number was pasted with a byte order mark is still the registered camera.
-pub(super) fn as_registered(rows: &dyn Rows, command: &OpenUpload) -> Result<OpenUpload, Stop> {
-    let mut command = command.clone();
-    let about = &mut command.description;
+/// A description with the names and the unit that the registers have. A camera whose number was pasted with a byte order
+/// mark is still the registered camera.
+pub fn filed(rows: &dyn Rows, sender: &PrincipalRow, said: &Description, now: UnixMillis) -> Result<Description, Stop> {
+    let mut about = said.clone();
     about.device = strays::meant(rows, &names::registered(rows, &DEVICES, &about.device)?)?;
     about.unit = names::registered(rows, &UNITS, &about.unit)?;
     about.activity = about.activity.as_ref().map(|id| names::registered(rows, &ACTIVITIES, id)).transpose()?;
-    Ok(command)
+    // A mistyped unit stays, so that it is refused.
+    if UNITS.read(rows, &about.unit)?.is_some() {
+        about.unit = owner::of_new(rows, &about, &sender.id, now)?.unwrap_or(about.unit);
+    }
+    Ok(about)
+}
+
+pub(super) fn as_registered(decision: &Decision<'_>, by: &PrincipalRow, open: &OpenUpload) -> Result<OpenUpload, Stop> {
+    Ok(OpenUpload { description: filed(&*decision.rows, by, &open.description, decision.wall)?, ..open.clone() })
 }
 
 pub(super) fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpload) -> Result<(), Stop> {
     let description = &command.description;
-    check_sender(station, description)?;
+    check_sender(&*decision.rows, station, description)?;
     description.labels.keys().try_for_each(|name| crate::ingest::label::refuse_verdict(decision, station, name))?;
     if UNITS.read(decision.rows, &description.unit)?.is_none() {
         refuse!(
@@ -106,10 +114,19 @@ pub fn check_quota(rows: &dyn Rows, row: &UploadRow, now: UnixMillis) -> Result<
     quota::check(rows, (&row.opened_by, &row.description), quota::Coming::After(row.committed_bytes), now)
 }
 
+/// Refuses the upload of another unit, unless this sender has opened it (`OUTSIDE_UNIT`).
+pub fn check_reach(rows: &dyn Rows, sender: &PrincipalRow, row: &UploadRow) -> Result<(), Stop> {
+    if sender.id == row.opened_by {
+        return units::check_serves(rows, sender, &row.description);
+    }
+    Ok(within_unit(sender, &row.description.unit)?)
+}
+
 /// A station may go on with any upload of its unit. People go on only with their own, so that nobody adds bytes to an
 /// original that another has begun.
-pub(super) fn check_goes_on(sender: &PrincipalRow, row: &UploadRow) -> Result<(), Refusal> {
-    check_sender(sender, &row.description)?;
+pub(super) fn check_goes_on(rows: &dyn Rows, sender: &PrincipalRow, row: &UploadRow) -> Result<(), Stop> {
+    check_reach(rows, sender, row)?;
+    check_sender(rows, sender, &row.description)?;
     if (sender.roles.contains(&Role::Station) && row.description.derived.is_none()) || sender.id == row.opened_by {
         return Ok(());
     }
@@ -119,13 +136,13 @@ pub(super) fn check_goes_on(sender: &PrincipalRow, row: &UploadRow) -> Result<()
 
 /// Footage comes from stations, and from recorders and custodians where a unit has no station. Other people bring in
 /// papers at a desk, such as a form that was signed.
-pub(super) fn check_sender(sender: &PrincipalRow, description: &Description) -> Result<(), Refusal> {
-    within_unit(sender, &description.unit)?;
+pub(super) fn check_sender(rows: &dyn Rows, sender: &PrincipalRow, description: &Description) -> Result<(), Stop> {
+    units::check_serves(rows, sender, description)?;
     if description.device.is_desk() {
         return match description.media_type {
             Some(MediaType::Document) => Ok(()),
             _ if description.derived.is_some() => Ok(()),
-            _ => Err(Refusal::invalid(msg!("upload-from-desk-not-document"))),
+            _ => Err(Refusal::invalid(msg!("upload-from-desk-not-document")).into()),
         };
     }
     let senders = [Role::Station, Role::Recorder, Role::Custodian];
@@ -133,7 +150,7 @@ pub(super) fn check_sender(sender: &PrincipalRow, description: &Description) -> 
         return Ok(());
     }
     let what = msg!("to-ingest-from-device", device = description.device);
-    Err(role_refused(sender, what, &senders, "C1"))
+    Err(role_refused(sender, what, &senders, "C1").into())
 }
 
 fn check_description(description: &Description) -> Result<(), Refusal> {

@@ -2,8 +2,8 @@
 
 use strongroom_custody::{
     command::{
-        AcknowledgeNotice, AddPhase, AnswerDoubts, AnswerOffer, AttachItem, CorrectActivity, DockDevice, NumberDevice,
-        OpenActivity, PostMatters, ReportLoss, RestoreDevice, SealDevice, SetMoment,
+        AcknowledgeNotice, AddPhase, AnswerDoubts, AnswerOffer, AttachItem, CorrectActivity, DockDevice, MoveDevice,
+        NumberDevice, OpenActivity, PostMatters, ReportLoss, RestoreDevice, SealDevice, SetMoment,
     },
     field::{
         activity::row::{Corrected, Moment, Officer},
@@ -17,7 +17,7 @@ use strongroom_custody::{
 };
 
 use crate::{
-    agency::{self, CAMERAS, CASES, HOUR, MINUTE, OFFICERS, PARTIES, PLACES, VISITS, id, why},
+    agency::{self, CAMERAS, CASES, HOUR, MINUTE, OFFICERS, PARTIES, PLACES, UNITS, VISITS, id, why},
     draw::{Hand, by},
     footage::Recording,
     world::Step,
@@ -29,6 +29,10 @@ pub(crate) fn add_device(_: &mut Hand<'_>) -> Option<Step> {
 
 pub(crate) fn number_device(hand: &mut Hand<'_>) -> Option<Step> {
     by("custodian", NumberDevice { device: id(hand.dice.of(&CAMERAS[..2])), numbers: vec![id(CAMERAS[2])] })
+}
+
+pub(crate) fn move_device(hand: &mut Hand<'_>) -> Option<Step> {
+    by("custodian", MoveDevice { device: id(hand.focus.camera()), to: id(hand.dice.of(&UNITS)), reason: why() })
 }
 
 pub(crate) fn offer_device(hand: &mut Hand<'_>) -> Option<Step> {

@@ -2,8 +2,11 @@
 
 use strongroom_custody::{
     command::{
-        BackdateTakeover, CorrectItem, ExpireUploads, LabelActivity, LabelItem, ReleaseQuarantine, WithdrawItem,
+        BackdateTakeover, CorrectItem, ExpireUploads, LabelActivity, LabelItem, RefileItems, ReleaseQuarantine,
+        WithdrawItem,
     },
+    field::owner::Owners,
+    ingest::refiling,
     item::{Description, ITEMS, derived::Derivation},
     request::REQUESTS,
 };
@@ -64,6 +67,16 @@ pub(crate) fn release_quarantine(hand: &mut Hand<'_>) -> Option<Step> {
     let item =
         hand.item_that(|item| ITEMS.read(rows, &item.id()).expect("reads").is_some_and(|row| row.quarantined))?;
     by(hand.dice.of(&["custodian", "unit-head"]), ReleaseQuarantine { item: item.id(), reason: why() })
+}
+
+pub(crate) fn refile_items(hand: &mut Hand<'_>) -> Option<Step> {
+    let (rows, owners) = (&hand.world.rows, Owners::default());
+    let (item, to) = hand.world.seen().keys().find_map(|item| {
+        let row = ITEMS.read(rows, &item.id()).expect("reads")?;
+        Some((item.id(), owners.misfiled(rows, item.id(), &row).expect("reads")?))
+    })?;
+    let is_second = refiling::begun(rows, item, &to, hand.world.now).expect("reads").is_some();
+    by(if is_second { "head" } else { "legal" }, RefileItems { to, items: vec![item], reason: why() })
 }
 
 pub(crate) fn withdraw_item(hand: &mut Hand<'_>) -> Option<Step> {

@@ -42,6 +42,7 @@ const FACTS: &[Name] = &[
     Name::AnswerCase,
     Name::RenumberCase,
     Name::NumberDevice,
+    Name::MoveDevice,
 ];
 
 pub(super) fn swap(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {

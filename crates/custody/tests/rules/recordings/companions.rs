@@ -15,7 +15,7 @@ fn again(film: u8) -> Command {
 
 #[test]
 fn a_sender_cannot_tie_a_log_to_another_log_or_to_the_film_of_another_unit() {
-    let foreign = file(3, 3, 1000, |about| about.unit = id("U2"));
+    let foreign = file(3, 3, 1000, |about| (about.device, about.unit) = (id("D2"), id("U2")));
     let mut cluster = sent([film(1, 1), file(2, 2, 100, |about| as_log(about, Some(1))), foreign, loose(4, 9)]);
     send(&mut cluster, [log(5, 5, 3), log(6, 6, 4), again(3), again(4)]);
     assert_eq!([3, 4].map(|it| members(&cluster, it)), [[3], [4]]);

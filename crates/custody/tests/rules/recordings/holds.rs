@@ -105,9 +105,9 @@ fn a_hold_matches_the_holder_and_the_corrected_time_that_a_correction_has_replac
 
 #[test]
 fn a_hold_on_a_unit_covers_its_predecessor_and_what_its_successor_records_since() {
-    let mut cluster = Cluster::with_items();
+    let mut cluster = Cluster::with_own_items();
     units::effect(&mut cluster, units::abolish("U1", "U2"));
-    send(&mut cluster, [small(6, "U2").into()]);
+    send(&mut cluster, [crate::fixture::own(6, "U2").into()]);
     let of =
         |unit| [1, 3, 6, 5].map(|it| covers(&cluster, HoldQuery { unit: Some(id(unit)), ..HoldQuery::default() }, it));
     assert_eq!([of("U1"), of("U2")], [[true, false, true, false], [true, true, true, false]]);

@@ -167,7 +167,10 @@ fn a_class_reaches_copies_and_parts_and_only_a_state_secret_goes_up() {
 #[test]
 fn one_unit_does_not_release_the_film_of_another_through_its_copy() {
     let mut cluster = Cluster::new();
-    send(&mut cluster, [film(1, 1), log(2, 2, 1), file(3, 1, 1000, |about| about.unit = id("U2"))]);
+    send(
+        &mut cluster,
+        [film(1, 1), log(2, 2, 1), file(3, 1, 1000, |about| (about.device, about.unit) = (id("D2"), id("U2")))],
+    );
     let record = restrict(&mut cluster, 2, NonDuty, "非执法内容");
     cluster.refused("legal-u2", lift(3, None, Some(record)), Reason::OutsideUnit);
     restrict(&mut cluster, 1, NonDuty, "非执法内容");

@@ -8,7 +8,8 @@ use strongroom_proto::case::{
     ListTransfersRequest, Outcome, ShowCaseRequest,
 };
 use strongroom_proto::catalog::{
-    ClassifyItemRequest, ReleaseQuarantineRequest, RestrictItemRequest, TriggerItemRequest, UnrestrictItemRequest,
+    ClassifyItemRequest, ListMisfiledRequest, RefileItemsRequest, ReleaseQuarantineRequest, RestrictItemRequest,
+    TriggerItemRequest, UnrestrictItemRequest,
 };
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, ListCorrectionsRequest, Mark, Mistake, PlanOutagesRequest, ProposeCorrectionRequest,
@@ -65,6 +66,15 @@ fn of_items() -> Vec<Call> {
             item_id: NOTHING,
             class: "trade-secret".to_owned(),
             basis: why(),
+        }),
+        row("/strongroom.catalog.v1.CatalogService/ListMisfiled", Act::RefilingList, |_| {
+            ListMisfiledRequest::default()
+        }),
+        row("/strongroom.catalog.v1.CatalogService/RefileItems", Act::RefilingSign, |key| RefileItemsRequest {
+            idempotency_key: key,
+            to_unit_id: "U1".to_owned(),
+            item_ids: vec![NOTHING],
+            reason: why(),
         }),
         row("/strongroom.catalog.v1.CatalogService/ReleaseQuarantine", Act::QuarantineRelease, |key| {
             ReleaseQuarantineRequest { idempotency_key: key, item_id: NOTHING, reason: why() }

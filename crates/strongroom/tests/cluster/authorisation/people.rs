@@ -65,14 +65,16 @@ pub(crate) async fn rights_end_at_the_unit(world: &World) {
     let all = ListItemsRequest { unit_id: "U1".to_owned(), ..Default::default() };
     assert_eq!(refused("list", ask::<_, ListItemsResponse>(&legal, path, all).await), outside);
 
-    a_station_serves_its_unit(world, &unit, &item).await;
+    a_station_serves_its_unit_and_registered_cameras(world, &unit, &item).await;
 }
 
-async fn a_station_serves_its_unit(world: &World, unit: &str, item: &Bytes) {
+async fn a_station_serves_its_unit_and_registered_cameras(world: &World, unit: &str, item: &Bytes) {
     let station = world.client(&world.register(&[Role::Station], Some(unit)).1, 2);
+    let mut unregistered = original("U1");
+    unregistered.device_id = world.fresh("camera");
     let open = OpenUploadRequest {
         idempotency_key: world.fresh("open"),
-        original: Some(original("U1")),
+        original: Some(unregistered.clone()),
         ..Default::default()
     };
     let opened: Result<OpenUploadResponse, _> =
@@ -80,15 +82,22 @@ async fn a_station_serves_its_unit(world: &World, unit: &str, item: &Bytes) {
     assert_eq!(refused("open", opened), Reason::OutsideUnit);
     let small = IngestOriginalRequest {
         idempotency_key: world.fresh("ingest"),
-        original: Some(original("U1")),
+        original: Some(unregistered),
         data: Bytes::from_static(b"footage"),
         ..Default::default()
     };
     let path = "/strongroom.ingest.v1.IngestService/IngestOriginal";
-    assert_eq!(refused("ingest", ask::<_, IngestOriginalResponse>(&station, path, small).await), Reason::OutsideUnit);
-    let fetch = FetchReceiptRequest { check_stored: true, item_id: item.clone() };
+    assert_eq!(
+        refused("ingest", ask::<_, IngestOriginalResponse>(&station, path, small.clone()).await),
+        Reason::OutsideUnit
+    );
+    let small = IngestOriginalRequest { idempotency_key: world.fresh("ingest"), ..small };
+    let sealed: IngestOriginalResponse = ask(&world.role(Role::Station, 2), path, small).await.expect("its own unit");
+    let fetch = FetchReceiptRequest { check_stored: true, item_id: sealed.item_id };
     let path = "/strongroom.ingest.v1.IngestService/FetchReceipt";
     assert_eq!(refused("receipt", ask::<_, FetchReceiptResponse>(&station, path, fetch).await), Reason::OutsideUnit);
+    let fetch = FetchReceiptRequest { check_stored: true, item_id: item.clone() };
+    assert!(!ask::<_, FetchReceiptResponse>(&station, path, fetch).await.expect("a registered camera").lost);
 }
 
 pub(crate) async fn a_profile_narrows_and_never_widens(world: &World) {

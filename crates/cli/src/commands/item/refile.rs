@@ -1,0 +1,46 @@
+//! `strongroom item misfiled` and `item refile`: footage that is filed under the wrong unit.
+
+use clap::Args;
+use strongroom_client::{Client, Failure};
+use strongroom_i18n::{cell, columns, fields};
+use strongroom_proto::catalog::{ListMisfiledRequest, MisfiledItem, RefileItemsRequest};
+use strongroom_proto::request;
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::shown;
+use strongroom_types::{ItemId, UnitId, msg};
+
+#[derive(Debug, Args)]
+pub(crate) struct Misfiled {
+    #[arg(long, default_value_t = 1000, value_name = "COUNT")]
+    limit: usize,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Refile {
+    #[arg(required = true, value_name = "ITEM")]
+    items: Vec<ItemId>,
+    #[arg(long, value_name = "UNIT")]
+    to: UnitId,
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+}
+
+impl Misfiled {
+    pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+        let columns = columns![it: MisfiledItem;
+            item: it.item_id, device: it.device_id, recorded_start: cell::time(it.recorded_start_unix_ms),
+            unit: it.unit_id, belongs_to: it.to_unit_id, signed_by,
+        ];
+        shown::pages(globals, client, ListMisfiledRequest::default(), self.limit, &columns).await
+    }
+}
+
+impl Refile {
+    pub(super) async fn sign(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+        let request =
+            request!(RefileItemsRequest { to_unit_id: &self.to, item_ids: &self.items[..], reason: self.reason });
+        let answer = client.decide(request).await?;
+        let state = if answer.refiled { msg!("refiling-done", unit = self.to) } else { msg!("refiling-waits") };
+        globals.output().answer(&answer, fields![record: cell::record(answer.record_seq), state])
+    }
+}

@@ -1,0 +1,139 @@
+//! The units that a camera has belonged to, and who may bring its footage in.
+
+use strongroom_types::{
+    DeviceId, PrincipalId, RecordSeq, Role, UnitId, UnixMillis,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::{
+        rules::Rules,
+        scan,
+        step::Stop,
+        subtable::{Number, Subtable},
+    },
+    field::device::{self, DEVICE_ENTRIES, row::What},
+    item::Description,
+    registers::{
+        access::{PrincipalRow, within_unit},
+        decision::Decision,
+        equipment::{DEVICES, DeviceRow},
+        unit::{self, UNITS},
+    },
+};
+
+/// The moves in a device's register, oldest first, so that no seal has to read years of dockings.
+const MOVES: Subtable<DeviceId, Vec<Move>> = Subtable::new(Number::DeviceMoves, "device_moves");
+
+#[derive(Clone, Debug, minicbor::Encode, minicbor::Decode)]
+pub(crate) struct Move {
+    #[n(0)]
+    from: UnitId,
+    #[n(1)]
+    at: UnixMillis,
+    #[n(2)]
+    seq: RecordSeq,
+}
+
+/// A registered camera with all the units that it has had.
+#[derive(Clone, Debug)]
+pub(crate) struct Camera {
+    unit: UnitId,
+    moves: Vec<Move>,
+}
+
+impl Camera {
+    /// None for anything but a registered camera, and before rules version 6.
+    pub(crate) fn read(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Option<Self>, RowError> {
+        registered(rows, id)?.map(|row| Ok(Self { unit: row.unit, moves: moves(rows, id)? })).transpose()
+    }
+
+    /// As it was before this record. No later move concerns what was sealed then, whatever the camera's clock said.
+    pub(crate) fn before(mut self, seq: RecordSeq) -> Self {
+        while let Some(later) = self.moves.pop_if(|last| last.seq > seq) {
+            self.unit = later.from;
+        }
+        self
+    }
+
+    pub(crate) const fn has_moved(&self) -> bool {
+        !self.moves.is_empty()
+    }
+
+    pub(crate) fn units(&self) -> impl Iterator<Item = &UnitId> {
+        self.moves.iter().map(|one| &one.from).chain([&self.unit])
+    }
+
+    /// Its unit at a time. A merger rewrites no device, so a unit that had ended by then stands for its successor.
+    pub(crate) fn unit_at(&self, rows: &(impl Rows + ?Sized), at: UnixMillis) -> Result<UnitId, RowError> {
+        let named = self.moves.iter().find(|one| at < one.at).map_or(&self.unit, |one| &one.from);
+        let ended = unit::ends(rows, named)?.into_iter().rfind(|end| end.at <= at);
+        Ok(ended.and_then(|end| end.successors.into_iter().next()).unwrap_or_else(|| named.clone()))
+    }
+}
+
+/// Refuses a sender who has nothing to do with this footage (`OUTSIDE_UNIT`). A station serves every registered camera.
+/// People serve those of their unit, also for what a camera recorded before it came to them.
+pub fn check_serves(rows: &(impl Rows + ?Sized), sender: &PrincipalRow, about: &Description) -> Result<(), Stop> {
+    match within_unit(sender, &about.unit) {
+        Err(refusal) if !serves(rows, sender, &about.device)? => Err(refusal.into()),
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+/// Whether this is a registered camera, and the sender a station or somebody of its unit.
+pub fn serves(rows: &(impl Rows + ?Sized), sender: &PrincipalRow, id: &DeviceId) -> Result<bool, RowError> {
+    Ok(registered(rows, id)?.is_some_and(|row| sender.roles.contains(&Role::Station) || sender.covers(&row.unit)))
+}
+
+/// Gives a device to another unit, under the record that is appended next.
+pub(crate) fn change(
+    decision: &mut Decision<'_>,
+    mut row: DeviceRow,
+    to: &UnitId,
+    by: Option<PrincipalId>,
+) -> Result<(), RowError> {
+    let from = std::mem::replace(&mut row.unit, to.clone());
+    if decision.rules.files_by_register() {
+        let mut moves = moves(&*decision.rows, &row.id)?;
+        moves.push(Move { from: from.clone(), at: decision.wall, seq: decision.next_seq() });
+        MOVES.write(decision.rows, row.id.clone(), &moves);
+    }
+    DEVICES.write(decision.rows, &row.id, &row);
+    let mut custody = device::custody(decision.rows, &row.id)?;
+    device::enter(decision, &row.id, &mut custody, by, What::UnitMoved(from, to.clone()));
+    device::write(decision.rows, &row.id, &custody);
+    Ok(())
+}
+
+/// Stores the moves of a camera at its first seal, so that they are searched for only once.
+pub(crate) fn remember(rows: &mut dyn Rows, id: &DeviceId) -> Result<(), RowError> {
+    if MOVES.read(rows, id.clone())?.is_none()
+        && let Some(camera) = Camera::read(rows, id)?
+    {
+        MOVES.write(rows, id.clone(), &camera.moves);
+    }
+    Ok(())
+}
+
+pub(crate) fn moves(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Vec<Move>, RowError> {
+    if let Some(moves) = MOVES.read(rows, id.clone())? {
+        return Ok(moves);
+    }
+    // Earlier rules moved a device only when its unit was split.
+    if scan::values(&UNITS, rows, &())?.iter().flat_map(|row| &row.ended).all(|end| end.successors.len() < 2) {
+        return Ok(Vec::new());
+    }
+    let moves = scan::values(&DEVICE_ENTRIES, rows, id)?.into_iter().filter_map(|entry| {
+        let What::UnitMoved(from, _) = entry.what else { return None };
+        Some(Move { from, at: entry.at, seq: entry.seq })
+    });
+    Ok(moves.collect())
+}
+
+fn registered(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Option<DeviceRow>, RowError> {
+    if !Rules::read(rows)?.files_by_register() {
+        return Ok(None);
+    }
+    Ok(DEVICES.read(rows, id)?.filter(|row| row.device_type.records()))
+}

@@ -1,0 +1,157 @@
+//! Whose footage it is: that of the unit which had the camera when the recording began, by the register.
+//!
+//! A recording whose time cannot be true counts from its arrival. A companion or a derived item is where its film is.
+//! The sender's word counts only where the register has none.
+
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use strongroom_types::{
+    DeviceId, ItemId, PrincipalId, UnitId, UnixMillis,
+    media_facts::Source,
+    rows::{RowError, Rows},
+    time::DAY_MS,
+};
+
+use crate::{
+    field::{
+        activity,
+        device::{DEVICE_ENTRIES, row::What, units::Camera},
+        unassigned, undated,
+    },
+    item::{Description, ITEMS, ItemRow, companion, derived, trace},
+    registers::unit,
+};
+
+/// The finding of a recording whose camera has had several units, and whose time does not tell which.
+pub(crate) const UNCERTAIN: &str = "UNIT_UNCERTAIN";
+
+/// Judges stored items against one state, and reads each camera once.
+#[derive(Default)]
+pub struct Owners(RefCell<BTreeMap<DeviceId, Option<Camera>>>);
+
+/// The unit of an original that arrives now. None where the register does not tell.
+pub(crate) fn of_new(
+    rows: &dyn Rows,
+    about: &Description,
+    sender: &PrincipalId,
+    now: UnixMillis,
+) -> Result<Option<UnitId>, RowError> {
+    let Some(camera) = Camera::read(rows, &about.device)? else { return Ok(None) };
+    if about.is_companion() {
+        for film in derived::recording_of(about).into_iter().chain(companion::namesakes(rows, about)?) {
+            if let Some(film) = ITEMS.read(rows, &film)?.filter(|film| film.description.device == about.device) {
+                return Ok(Some(film.description.unit));
+            }
+        }
+    }
+    // Most cameras have only ever had one unit, and finding the true time reads many dockings.
+    let today = camera.unit_at(rows, now)?;
+    if !about.is_taken_over() && camera.units().all(|unit| *unit == today) {
+        return Ok(Some(today));
+    }
+    by_time(rows, &camera, about, started(rows, about, sender, now)?, now)
+}
+
+/// Whether an original that arrives now gets the finding [`UNCERTAIN`].
+pub(crate) fn is_uncertain(
+    rows: &dyn Rows,
+    about: &Description,
+    sender: &PrincipalId,
+    now: UnixMillis,
+) -> Result<bool, RowError> {
+    let has_moved = Camera::read(rows, &about.device)?.is_some_and(|camera| camera.has_moved());
+    if !has_moved || about.is_companion() || about.is_taken_over() {
+        return Ok(false);
+    }
+    // A clock that falls back to its factory date shows a time before the camera was registered.
+    let earliest = registered_at(rows, &about.device)?.plus_ms(-DAY_MS);
+    Ok(about.facts.as_ref().is_some_and(|facts| facts.start_source == Source::Unknown)
+        || started(rows, about, sender, now)?.is_none_or(|at| at < earliest))
+}
+
+impl Owners {
+    /// The unit that a stored item belongs to, if it is filed under another.
+    pub fn misfiled(&self, rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Option<UnitId>, RowError> {
+        let (about, mut units) = (&item.description, Vec::new());
+        let camera = self.camera(rows, &about.device, item)?;
+        if camera.is_none() && about.derived.is_none() {
+            return Ok(None);
+        }
+        for whole in derived::wholes(rows, id, &trace::Counted { item: item.clone(), gone: None })? {
+            units.extend(ITEMS.read(rows, &whole)?.map(|whole| whole.description.unit));
+        }
+        if let Some(camera) = camera.filter(|_| units.is_empty()) {
+            let started = unassigned::started(item, &activity::times(rows, id)?);
+            units.extend(by_time(rows, &camera, about, started, item.sealed_at)?);
+        }
+        for unit in &units {
+            if unit::same(rows, unit, &about.unit)? {
+                return Ok(None);
+            }
+        }
+        Ok(units.into_iter().next())
+    }
+
+    /// Every unit whose holds cover an item: those that it was filed under, and those that had its camera at any of the
+    /// times that it has shown. So misfiled footage is safe before anybody has found it.
+    pub(crate) fn ever(
+        &self,
+        rows: &(impl Rows + ?Sized),
+        item: &ItemRow,
+        times: &[UnixMillis],
+    ) -> Result<BTreeSet<UnitId>, RowError> {
+        let mut units: BTreeSet<_> = item.units().cloned().collect();
+        for device in item.filed_before.iter().chain([&item.description.device]) {
+            let Some(camera) = self.camera(rows, device, item)? else { continue };
+            if item.findings.iter().any(|finding| finding == UNCERTAIN) {
+                units.extend(camera.units().cloned());
+            }
+            for at in times {
+                units.extend(by_time(rows, &camera, &item.description, Some(*at), item.sealed_at)?);
+            }
+        }
+        Ok(units)
+    }
+
+    fn camera(&self, rows: &(impl Rows + ?Sized), id: &DeviceId, item: &ItemRow) -> Result<Option<Camera>, RowError> {
+        let mut known = self.0.borrow_mut();
+        if !known.contains_key(id) {
+            known.insert(id.clone(), Camera::read(rows, id)?);
+        }
+        Ok(known[id].clone().map(|camera| camera.before(item.seq)))
+    }
+}
+
+fn by_time(
+    rows: &(impl Rows + ?Sized),
+    camera: &Camera,
+    about: &Description,
+    started: Option<UnixMillis>,
+    came_at: UnixMillis,
+) -> Result<Option<UnitId>, RowError> {
+    // The register says nothing of a camera's life under another system.
+    if about.is_taken_over() && started < Some(registered_at(rows, &about.device)?) {
+        return Ok(None);
+    }
+    camera.unit_at(rows, started.map_or(came_at, |at| at.min(came_at))).map(Some)
+}
+
+/// What [`unassigned::started`] will say of it once it is sealed.
+fn started(
+    rows: &dyn Rows,
+    about: &Description,
+    sender: &PrincipalId,
+    now: UnixMillis,
+) -> Result<Option<UnixMillis>, RowError> {
+    let at = activity::times_at_seal(rows, about)?.corrected(about.recorded_start);
+    Ok((unassigned::is_plausible(at, now) && undated::of(rows, about, sender, now)?.is_none()).then_some(at))
+}
+
+/// Early clusters registered devices without an entry.
+fn registered_at(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<UnixMillis, RowError> {
+    let first = DEVICE_ENTRIES.read(rows, &(id.clone(), 0))?;
+    Ok(first.filter(|entry| entry.what == What::Registered).map_or(UnixMillis(0), |entry| entry.at))
+}

@@ -1,0 +1,43 @@
+//! Footage that is filed under the wrong unit. The rules are in `custody::field::owner` and `custody::ingest::refiling`.
+
+use strongroom_custody::{
+    Answer,
+    base::rules::Rules,
+    field::{activity, owner::Owners},
+    ingest::refiling,
+    item::{self, ITEMS_BY_UNIT},
+};
+use strongroom_proto::catalog::*;
+
+use super::prelude::*;
+
+pub(super) async fn sign(caller: Caller, asked: RefileItemsRequest) -> Result<RefileItemsResponse, Stop> {
+    let to = convert::parsed("to_unit_id", &asked.to_unit_id)?;
+    let items = asked.item_ids.iter().map(|id| convert::fixed("item_ids", id)).collect::<Result<_, _>>()?;
+    match caller.submit(RefileItems { to, items, reason: asked.reason }).await? {
+        Answer::Signed(seq, refiled) => Ok(RefileItemsResponse { record_seq: seq.0, refiled }),
+        other => Err(unexpected(&other)),
+    }
+}
+
+/// Both units see an entry, so it has nothing that people wrote about the item.
+pub(super) fn list(look: &ReadContext<'_>, asked: ListMisfiledRequest) -> Result<ListMisfiledResponse, Stop> {
+    let (rows, now, owners) = (look.rows, look.now()?, Owners::default());
+    // An empty list would say that nothing is misfiled.
+    strongroom_machine::rules::refuse_newer(Rules::read(rows)?.0, 6)?;
+    let page = Page::of(asked.page_size, &asked.page_token);
+    let (items, next_page_token) = page.fill(rows, &ITEMS_BY_UNIT, &(), |_, id| {
+        let row = item::sealed(rows, id)?;
+        let is_shown = |to: &UnitId| look.principal.covers(to) || look.principal.covers(&row.description.unit);
+        let Some(to) = owners.misfiled(rows, id, &row)?.filter(is_shown) else { return Ok(None) };
+        Ok(Some(MisfiledItem {
+            item_id: id.into(),
+            device_id: row.description.device.to_string(),
+            recorded_start_unix_ms: activity::times(rows, id)?.corrected(row.description.recorded_start).0,
+            unit_id: row.description.unit.to_string(),
+            to_unit_id: to.to_string(),
+            signed_by: text(refiling::begun(rows, id, &to, now)?.map(|first| first.by)),
+        }))
+    })?;
+    Ok(ListMisfiledResponse { items, next_page_token })
+}
