@@ -11,6 +11,7 @@ use strongroom_types::{Message, msg};
 use crate::board::{Phase, Progress, Shared};
 use crate::card::{Card, NO_EXFAT, Plug};
 use crate::docking::{Docking, Source};
+use crate::roster::Claims;
 use crate::service::Service;
 use crate::{lock, plan, reading, spawn};
 
@@ -68,7 +69,11 @@ fn dock(service: &Arc<Service>, bay: String, card: Card, progress: Shared) {
                 || (asking == plan::Asking::Cluster && service.link.is_online() && is_sealed())
         })
     };
-    let plan = plan::of_known_card(&card.root, &card.note.usb_ids, &service.config.models, &was_taken);
+    let claims =
+        Claims { unlocked: card.note.unlocked.clone(), serials: card.note.serials.clone(), ..Claims::default() };
+    let is_registered = service.link.roster().is_some_and(|roster| roster.camera(&claims).is_registered);
+    let plugged = plan::Plugged { usb_ids: &card.note.usb_ids, is_registered };
+    let plan = plan::of_known_card(&card.root, plugged, &service.config.models, &was_taken);
     if plan.is_foreign {
         return refuse(if card.is_present() { Trouble::Foreign } else { Trouble::Unplugged }, Message::none());
     }

@@ -39,6 +39,8 @@ pub(crate) struct Link {
     /// By time. Each says whether its card is still being worked on.
     dockings: Mutex<BTreeMap<(UnixMillis, Id), (DockingRow, bool)>>,
     entering: tokio::sync::Mutex<()>,
+    /// When the last finished call for the roster began.
+    refreshed: tokio::sync::Mutex<Option<Instant>>,
     read_backs: Semaphore,
 }
 
@@ -103,6 +105,7 @@ impl Link {
             contact: Mutex::new(Contact { roster, ..Contact::default() }),
             dockings: Mutex::new(dockings),
             entering: tokio::sync::Mutex::default(),
+            refreshed: tokio::sync::Mutex::default(),
             read_backs: Semaphore::new(READ_BACKS_MAX),
         })
     }
@@ -130,7 +133,15 @@ impl Link {
 
     /// Asks for the roster, and so finds out whether the cluster is there.
     pub(crate) async fn refresh(&self) {
+        // A city's roster has several pages, so the cameras that are docked at the end of a shift share one call.
+        let wanted_at = Instant::now();
+        let mut refreshed = self.refreshed.lock().await;
+        if refreshed.is_some_and(|began| began > wanted_at) {
+            return;
+        }
+        let began = Instant::now();
         let fetched = self.fetch_roster().await;
+        *refreshed = Some(began);
         let mut contact = lock(&self.contact);
         if contact.is_online != fetched.is_ok() || contact.asked_at.is_none() {
             tracing::info!(

@@ -28,6 +28,14 @@ pub(crate) enum Asking {
     Cluster,
 }
 
+/// What is known of a device apart from its files.
+#[derive(Clone, Copy)]
+pub(crate) struct Plugged<'a> {
+    pub(crate) usb_ids: &'a [String],
+    /// Whether the register knows it as a camera. The names of files prove nothing, because copies have them too.
+    pub(crate) is_registered: bool,
+}
+
 /// A file to take.
 #[derive(Clone, Debug)]
 pub struct Planned {
@@ -60,13 +68,13 @@ pub struct Plan<'a> {
 /// with a few copies from a camera on it. No camera records a PDF, so that is a manual, and is not taken.
 #[must_use]
 pub fn of_card<'a>(root: &Path, usb_ids: &[String], models: &'a [Model]) -> Plan<'a> {
-    of_known_card(root, usb_ids, models, &|_, _| false)
+    of_known_card(root, Plugged { usb_ids, is_registered: false }, models, &|_, _| false)
 }
 
 /// Clearing leaves what fits no model, so that can become the majority. A file that `was_taken` before counts as the camera's.
 pub(crate) fn of_known_card<'a>(
     root: &Path,
-    usb_ids: &[String],
+    Plugged { usb_ids, is_registered }: Plugged<'_>,
     models: &'a [Model],
     was_taken: &dyn Fn(&FoundFile, Asking) -> bool,
 ) -> Plan<'a> {
@@ -88,7 +96,7 @@ pub(crate) fn of_known_card<'a>(
     let fitting = |model: &Model| recordings.iter().filter(|file| model.read(&file.within).is_some()).count();
     let admitted = models.iter().filter(|model| model.admits(usb_ids));
     let best = admitted.rev().map(|model| (fitting(model), model)).max_by_key(|(count, _)| *count);
-    // A USB id that a model names tells a camera, however much else lies on its card.
+    // The register, or a USB id that a model names, tells a camera, however much else lies on its card.
     let is_enough = |(fitting, model): &(usize, &Model)| {
         let others = recordings.iter().filter(|file| model.read(&file.within).is_none());
         let (lacking, mut strangers) = ((recordings.len() / 2 + 1).saturating_sub(*fitting), 0);
@@ -98,7 +106,8 @@ pub(crate) fn of_known_card<'a>(
             strangers = if *was_taken { 0 } else { strangers + 1 };
             strangers < STRANGERS_MAX
         });
-        (*fitting > 0 && usb_ids.iter().any(|id| model.has_usb_id(id)))
+        (is_registered && !recordings.is_empty())
+            || (*fitting > 0 && usb_ids.iter().any(|id| model.has_usb_id(id)))
             || taken.filter(|was_taken| *was_taken).take(lacking).count() == lacking
     };
     let model = best.filter(|best| count <= FILES_MAX && is_enough(best)).map(|(_, model)| model);
@@ -264,6 +273,17 @@ mod tests {
         ] {
             let plan = of_card(card(names).path(), &[], &models);
             assert_eq!((plan.is_foreign, plan.files.len()), (is_foreign, taken), "{names:?}");
+        }
+    }
+
+    #[test]
+    fn a_registered_camera_is_taken_whatever_most_of_its_files_are_called() {
+        let (models, plugged) = (model::built_in(), Plugged { usb_ids: &[], is_registered: true });
+        for (names, clearable) in [(&["@080000_1.amr", "A/1.amr", "A/2.amr"][..], 1), (&["A/1.amr"], 0)] {
+            let card = card(names);
+            assert!(of_card(card.path(), &[], &models).is_foreign);
+            let files = of_known_card(card.path(), plugged, &models, &|_, _| false).files;
+            assert_eq!((files.len(), files.iter().filter(|file| file.is_clearable).count()), (names.len(), clearable));
         }
     }
 

@@ -1,4 +1,4 @@
-//! Which camera it is: what a camera says of itself, against the unit's register.
+//! Which camera it is: what a camera says of itself, against the agency's register.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,7 @@ pub(crate) struct Claims {
     pub(crate) registered_as: Option<String>,
 }
 
-/// The unit's devices, as the cluster told them last.
+/// The agency's cameras, as the cluster told them last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub(crate) struct Roster {
     #[n(0)]

@@ -111,3 +111,23 @@ fn a_sealed_camera_of_another_unit_is_refused_and_an_unknown_one_is_not_cleared(
     let items = rows(&cluster, "item list");
     assert_eq!((items.len(), &items[0]["device"], &items[0]["quarantined"]), (1, &"D9".into(), &true.into()));
 }
+
+#[test]
+fn a_registered_camera_of_another_unit_is_taken_and_cleared_whatever_else_is_on_its_card() {
+    let cluster = cluster();
+    for line in
+        ["unit add U2 --name 二中队 --profile dev", "device add D2 --unit U2 --type bwc", "device numbers D2 SN2"]
+    {
+        say(&cluster, line);
+    }
+    let (mut dock, card) = (Dock::new(&cluster, "s", 1, ""), cluster.path("card"));
+    for (seed, path) in [(1, name(1).replace("D1", "D2")), (2, "NOTE/1.WAV".to_owned()), (3, "NOTE/2.WAV".to_owned())] {
+        put(&card.join(path), &sound(1, seed));
+    }
+    put(&dock.path("bays/1.json"), br#"{"serials": ["SN2"]}"#);
+    dock.plug(1, &card);
+    dock.start();
+    wait_for("the clearing", || dock.status()["bays"][0]["deleted"] == 1);
+    let items = rows(&cluster, "item list");
+    assert!(items.len() == 3 && items.iter().all(|item| item["unit"] == "U2" && item["device"] == "D2"), "{items:?}");
+}
