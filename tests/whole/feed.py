@@ -102,7 +102,7 @@ class Feed:
 
     def check_merger(self, whole):
         world = self.world
-        merger = world.must("security", "unit merge U1 --into U2 --basis b").json["record"]
+        merger = world.must("security", "unit merge U1 U3 --into U2 --basis b").json["record"]
         world.must("head", f"unit approve {merger}")
         world.pass_days(8)
         eventually(lambda: not world.look("legal", "unit waiting"), "a merger takes effect")

@@ -19,6 +19,7 @@ import events
 import fire
 import matters
 import tagging
+import units
 from feed import Feed
 from model import Life
 from world import CHECKOUT, Broken, World, require, subcommands
@@ -138,6 +139,9 @@ def play(binary, script, keeps=False):
 
     try:
         world.start()
+        world.must("security", "unit add U3 --name v --profile dev")
+        if "move" in subcommands(binary, "device"):
+            in_world(units.play)
         each(partial(begin, script=script))
         for is_of_world, steps in itertools.groupby(script, lambda step: step[0] is None):
             steps = list(steps)

@@ -172,6 +172,7 @@ item search mp4
 item find 张三
 item count
 item due
+item misfiled
 item uploads
 ledger checkpoint
 ledger checkpoint --since checkpoint

@@ -326,6 +326,11 @@ def devices(office):
         unit-head: unit custodian U1 custodian
         unit-head: unit deputy U1 deputy --until {later}
     """)
+    (office.folder / "misfiled.mp4").write_bytes(os.urandom(3000))
+    office.play("""
+        station: ingest misfiled.mp4 --device D-late --unit U1 --receipts receipts
+        custodian: device add D-late --unit U2 --type bwc
+    """)
     stamp = re.sub(r"\D", "", office.time(-60))
     for number in ("D1", "unknown"):
         card = office.folder / f"card-{number}"

@@ -215,17 +215,17 @@ class World:
 class Station:
     """Station `a` clears cards and watches a share, and `b` does neither. A folder that is moved to a bay is docked."""
 
-    def __init__(self, world, name):
-        self.world, self.name, self.folder = world, name, world.folder / name
+    def __init__(self, world, name, unit="U1"):
+        self.world, self.name, self.folder, self.unit = world, name, world.folder / name, unit
         self.process, self.is_online, self.disk, self.holder, self.former_holders = None, True, 0, None, []
 
     def found(self):
         """Sets it up under a new name."""
         self.identity = f"{self.name}{self.disk}"
-        self.world.add_principal(self.identity, "--role station --unit U1")
+        self.world.add_principal(self.identity, f"--role station --unit {self.unit}")
         (self.folder / "bays").mkdir(parents=True, exist_ok=True)
         (self.folder / "share").mkdir(exist_ok=True)
-        settings = 'unit = "U1"\nstate = "state"\nmounts = "bays"\nwall = "127.0.0.1:0"\n'
+        settings = f'unit = "{self.unit}"\nstate = "state"\nmounts = "bays"\nwall = "127.0.0.1:0"\n'
         settings += f'spool-max = "{SPOOL_BYTES >> 20}MiB"\n'
         if self.name == "a":
             settings += 'clear = ["dcim"]\n[[folder]]\nname = "share"\npath = "share"\nscan = "1s"\nsettle = "1s"\n'
