@@ -10,7 +10,7 @@ use crate::{
         step::Stop,
     },
     item::{
-        bytes::{CAUGHT_UP, CaughtUp},
+        bytes::{CAUGHT_UP, CaughtUp, FILLED, Filled},
         index::{INDEXED, Indexed},
     },
     organisation::{
@@ -58,6 +58,9 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
         CAUGHT_UP.write(decision.rows, &(), &CaughtUp::All);
         crate::pending::FILED.write(decision.rows, &(), &crate::pending::Filed::ALL);
         crate::starts::FILED.write(decision.rows, &(), &Indexed::All);
+    }
+    if decision.rules.protects_recordings() {
+        FILLED.write(decision.rows, (), &Filled::All);
     }
     let start = ClockRow { t: command.cluster.created_at, wall: command.cluster.created_at, ..ClockRow::default() };
     CLOCK.write(decision.rows, &(), &start);
