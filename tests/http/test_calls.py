@@ -9,6 +9,7 @@ import base64
 import contextlib
 import hashlib
 import http.client
+import json
 import os
 import socket
 import subprocess
@@ -297,6 +298,46 @@ def test_a_decision_needs_its_signature(trial):
     for headers in [{}, {"strongroom-assent-bin": b64(bytes(80))}, {"strongroom-assent-bin": "no base64"}]:
         answer = trial.post("approver", "ApproveRequest", keyed(requestId=request), headers=headers)
         assert refusal(answer) == (403, "ASSENT_MISSING")
+
+
+def text_to_sign(trial, who, call, body):
+    return trial.post(who, "ShowDecisionText", {"call": trial.paths[call], "requestJson": json.dumps(body)})
+
+
+def signed(trial, who, text, unix_ms):
+    command = ["openssl", "sha256", "-sign", trial.identity(who)[1]]
+    signature = subprocess.run(command, input=text.encode(), capture_output=True, check=True).stdout
+    return {"strongroom-assent-bin": b64(int(unix_ms).to_bytes(8, "big") + signature)}
+
+
+def test_the_text_to_sign_goes_to_whoever_may_decide_and_decides_nothing(trial):
+    item = Original(trial, 10).store()
+    request = trial.call("legal", "SubmitRequest", item.asking())["request"]
+    approval = keyed(requestId=request["requestId"])
+    shown = text_to_sign(trial, "approver", "ApproveRequest", approval).json()
+    text, at = shown["text"], shown["signedUnixMs"]
+    assert text.endswith(f"requester legal\nasks-for copy\nitem {item.hex}\nfield reason review\n")
+    assert trial.call("legal", "ShowRequest", {"requestId": request["requestId"]})["request"]["state"] == request["state"]
+    for who in ["legal", "recorder", "ops"]:
+        wrongly_signed = trial.post(who, "ApproveRequest", approval, headers=signed(trial, who, "", at))
+        for answer in [text_to_sign(trial, who, "ApproveRequest", approval), wrongly_signed]:
+            assert answer.status_code != 200 and item.hex not in answer.text
+    assert refusal(text_to_sign(trial, "legal", "SubmitRequest", item.asking())) == (400, "INVALID_ARGUMENT")
+
+    wrong = trial.post("approver", "ApproveRequest", approval, headers=signed(trial, "approver", text.strip(), at))
+    assert refusal(wrong) == (403, "ASSENT_MISSING")
+    assert text.replace("\n", "\\n") in wrong.json()["remedy"]
+    assert hashlib.sha256(text.encode()).hexdigest() in wrong.json()["remedy"]
+    trial.call("approver", "ApproveRequest", approval, headers=signed(trial, "approver", text, at))
+    assert text_to_sign(trial, "approver", "ApproveRequest", approval).json()["text"] == ""
+
+
+def test_an_id_in_hex_means_the_same_as_in_base64(trial):
+    item = Original(trial, 10).store()
+    assert trial.call("legal", "ShowItem", {"itemId": item.hex})["item"]["itemId"] == item.id
+    asked = trial.call("legal", "SubmitRequest", item.asking() | {"itemIds": [item.hex.upper()]})
+    assert asked["request"]["itemIds"] == [item.id]
+    assert refusal(trial.post("legal", "ShowItem", {"itemId": "z" * 32})) == (400, "INVALID_ARGUMENT")
 
 
 def test_http_leaves_the_records_that_grpc_leaves(trial):

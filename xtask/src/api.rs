@@ -29,8 +29,10 @@ A profile can narrow these roles, and never widen them.
 const SIGNED: &str = "
 ## Signed lines
 
-These calls sign fields of their request, a line for each value. A flag that is set has the value `yes`.
-[`signed_decision.rs`](../../crates/types/src/signed_decision.rs) has the lines of the other signed calls.
+`ShowDecisionText` [gives the text to sign](../use/http.md#request-and-approve) for every signed call. Check it before you sign.
+
+The calls below sign fields of their request, a line for each value. A flag that is set has the value `yes`.
+The other signed calls add what is being decided, such as the items of a request.
 
 | call | act | lines, in order (field) |
 |---|---|---|

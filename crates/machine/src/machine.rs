@@ -7,6 +7,7 @@ mod facts;
 mod follow_up;
 mod nodes;
 mod plans;
+mod rehearsal;
 mod sources;
 
 use minicbor::bytes::ByteVec;
@@ -52,6 +53,7 @@ use follow_up::follow_up;
 pub use follow_up::{change_machine, machine_time};
 use nodes::{decide_topology, is_recorded, node_says};
 pub use plans::apply_plan;
+pub use rehearsal::Rehearsal;
 
 /// Outcomes by caller and idempotency key.
 const OUTCOMES: Table<(KeyHash, IdempotencyKey), OutcomeRow> = Table::new(170, "outcomes");

@@ -1,6 +1,8 @@
 //! Shared code of the client handlers: identifying the caller and their signature, authorized reads, submitting
 //! commands under the caller's key, and answering.
 
+mod signing;
+
 use std::{net::IpAddr, sync::Arc};
 
 use futures::future::BoxFuture;
@@ -68,6 +70,7 @@ pub(crate) struct Caller {
     assent: Option<Signature>,
     /// Identifies a retry of the call; `None` if the call changes nothing.
     idempotency: Option<Idempotency>,
+    intercepted: Option<signing::Intercepted>,
 }
 
 /// A consistent snapshot of the rows, and the principal who is authorized to read it.
@@ -122,10 +125,14 @@ impl Edge {
     ) -> Result<Response<T>, Status> {
         let (mut caller, mut asked) = self.called(request).await?;
         caller.idempotency = idempotency_of(&mut asked).map_err(|refusal| status_of(&refusal))?;
-        handler(caller, asked).await.map(Response::new).map_err(|stop| self.refused_with_spelling(stop))
+        let is_counted = caller.intercepted.is_none();
+        handler(caller, asked).await.map(Response::new).map_err(|stop| self.refused_with_spelling(stop, is_counted))
     }
 
-    fn refused_with_spelling(&self, stop: Stop) -> Status {
+    fn refused_with_spelling(&self, stop: Stop, is_counted: bool) -> Status {
+        if !is_counted {
+            return status::from_refusal(&refusal_of(stop));
+        }
         match self.catalog().read_here() {
             Ok(rows) => status_of(&names::with_spelling(&*rows, refusal_of(stop))),
             Err(_) => refused(stop),
@@ -154,7 +161,14 @@ impl Edge {
                 Some(assertion) => self.asserted(assertion).await.map_err(refused)?,
                 None => sent(DECISION_HEADER).and_then(|bytes| signature_of(&identity.public_key, &bytes)),
             };
-            Ok(Caller { edge: self.clone(), key, source, assent, idempotency: None })
+            Ok(Caller {
+                edge: self.clone(),
+                key,
+                source,
+                assent,
+                idempotency: None,
+                intercepted: extensions.get().cloned(),
+            })
         })
     }
 
@@ -321,9 +335,13 @@ impl Caller {
     fn commit(&self, command: custody::Command) -> BoxFuture<'_, Result<custody::Answer, Stop>> {
         Box::pin(async move {
             let idempotency = Idempotency { assent: self.assent.clone(), ..self.idempotency()? };
-            match self.edge.catalog().submit(self.actor(), command.into(), Some(idempotency)).await? {
-                Answer::Custody(given) => Ok(given),
-                other => Err(unexpected(&other)),
+            self.intercept(&command)?;
+            let signed = self.assent.as_ref().filter(|signature| signature.passkey.is_none()).map(|_| command.clone());
+            match (self.edge.catalog().submit(self.actor(), command.into(), Some(idempotency)).await, signed) {
+                (Ok(Answer::Custody(given)), _) => Ok(given),
+                (Ok(other), _) => Err(unexpected(&other)),
+                (Err(refusal), Some(command)) => Err(self.with_expected_text(&command, refusal).await.into()),
+                (Err(refusal), None) => Err(refusal.into()),
             }
         })
     }
@@ -348,6 +366,7 @@ impl Caller {
     /// command gets a local dry run first, and a refusal is only counted: otherwise anybody who reaches a console could
     /// fill the ledger.
     pub(crate) async fn record_for_stranger(mut self, command: custody::Command) -> Result<u64, Stop> {
+        self.intercept(&command)?;
         // All anonymous users call as the console, and a retry is answered without checking its signature. So the
         // request digest includes the signature: somebody who has only seen the page cannot get the signer's answer.
         let mut idempotency = self.idempotency()?;

@@ -77,7 +77,8 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
     let node = Arc::clone(&edge.node);
     let router = router.layer(middleware::from_fn_with_state(edge.clone(), unknown::guard));
     let json = JsonApi { edge, grpc: router.clone() };
-    let router = router.layer(middleware::from_fn_with_state(json, json_api::serve));
+    let router =
+        router.layer(middleware::from_fn_with_state(json.clone(), json_api::serve)).layer(axum::Extension(json));
     let router = router.layer(middleware::map_response(move |response| {
         let answer = marked(&node, response);
         async move { answer }

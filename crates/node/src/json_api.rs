@@ -6,6 +6,7 @@
 mod calls;
 mod error;
 mod footage;
+mod hex_ids;
 mod openapi;
 mod page;
 

@@ -59,6 +59,14 @@ service! { identity_service_server::IdentityService, caller, asked;
         caller.look(Act::PasskeyList, convert::optional_parsed("principal_id", &asked.principal_id)?, passkeys).await?
     };
     list_assents(ListAssentsRequest) => caller.look(Act::AssentList, asked, assents).await?;
+    {
+        async fn show_decision_text(
+            &self,
+            request: tonic::Request<ShowDecisionTextRequest>,
+        ) -> Result<tonic::Response<ShowDecisionTextResponse>, tonic::Status> {
+            self.decision_text(request).await
+        }
+    }
 }
 
 fn who(look: &ReadContext<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {

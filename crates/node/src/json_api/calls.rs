@@ -5,14 +5,14 @@ use std::convert::Infallible;
 
 use axum::{
     body::Body,
-    http::{StatusCode, header, request::Parts},
+    http::{Extensions, HeaderMap, StatusCode, header, request::Parts},
     response::{IntoResponse as _, Response},
 };
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use prost::Message as _;
 use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions};
-use strongroom_proto::status::to_refusal;
+use strongroom_proto::{identity::show_decision_text_request::Request as Inner, status::to_refusal};
 use strongroom_types::{Message, Refusal, limits, msg};
 use tonic::Status;
 
@@ -30,14 +30,8 @@ enum Codec {
     Proto,
 }
 
-pub(super) async fn call(
-    api: &JsonApi,
-    head: &Parts,
-    (service, name): (&str, &str),
-    body: Pieces,
-) -> Result<Response, Error> {
-    let of_service = services().find(|known| known.full_name() == service);
-    let Some(method) = of_service.and_then(|service| service.methods().find(|method| method.name() == name)) else {
+pub(super) async fn call(api: &JsonApi, head: &Parts, names: (&str, &str), body: Pieces) -> Result<Response, Error> {
+    let Some(method) = method(names) else {
         // The guard refuses it, and records the attempt.
         if let Err(status) = api.call(head, head.uri.path(), stream::empty()).await {
             return Err(Refusal { remedy: msg!("hint-see-openapi"), ..to_refusal(&status) }.into());
@@ -63,6 +57,31 @@ pub(super) async fn call(
         unary(api, head, (&method, codec), body).await?.into()
     };
     Ok(([(header::CONTENT_TYPE, kind)], answer).into_response())
+}
+
+impl JsonApi {
+    /// Makes a call whose request came inside another, as the caller of that one.
+    pub(crate) async fn call_within(
+        &self,
+        outer: (HeaderMap, Extensions),
+        path: &str,
+        sent: Inner,
+    ) -> Result<(), Status> {
+        let (mut head, ()) = axum::http::Request::new(()).into_parts();
+        (head.headers, head.extensions) = outer;
+        let message = match sent {
+            Inner::RequestProto(message) => message,
+            Inner::RequestJson(text) => {
+                let method = path.trim_start_matches('/').split_once('/').and_then(method);
+                Codec::Json.decode(method.ok_or_else(|| Status::unimplemented(path))?.input(), text.into())?
+            }
+        };
+        self.call(&head, path, stream::iter([Ok(message)])).await?.message().await.map(drop)
+    }
+}
+
+fn method((service, name): (&str, &str)) -> Option<MethodDescriptor> {
+    services().find(|known| known.full_name() == service)?.methods().find(|method| method.name() == name)
 }
 
 async fn unary(
@@ -174,7 +193,7 @@ impl Codec {
                     (serde_json::Deserializer::from_slice(text), serde_path_to_error::Track::new());
                 let read =
                     DynamicMessage::deserialize(of, serde_path_to_error::Deserializer::new(&mut reader, &mut track));
-                read.and_then(|message| reader.end().map(|()| message)).map_err(|error| {
+                read.and_then(|message| reader.end().map(|()| super::hex_ids::read(message))).map_err(|error| {
                     let path = track.path().to_string();
                     unread(if [".", "?"].contains(&path.as_str()) { "body".to_owned() } else { path }, &error)
                 })?

@@ -6,7 +6,7 @@ use strongroom_proto::identity::{
     CloseLoginRequest, ConfirmPasskeyRequest, DisownAssentRequest, InvitePasskeyRequest, ListAccountsRequest,
     ListAssentsRequest, ListPasskeysRequest, ListPeopleRequest, OfferPasskeyRequest, OpenLoginRequest,
     OpenSsoLoginRequest, PlanSigningRequest, RegisterPasskeyRequest, RevokePasskeyRequest, SetConsolesRequest,
-    ShowConsolesRequest, ShowInvitationRequest, WhoAmIRequest,
+    ShowConsolesRequest, ShowDecisionTextRequest, ShowInvitationRequest, WhoAmIRequest,
 };
 use strongroom_proto::rpc::Call as _;
 
@@ -20,6 +20,7 @@ pub(crate) fn rows() -> Vec<Call> {
         row(ListPeopleRequest::PATH, Act::PeopleList, |_| ListPeopleRequest {}),
         row(ShowConsolesRequest::PATH, Act::ConsoleShow, |_| ShowConsolesRequest {}),
         row(PlanSigningRequest::PATH, Act::WhoAmI, |_| PlanSigningRequest::default()),
+        row(ShowDecisionTextRequest::PATH, Act::WhoAmI, |_| ShowDecisionTextRequest::default()),
         row(ListPasskeysRequest::PATH, Act::PasskeyList, |_| ListPasskeysRequest::default()),
         row(ListAssentsRequest::PATH, Act::AssentList, |_| ListAssentsRequest::default()),
         row(SetConsolesRequest::PATH, Act::ConsoleSet, |key| SetConsolesRequest {

@@ -1,0 +1,54 @@
+//! Tells a caller what to sign. A text can list items and quote a form, so only somebody who may decide gets it.
+
+use strongroom_custody::{
+    Actor, Command, Context,
+    apply::apply_with_ledger,
+    base::{
+        context::{Signature, Signed},
+        step::Stop,
+    },
+    signed_decision,
+};
+use strongroom_ledger::tree;
+use strongroom_types::{
+    DecisionText, IdempotencyKey, RecordSeq, UnixMillis,
+    rows::{Overlay, Rows},
+};
+
+use super::facts::filled_in;
+use crate::{
+    confined::{self, Panicked},
+    error::broken,
+};
+
+/// A decision that is about to be signed.
+pub struct Rehearsal {
+    pub actor: Actor,
+    pub key: IdempotencyKey,
+    pub signed_at: UnixMillis,
+    pub wall: UnixMillis,
+}
+
+impl Rehearsal {
+    /// Decides the command as if it were signed, and keeps nothing but its text. None if it takes no signature.
+    pub fn text(self, rows: &dyn Rows, command: &Command) -> Result<Option<DecisionText>, Stop> {
+        let signature =
+            Signature { public_key: Vec::new().into(), value: Vec::new().into(), at: self.signed_at, passkey: None };
+        let signed = Some(Signed { key: self.key, signature });
+        let context = Context { actor: self.actor, wall: self.wall, next_seq: RecordSeq(tree::size(rows)?), signed };
+        let tried = confined::run(&mut Overlay::new(rows), |rows| {
+            let filled = match filled_in(rows, &context.actor, command)? {
+                Ok(filled) => filled,
+                Err(refusal) => return Ok(Err(refusal)),
+            };
+            let command = filled.as_ref().unwrap_or(command);
+            let text = signed_decision::asked(&*rows, command)?;
+            // Only a passkey gets these through the rules, and their texts repeat what the caller sent.
+            if matches!(command, Command::OpenLogin(_) | Command::OfferPasskey(_)) {
+                return Ok(Ok(text));
+            }
+            Ok(apply_with_ledger(rows, &context, command, crate::removal::record)?.outcome.map(|_| text))
+        })?;
+        Ok(tried.map_err(|Panicked(error)| broken(std::io::Error::other(error)))??)
+    }
+}

@@ -1,0 +1,37 @@
+//! Accepts ids and digests in hex, as webhooks and the command line give them, where JSON has base64.
+//!
+//! Hex digits are valid base64, but of one and a half times the field's length. So no valid request changes its meaning.
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use prost_reflect::{DynamicMessage, Value};
+
+/// By how their names end, the fields that have one length in bytes.
+const FIXED: [(usize, &[&str]); 2] = [
+    (16, &["item_id", "item_ids", "session_id", "disk_id", "disk_ids", "cluster_id"]),
+    (32, &["sha256", "blake3", "key_hash"]),
+];
+
+pub(super) fn read(mut message: DynamicMessage) -> DynamicMessage {
+    in_message(&mut message);
+    message
+}
+
+fn in_message(message: &mut DynamicMessage) {
+    for (field, value) in message.fields_mut() {
+        let fixed = FIXED.iter().find(|(_, names)| names.iter().any(|name| field.name().ends_with(name)));
+        in_value(value, fixed.map(|(length, _)| *length));
+    }
+}
+
+fn in_value(value: &mut Value, length: Option<usize>) {
+    match value {
+        Value::Message(message) => in_message(message),
+        Value::List(values) => values.iter_mut().for_each(|value| in_value(value, length)),
+        Value::Bytes(bytes) if length.is_some_and(|length| 2 * bytes.len() == 3 * length) => {
+            if let Ok(meant) = hex::decode(BASE64_STANDARD.encode(&*bytes)) {
+                *bytes = meant.into();
+            }
+        }
+        _ => {}
+    }
+}
