@@ -60,7 +60,10 @@ impl Reading {
             match within(&attempts, stream.message()).await {
                 Ok(Some(message)) => {
                     self.stream = Some((endpoint, stream));
-                    return self.take(message).map(Some);
+                    if !message.data.is_empty() {
+                        return self.take(message).map(Some);
+                    }
+                    attempts = Attempts::new(STALL_TIMEOUT, 1);
                 }
                 Ok(None) => {
                     let early = broken::ended_early();
@@ -78,6 +81,7 @@ impl Reading {
             item_id: self.item.into(),
             offset_bytes: self.left.start,
             length_bytes: self.left.end - self.left.start,
+            with_progress: true,
         };
         Ok(rpc::listen(endpoint.channel.clone(), self.client.request(request)).await?.into_inner())
     }

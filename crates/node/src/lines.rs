@@ -141,5 +141,14 @@ fn uploaders_elsewhere(reports: &Reports, own: NodeId) -> HashMap<u32, u64> {
     counts
 }
 
+/// A stream that waits for the lines repeats its progress this often, so that its client keeps waiting too.
+pub(crate) const REASSURE_EVERY: std::time::Duration = std::time::Duration::from_secs(2);
+
+/// Whether something is true of the way to any peer.
+pub(crate) fn any(node: &Node, is_so: impl Fn(&strongroom_net::line::Line) -> bool) -> bool {
+    let peers = node.directory.others(node.id);
+    peers.iter().flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address)).any(|links| is_so(links.line()))
+}
+
 #[cfg(test)]
 mod tests;

@@ -281,6 +281,7 @@ async fn reads(cluster: &mut Cluster, node: usize, session: &Bytes, item: &Bytes
             item_id: item.clone(),
             offset_bytes: offset,
             length_bytes: length,
+            with_progress: false,
         };
         let mut pieces = archivist.read(read).await.expect("granted").into_inner();
         let mut bytes = Vec::new();
@@ -296,7 +297,7 @@ async fn reads(cluster: &mut Cluster, node: usize, session: &Bytes, item: &Bytes
 }
 
 async fn reads_nothing_without_a_session(cluster: &mut Cluster, session: &Bytes, item: &Bytes) {
-    let read = ReadRequest { session_id: session.clone(), item_id: item.clone(), offset_bytes: 0, length_bytes: 0 };
+    let read = ReadRequest { session_id: session.clone(), item_id: item.clone(), ..ReadRequest::default() };
     for (person, expected) in [("auditor", Reason::RoleNotAllowed), ("legal", Reason::OutsideGrant)] {
         let mut other = AccessServiceClient::new(cluster.channel(person, 0));
         let refused = other.read(read.clone()).await.expect_err("not theirs");

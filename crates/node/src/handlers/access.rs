@@ -10,12 +10,13 @@ use strongroom_custody::{
 };
 use strongroom_engine::Snapshot;
 use strongroom_proto::access::*;
+use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::prelude::*;
 use crate::{
     edge::refused,
-    metrics,
+    lines, metrics,
     streams::{Answers, until_stalled},
 };
 
@@ -135,6 +136,7 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
     };
     let stall = caller.edge.node.timing.of(READ_STALL);
     let pieces = caller.engine().read_range(ticket, asked.offset_bytes, asked.length_bytes)?;
+    let node = Arc::clone(&caller.edge.node);
     let pieces = pieces.then(move |piece| {
         let (caller, _slot) = (caller.clone(), &slot);
         async move {
@@ -145,7 +147,28 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
         }
     });
     let messages = pieces.flat_map(move |piece| in_messages(asked.offset_bytes, piece));
-    Ok(Box::pin(until_stalled(messages, stall)))
+    let is_moving = move |since| asked.with_progress && lines::any(&node, |line| line.has_moved_since(since));
+    Ok(Box::pin(until_stalled(with_progress(messages.boxed(), asked.offset_bytes, is_moving), stall)))
+}
+
+/// Fills the pauses of a read with empty messages for as long as shards move, so that its client keeps waiting.
+fn with_progress(
+    messages: Answers<ReadResponse>,
+    offset_bytes: u64,
+    is_moving: impl Fn(Instant) -> bool + Send,
+) -> impl Stream<Item = Result<ReadResponse, Status>> + Send {
+    stream::unfold((messages, offset_bytes, is_moving), |(mut messages, offset_bytes, is_moving)| async move {
+        let next = loop {
+            let since = Instant::now();
+            match tokio::time::timeout(lines::REASSURE_EVERY, messages.next()).await {
+                Ok(next) => break next?,
+                Err(_) if is_moving(since) => break Ok(ReadResponse { offset_bytes, data: Bytes::new() }),
+                Err(_) => {}
+            }
+        };
+        let sent_bytes = next.as_ref().map_or(0, |sent| sent.data.len() as u64);
+        Some((next, (messages, offset_bytes + sent_bytes, is_moving)))
+    })
 }
 
 fn sealed(rows: &Snapshot, item: ItemId) -> Result<ItemRow, Stop> {
@@ -225,6 +248,18 @@ fn in_messages(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_read_that_waits_says_so_only_while_shards_move() {
+        for (is_moving, expected) in [(true, &[(7, 0), (7, 1), (8, 0), (8, 1)][..]), (false, &[(7, 1), (8, 1)])] {
+            let late = stream::iter([7, 8]).then(|offset_bytes| async move {
+                tokio::time::sleep(lines::REASSURE_EVERY * 3 / 2).await;
+                Ok(ReadResponse { offset_bytes, data: Bytes::from("x") })
+            });
+            let sent = with_progress(late.boxed(), 7, |_| is_moving).map(|sent| sent.expect("data"));
+            assert_eq!(sent.map(|sent| (sent.offset_bytes, sent.data.len())).collect::<Vec<_>>().await, expected);
+        }
+    }
 
     #[tokio::test]
     async fn a_piece_is_cut_to_messages_that_follow_each_other_and_grow() {

@@ -115,7 +115,7 @@ pub(super) async fn read(api: &JsonApi, head: &Parts, session: &str, item: &str)
     let asked = Some(text(&head.headers, header::RANGE)).filter(|asked| !asked.is_empty());
     let range = web::range(asked, size);
     let (offset_bytes, length_bytes) = range.as_ref().map_or((size, 0), |range| (range.start, range.end - range.start));
-    let request = ReadRequest { session_id, item_id, offset_bytes, length_bytes }.encode_to_vec();
+    let request = ReadRequest { session_id, item_id, offset_bytes, length_bytes, with_progress: false }.encode_to_vec();
     let mut answers = api.call(head, ReadRequest::PATH, stream::iter([Ok(request.into())])).await?;
     let first = answers.message().await?;
     let Some(range) = range else {

@@ -117,5 +117,5 @@ pub(crate) fn whole(session: &Bytes, item: &Bytes) -> ReadRequest {
 }
 
 pub(crate) fn part(session: &Bytes, item: &Bytes, offset_bytes: u64, length_bytes: u64) -> ReadRequest {
-    ReadRequest { session_id: session.clone(), item_id: item.clone(), offset_bytes, length_bytes }
+    ReadRequest { session_id: session.clone(), item_id: item.clone(), offset_bytes, length_bytes, with_progress: false }
 }

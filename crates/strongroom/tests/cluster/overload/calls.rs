@@ -58,7 +58,8 @@ pub(crate) async fn read(
     item: &Bytes,
     offset_bytes: u64,
 ) -> Result<Streaming<ReadResponse>, Status> {
-    let wanted = ReadRequest { session_id: session.clone(), item_id: item.clone(), offset_bytes, length_bytes: 0 };
+    let wanted =
+        ReadRequest { session_id: session.clone(), item_id: item.clone(), offset_bytes, ..ReadRequest::default() };
     let mut client = AccessServiceClient::new(channel.clone());
     Ok(client.read(wanted).await?.into_inner())
 }
