@@ -439,7 +439,15 @@ impl Client {
             self.inner.settings.met_trial.store(true, Ordering::Relaxed);
         }
         if let Some(told) = headers.get(GATEWAYS_HEADER).and_then(|told| told.to_str().ok()) {
-            self.gateways().note_told(told);
+            let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
+            let mut gateways = self.gateways();
+            let is_first = gateways.has_to_ask();
+            gateways.note_told(told);
+            // Through another district's node, footage would cross the lines once more. Later turns have their reasons.
+            let current = self.preferred.load(Ordering::Relaxed);
+            if is_first && let Some(nearer) = gateways.nearer_than(current, &endpoints, self.now()) {
+                self.preferred.store(nearer, Ordering::Relaxed);
+            }
         }
         let told = headers.get(NODES_HEADER).and_then(|told| told.to_str().ok());
         if let (Some(met), Some(told)) = (&self.inner.settings.nodes, told.filter(|told| !told.is_empty())) {

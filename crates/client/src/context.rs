@@ -67,7 +67,7 @@ pub struct ContextFile {
     /// The name that nodes' certificates carry, where it is not the endpoint's host.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub server_name: Option<String>,
-    /// The district of this machine. Uploads go to its nodes while any of them answers.
+    /// The district of this machine. Its nodes are asked first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub district: Option<String>,
     /// Certificates and keys by name.
@@ -117,7 +117,7 @@ pub struct Context {
     pub policy: Option<PathBuf>,
     /// The name that nodes' certificates carry, where it is not the endpoint's host.
     pub server_name: Option<String>,
-    /// The district whose nodes uploads prefer.
+    /// The district whose nodes are asked first.
     pub district: Option<String>,
     default_identity: Option<String>,
     identities: BTreeMap<String, IdentityFiles>,

@@ -49,15 +49,25 @@ impl Gateways {
 
     /// The endpoint for the next upload; none where no node has named one.
     pub(crate) fn next_upload(&mut self, endpoints: &[String], now: UnixMillis) -> Option<usize> {
-        let told = self.told.as_deref()?.split(',').take(limits::NODES_TOLD_MAX).filter_map(|one| one.split_once(' '));
-        let known =
-            |(address, district)| Some((endpoints[..self.own_count].iter().position(|own| own == address)?, district));
-        let able: Vec<_> = told.filter(|(address, _)| !self.is_silent(address, now)).filter_map(known).collect();
-        let near: Vec<_> =
-            able.iter().copied().filter(|(_, district)| Some(*district) == self.district.as_deref()).collect();
-        let choice = if near.is_empty() { able } else { near };
+        let near = self.able(endpoints, now, self.district.as_deref());
+        let choice = if near.is_empty() { self.able(endpoints, now, None) } else { near };
         self.turn = self.turn.wrapping_add(1);
-        Some(choice[self.turn.checked_rem(choice.len())?].0)
+        Some(choice[self.turn.checked_rem(choice.len())?])
+    }
+
+    /// An endpoint of the own district to ask instead of `current`, if that is in another.
+    pub(crate) fn nearer_than(&self, current: usize, endpoints: &[String], now: UnixMillis) -> Option<usize> {
+        let near = self.able(endpoints, now, Some(self.district.as_deref()?));
+        near.first().copied().filter(|_| !near.contains(&current))
+    }
+
+    /// The context's endpoints that are in service, in one district or in all.
+    fn able(&self, endpoints: &[String], now: UnixMillis, district: Option<&str>) -> Vec<usize> {
+        let told = self.told.as_deref().unwrap_or_default().split(',').take(limits::NODES_TOLD_MAX);
+        told.filter_map(|one| one.split_once(' '))
+            .filter(|(address, at)| district.is_none_or(|wanted| wanted == *at) && !self.is_silent(address, now))
+            .filter_map(|(address, _)| endpoints[..self.own_count].iter().position(|own| own == address))
+            .collect()
     }
 
     pub(crate) fn note_told(&mut self, told: &str) {
@@ -109,6 +119,7 @@ mod tests {
         assert!(gateways.has_to_ask() && chosen(&mut gateways).is_empty());
         gateways.note_told("a:1 31,b:1 32,c:1 32,learnt:1 32");
         assert_eq!(chosen(&mut gateways), [1, 2].into());
+        assert_eq!([0, 2].map(|current| gateways.nearer_than(current, &endpoints, NOW)), [Some(1), None]);
         ["b:1", "c:1"].iter().for_each(|address| gateways.note_silence(address, NOW));
         assert_eq!(chosen(&mut gateways), [0].into(), "no node has named d");
         assert_eq!([NOW, NOW.plus_ms(SILENT_MS)].map(|now| gateways.first_heard(&endpoints, 1, now)), [3, 1]);
