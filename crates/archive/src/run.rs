@@ -30,6 +30,7 @@ use crate::{
     recover::Recoverer,
     site::{IDLE, Job, Share, Site, Stop},
     targets::Target,
+    targets::silence::unless_silent,
     verify::Verifier,
     voter::Voter,
 };
@@ -40,7 +41,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 /// A missing leader is usually transient, and the cluster's status shows it. After this long it is reported as this
 /// node's failure.
 const NO_LEADER_MAX: Duration = Duration::from_secs(180);
-/// Timeout for reading a chunk from one archive.
+/// The read of a chunk from one archive may stand still for this long.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a read may queue behind other reads.
 const TURN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -190,7 +191,7 @@ impl LastSource for Any {
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
         if let (Ok(_turn), Some(sites)) = (timeout(TURN_TIMEOUT, self.reads.acquire()).await, self.sites.upgrade()) {
             for site in &sites.current().await.sites {
-                if let Ok(Ok(sealed)) = timeout(READ_TIMEOUT, site.chunk(chunk)).await {
+                if let Some(Ok(sealed)) = unless_silent(READ_TIMEOUT, site.chunk(chunk)).await {
                     return Ok(sealed);
                 }
             }

@@ -4,6 +4,7 @@
 
 mod bucket;
 mod folder;
+pub(crate) mod silence;
 
 use std::{sync::Arc, time::Duration};
 
@@ -12,7 +13,7 @@ use bytes::{Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 use strongroom_types::{ArchiveSettings, Clock, Message, Reason, Refusal, UnixMillis, msg};
 
-/// Timeout for one call to a target.
+/// A call to a bucket may stand still for this long. A folder shows no progress, so its call may take this long.
 const SILENCE_MAX: Duration = Duration::from_secs(300);
 /// Objects in one listing.
 pub(crate) const LISTED_MAX: usize = 1_000_000;

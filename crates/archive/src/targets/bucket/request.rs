@@ -3,7 +3,7 @@
 //! The credentials are read for each request, so that they can be replaced while the node runs. No message holds a
 //! signed URL.
 
-use std::{sync::Arc, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::{Bytes, BytesMut};
@@ -17,9 +17,14 @@ use strongroom_types::{ArchiveSettings, Clock, Message, Refusal, msg};
 use zeroize::Zeroizing;
 
 use super::Elements;
-use crate::targets::{Object, SILENCE_MAX, cold, trouble};
+use crate::targets::{
+    Object, SILENCE_MAX, cold,
+    silence::{Progress, unless_silent},
+    trouble,
+};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const PIECE_BYTES: usize = 64 << 10;
 /// The backoff before each retry.
 const PAUSES: [Duration; 3] = [Duration::from_millis(200), Duration::from_secs(1), Duration::from_secs(4)];
 const SIGNED_SECONDS: u64 = 900;
@@ -110,8 +115,7 @@ impl Endpoint {
             return Err(Refusal::invalid(msg!("archive-place-invalid")));
         }
         let client = web::client_for(&bucket).await.map_err(|error| silent(&*error))?;
-        let client =
-            client.connect_timeout(CONNECT_TIMEOUT).timeout(SILENCE_MAX).build().map_err(|error| silent(&error))?;
+        let client = client.connect_timeout(CONNECT_TIMEOUT).build().map_err(|error| silent(&error))?;
         Ok(Self { client, bucket, prefix, settings: settings.clone(), clock })
     }
 
@@ -139,10 +143,15 @@ impl Endpoint {
     }
 
     async fn ask_once(&self, request: &Request, url: Url) -> Result<Answer, Refusal> {
+        let answer = unless_silent(SILENCE_MAX, self.exchange(request, url)).await;
+        answer.ok_or_else(|| silent(&io::Error::from(io::ErrorKind::TimedOut)))?
+    }
+
+    async fn exchange(&self, request: &Request, url: Url) -> Result<Answer, Refusal> {
         let method = request.method.to_str().parse().expect("a method has a name");
         let mut sending = self.client.request(method, url);
         if matches!(request.method, Method::Put | Method::Post) {
-            sending = sending.header("content-length", request.body.len()).body(request.body.clone());
+            sending = sending.header("content-length", request.body.len()).body(in_pieces(request.body.clone()));
         }
         for (name, value) in &request.headers {
             sending = sending.header(*name, value);
@@ -156,6 +165,7 @@ impl Endpoint {
                 return Err(unexpected());
             }
             body.extend_from_slice(&piece);
+            Progress::current().note();
         }
         let answer = Answer { status: response.status().as_u16(), headers: response.headers().clone(), body };
         // The completion of an upload can fail after its status was sent.
@@ -278,6 +288,19 @@ fn has_root_of_s3(text: &str) -> bool {
 
 pub(super) fn unexpected() -> Refusal {
     trouble(msg!("archive-answer-unexpected"), msg!("hint-archive-check-address"))
+}
+
+/// A body that notes progress whenever the connection takes a piece.
+fn in_pieces(body: Bytes) -> reqwest::Body {
+    if body.len() <= PIECE_BYTES {
+        return body.into();
+    }
+    let progress = Progress::current();
+    let pieces = (0..body.len()).step_by(PIECE_BYTES).map(move |start| {
+        progress.note();
+        io::Result::Ok(http_body::Frame::data(body.slice(start..body.len().min(start + PIECE_BYTES))))
+    });
+    reqwest::Body::wrap(http_body_util::StreamBody::new(futures::stream::iter(pieces)))
 }
 
 fn silent(error: &(dyn std::error::Error + 'static)) -> Refusal {
