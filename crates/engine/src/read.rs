@@ -5,10 +5,11 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, PoisonError},
+    time::Duration,
 };
 
 use bytes::{Bytes, BytesMut};
-use futures::{Stream, StreamExt, stream};
+use futures::{Stream, StreamExt, future::OptionFuture, stream};
 use sm3::{Digest, Sm3};
 use strongroom_codec::{
     chunker::chunk_count,
@@ -37,6 +38,7 @@ use strongroom_types::{
 use tokio::task::JoinSet;
 
 use crate::{
+    Snapshot,
     gather::Gathered,
     ingest::unexpected,
     system::{Engine, off_the_runtime},
@@ -44,6 +46,9 @@ use crate::{
 
 /// Chunks fetched ahead of the reader.
 const READ_AHEAD: usize = 2;
+/// How often, and for how long, to look whether this replica has applied a new session.
+const LOOK_EVERY: Duration = Duration::from_millis(2);
+const APPLIED_WITHIN: Duration = Duration::from_millis(300);
 
 /// A session that has begun.
 #[derive(Clone, Debug)]
@@ -156,7 +161,7 @@ impl Original {
 
 impl Engine {
     /// Begins a session; `registered` has the register fields that the person who hands out fills in. The record of it
-    /// is committed before this returns.
+    /// is committed, and applied on this node, before this returns.
     pub async fn begin(
         &self,
         actor: Actor,
@@ -170,11 +175,19 @@ impl Engine {
         let Answer::Custody(custody::Answer::SessionBegun(session, seq)) = answer else {
             return Err(unexpected(&answer));
         };
-        let rows = self.catalog.read().await?;
-        let row = custody::request::session::SESSIONS
-            .read(&*rows, &session)
-            .map_err(broken)?
-            .ok_or_else(|| Refusal::not_found(msg!("the-session", session)))?;
+        // This replica has the entry about now, and asking the leader would cross the lines four more times.
+        let row_in = |rows: Snapshot| session::SESSIONS.read(&*rows, &session).map_err(broken);
+        let applied = async {
+            while row_in(self.catalog.read_here()?)?.is_none() {
+                tokio::time::sleep(LOOK_EVERY).await;
+            }
+            self.catalog.read_here()
+        };
+        let rows = match tokio::time::timeout(APPLIED_WITHIN, applied).await {
+            Ok(rows) => rows?,
+            Err(_) => self.catalog.read().await?,
+        };
+        let row = row_in(rows)?.ok_or_else(|| Refusal::not_found(msg!("the-session", session)))?;
         Ok(Begun { session, seq, items: row.items })
     }
 
@@ -195,11 +208,15 @@ impl Engine {
 
     /// Mints a ticket for one item of a session that `reader` began.
     pub async fn open_item(&self, reader: KeyHash, session: SessionId, item: ItemId) -> Result<Ticket, Refusal> {
-        let rows = self.catalog.read().await?;
-        session::check_read(&*rows, &reader, session, item).map_err(refusal_of)?;
-        let original = Original::of(&*rows, item)?;
-        drop(rows);
-        let key = self.catalog.session_key(session, item).await?;
+        let check = |rows: &Snapshot| session::check_read(&**rows, &reader, session, item).map_err(refusal_of);
+        // Each of the two asks the leader. They do so at once only for a reader whom this replica would let in.
+        let early_key = check(&self.catalog.read_here()?).is_ok().then(|| self.catalog.session_key(session, item));
+        let (rows, key) = tokio::join!(self.catalog.read(), OptionFuture::from(early_key));
+        let original = rows.and_then(|rows| check(&rows).and_then(|_| Original::of(&*rows, item)))?;
+        let key = match key {
+            Some(key) => key?,
+            None => self.catalog.session_key(session, item).await?,
+        };
         let now = self.system.clock.boottime_ms();
         Ok(Ticket { reader, session, original, key, ends_at_ms: now + limits::TICKET_MS, rechecked_at_ms: now.into() })
     }

@@ -120,7 +120,7 @@ async fn begin_view(caller: Caller, asked: BeginViewRequest) -> Result<BeginView
         .engine()
         .begin(caller.actor(), under, asked.registered.into_iter().collect(), caller.idempotency()?)
         .await?;
-    let rows = caller.rows().await?;
+    let rows = caller.rows_here()?;
     let item = GrantedItem { receipt: receipt(&caller, &rows, item)?, ..described(item, sealed(&rows, item)?) };
     Ok(BeginViewResponse { session_id: begun.session.into(), item: Some(item), record_seq: begun.seq.0 })
 }
