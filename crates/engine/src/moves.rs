@@ -35,7 +35,7 @@ use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{
     gather::Addressed,
-    repair::{Busy, give_way},
+    repair::{Busy, give_way, until},
     system::Engine,
 };
 
@@ -60,8 +60,9 @@ const LISTED_AT_FIRST: usize = 8;
 pub struct Workplace {
     disks: Arc<dyn DiskKeeper>,
     is_busy: Box<Busy>,
-    lanes: Semaphore,
-    under_way: Semaphore,
+    /// One for background shards, and one for urgent ones, which must not wait behind those.
+    lanes: [Semaphore; 2],
+    under_way: [Semaphore; 2],
     /// When each disk last missed its deadline.
     hung: Mutex<BTreeMap<DiskId, Instant>>,
 }
@@ -73,8 +74,8 @@ impl Workplace {
         Self {
             disks,
             is_busy: Box::new(is_busy),
-            lanes: Semaphore::new(LANES),
-            under_way: Semaphore::new(UNDER_WAY_MAX),
+            lanes: [LANES; 2].map(Semaphore::new),
+            under_way: [UNDER_WAY_MAX; 2].map(Semaphore::new),
             hung: Mutex::default(),
         }
     }
@@ -363,25 +364,45 @@ impl Engine {
         chunk: StoredChunk,
         others: &Others,
     ) -> Result<Shard, MoveError> {
-        let _under_way = at.under_way.acquire().await.expect("it is never closed");
-        let lane = at.lanes.acquire().await.expect("the lanes are never closed");
-        let begun = Instant::now();
         // Asked for each shard, because a page can take hours, and another slot may be lost meanwhile.
-        let is_urgent =
-            moves::alive_slots(&*self.catalog.read_here()?, &chunk.volume)?.len() <= chunk.volume.scheme.data();
-        let engine = self.at(if is_urgent { Priority::UrgentRepair } else { Priority::Background });
+        let is_urgent = || {
+            let alive = moves::alive_slots(&*self.catalog.read_here()?, &chunk.volume).map_err(broken)?;
+            Ok::<_, Refusal>(alive.len() <= chunk.volume.scheme.data())
+        };
+        if !is_urgent()? {
+            let engine = self.at(Priority::Background);
+            tokio::select! {
+                biased;
+                brought = engine.bring_in_lane(at, row, &chunk, others) => return brought,
+                () = until(is_urgent) => {}
+            }
+        }
+        self.at(Priority::UrgentRepair).bring_in_lane(at, row, &chunk, others).await
+    }
+
+    async fn bring_in_lane(
+        &self,
+        at: &Workplace,
+        row: &MoveRow,
+        chunk: &StoredChunk,
+        others: &Others,
+    ) -> Result<Shard, MoveError> {
+        let is_urgent = self.priority == Priority::UrgentRepair;
+        let _under_way = at.under_way[usize::from(is_urgent)].acquire().await.expect("it is never closed");
+        let lane = at.lanes[usize::from(is_urgent)].acquire().await.expect("the lanes are never closed");
+        let begun = Instant::now();
         let is_doubted = chunk.bad.contains(&row.slot);
-        let copied = if is_doubted { Err(Asked::Silent) } else { engine.copied(row, &chunk, others).await };
+        let copied = if is_doubted { Err(Asked::Silent) } else { self.copied(row, chunk, others).await };
         let shard = match copied {
             Ok(shard) => shard,
-            Err(asked) => match engine.rebuild(&chunk, row.slot).await {
+            Err(asked) => match self.rebuild(chunk, row.slot).await {
                 Ok(shard) => shard,
                 Err(refusal) if refusal.reason == Reason::ShardsMissing && self.all_answer(&others.alive) => {
                     let is_unread = self.has_unread_disk(&others.alive);
                     // A shard that was reported bad is better than none, unless a good one may still be rebuilt. After
                     // the move, such a report is about the new place, so the old place is always asked.
                     let copied = if is_doubted && (row.moved || !is_unread) {
-                        engine.copied(row, &chunk, others).await
+                        self.copied(row, chunk, others).await
                     } else {
                         Err(asked)
                     };
@@ -389,7 +410,7 @@ impl Engine {
                         Ok(shard) => shard,
                         Err(asked) => {
                             if row.moved {
-                                self.report(&chunk, row.slot, FaultKind::Missing);
+                                self.report(chunk, row.slot, FaultKind::Missing);
                             }
                             return Ok(if is_unread { Shard::Unread(refusal) } else { Shard::Unmade(asked) });
                         }
@@ -404,7 +425,7 @@ impl Engine {
         let bytes = shard.payload.len();
         let put = at.disks.put(PutShard { disk: row.to.disk, address, ..shard });
         let put = at.wait_for(row.to.disk, put).await?;
-        if matches!(put, Err(PutError::Erased { .. })) && self.is_gone(&chunk).await? {
+        if matches!(put, Err(PutError::Erased { .. })) && self.is_gone(chunk).await? {
             return Ok(Shard::Gone);
         }
         put?;

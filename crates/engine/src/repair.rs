@@ -10,12 +10,12 @@
 //! and reads ([`Busy`]), except for a chunk with no redundancy left.
 
 use std::{
-    collections::{BTreeMap, btree_map::Entry},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     sync::Arc,
     time::Duration,
 };
 
-use futures::{StreamExt, stream};
+use futures::{FutureExt, StreamExt, stream};
 use strongroom_custody::{Actor, item::ITEMS, loss::NoteLoss, retention::Keepers};
 use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_shardstore::{DiskKeeper, PutError, ShardHeader, crc32c};
@@ -41,6 +41,8 @@ use crate::{
 const CHOSEN_MAX: usize = 128;
 /// A round begins no shard after this long, so that on a slow line a more urgent one need not wait for all of them.
 const ROUND_MAX: Duration = Duration::from_secs(60);
+/// How often background work looks whether something has become urgent.
+const URGENCY_EVERY: Duration = Duration::from_secs(5);
 /// Concurrent rebuilds on one disk. A few are enough to hide the network latency.
 const AT_ONCE: usize = 4;
 /// Bounds of the backoff for a failed repair, which equals the time for which repairs have been failing. It starts
@@ -59,6 +61,17 @@ pub type Busy = dyn Fn() -> bool + Send + Sync;
 pub(crate) async fn give_way(busy: &Busy, began: Instant) {
     if busy() {
         tokio::time::sleep((began.elapsed() * RESTS).min(REST_MAX)).await;
+    }
+}
+
+/// Ends when work has become urgent. Behind a limit or on a full line, one shard of background work can take half an
+/// hour, so it is given up then.
+pub(crate) async fn until(is_urgent: impl Fn() -> Result<bool, Refusal>) {
+    loop {
+        tokio::time::sleep(URGENCY_EVERY).await;
+        if is_urgent().unwrap_or(false) {
+            return;
+        }
     }
 }
 
@@ -107,21 +120,32 @@ impl Repairer {
             return Ok(Repaired::default());
         }
         let (keeper, disk) = (&*self.keeper, self.disk);
+        let urgent = chosen.iter().filter(|waiting| waiting.spares == 0).map(|waiting| shard_of(&waiting.shard));
+        let known: BTreeSet<_> = urgent.chain(self.resting.keys().copied()).collect();
+        let has_new_urgent = || {
+            let first = faults::on_disk(&*engine.catalog.read_here()?, disk, None, CHOSEN_MAX).map_err(broken)?;
+            Ok(first.iter().any(|waiting| waiting.spares == 0 && !known.contains(&shard_of(&waiting.shard))))
+        };
+        let outranked = &until(has_new_urgent).shared();
         let tries = stream::iter(chosen).take_until(tokio::time::sleep(ROUND_MAX)).map(
             |Waiting { shard, spares, .. }| async move {
                 let began = Instant::now();
-                let priority = if spares > 0 { Priority::Background } else { Priority::UrgentRepair };
-                let tried = engine.at(priority).mend(keeper, disk, &shard).await;
+                let engine = engine.at(if spares > 0 { Priority::Background } else { Priority::UrgentRepair });
+                let tried = tokio::select! {
+                    biased;
+                    () = outranked.clone(), if spares > 0 => return None,
+                    tried = engine.mend(keeper, disk, &shard) => tried,
+                };
                 if spares > 0 {
                     give_way(busy, began).await;
                 }
-                (shard, tried)
+                Some((shard, tried))
             },
         );
         let tried: Vec<_> = tries.buffer_unordered(AT_ONCE).collect().await;
         let (mut mended, mut report) = (Repaired::default(), Vec::new());
         let mut lost = BTreeMap::<ItemId, Vec<ChunkIndex>>::new();
-        for (row, tried) in tried {
+        for (row, tried) in tried.into_iter().flatten() {
             // A catalog error ends the round. The next round retries its shards.
             let Tried { outcome, bytes, is_lost } = tried?;
             if is_lost {

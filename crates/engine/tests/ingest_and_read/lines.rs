@@ -119,3 +119,11 @@ async fn g1_a_read_back_in_place_believes_no_shard_that_only_has_a_good_checksum
         assert!(crossed() >= 4, "every shard is fetched, so that the wrong one is found");
     }
 }
+
+/// A node in a district of its own, whose background work may take a byte a second.
+pub(crate) fn starved(cluster: &Cluster, node: u64) -> Engine {
+    let (engine, district) = (cluster.engine_of(node), |node| format!("d{node}").parse().expect("a name"));
+    engine.lines().set_districts((1..=6).map(|node| (NodeId(node), district(node))).collect());
+    engine.lines().set_limits([(district(node), 1)].into());
+    engine
+}

@@ -446,3 +446,14 @@ async fn what_would_not_keep_its_promise_is_sent_again() {
     again.push(again.offset(), Bytes::copy_from_slice(&bytes[from..])).await.expect("takes it");
     assert_eq!(again.finish().await.expect("is committed").size_bytes, bytes.len() as u64);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_rebuild_that_becomes_urgent_waits_for_no_limit() {
+    let (cluster, _) = stored_with(1).await;
+    change(&cluster, 3, MachineChange::LostIn(0)).await;
+    let (row, engine) = (plan(&cluster).await.remove(0), crate::lines::starved(&cluster, FREE));
+    let (mut rebuild, minute) = (Box::pin(work_off(&cluster, &engine, &row)), Duration::from_secs(60));
+    assert!(tokio::time::timeout(minute, &mut rebuild).await.is_err(), "it keeps to the limit");
+    change(&cluster, 4, MachineChange::LostIn(0)).await;
+    assert!(tokio::time::timeout(minute, rebuild).await.expect("is urgent").expect("gets on"));
+}

@@ -319,3 +319,24 @@ async fn operators_begin_a_pass_and_let_it_rest() {
     scrub(&cluster, &mut scrubber, 2).await;
     assert_eq!(pass(&cluster, 2), done, "once");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_that_becomes_urgent_waits_for_no_limit() {
+    let cluster = Cluster::new().await;
+    let (item, ..) = cluster.ingest(&cluster.engine(), &footage(100_000)).await.expect("ingests");
+    let chunk = chunks_of(&cluster, item).remove(0);
+    let lose = async |slot: u8| {
+        let (reader, place) = (cluster.engine(), chunk.volume.slots[usize::from(slot)]);
+        assert!(cluster.disks[node_of(&chunk, slot)].remove(place.disk, &chunk.address(ShardIndex(slot))));
+        cluster.copy_out(&reader, item).await.expect("reads around it");
+        reader.report_faults().await.expect("the catalog answers");
+    };
+    lose(0).await;
+    let place = chunk.volume.slots[0];
+    let mut repairer = Repairer::new(Arc::clone(&cluster.disks[node_of(&chunk, 0)]) as _, place.disk);
+    let (engine, minute) = (crate::lines::starved(&cluster, place.node.0), Duration::from_secs(60));
+    let mut repair = Box::pin(async { while repairer.round(&engine, &|| false).await.expect("runs").shards == 0 {} });
+    assert!(tokio::time::timeout(minute, &mut repair).await.is_err(), "it keeps to the limit");
+    lose(1).await;
+    tokio::time::timeout(minute, repair).await.expect("is urgent");
+}
