@@ -25,7 +25,7 @@ use futures::{FutureExt, future::OptionFuture};
 use prost::Message;
 use strongroom_types::{Priority, buffer, limits};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::sync::SemaphorePermit;
+use tokio::sync::{SemaphorePermit, mpsc};
 use tokio::time::{Instant, timeout};
 
 use crate::channel::{Connector, PeerStream};
@@ -39,6 +39,7 @@ pub(crate) const ALPN_SHARDS: &[u8] = b"strongroom-shards/1";
 /// No message is longer: an address, two digests, or a sentence about a fault.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
 const LENGTHS_BYTES: usize = 8;
+const PIECES_ASKED_MAX: usize = 256;
 
 /// A connection that carried nothing for this long is closed by the node that calls.
 const IDLE_MAX: Duration = Duration::from_secs(30);
@@ -231,11 +232,23 @@ pub async fn answer(link: &mut TlsConnection, message: &impl Message, mut payloa
     let head = head(message, &payload)?;
     let unasked = if link.is_paced() { Bytes::new() } else { std::mem::take(&mut payload) };
     write(link, head.chain(unasked)).await?;
-    while !payload.is_empty() {
-        let (bytes, _) = timeout(ASKED_WITHIN, read_count(link, payload.len())).await??;
-        write(link, Buf::chain(&count(bytes)?[..], payload.split_to(bytes))).await?;
-    }
-    Ok(())
+    // A piece is stamped when it is asked for. Its wait for a full socket would otherwise count for the way here, and
+    // the caller would ask for ever more.
+    let ((mut from, mut to), (asked, mut pieces)) = (tokio::io::split(link), mpsc::channel(PIECES_ASKED_MAX));
+    let listening = async move {
+        while !payload.is_empty() {
+            let (bytes, _) = timeout(ASKED_WITHIN, read_count(&mut from, payload.len())).await??;
+            asked.send((count(bytes)?, payload.split_to(bytes))).await.map_err(io::Error::other)?;
+        }
+        io::Result::Ok(())
+    };
+    let sending = async {
+        while let Some((count, piece)) = pieces.recv().await {
+            write(&mut to, Buf::chain(&count[..], piece)).await?;
+        }
+        Ok(())
+    };
+    tokio::try_join!(listening, sending).map(drop)
 }
 
 /// A frame without its payload.
