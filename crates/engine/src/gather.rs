@@ -284,6 +284,7 @@ impl Engine {
         let unavailable = |why: &str| GetError::Unavailable { why: why.to_owned() };
         let store = self.shards.of(place.node).ok_or_else(|| unavailable("no address is known"))?;
         self.lines.admit(place.node, chunk.volume.scheme.shard_bytes(chunk.plain_bytes), transfer).await;
+        let _awaited = self.lines.note_fetch(place.node, transfer.priority);
         let got = transfer.unless_silent(GET_SILENCE, store.fetch(place.disk, address, transfer)).await;
         got.ok_or_else(|| unavailable("no answer in time"))?
     }

@@ -8,7 +8,7 @@ use std::{
 
 use strongroom_shardstore::Transfer;
 use strongroom_types::{DistrictName, NodeId, Priority};
-use tokio::time::Instant;
+use tokio::{sync::watch, time::Instant};
 
 /// A transfer that waits looks at least this often whether the limit has changed.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -18,7 +18,12 @@ const WANTED_FOR: Duration = Duration::from_secs(3);
 pub struct Lines {
     own: NodeId,
     state: Mutex<State>,
+    /// The far node of each shard of a read's first chunk that is on its way here.
+    awaited: watch::Sender<Vec<NodeId>>,
 }
+
+/// Keeps its node among the [awaited](Lines::awaited) until it is dropped.
+pub(crate) struct Awaited<'a>(&'a Lines, NodeId);
 
 #[derive(Default)]
 struct State {
@@ -31,7 +36,7 @@ struct State {
 
 impl Lines {
     pub(crate) fn new(own: NodeId) -> Self {
-        Self { own, state: Mutex::default() }
+        Self { own, state: Mutex::default(), awaited: watch::Sender::default() }
     }
 
     /// The district of every node, this one included.
@@ -53,6 +58,18 @@ impl Lines {
     #[must_use]
     pub fn wanted(&self) -> BTreeSet<DistrictName> {
         self.lock().paid_at.iter().filter(|(_, at)| at.elapsed() < WANTED_FOR).map(|(line, _)| line.clone()).collect()
+    }
+
+    /// Waits until a reader waits for nodes in other districts, and returns those.
+    pub async fn awaited(&self) -> Vec<NodeId> {
+        self.awaited.subscribe().wait_for(|nodes| !nodes.is_empty()).await.expect("the sender is ours").clone()
+    }
+
+    pub(crate) fn note_fetch(&self, node: NodeId, priority: Priority) -> Option<Awaited<'_>> {
+        (priority == Priority::FirstChunk && self.is_far(node)).then(|| {
+            self.awaited.send_modify(|nodes| nodes.push(node));
+            Awaited(self, node)
+        })
     }
 
     /// Whether a node is known to be in another district.
@@ -89,6 +106,14 @@ impl Lines {
     fn lock(&self) -> MutexGuard<'_, State> {
         // The state is consistent after every operation, so a poisoned lock is safe to use.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Awaited<'_> {
+    fn drop(&mut self) {
+        self.0.awaited.send_modify(|nodes| {
+            nodes.swap_remove(nodes.iter().position(|node| *node == self.1).expect("it was added"));
+        });
     }
 }
 

@@ -29,6 +29,8 @@ const QUIET_MAX: Duration = Duration::from_secs(2);
 const IDLE_AGEING: u32 = 60_000;
 /// It never counts as longer, or a line that is full for days would fill its own queue.
 const IDLE_TRIP_MAX: Duration = Duration::from_millis(200);
+/// Less delay than this may be a busy processor's.
+const QUEUE_MIN: Duration = Duration::from_millis(15);
 /// A line is full once it has held transfers back for this long, and until it has not for as long.
 const FULL_AFTER: Duration = Duration::from_secs(5);
 
@@ -129,6 +131,18 @@ impl Line {
     #[must_use]
     pub fn has_uploaded_since(&self, then: Instant) -> bool {
         lock(&self.lanes[Direction::Out as usize][Priority::Foreground as usize].window).rests_until() > then
+    }
+
+    /// Whether the latest pings have waited on their way.
+    #[must_use]
+    pub fn has_queue(&self) -> bool {
+        let seen = lock(&self.seen);
+        seen.round_trip > seen.idle().map(|idle| idle + QUEUE_MIN)
+    }
+
+    /// Leaves the line to the first chunks of reads for a while, whichever node fetches them.
+    pub fn give_way(&self, during: Duration) {
+        self.lanes.iter().flatten().for_each(|lane| lock(&lane.window).give_way(during));
     }
 
     /// For how long silence means nothing on this line.

@@ -23,6 +23,7 @@ mod members;
 mod orphans;
 mod pings;
 mod placement;
+mod readers;
 pub(crate) mod reencoding;
 mod repair;
 mod rollback;
@@ -49,6 +50,7 @@ pub(crate) use each_disk::ProofTurns;
 pub(crate) use incoming_moves::IncomingMoves;
 pub(crate) use pings::unanswered;
 pub(crate) use placement::seen;
+pub(crate) use readers::give_way;
 
 use crate::{Config, node::Node};
 
@@ -110,6 +112,7 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("topology", topology::run(Arc::clone(node)));
     jobs.spawn("disk changes", disk_changes::run(Arc::clone(node), config.clone()));
     jobs.spawn("pings", pings::run(Arc::clone(node)));
+    jobs.spawn("readers", readers::run(Arc::clone(node)));
     jobs.spawn("members", members::run(Arc::clone(node)));
     jobs.spawn("compliance clock", compliance::run(Arc::clone(node)));
     jobs.spawn("expiry", expiry::run(Arc::clone(node)));

@@ -103,7 +103,7 @@ fn offset_text(ms: i64) -> String {
 }
 
 async fn probe(node: &Node, other: NodeRow) -> Option<(NodeId, PingResponse)> {
-    let (mut client, request) = (node.meta_client(&other)?, PingRequest { probe: true, with_voters: false });
+    let (mut client, request) = (node.meta_client(&other)?, PingRequest { probe: true, ..PingRequest::default() });
     Some((other.id, tokio::time::timeout(PROBE_TIMEOUT, client.ping(request)).await.ok()?.ok()?.into_inner()))
 }
 

@@ -118,8 +118,32 @@ async fn a_transfer_that_waits_moves_only_while_the_one_before_it_does() {
 #[tokio::test(start_paused = true)]
 async fn a_queue_on_the_way_back_slows_nothing_and_other_peoples_queue_does_not_starve_uploads() {
     let (queue, none) = (Duration::from_millis(100), Duration::ZERO);
-    for (there, back, priority) in [(none, queue, Priority::Background), (queue, none, Priority::Foreground)] {
+    for (there, back, priority) in
+        [(none, queue, Priority::Background), (queue, none, Priority::Foreground), (queue, none, Priority::FirstChunk)]
+    {
         let settled = share_with(Others { there, back }, 20.0, &[priority]).await;
         assert!(settled.shares[0] > 0.9, "{priority:?}: {settled:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn uploads_leave_a_line_to_a_reader_at_once_and_take_it_back() {
+    let free_at = Mutex::new(Instant::now());
+    let router = Arc::new(Router { bytes_per_second: 2_500_000.0, free_at, others: Others::default() });
+    let (mut lanes, [reader, uploads @ ..]) = (JoinSet::new(), [(); 9].map(|()| Arc::new(Line::new())));
+    let mut begin = |line: &Arc<Line>, priority| {
+        line.note_ping(TRIP, Some(stamp().wrapping_sub(CLOCKS_APART)));
+        lanes.spawn(send_for_ever(Arc::clone(line), priority, Arc::clone(&router)))
+    };
+    uploads.iter().for_each(|line| drop(begin(line, Priority::Foreground)));
+    sleep(RUN).await;
+    let (second, reading) = (Duration::from_secs(1), begin(&reader, Priority::FirstChunk));
+    uploads.iter().for_each(|line| line.give_way(second));
+    sleep(second).await;
+    assert!(reader.state().sent_bytes > 1_300_000, "{:?}", reader.state());
+    reading.abort();
+    let uploaded = || uploads.iter().map(|line| line.state().sent_bytes).sum::<u64>();
+    let before = uploaded();
+    sleep(2 * second).await;
+    assert!(uploaded() - before > 4_500_000, "{}", uploaded() - before);
 }

@@ -17,13 +17,13 @@ const PIECE_BYTES_MIN: usize = 3 * PACKET_BYTES;
 const PIECE_TAKES: Duration = Duration::from_millis(3);
 /// A window of less than a piece is kept by resting between pieces.
 const BYTES_MIN: usize = 512;
-const BYTES_AT_FIRST: usize = 2 * PIECE_BYTES_MIN;
 /// Enough for 5 Gbit/s at 25 ms.
 const BYTES_MAX: usize = 16 << 20;
 const REST_MAX: Duration = Duration::from_secs(2);
-/// A lane that has had less than this in so many rounds takes the queue for other people's, which never gives way.
-const SQUEEZED_BYTES: usize = PACKET_BYTES;
+/// A lane that has had next to nothing in so many rounds takes the queue for other people's, which never gives way.
 const SQUEEZED_ROUNDS_MAX: u32 = 20;
+/// While it gives way to a reader, so many rounds count as one. Readers may follow each other for hours.
+const GIVING_WAY_ROUNDS: u32 = 5;
 /// It then tolerates so much more, and tries again without that after a while.
 const INSISTS_BY: Duration = Duration::from_millis(120);
 const INSISTS_FOR: Duration = Duration::from_secs(60);
@@ -35,6 +35,7 @@ pub(super) struct Window {
     last_trip: Duration,
     squeezed_rounds: u32,
     insists_until: Instant,
+    gives_way_until: Instant,
     bytes: usize,
     flying_bytes: usize,
     /// The last arrival, or the end of the rest that follows it.
@@ -65,7 +66,8 @@ impl Window {
             last_trip: Duration::ZERO,
             squeezed_rounds: 0,
             insists_until: Instant::now(),
-            bytes: BYTES_AT_FIRST,
+            gives_way_until: Instant::now(),
+            bytes: bytes_at_first(priority),
             flying_bytes: 0,
             rests_until: Instant::now(),
             round: Round::new(),
@@ -79,7 +81,7 @@ impl Window {
     /// The next piece of a transfer, if there is room for it.
     pub(super) fn take(&mut self, left_bytes: usize) -> Option<Piece> {
         if self.rests_until.elapsed() >= STALE_AFTER {
-            self.bytes = self.bytes.min(BYTES_AT_FIRST);
+            self.bytes = self.bytes.min(bytes_at_first(self.priority));
         }
         let pieces = usize::try_from(self.last_trip.as_millis() / PIECE_TAKES.as_millis()).unwrap_or(usize::MAX).max(2);
         let bytes = match pieces.min(self.bytes / PIECE_BYTES_MIN) {
@@ -96,6 +98,12 @@ impl Window {
         Some(Piece { bytes, missing_bytes: bytes, sent_at: Instant::now() })
     }
 
+    pub(super) fn give_way(&mut self, during: Duration) {
+        if self.priority != Priority::FirstChunk {
+            self.gives_way_until = Instant::now() + during;
+        }
+    }
+
     pub(super) fn note_moving(&mut self) {
         self.rests_until = self.rests_until.max(Instant::now());
     }
@@ -110,27 +118,39 @@ impl Window {
         }
         let Round { shortest_queue, was_filled, .. } = std::mem::replace(&mut self.round, Round::new());
         let (way, (usual, gain)) = (piece.sent_at.elapsed().saturating_sub(queue), manners(self.priority));
-        let tolerated = if Instant::now() < self.insists_until { usual + INSISTS_BY } else { usual };
+        let gives_way = (self.insists_until..self.gives_way_until).contains(&Instant::now());
+        let tolerated = match gives_way {
+            true => usual / 2,
+            false if Instant::now() < self.insists_until => usual + INSISTS_BY,
+            false => usual,
+        };
         self.last_trip = way + shortest_queue;
         if was_filled || shortest_queue > tolerated {
             let permille = (1_000_000 * (way + tolerated).as_micros() / self.last_trip.as_micros().max(1)).isqrt();
-            let kept = self.bytes * usize::try_from(permille.clamp(500, 2000)).expect("at most 2000") / 1000;
+            // Giving way is quick and coming back is slow. That leaves gaps on the line, so it is not the rule.
+            let permille_max = match gives_way {
+                true if shortest_queue > usual => 500,
+                true => 1050,
+                false => 2000,
+            };
+            let kept = self.bytes * usize::try_from(permille.clamp(500, permille_max)).expect("at most 2000") / 1000;
             self.bytes = (kept + gain * self.bytes.isqrt()).clamp(BYTES_MIN, BYTES_MAX);
         }
         if self.bytes < piece.bytes {
             let rest = self.last_trip.mul_f64(piece.bytes as f64 / self.bytes as f64 - 1.0);
             self.rests_until = Instant::now() + rest.min(REST_MAX);
         }
-        if matches!(self.priority, Priority::SmallOriginal | Priority::Foreground) {
-            self.insist_if_squeezed();
+        if self.priority <= Priority::Foreground {
+            self.insist_if_squeezed(if gives_way { 1 } else { GIVING_WAY_ROUNDS });
         }
         was_filled && shortest_queue > usual / 2
     }
 
-    fn insist_if_squeezed(&mut self) {
-        let rounds = self.squeezed_rounds + u32::from(self.bytes < SQUEEZED_BYTES);
-        self.squeezed_rounds = if self.bytes > PIECE_BYTES_MIN { 0 } else { rounds };
-        if self.squeezed_rounds == SQUEEZED_ROUNDS_MAX {
+    fn insist_if_squeezed(&mut self, weight: u32) {
+        let enough_bytes = PIECE_BYTES_MIN * if self.priority == Priority::FirstChunk { 12 } else { 1 };
+        let rounds = self.squeezed_rounds + if self.bytes < enough_bytes / 3 { weight } else { 0 };
+        self.squeezed_rounds = if self.bytes > enough_bytes { 0 } else { rounds };
+        if self.squeezed_rounds >= SQUEEZED_ROUNDS_MAX * GIVING_WAY_ROUNDS {
             (self.squeezed_rounds, self.insists_until) = (0, Instant::now() + INSISTS_FOR);
         }
     }
@@ -138,16 +158,21 @@ impl Window {
     pub(super) fn abandon(&mut self, piece: Piece) {
         self.flying_bytes -= piece.bytes;
         if piece.sent_at.elapsed() >= STALE_AFTER {
-            self.bytes = self.bytes.min(BYTES_AT_FIRST);
+            self.bytes = self.bytes.min(bytes_at_first(self.priority));
         }
     }
+}
+
+/// A first chunk is over after a dozen round trips, so it cannot spend them on growing.
+const fn bytes_at_first(priority: Priority) -> usize {
+    PIECE_BYTES_MIN * if matches!(priority, Priority::FirstChunk) { 8 } else { 2 }
 }
 
 /// The queue that a lane tolerates, and its gain in each round in square roots of its window. The queues of both directions
 /// together stay below the timeout of a Raft message.
 const fn manners(priority: Priority) -> (Duration, usize) {
     let (tolerated_ms, gain) = match priority {
-        Priority::FirstChunk => (160, 24),
+        Priority::FirstChunk => (60, 16),
         Priority::SmallOriginal | Priority::Foreground => (40, 8),
         Priority::UrgentRepair => (30, 6),
         Priority::Background => (20, 3),

@@ -120,7 +120,9 @@ async fn find_past(node: &Node) -> Past {
 
 async fn ask(node: &Node, other: NodeId, address: &str) -> Option<PingResponse> {
     let mut client = node.meta_client_at(other, address)?;
-    let answer = tokio::time::timeout(ASK_DEADLINE, client.ping(PingRequest { with_voters: true, probe: false })).await;
+    let answer =
+        tokio::time::timeout(ASK_DEADLINE, client.ping(PingRequest { with_voters: true, ..PingRequest::default() }))
+            .await;
     answer.ok()?.ok().map(tonic::Response::into_inner)
 }
 

@@ -114,6 +114,7 @@ impl MetaService for Meta {
         // Take the applied index first: everything read after it is at least as new.
         let mut answer = self.node.ping();
         answer.follows_caller = self.follows(caller(&request)?);
+        crate::jobs::give_way(&self.node, &request.get_ref().awaited_node_ids);
         if request.get_ref().probe {
             answer.unreached_node_ids = crate::jobs::unanswered(&self.node).await.iter().map(|id| id.0).collect();
         }
