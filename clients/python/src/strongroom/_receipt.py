@@ -3,20 +3,22 @@
 import hashlib
 import json
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta, timezone
 from os import PathLike
-from typing import Any
 
 import cbor2
 
 from . import _ledger
 from ._context import Context
 from ._errors import Unverified, require
-from ._recording import unix_ms
 
 RECEIPT_BYTES_MAX = 4 << 20
-ACT_SEAL, QUARANTINED, TRIAL, FINDINGS, SEALED_AT = 4, 12, 31, 33, 35
+QUARANTINED, TRIAL, FINDINGS, SEALED_AT = 12, 31, 33, 35
 FACTS = {"size_bytes": 1, "blake3": 2, "sha256": 3, "device": 4, "unit": 5, "file_name": 6, "cluster": 30}
+# The fields in the order of the file.
+READABLE = ("cluster", "trial", "item", "file_name", "size_bytes", "blake3", "sha256", "sealed_at", "device", "unit")
+EVIDENCE = ("record", "salt", "leaf", "tlog_proof", "tlog_policy")
+EPOCH_IN_BEIJING = datetime.fromtimestamp(0, timezone(timedelta(hours=8)))
 
 
 @dataclass(frozen=True)
@@ -63,27 +65,26 @@ def sha256_of(path: str | PathLike[str]) -> str:
 
 
 def read(content: bytes, policies: str) -> Receipt:
-    form = json.loads(content, object_pairs_hook=without_repeats)
+    form = json.loads(content)
     require(form["format"] == "strongroom-receipt/1", "this is no receipt of a known format")
-    act, items, facts = _ledger.trusted_record(form, policies)
-    require(act == ACT_SEAL, "the record is no seal")
+    _, _, items, facts = _ledger.trusted_seal(form, policies)
     sealed = {name: facts[number] for name, number in FACTS.items()}
     sealed |= {"item": items[0], "trial": facts.get(TRIAL, False)}
+    sealed = {name: value.hex() if isinstance(value, bytes) else value for name, value in sealed.items()}
+    sealed_at = EPOCH_IN_BEIJING + timedelta(milliseconds=facts[SEALED_AT])
+    issued = form | sealed | {"sealed_at": sealed_at.isoformat(timespec="milliseconds")}
     # Nothing signs the fields that people read, so each must say what the record says.
-    for name, value in sealed.items():
-        require(form[name] == (value.hex() if isinstance(value, bytes) else value), f"{name} differs from the record")
-    sealed_at = datetime.fromisoformat(form["sealed_at"])
-    require(unix_ms(sealed_at) == facts[SEALED_AT], "sealed_at differs from the record")
+    for name in READABLE:
+        require(form[name] == issued[name], f"{name} differs from the record")
+    # `strongroom verify` takes a receipt in one spelling only.
+    issued = {name: issued[name] for name in ("format", *READABLE, *EVIDENCE)}
+    issued["voter_changes"] = [{name: change[name] for name in EVIDENCE} for change in form["voter_changes"]]
+    text = json.dumps(issued, indent=2, ensure_ascii=False) + "\n"
+    require(text.encode() == content, "the receipt is not byte for byte as it was issued")
     return Receipt(
-        **{name: form[name] for name in sealed},
+        **sealed,
         sealed_at=sealed_at,
         quarantined=facts.get(QUARANTINED, False),
         findings=tuple(facts.get(FINDINGS, "").split()),
         content=content,
     )
-
-
-def without_repeats(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    if len(fields := dict(pairs)) != len(pairs):
-        raise ValueError("a field is repeated")
-    return fields

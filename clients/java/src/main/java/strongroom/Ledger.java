@@ -1,15 +1,17 @@
 package strongroom;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static strongroom.Spelling.base64;
 import static strongroom.UnverifiedException.require;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.BinaryNode;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Base64;
 import java.util.Iterator;
 import java.util.List;
 
@@ -18,7 +20,9 @@ final class Ledger {
     private static final ObjectMapper CBOR = new ObjectMapper(new CBORFactory());
     /** Changes of voters, keys and witnesses. The voters before a restore do not cosign it, so trust ends there. */
     private static final List<Integer> POLICY_ACTS = Arrays.asList(185, 273, 400);
+    private static final int ACT_SEAL = 4, ACT_RESTORE = 247;
     private static final int POLICY_FACT = 38;
+    private static final String BROKEN = "the receipt's changes of policy form no chain";
     private static final String UNTRUSTED =
             "the receipt's policy is not a trusted one; get the output of `strongroom ledger policy --history`";
 
@@ -28,19 +32,30 @@ final class Ledger {
      * Returns [time, stamp, act, reason of a refusal, rule, items, facts]. Each change of policy is proved under the
      * policy before it, back to one of {@code policies}.
      */
-    static JsonNode trustedRecord(JsonNode receipt, String policies) throws IOException {
-        List<String> trusted = Arrays.asList(policies.replace("\r\n", "\n").trim().split("\n\n+"));
+    static JsonNode trustedSeal(JsonNode receipt, String policies) throws IOException {
+        List<String> trusted = Arrays.asList((policies.replace("\r\n", "\n").trim() + "\n").split("(?<=\n)\n+"));
         String policy = receipt.path("tlog_policy").asText();
-        for (int index = receipt.path("voter_changes").size() - 1; !trusted.contains(policy.trim()); index--) {
-            require(index >= 0, UNTRUSTED);
+        List<String> chain = new ArrayList<>(Arrays.asList(policy));
+        boolean isTrusted = trusted.contains(policy);
+        long laterSeq = Long.MAX_VALUE;
+        // A court checks the whole chain, so the changes before a trusted policy must hold too.
+        for (int index = receipt.path("voter_changes").size() - 1; index >= 0; index--) {
             JsonNode change = receipt.path("voter_changes").path(index);
-            JsonNode record = CBOR.readValue(base64(change.path("record").asText()), JsonNode.class);
-            require(POLICY_ACTS.contains(record.path(2).asInt()), UNTRUSTED);
-            byte[] next = fact(proved(change), POLICY_FACT).binaryValue();
-            require(Arrays.equals(next, Sha256.of(policy.getBytes(UTF_8))), UNTRUSTED);
+            int act = decoded(change, "record").path(2).asInt();
+            require(isTrusted || POLICY_ACTS.contains(act), UNTRUSTED);
+            JsonNode record = proved(change, act == ACT_RESTORE ? policy : change.path("tlog_policy").asText());
+            long seq = decoded(change, "leaf").path(0).asLong();
+            require(names(record, policy) && seq < laterSeq, isTrusted ? BROKEN : UNTRUSTED);
             policy = change.path("tlog_policy").asText();
+            laterSeq = seq;
+            isTrusted |= trusted.contains(policy);
+            chain.add(policy);
         }
-        return proved(receipt);
+        require(isTrusted, UNTRUSTED);
+        JsonNode seal = proved(receipt, chain.get(0));
+        require(seal.path(2).asInt() == ACT_SEAL, "the record is no seal");
+        require(chain.stream().anyMatch(one -> names(seal, one)), BROKEN);
+        return seal;
     }
 
     /** A fact is [kind, [value]]. */
@@ -48,16 +63,18 @@ final class Ledger {
         return record.path(6).path(Integer.toString(number)).path(1).path(0);
     }
 
-    private static JsonNode proved(JsonNode evidence) throws IOException {
+    private static JsonNode proved(JsonNode evidence, String policy) throws IOException {
         // A C2SP tlog-proof has three paragraphs: the path, the checkpoint and its signatures.
         String[] proof = evidence.path("tlog_proof").asText().split("\n\n", 3);
-        List<String> lines = Arrays.asList(proof[0].replaceFirst("\nextra .*", "").split("\n"));
+        String extra = "@v1\nextra " + evidence.path("leaf").asText() + "\n";
+        List<String> lines = Arrays.asList(proof[0].replace(extra, "@v1\n").split("\n"));
         require(lines.get(0).equals("c2sp.org/tlog-proof@v1"), "the proof is of an unknown format");
-        Policy.checkSigned(evidence.path("tlog_policy").asText(), proof[1] + "\n", Arrays.asList(proof[2].split("\n")));
+        Policy.checkSigned(policy, proof[1] + "\n", Arrays.asList(proof[2].split("\n", -1)));
 
         String[] checkpoint = proof[1].split("\n");
         byte[] leaf = base64(evidence.path("leaf").asText());
-        long index = Long.parseLong(lines.get(1).replace("index ", ""));
+        long index = decoded(evidence, "leaf").path(0).asLong();
+        require(lines.get(1).equals("index " + index), "the proof is of another leaf");
         byte[] root = rootOf(leaf, index, Long.parseLong(checkpoint[1]), lines.listIterator(2));
         require(Arrays.equals(root, base64(checkpoint[2])), "the leaf is not in the signed tree");
 
@@ -89,7 +106,11 @@ final class Ledger {
         return index >= 0 && index < size && !siblings.hasNext() ? node : null;
     }
 
-    private static byte[] base64(String text) {
-        return Base64.getDecoder().decode(text);
+    private static boolean names(JsonNode record, String policy) {
+        return new BinaryNode(Sha256.of(policy.getBytes(UTF_8))).equals(fact(record, POLICY_FACT));
+    }
+
+    private static JsonNode decoded(JsonNode evidence, String name) throws IOException {
+        return CBOR.readValue(base64(evidence.path(name).asText()), JsonNode.class);
     }
 }

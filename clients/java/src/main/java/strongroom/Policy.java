@@ -9,7 +9,9 @@ import java.util.Base64;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import org.bouncycastle.math.ec.rfc8032.Ed25519;
+import org.bouncycastle.util.encoders.Hex;
 
 /** A C2SP tlog-policy: the keys of the log, its voters and its witnesses, and how many must sign a checkpoint. */
 final class Policy {
@@ -20,6 +22,7 @@ final class Policy {
         boolean hasLogSigned = false;
         boolean hasQuorum = false;
         Set<String> agreed = new HashSet<>();
+        Set<String> cosigners = new TreeSet<>();
         for (String line : policy.split("\n")) {
             String[] words = line.split(" ");
             switch (words[0]) {
@@ -29,6 +32,7 @@ final class Policy {
                     break;
                 case "witness":
                     if (hasSigned(words[2], body, signatures)) {
+                        cosigners.add(words[1]);
                         agreed.add(words[1]);
                     }
                     break;
@@ -47,6 +51,13 @@ final class Policy {
         }
         require(hasLogSigned, "the log has not signed the checkpoint");
         require(hasQuorum, "too few voters or witnesses have cosigned the checkpoint");
+        // The log's line comes first, and the last line feed leaves an empty one.
+        boolean isInOrder = signatures.size() == cosigners.size() + 2 && signatures.get(cosigners.size() + 1).isEmpty();
+        int index = 1;
+        for (String name : cosigners) {
+            isInOrder = isInOrder && signatures.get(index++).startsWith("\u2014 " + name + " ");
+        }
+        require(isInOrder, "a signature is unknown, repeated or out of order");
     }
 
     private static int needed(String threshold, List<String> members) {
@@ -64,9 +75,10 @@ final class Policy {
         }
         byte[] key = Base64.getDecoder().decode(parts[2]);
         // The log's line has the key's id and the signature. A cosigner's has its time between them.
-        byte[] signed = Base64.getDecoder().decode(line.substring(start.length()));
+        byte[] signed = Spelling.base64(line.substring(start.length()));
         boolean isCosigner = key[0] == 4;
         require(signed.length == (isCosigner ? 76 : 68), "the signature of " + parts[0] + " is malformed");
+        require(Hex.toHexString(signed, 0, 4).equals(parts[1]), "the signature of " + parts[0] + " names another key");
         String text = isCosigner ? "cosignature/v1\ntime " + ByteBuffer.wrap(signed).getLong(4) + "\n" + body : body;
 
         byte[] message = text.getBytes(UTF_8);

@@ -2,13 +2,13 @@ package strongroom;
 
 import static strongroom.UnverifiedException.require;
 
-import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.DateTimeException;
 import java.time.Instant;
-import java.time.OffsetDateTime;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
@@ -17,7 +17,8 @@ import org.bouncycastle.util.encoders.Hex;
 /** What a verified receipt proves. Digests are hex. Verifying needs no cluster. */
 public final class Receipt {
     private static final int BYTES_MAX = 4 << 20;
-    private static final int ACT_SEAL = 4;
+    private static final DateTimeFormatter IN_BEIJING =
+            DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSxxx").withZone(ZoneOffset.ofHours(8));
     /** The numbers of a record's facts. */
     private static final int SIZE_BYTES = 1, BLAKE3 = 2, SHA256 = 3, DEVICE = 4, UNIT = 5, FILE_NAME = 6,
             QUARANTINED = 12, CLUSTER = 30, TRIAL = 31, FINDINGS = 33, SEALED_AT = 35;
@@ -39,12 +40,9 @@ public final class Receipt {
 
     private Receipt(byte[] content, String policies) throws IOException {
         this.content = content.clone();
-        JsonNode form = Nodes.JSON.readerFor(JsonNode.class)
-                .with(JsonParser.Feature.STRICT_DUPLICATE_DETECTION)
-                .readValue(content);
+        JsonNode form = Nodes.JSON.readValue(content, JsonNode.class);
         require(form.path("format").asText().equals("strongroom-receipt/1"), "this is no receipt of a known format");
-        JsonNode record = Ledger.trustedRecord(form, policies);
-        require(record.path(2).asInt() == ACT_SEAL, "the record is no seal");
+        JsonNode record = Ledger.trustedSeal(form, policies);
         cluster = agreed(form, "cluster", Ledger.fact(record, CLUSTER));
         item = Id.of(agreed(form, "item", record.path(5).path(0)));
         fileName = agreed(form, "file_name", Ledger.fact(record, FILE_NAME));
@@ -56,8 +54,9 @@ public final class Receipt {
         trial = Ledger.fact(record, TRIAL).asBoolean();
         require(form.path("trial").asText().equals(Boolean.toString(trial)), "trial differs from the record");
         sealedAt = Instant.ofEpochMilli(Ledger.fact(record, SEALED_AT).asLong());
-        require(OffsetDateTime.parse(form.path("sealed_at").asText()).toInstant().equals(sealedAt),
+        require(form.path("sealed_at").asText().equals(IN_BEIJING.format(sealedAt)),
                 "sealed_at differs from the record");
+        require(Arrays.equals(Spelling.receipt(form), content), "the receipt is not byte for byte as it was issued");
         quarantined = Ledger.fact(record, QUARANTINED).asBoolean();
         String found = Ledger.fact(record, FINDINGS).asText();
         findings = Collections.unmodifiableList(Arrays.asList(found.isEmpty() ? new String[0] : found.split(" ")));
