@@ -5,11 +5,12 @@ import importlib
 import json
 import ssl
 import threading
-from base64 import b64encode
+from base64 import b64decode, b64encode
 from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 from google.protobuf import json_format
+from google.rpc import error_details_pb2, status_pb2
 
 ASSENT = "strongroom-assent-bin"
 
@@ -17,12 +18,17 @@ ASSENT = "strongroom-assent-bin"
 class Liar:
     def __init__(self, cluster, who):
         self.cluster, self.who, self.lies, self.calls = cluster, who, {}, []
+        # The last request of each call, and the items that it says are gone, each with the reason.
+        self.bodies, self.gone = {}, {}
         self.context = cluster.context_with([self.serve(cluster.folder / "nodes/n1/tls")])
 
     def answer(self, verb, path, body, headers):
         call = path.rsplit("/", 1)[1]
         status, answer = self.cluster.send(self.who, verb, path, body, headers)
         self.calls.append(call)
+        self.bodies[call] = body
+        if call == "FetchReceipt" and (reason := self.gone.get(b64decode(json.loads(body)["itemId"]).hex())):
+            return 400, {"reason": reason, "message": "the item is gone", "retry": False}
         if status == 200 and call in self.lies:
             answer |= self.lies[call](answer)
         return status, answer
@@ -80,6 +86,9 @@ class GrpcLiar(Liar, grpc.GenericRpcHandler):
             status, answer = self.answer("POST", path, json_format.MessageToJson(request), headers)
             if status != 200:
                 code = grpc.StatusCode.UNAVAILABLE if answer["retry"] else grpc.StatusCode.INVALID_ARGUMENT
+                refusal = status_pb2.Status()
+                refusal.details.add().Pack(error_details_pb2.ErrorInfo(reason=answer["reason"]))
+                context.set_trailing_metadata([("grpc-status-details-bin", refusal.SerializeToString())])
                 context.abort(code, answer["message"])
             return json_format.ParseDict(answer, getattr(messages, f"{call}Response")()).SerializeToString()
 

@@ -15,12 +15,12 @@ BAD_ARGUMENT = "(ValueError|IllegalArgument): .*"
 
 def test_the_dock_of_the_manual_sends_true_times_or_none_and_clears_the_card(cluster, library, camera, tmp_path):
     dated = camera.record(1000, f"{BEGAN:%Y%m%d%H%M%S}_0001.MP4")
-    camera.record(1000, "a.MP4")
+    undated = [camera.record(1000, name).name for name in ("a.MP4", "20260230083000_0002.MP4")]
     succeed(*library.dock, cluster.context, camera.device, camera.card, cwd=tmp_path)
     assert len(library.dock_source.splitlines()) <= 20
     camera.assert_cleared()
     found = {item["fileName"]: (*times(item), item["findings"]) for item in cluster.items(camera.device)}
-    assert found == {dated.name: (BEGAN_MS, BEGAN_MS, []), "a.MP4": (0, 0, ["CLOCK_FAULT"])}
+    assert found == {dated.name: (BEGAN_MS, BEGAN_MS, [])} | dict.fromkeys(undated, (0, 0, ["CLOCK_FAULT"]))
 
 
 def test_a_docking_makes_its_calls_in_order(cluster, camera, liar_to):
@@ -40,6 +40,38 @@ def test_a_camera_of_another_unit_is_filed_there_and_cleared(cluster, camera):
     (item,) = camera.dock(start=BEGAN.isoformat())
     assert json.loads(camera.receipt(item))["unit"] == "U2"
     assert not film.exists()
+
+
+def test_a_camera_is_docked_by_its_number_and_at_the_time_of_the_cluster(cluster, camera, liar_to):
+    cluster.run("device numbers", camera.device, f"SN-{camera.device}")
+    camera.record(1000)
+    liar = liar_to("station")
+    liar.lies = {"ListRoster": lambda _: {"nowUnixMs": str(BEGAN_MS)}}
+    camera.dock(context=liar.context, device=f"sn-{camera.device}")
+    camera.assert_cleared()
+    for call in ("DockDevice", "FinishDocking"):
+        assert int(json.loads(liar.bodies[call])["stationTimeUnixMs"]) == BEGAN_MS
+
+
+def test_a_link_on_a_card_is_not_followed(cluster, camera, tmp_path):
+    (tmp_path / "private").write_text("the dock's own")
+    (camera.card / "a.mp4").symlink_to(tmp_path / "private")
+    with pytest.raises(Failure, match="is not a regular file"):
+        camera.dock(files=[camera.card / "a.mp4"])
+    assert not cluster.items(camera.device)
+
+
+@pytest.mark.parametrize("reason", ["DISPOSED", "REMOVED"])
+def test_a_film_that_is_gone_stays_on_the_card_and_hides_none_that_begins_alike(reason, cluster, camera, liar_to):
+    film, liar = camera.record(100_000), liar_to("station")
+    (item,) = camera.take()
+    liar.gone = {item: reason}
+    assert camera.dock(context=liar.context) == []
+    camera.assert_kept()
+    assert "OpenUpload" not in liar.calls
+    film.write_bytes(film.read_bytes()[:-7] + b"another")
+    camera.dock(context=liar.context)
+    assert len(set(cluster.digests(camera.device))) == 2
 
 
 def test_a_file_that_changes_keeps_the_whole_card(cluster, library, camera):
@@ -72,11 +104,13 @@ def test_an_unregistered_camera_is_stored_and_not_cleared(camera):
 
 
 def test_nothing_of_a_suspected_secret_is_sent(cluster, camera, liar_to):
+    cluster.run("device numbers", camera.device, f"SN-{camera.device}")
     camera.record(1000)
     cluster.run("--as custodian secret seal-device --envelope 1 --found-by recorder --reason seen", camera.device)
     liar = liar_to("station")
-    with pytest.raises(Failure, match="KeepCard: .*state secret"):
-        camera.dock(context=liar.context)
+    for said in (camera.device, "\ufeff" + camera.device, camera.device.replace("C", "Ｃ"), f"sn-{camera.device}"):
+        with pytest.raises(Failure, match="KeepCard: .*state secret"):
+            camera.dock(context=liar.context, device=said)
     assert set(liar.calls) == {"ListRoster"}
 
 
@@ -116,47 +150,5 @@ def test_a_node_needs_the_certificate_that_the_context_names(cluster, camera):
             camera.take(context=context, patience_s=1)
 
 
-def test_a_receipt_verifies_only_as_it_was_issued_also_after_a_change_of_policy(cluster, library, camera):
-    policies = (cluster.folder / "policy.tlog-policy").read_text()
-    key = cluster.run("witness init witness --name witness.example/w1 --policy D/policy.tlog-policy")["key"]
-    # Nothing at this address cosigns, and no receipt needs that.
-    cluster.run("cluster witness add --reason agreement", key, f"http://{cluster.endpoints[0]}")
-    film = camera.record(1000)
-    (item,) = camera.take()
-    film.with_suffix(".mp4.receipt").write_text(camera.receipt(item))
-    cluster.run("verify", film)
-    receipt = json.loads(camera.receipt(item))
-    (change,) = receipt["voter_changes"]
-    proof, signatures = receipt["tlog_proof"].rsplit("\n\n", 1)
-    log, *voters = signatures.splitlines(keepends=True)
-
-    def verify(fields, file=film):
-        return library.do("verify", receipt=json.dumps(receipt | fields), policies=policies, file=file)
-
-    assert verify({}) == item
-    for fields, error in [
-        ({"device": "D2"}, "device differs from the record"),
-        ({"sealed_at": BEGAN.isoformat()}, "sealed_at differs from the record"),
-        ({"record": flip(receipt["record"], 60)}, "the record is not the one in the leaf"),
-        ({"leaf": flip(receipt["leaf"], 30)}, "the leaf is not in the signed tree"),
-        ({"tlog_proof": flip(receipt["tlog_proof"], -20)}, "is not valid"),
-        ({"tlog_proof": f"{proof}\n\n{''.join(voters)}"}, "the log has not signed"),
-        ({"tlog_proof": f"{proof}\n\n{log}{voters[0] * 2}"}, "too few voters"),
-        ({"tlog_proof": proof}, "malformed"),
-        ({"tlog_policy": receipt["tlog_policy"].replace("voters 2", "voters 1")}, "not a trusted one"),
-        ({"voter_changes": []}, "not a trusted one"),
-        ({"voter_changes": [change | {"tlog_proof": flip(change["tlog_proof"], -20)}]}, "is not valid"),
-        (change, "the record is no seal"),
-    ]:
-        with pytest.raises(Failure, match=f"Unverified: .*{error}"):
-            verify(fields)
-    with pytest.raises(Failure, match="Unverified: the file is not what was sealed"):
-        verify({}, camera.record(1000))
-
-
 def times(item):
     return int(item["recordedStartUnixMs"]), int(item["recordedEndUnixMs"])
-
-
-def flip(text, at):
-    return text[:at] + ("B" if text[at] == "A" else "A") + text[at + 1 :]

@@ -1,13 +1,12 @@
 """Takes a camera's footage, and decides when its card may be cleared. One doubt keeps the whole card."""
 
 import contextlib
-import time
 import uuid
 from collections.abc import Iterable
 from os import PathLike
 from pathlib import Path
 
-from . import _durable, _recording, _upload
+from . import _durable, _recording, _roster, _upload
 from ._client import Client
 from ._errors import Error, KeepCard, Refused, Unverified
 from ._nodes import Nodes
@@ -35,8 +34,8 @@ class Dock:
         `clock_offset_ms` is the camera's clock minus the dock's, if the dock has measured it.
         """
         card = {Path(recording.path).absolute(): recording for recording in recordings}
-        self._refuse_secret(device)
-        docking = Docking(self._nodes, device, len(card))
+        device, at_ms = _roster.look_up(self._nodes, self._unit, device)
+        docking = Docking(self._nodes, device, len(card), at_ms)
         failures: list[Exception] = []
         try:
             docking._enter(clock_offset_ms)
@@ -68,22 +67,11 @@ class Dock:
     def upload(self, device: str, recording: Recording) -> Receipt:
         """Uploads one file without a docking. Its receipt alone is no reason to delete it."""
         source = Source(recording.path)
-        self._refuse_secret(device)
-        return self._upload(device, recording, source)
+        return self._upload(_roster.look_up(self._nodes, self._unit, device).device, recording, source)
 
     def _upload(self, device: str, recording: Recording, source: Source) -> Receipt:
         original = _recording.describe(recording, device, self._unit)
         return _upload.Upload(self._nodes, self._state, source, original).run()
-
-    def _refuse_secret(self, device: str) -> None:
-        asking = station.ListRosterRequest(unit_id=self._unit, page_size=BATCH_ITEMS_MAX)
-        while True:
-            page = self._nodes.call(asking, station.ListRosterResponse)
-            if any(one.sealed and device in (one.device_id, *one.numbers) for one in page.devices):
-                raise KeepCard(f"{device} is sealed as a suspected state secret: hand it to the secrecy office")
-            if not page.next_page_token:
-                return
-            asking.page_token = page.next_page_token
 
 
 class Docking:
@@ -92,10 +80,10 @@ class Docking:
     `gone` lists the files whose items were disposed of or removed. They stay on the card.
     """
 
-    def __init__(self, nodes: Nodes, device: str, count: int) -> None:
+    def __init__(self, nodes: Nodes, device: str, count: int, at_ms: int) -> None:
         self.gone: list[Path] = []
         self._nodes, self._device, self._count = nodes, device, count
-        self._id, self._at_ms = uuid.uuid4().hex, time.time_ns() // 1_000_000
+        self._id, self._at_ms = uuid.uuid4().hex, at_ms
         self._stored: list[tuple[Source, Receipt]] = []
 
     @property

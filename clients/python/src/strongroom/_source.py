@@ -15,7 +15,8 @@ PIECE_BYTES_MAX = 1 << 20
 class Source:
     def __init__(self, path: str | os.PathLike[str]) -> None:
         self.path = Path(path).absolute()
-        status = self.path.stat()
+        # A link on a card could lead to the dock's own files, such as its key.
+        status = self.path.lstat()
         if not stat.S_ISREG(status.st_mode):
             raise OSError(f"{self.path} is not a regular file")
         self.size_bytes, self._look = status.st_size, look(status)
@@ -43,7 +44,7 @@ class Source:
         return self._hash.digest()
 
     def check_unchanged(self) -> None:
-        if look(self.path.stat()) != self._look:
+        if look(self.path.lstat()) != self._look:
             raise self._changed()
 
     def _changed(self) -> KeepCard:

@@ -35,12 +35,15 @@ class Upload:
     def run(self) -> Receipt:
         receipt = self._stored_before() or self._store()
         _durable.put(self.state / "receipts" / f"{receipt.item}.receipt", receipt.content)
-        _durable.put(self.note, f"item {receipt.item}".encode())
+        _durable.put(self.note, f"item {receipt.blake3} {receipt.item}".encode())
         return receipt
 
     def _stored_before(self) -> Receipt | None:
         """A restored cluster may lack what it gave a receipt for, so the note alone is never believed."""
-        if not (item := bytes.fromhex(self._noted("item"))):
+        if not self._noted("item [0-9a-f]{64}"):
+            return None
+        # Another film can have the same name, size and beginning. What became of that one says nothing of this one.
+        if not (item := bytes.fromhex(self._noted(f"item {self.source.digest().hex()}"))):
             return None
         try:
             receipt = read_back(self.nodes, item)

@@ -1,6 +1,5 @@
 package strongroom;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
@@ -36,8 +35,8 @@ public final class Dock {
     public Docking take(String device, List<Recording> recordings, Duration clockOffset) throws IOException {
         Map<Path, Recording> card = new LinkedHashMap<>();
         recordings.forEach(recording -> card.put(recording.path, recording));
-        refuseSecret(device);
-        Docking docking = new Docking(nodes, device, card.size());
+        Camera camera = new Camera(nodes, unit, device);
+        Docking docking = new Docking(nodes, camera, card.size());
         IOException first = null;
         try {
             docking.enter(clockOffset);
@@ -49,7 +48,7 @@ public final class Dock {
         for (Recording recording : card.values()) {
             try {
                 Source source = new Source(recording.path);
-                docking.stored.put(source, new Upload(nodes, state, source, recording.describe(device, unit)).run());
+                docking.stored.put(source, upload(camera, recording, source));
             } catch (UnavailableException | InterruptedIOException outage) {
                 throw outage;
             } catch (IOException failure) {
@@ -79,26 +78,10 @@ public final class Dock {
 
     /** Uploads one file without a docking. Its receipt alone is no reason to delete it. */
     public Receipt upload(String device, Recording recording) throws IOException {
-        refuseSecret(device);
-        return new Upload(nodes, state, new Source(recording.path), recording.describe(device, unit)).run();
+        return upload(new Camera(nodes, unit, device), recording, new Source(recording.path));
     }
 
-    private void refuseSecret(String device) throws IOException {
-        String token = "";
-        do {
-            JsonNode asking = Client.message().put("unitId", unit).put("pageSize", 1000).put("pageToken", token);
-            JsonNode page = nodes.call("station.v1.StationService/ListRoster", asking);
-            for (JsonNode one : page.path("devices")) {
-                boolean isMeant = one.path("deviceId").asText().equals(device);
-                for (JsonNode number : one.path("numbers")) {
-                    isMeant |= number.asText().equals(device);
-                }
-                if (isMeant && one.path("sealed").asBoolean()) {
-                    throw new KeepCardException(
-                            device + " is sealed as a suspected state secret: hand it to the secrecy office");
-                }
-            }
-            token = page.path("nextPageToken").asText();
-        } while (!token.isEmpty());
+    private Receipt upload(Camera camera, Recording recording, Source source) throws IOException {
+        return new Upload(nodes, state, source, recording.describe(camera.device, unit)).run();
     }
 }

@@ -24,11 +24,12 @@ public final class Docking {
     private final String device;
     private final int count;
     private final String id = Nodes.newKey();
-    private final long atMs = System.currentTimeMillis();
+    private final long atMs;
 
-    Docking(Nodes nodes, String device, int count) {
+    Docking(Nodes nodes, Camera camera, int count) {
         this.nodes = nodes;
-        this.device = device;
+        this.device = camera.device;
+        this.atMs = camera.seenAtMs;
         this.count = count;
     }
 

@@ -2,6 +2,7 @@ package strongroom;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Arrays;
@@ -33,7 +34,8 @@ final class Source {
     }
 
     private List<Object> look() throws IOException {
-        BasicFileAttributes file = Files.readAttributes(path, BasicFileAttributes.class);
+        // A link on a card could lead to the dock's own files, such as its key.
+        BasicFileAttributes file = Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
         if (!file.isRegularFile()) {
             throw new IOException(path + " is not a regular file");
         }
