@@ -62,9 +62,9 @@ class Cluster:
         finally:
             connection.close()
 
-    def call(self, method, **fields):
+    def call(self, method, who="custodian", **fields):
         def answered():
-            status, answer = self.send("custodian", "POST", f"/strongroom.{method}", json.dumps(fields), {})
+            status, answer = self.send(who, "POST", f"/strongroom.{method}", json.dumps(fields), {})
             assert status == 200 or answer["retry"], answer
             return status == 200 and answer
 

@@ -11,6 +11,9 @@ class Network:
         self.moved_bytes, self.seconds_per_mib, self.is_cut = 0, 0, False
         self.fault, self.fault_at, self.lock = None, 0, threading.Lock()
         self.listeners = [socket.create_server(("127.0.0.1", 0)) for _ in cluster.endpoints]
+        for listener in self.listeners:
+            # Left to grow, the buffer can swallow a whole film, and a slow line would look like a silent one.
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 18)
         self.connections = []
         self.context = cluster.context_with([listener.getsockname()[1] for listener in self.listeners])
         for node, endpoint in enumerate(cluster.endpoints):

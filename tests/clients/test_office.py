@@ -64,8 +64,11 @@ def test_events_are_followed_from_a_cursor(cluster, library, camera, liar_to):
         wait_for("an empty page", lambda: liar.calls)
         cluster.run("--as legal hold place H3 --authority court --reason lawsuit --item", item)
         try:
-            (cursor,) = following.result(timeout=120)
+            cursors = following.result(timeout=120)
         except TimeoutError:
             library.process.kill()
             raise
-    assert cursor not in before
+    # A busy cluster has events of its own in between.
+    events = cluster.call("event.v1.EventService/ListEvents", "system", after=before[-1])["events"][: len(cursors)]
+    assert cursors == [event["cursor"] for event in events] and events[-1]["kind"] == "held"
+    assert not set(cursors) & set(before)

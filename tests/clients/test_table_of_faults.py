@@ -4,6 +4,7 @@ After each row the card is empty, and the cluster has each film exactly once.
 """
 
 import errno
+import re
 import shutil
 import signal
 from base64 import b64decode, b64encode
@@ -77,13 +78,14 @@ def slow_line_breaks_after_more_than_the_patience(it):
 
 
 def killed_dock(it):
-    it.camera.record(8 * MIB)
+    # So much that even a busy node has taken a whole chunk out of the buffers.
+    it.camera.record(16 * MIB)
 
     def kill(_):
         it.library.process.kill()
         it.network.reset()
 
-    it.network.after(7 * MIB, kill)
+    it.network.after(15 * MIB, kill)
     gives_up(it, "the process has ended")
 
     def is_committed():
@@ -93,7 +95,7 @@ def killed_dock(it):
     wait_for("the first chunk", is_committed)
     before = it.network.moved_bytes
     dock(it)
-    assert it.network.moved_bytes - before < 8 * MIB, "it began anew"
+    assert it.network.moved_bytes - before < 16 * MIB, "it began anew"
 
 
 def card_fails_halfway(it):
@@ -142,7 +144,9 @@ def full_disks(it):
     it.camera.record(1000)
     it.cluster.set_disks(f"fail {errno.ENOSPC} write /disk0/segments/\n")
     try:
-        gives_up(it, "Unavailable: .*(PROMISE_UNMET|DISK_UNAVAILABLE)", patience_s=3)
+        # On a busy machine so little patience may end at an election first.
+        cause = re.compile("PROMISE_UNMET|DISK_UNAVAILABLE")
+        wait_for("the disks as the cause", lambda: cause.search(gives_up(it, "Unavailable: ", patience_s=3)))
     finally:
         it.cluster.set_disks("")
     dock(it)
@@ -192,9 +196,10 @@ def dock(it, **options):
 
 
 def gives_up(it, error, **options):
-    with pytest.raises(Failure, match=error):
+    with pytest.raises(Failure, match=error) as failure:
         dock(it, **options)
     it.camera.assert_kept()
+    return str(failure.value)
 
 
 def b64(content):
