@@ -451,7 +451,8 @@ async fn what_would_not_keep_its_promise_is_sent_again() {
 async fn a_rebuild_that_becomes_urgent_waits_for_no_limit() {
     let (cluster, _) = stored_with(1).await;
     change(&cluster, 3, MachineChange::LostIn(0)).await;
-    let (row, engine) = (plan(&cluster).await.remove(0), crate::lines::starved(&cluster, FREE));
+    let row = plan(&cluster).await.into_iter().find(|row| volume(&cluster, row).scheme.data() > 1).expect("the film's");
+    let engine = crate::lines::starved(&cluster, FREE);
     let (mut rebuild, minute) = (Box::pin(work_off(&cluster, &engine, &row)), Duration::from_secs(60));
     assert!(tokio::time::timeout(minute, &mut rebuild).await.is_err(), "it keeps to the limit");
     change(&cluster, 4, MachineChange::LostIn(0)).await;

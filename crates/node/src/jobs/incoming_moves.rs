@@ -128,17 +128,30 @@ pub(super) async fn run(node: Arc<Node>) {
             resting.insert(volume, Instant::now() + pause);
         }
         resting.retain(|_, until| *until > Instant::now());
-        let coming = coming(&node);
+        let Coming { volumes: coming, urgent } = coming(&node);
         stalled.retain(|volume| coming.contains(volume) && node.arrivals.is_stalled(*volume));
         node.arrivals.keep(|volume| worked_at.contains(volume) || coming.contains(volume));
         for volume in in_turn(coming, &stalled) {
-            if worked_at.len() < VOLUMES_AT_ONCE && !resting.contains_key(&volume) && worked_at.insert(volume) {
+            if has_worker(volume, &worked_at, &urgent) && !resting.contains_key(&volume) && worked_at.insert(volume) {
                 let (engine, place, progress) = (node.engine.clone(), Arc::clone(&place), node.arrivals.begin(volume));
                 working.spawn(async move { (volume, engine.work_off(&place, volume, &progress).await) });
             }
         }
         node.arrivals.sample();
     }
+}
+
+/// An urgent volume does not wait for the others, which may crawl under a limit for days.
+fn has_worker(volume: VolumeId, worked_at: &BTreeSet<VolumeId>, urgent: &BTreeSet<VolumeId>) -> bool {
+    let rivals = if urgent.contains(&volume) { worked_at.intersection(urgent).count() } else { worked_at.len() };
+    rivals < VOLUMES_AT_ONCE
+}
+
+#[derive(Default)]
+struct Coming {
+    volumes: Vec<VolumeId>,
+    /// Those that could not survive one more loss.
+    urgent: BTreeSet<VolumeId>,
 }
 
 /// Stalled volumes take turns at one worker, the least recently tried first. They get more workers only if no other
@@ -151,18 +164,18 @@ fn in_turn(mut coming: Vec<VolumeId>, stalled: &[VolumeId]) -> Vec<VolumeId> {
 
 /// Volumes with a slot moving to this node, the least remaining redundancy first. Among equals, rebalancing comes last,
 /// and its copying is left out while rebalancing is paused or other moves are pending.
-fn coming(node: &Node) -> Vec<VolumeId> {
+fn coming(node: &Node) -> Coming {
     let view = node.metastore.view();
     match volumes_to(&*view.rows(), node.id) {
         Ok(volumes) => volumes,
         Err(error) => {
             tracing::error!(%error, "rows could not be read");
-            Vec::new()
+            Coming::default()
         }
     }
 }
 
-fn volumes_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<VolumeId>, RowError> {
+fn volumes_to(rows: &dyn Rows, node: NodeId) -> Result<Coming, RowError> {
     let mut coming: Vec<_> = moves::coming(rows)?.into_iter().filter(|row| row.to.node == node).collect();
     if coming.iter().any(|row| row.cause == MoveCause::Rebalance) && rebalance::waits(rows, machine_time(rows)?)? {
         coming.retain(|row| row.cause != MoveCause::Rebalance || row.moved);
@@ -173,9 +186,10 @@ fn volumes_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<VolumeId>, RowError> 
         ranked.push((moves::spares(rows, row.volume)?.unwrap_or(usize::MAX), row.cause, row.volume));
     }
     ranked.sort_unstable();
+    let urgent = ranked.iter().filter(|(spares, ..)| *spares == 0).map(|(.., volume)| *volume).collect();
     let mut volumes: Vec<_> = ranked.into_iter().map(|(.., volume)| volume).collect();
     volumes.dedup();
-    Ok(volumes)
+    Ok(Coming { volumes, urgent })
 }
 
 /// Logs the outcome of a move, gives it up if the target disk failed, and returns the backoff.
@@ -226,6 +240,14 @@ mod tests {
 
     fn done(rows: &mut MemoryRows, command: &Command) -> Answer {
         apply(rows, command).expect("reads").expect("is taken").answer
+    }
+
+    #[test]
+    fn an_urgent_volume_waits_only_for_other_urgent_ones() {
+        let worked_at = (1..=4).map(VolumeId).collect();
+        let may_begin =
+            |urgent: &[u64]| has_worker(VolumeId(5), &worked_at, &urgent.iter().copied().map(VolumeId).collect());
+        assert_eq!([&[][..], &[1, 5], &[1, 2, 3, 4, 5]].map(may_begin), [false, true, false]);
     }
 
     #[test]
