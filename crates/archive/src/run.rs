@@ -19,7 +19,7 @@ use strongroom_types::{ArchiveSettings, Message, NodeId, Reason, RecordSeq, Refu
 use tokio::{
     sync::{Mutex, Semaphore},
     task::JoinSet,
-    time::{Instant, timeout},
+    time::Instant,
 };
 
 use crate::{
@@ -30,7 +30,7 @@ use crate::{
     recover::Recoverer,
     site::{IDLE, Job, Share, Site, Stop},
     targets::Target,
-    targets::silence::unless_silent,
+    targets::silence::{Watch, unless_silent},
     verify::Verifier,
     voter::Voter,
 };
@@ -43,7 +43,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 const NO_LEADER_MAX: Duration = Duration::from_secs(180);
 /// The read of a chunk from one archive may stand still for this long.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a read may queue behind other reads.
+/// How long a read may queue behind other reads that stand still.
 const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 
 type Open = dyn Fn(ArchiveSettings) -> BoxFuture<'static, Result<Arc<dyn Target>, Refusal>> + Send + Sync;
@@ -87,6 +87,7 @@ struct Any {
     sites: Weak<Sites>,
     /// Each read holds one of the engine's chunk permits, and a hung archive must leave some for uploads.
     reads: Semaphore,
+    watch: Watch,
 }
 
 /// Runs the jobs until the future is dropped.
@@ -95,6 +96,7 @@ pub async fn run(host: Host) {
     sites.host.engine.fall_back_on(Arc::new(Any {
         sites: Arc::downgrade(&sites),
         reads: Semaphore::new(limits::GATEWAY_CHUNKS_IN_FLIGHT / 2),
+        watch: Watch::default(),
     }));
     let (mut running, mut jobs) = (Arc::default(), JoinSet::new());
     loop {
@@ -188,10 +190,15 @@ fn share(row: &ArchiveRow, work: Work, own: NodeId, members: &[Member]) -> Optio
 
 #[async_trait]
 impl LastSource for Any {
+    fn moved_at(&self) -> Option<Instant> {
+        self.watch.moved_at()
+    }
+
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
-        if let (Ok(_turn), Some(sites)) = (timeout(TURN_TIMEOUT, self.reads.acquire()).await, self.sites.upgrade()) {
+        let turn = self.watch.while_moving(TURN_TIMEOUT, self.reads.acquire()).await;
+        if let (Some(_turn), Some(sites)) = (turn, self.sites.upgrade()) {
             for site in &sites.current().await.sites {
-                if let Some(Ok(sealed)) = unless_silent(READ_TIMEOUT, site.chunk(chunk)).await {
+                if let Some(Ok(sealed)) = unless_silent(READ_TIMEOUT, self.watch.follow(site.chunk(chunk))).await {
                     return Ok(sealed);
                 }
             }

@@ -58,7 +58,7 @@ impl Gateways {
     /// An endpoint of the own district to ask instead of `current`, if that is in another.
     pub(crate) fn nearer_than(&self, current: usize, endpoints: &[String], now: UnixMillis) -> Option<usize> {
         let near = self.able(endpoints, now, Some(self.district.as_deref()?));
-        near.first().copied().filter(|_| !near.contains(&current))
+        near.get(self.turn.checked_rem(near.len())?).copied().filter(|_| !near.contains(&current))
     }
 
     /// The context's endpoints that are in service, in one district or in all.
@@ -119,7 +119,7 @@ mod tests {
         assert!(gateways.has_to_ask() && chosen(&mut gateways).is_empty());
         gateways.note_told("a:1 31,b:1 32,c:1 32,learnt:1 32");
         assert_eq!(chosen(&mut gateways), [1, 2].into());
-        assert_eq!([0, 2].map(|current| gateways.nearer_than(current, &endpoints, NOW)), [Some(1), None]);
+        assert!(matches!([0, 2].map(|current| gateways.nearer_than(current, &endpoints, NOW)), [Some(1 | 2), None]));
         ["b:1", "c:1"].iter().for_each(|address| gateways.note_silence(address, NOW));
         assert_eq!(chosen(&mut gateways), [0].into(), "no node has named d");
         assert_eq!([NOW, NOW.plus_ms(SILENT_MS)].map(|now| gateways.first_heard(&endpoints, 1, now)), [3, 1]);

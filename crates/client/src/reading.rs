@@ -43,12 +43,13 @@ impl Reading {
     /// The next bytes; none at the end of the range. Fails if no node sends a byte for too long.
     pub async fn next(&mut self) -> Result<Option<Bytes>, ClientError> {
         let mut attempts = Attempts::new(STALL_TIMEOUT, 1);
+        let (mut is_reassured, mut has_failed) = (false, false);
         while !self.left.is_empty() {
             let (endpoint, mut stream) = match self.stream.take() {
                 Some(open) => open,
                 None => {
                     let endpoint = self.client.endpoint()?;
-                    match within(&attempts, self.begin(&endpoint)).await {
+                    match within(attempts.time_left(), self.begin(&endpoint)).await {
                         Ok(stream) => (endpoint, stream),
                         Err(status) => {
                             self.client.recover(&mut attempts, &endpoint, &status).await?;
@@ -57,13 +58,19 @@ impl Reading {
                     }
                 }
             };
-            match within(&attempts, stream.message()).await {
+            let answer = within(if is_reassured { SILENCE_MAX } else { attempts.time_left() }, stream.message()).await;
+            is_reassured = matches!(answer, Ok(Some(_)));
+            has_failed |= !is_reassured;
+            match answer {
                 Ok(Some(message)) => {
                     self.stream = Some((endpoint, stream));
                     if !message.data.is_empty() {
                         return self.take(message).map(Some);
                     }
-                    attempts = Attempts::new(STALL_TIMEOUT, 1);
+                    // Streams that each live for a while and bring nothing must still end the patience.
+                    if !has_failed {
+                        attempts.refresh();
+                    }
                 }
                 Ok(None) => {
                     let early = broken::ended_early();
@@ -97,8 +104,6 @@ impl Reading {
     }
 }
 
-async fn within<T>(attempts: &Attempts, answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
-    tokio::time::timeout(SILENCE_MAX.min(attempts.time_left()), answer)
-        .await
-        .unwrap_or_else(|_| Err(broken::fell_silent()))
+async fn within<T>(left: Duration, answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    tokio::time::timeout(SILENCE_MAX.min(left), answer).await.unwrap_or_else(|_| Err(broken::fell_silent()))
 }

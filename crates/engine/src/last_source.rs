@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use strongroom_codec::seal::{self, ChunkPosition, ItemKey, SealedChunk};
 use strongroom_machine::StoredChunk;
 use strongroom_types::{ItemId, RecordSeq, Refusal, rows::Rows};
+use tokio::time::Instant;
 
 use crate::{Engine, loss::Source, read::Original};
 
@@ -14,6 +15,11 @@ use crate::{Engine, loss::Source, read::Original};
 pub trait LastSource: Send + Sync {
     /// Reads this source's copy of a chunk.
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal>;
+
+    /// When it last received a part of a chunk, if it can tell.
+    fn moved_at(&self) -> Option<Instant> {
+        None
+    }
 }
 
 /// Every chunk of a sealed item, in order.
@@ -32,6 +38,12 @@ impl Engine {
     /// Lets reads fall back on `source`. Only the first call counts.
     pub fn fall_back_on(&self, source: Arc<dyn LastSource>) {
         let _ = self.last_source.set(source);
+    }
+
+    /// Whether bytes for a reader have come from that source since then.
+    #[must_use]
+    pub fn has_fallen_back_since(&self, then: Instant) -> bool {
+        self.last_source.get().and_then(|source| source.moved_at()) > Some(then)
     }
 
     /// Recovers the lost chunks of an item from an archive. This needs no key.

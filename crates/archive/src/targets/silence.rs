@@ -1,8 +1,12 @@
 //! Timeouts that count from the last byte which moved, so that a slow line to a bucket is no fault.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 
-use tokio::sync::Notify;
+use strongroom_shardstore::transfer;
+use tokio::time::Instant;
 
 tokio::task_local! {
     /// The timeouts around the running call. They reach it through every layer between a reader and a bucket.
@@ -10,7 +14,7 @@ tokio::task_local! {
 }
 
 #[derive(Clone, Default)]
-pub(crate) struct Progress(Vec<Arc<Notify>>);
+pub(crate) struct Progress(Vec<Watch>);
 
 impl Progress {
     pub(crate) fn current() -> Self {
@@ -18,18 +22,38 @@ impl Progress {
     }
 
     pub(crate) fn note(&self) {
-        self.0.iter().for_each(|moved| moved.notify_one());
+        for Watch(moved_at) in &self.0 {
+            *moved_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        }
+    }
+}
+
+/// Follows the [`Progress`] of any number of calls.
+#[derive(Clone, Default)]
+pub(crate) struct Watch(Arc<Mutex<Option<Instant>>>);
+
+impl Watch {
+    pub(crate) async fn follow<T>(&self, work: impl Future<Output = T>) -> T {
+        let mut progress = Progress::current();
+        progress.0.push(self.clone());
+        PROGRESS.scope(progress, work).await
+    }
+
+    pub(crate) fn moved_at(&self) -> Option<Instant> {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits for `work`. None once the calls that are followed have stood still for `silence`.
+    pub(crate) async fn while_moving<T>(&self, silence: Duration, work: impl Future<Output = T>) -> Option<T> {
+        let began = Instant::now();
+        transfer::before(|| self.moved_at().map_or(began, |at| at.max(began)) + silence, work).await
     }
 }
 
 /// Waits for `work`. None if it has noted no [`Progress`] for `silence`.
 pub(crate) async fn unless_silent<T>(silence: Duration, work: impl Future<Output = T>) -> Option<T> {
-    let (mut progress, moved) = (Progress::current(), Arc::new(Notify::new()));
-    progress.0.push(Arc::clone(&moved));
-    tokio::select! {
-        done = Box::pin(PROGRESS.scope(progress, work)) => Some(done),
-        () = async { while tokio::time::timeout(silence, moved.notified()).await.is_ok() {} } => None,
-    }
+    let watch = Watch::default();
+    watch.while_moving(silence, watch.follow(Box::pin(work))).await
 }
 
 #[cfg(test)]

@@ -147,7 +147,10 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
         }
     });
     let messages = pieces.flat_map(move |piece| in_messages(asked.offset_bytes, piece));
-    let is_moving = move |since| asked.with_progress && lines::any(&node, |line| line.has_moved_since(since));
+    let is_moving = move |since| {
+        asked.with_progress
+            && (node.engine.has_fallen_back_since(since) || lines::any(&node, |line| line.has_moved_since(since)))
+    };
     Ok(Box::pin(until_stalled(with_progress(messages.boxed(), asked.offset_bytes, is_moving), stall)))
 }
 
