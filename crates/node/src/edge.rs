@@ -94,17 +94,19 @@ type Look<'a> = Box<dyn FnOnce(&ReadContext<'_>) -> Result<(), Stop> + Send + 'a
 pub(crate) struct Reading {
     act: Act,
     item: Option<ItemId>,
+    /// What a refusal's record names as the call, if that is not the act itself.
+    call: Option<&'static str>,
 }
 
 impl Reading {
     pub(crate) const fn of_item(act: Act, item: ItemId) -> Self {
-        Self { act, item: Some(item) }
+        Self { act, item: Some(item), call: None }
     }
 }
 
 impl From<Act> for Reading {
     fn from(act: Act) -> Self {
-        Self { act, item: None }
+        Self { act, item: None, call: None }
     }
 }
 
@@ -320,8 +322,8 @@ impl Caller {
 
     /// Queues a record for a refusal that a handler decided rather than `apply`.
     pub(crate) async fn refuse(&self, reading: impl Into<Reading>, refusal: Refusal) -> Stop {
-        let Reading { act, item } = reading.into();
-        let at = AtEdge { key: self.key, source: self.source, act, call: act.name(), item };
+        let Reading { act, item, call } = reading.into();
+        let at = AtEdge { key: self.key, source: self.source, act, call: call.unwrap_or_else(|| act.name()), item };
         self.edge.refusals.note(at, &refusal).await;
         refusal.into()
     }

@@ -21,7 +21,7 @@ use strongroom_proto::{
 use strongroom_types::{Message, Refusal, UnixMillis, msg, rows::Rows};
 use tonic::{Request, Response, Status};
 
-use super::{Caller, Edge, refused, status_of, unexpected};
+use super::{Caller, Edge, Reading, refused, status_of, unexpected};
 use crate::json_api::JsonApi;
 
 /// Among a request's extensions, it takes the call's command in place of the log. No client can send it.
@@ -52,9 +52,10 @@ impl Edge {
         let Some((command, idempotency)) = intercepted.0.get() else {
             return Err(ended.err().unwrap_or_else(|| refused(unexpected(&"a signed call without a command"))));
         };
-        let text =
-            caller.look(command.act(), (), |look, ()| caller.text_of(look.rows, command, idempotency, signed_at));
-        Ok(Response::new(ShowDecisionTextResponse { text: text.await.map_err(refused)?, signed_unix_ms: signed_at.0 }))
+        let reading = Reading { call: Some(ShowDecisionTextRequest::PATH), ..command.act().into() };
+        let text = caller.look(reading, (), |look, ()| caller.text_of(look.rows, command, idempotency, signed_at));
+        let text = text.await.map_err(|stop| self.refused_with_spelling(stop, true))?;
+        Ok(Response::new(ShowDecisionTextResponse { text, signed_unix_ms: signed_at.0 }))
     }
 }
 

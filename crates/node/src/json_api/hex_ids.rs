@@ -7,8 +7,8 @@ use prost_reflect::{DynamicMessage, Value};
 
 /// By how their names end, the fields that have one length in bytes.
 const FIXED: [(usize, &[&str]); 2] = [
-    (16, &["item_id", "item_ids", "session_id", "disk_id", "disk_ids", "cluster_id"]),
-    (32, &["sha256", "blake3", "key_hash"]),
+    (16, &["item_id", "item_ids", "session_id", "disk_id", "disk_ids", "cluster_id", "store"]),
+    (32, &["sha256", "blake3", "key_hash", "digest", "copies", "erased", "receiver_key", "root"]),
 ];
 
 pub(super) fn read(mut message: DynamicMessage) -> DynamicMessage {
