@@ -13,16 +13,17 @@ use strongroom_engine::{
     Catalog as _,
     reencoding::{Searched, Worker},
 };
-use strongroom_machine::error::broken;
+use strongroom_machine::{error::broken, reencoding::waits};
 use strongroom_topology::{MoveCause, moves, narrow};
 use strongroom_types::{
-    DiskId, ItemId, Refusal,
+    DiskId, ItemId, Reason, Refusal,
     rows::{RowError, Rows},
 };
 
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(3);
+const BACKOFF_MAX: Duration = Duration::from_secs(120);
 /// A disk is no target once less than 1/`FREE_PARTS` of it is free: the old shards stay for days.
 const FREE_PARTS: u64 = 8;
 
@@ -37,9 +38,19 @@ pub(super) async fn run(node: Arc<Node>) {
         }
     };
     let working = async {
+        let mut pause = INTERVAL;
         loop {
-            tokio::time::sleep(node.timing.of(INTERVAL)).await;
-            tell(Box::pin(work(&node)).await);
+            tokio::time::sleep(node.timing.of(pause)).await;
+            let outcome = Box::pin(work(&node)).await;
+            // A chunk that could not be stored has crossed the good lines for nothing.
+            pause = match &outcome {
+                Err(refusal) if refusal.reason == Reason::PromiseUnmet && *refusal != waits() => {
+                    (2 * pause).min(BACKOFF_MAX)
+                }
+                Err(_) => pause,
+                Ok(()) => pause.saturating_sub(INTERVAL).max(INTERVAL),
+            };
+            tell(outcome);
         }
     };
     tokio::join!(leading, working);
