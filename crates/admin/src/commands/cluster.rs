@@ -43,7 +43,7 @@ use strongroom_types::{DiskId, Joint, Message, NodeId, RecordSeq, limits, msg, t
 use admission::Admission;
 use arguments::{Pause, Why, Withdrawal};
 use machines::Machine;
-use risks::{lasts, show_risks};
+use risks::{show_risks, time_left};
 
 use crate::show;
 
@@ -292,7 +292,7 @@ async fn show_status(output: Output, client: &Client) -> Result<(), Failure> {
         && repair.left_bytes > 0
     {
         (json["left_bytes"], json["left_ms"]) = (repair.left_bytes.into(), repair.left_ms.into());
-        left = fields![left_to_move: cell::size(repair.left_bytes), lasts: lasts(repair.left_ms)];
+        left = fields![left_to_move: cell::size(repair.left_bytes), lasts: time_left(&repair)];
     }
     json["healthy"] = status.concerns.is_empty().into();
     let fields = fields![status;

@@ -81,7 +81,7 @@ fn scrubbing(look: &ReadContext<'_>) -> Result<Option<Work>, RowError> {
         passes.extend(scrubs::of_disk(look.rows, disk.id)?.filter(|row| row.place != ScrubPlace::Done));
     }
     let is_paused = scrub::read(look.rows)?.rests_until > Some(look.now()?);
-    let running = passes.iter().map(pass).reduce(side_by_side);
+    let running = passes.iter().map(pass).filter(|pass| pass.left_shards() > 0).reduce(side_by_side);
     Ok(running.map(|running| if is_paused { halted(PAUSED, running) } else { running }))
 }
 

@@ -13,6 +13,9 @@ use strongroom_types::{DistrictName, NodeId};
 
 use super::{FREE, FULL, UNKNOWN};
 
+/// A line on which every ping takes this long is full, even if no shard tries it any more.
+const CHOKED_MS: u32 = 250;
+
 #[derive(Default)]
 pub(super) struct Reports {
     /// The district of each node that is not removed.
@@ -46,8 +49,9 @@ impl Reports {
             let bits =
                 |kbit: fn(&PingDistrict) -> u64| calls().map(kbit).fold(0, u64::saturating_add).saturating_mul(1000);
             let is_full = paths.iter().any(|(far, calls)| calls.full && strained[district] >= strained[far]);
+            let is_choked = calls().all(|calls| calls.delayed && calls.round_trip_ms >= CHOKED_MS);
             LineStatus {
-                state: if is_full { FULL } else { FREE }.to_owned(),
+                state: if is_full || is_choked { FULL } else { FREE }.to_owned(),
                 out_bits_per_second: Some(bits(|calls| calls.sent_kbit_per_second)),
                 in_bits_per_second: Some(bits(|calls| calls.received_kbit_per_second)),
                 partial: self.told.values().any(Option::is_none),

@@ -50,6 +50,16 @@ fn the_end_with_more_strained_paths_is_full() {
 }
 
 #[test]
+fn a_line_that_is_too_slow_for_any_shard_is_full() {
+    let reports = town(3, |id, calls| {
+        if id == 3 || calls.node_id == 3 {
+            (calls.round_trip_ms, calls.delayed) = (369, true);
+        }
+    });
+    assert_eq!(states(&reports), [FREE, FREE, FULL]);
+}
+
+#[test]
 fn a_district_that_reports_nothing_is_unknown_and_the_other_rates_are_partial() {
     let mut reports = town(3, |_, _| {});
     reports.told.insert(NodeId(3), None);

@@ -21,7 +21,7 @@ use strongroom_types::{DiskId, Joint, NodeId, msg};
 
 use super::arguments::{Pause, Why};
 use super::plans::{self, Plan};
-use super::risks::{lasts, show_plan, show_risks, without_place};
+use super::risks::{show_plan, show_risks, time_left, without_place};
 use crate::show;
 
 /// Between two looks whether nodes can be stopped.
@@ -142,7 +142,7 @@ async fn repair(globals: &Globals, client: &Client) -> Result<(), Failure> {
         page.fields(fields![
             volumes_that_move: repair.waiting_volumes, without_a_place: repair.stuck_volumes,
             left_to_move: cell::size(repair.left_bytes), bytes_a_second: cell::size(repair.rate_bytes),
-            lasts: lasts(repair.left_ms), spreading: cell::code("spreading", &repair.spreading),
+            lasts: time_left(&repair), spreading: cell::code("spreading", &repair.spreading),
             rests_until: cell::time(repair.spreading_rests_until_unix_ms),
         ]);
         page.sublist(

@@ -62,8 +62,14 @@ pub(crate) fn show_risks(page: &mut Page, risks: &[ClassRisk]) {
 }
 
 /// An estimate of the time that moves take.
-pub(super) fn lasts(ms: u64) -> Cell {
+fn lasts(ms: u64) -> Cell {
     Cell::Span(i64::try_from(ms).unwrap_or_default())
+}
+
+/// Unknown while something is left and nothing moves.
+pub(super) fn time_left(repair: &strongroom_proto::cluster::ShowRepairResponse) -> Cell {
+    let is_known = repair.left_bytes == 0 || repair.rate_bytes > 0;
+    strongroom_i18n::traffic::time(i64::try_from(repair.left_ms).ok().filter(|_| is_known))
 }
 
 /// How full disks are now, and how full they are to be.
