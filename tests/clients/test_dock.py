@@ -1,7 +1,9 @@
 """What a dock says of a card, and when it keeps the card."""
 
 import json
+import os
 import re
+from base64 import b64decode
 from datetime import datetime, timedelta, timezone
 
 import pytest
@@ -21,6 +23,28 @@ def test_the_dock_of_the_manual_sends_true_times_or_none_and_clears_the_card(clu
     camera.assert_cleared()
     found = {item["fileName"]: (*times(item), item["findings"]) for item in cluster.items(camera.device)}
     assert found == {dated.name: (BEGAN_MS, BEGAN_MS, [])} | dict.fromkeys(undated, (0, 0, ["CLOCK_FAULT"]))
+
+
+def test_the_dock_of_the_manual_takes_subfolders_and_names_in_any_encoding(cluster, library, camera, tmp_path):
+    for folder in ("LOST.DIR", "DCIM/100", "System Volume Information"):
+        (camera.card / folder).mkdir(parents=True)
+    names = {"执法.mp4": b"\xd6\xb4\xb7\xa8.mp4", "a%FF%FFb.mp4": b"a\xff\xffb.mp4", "记录 +%41.mp4": b""}
+    films = [camera.record(10, f"DCIM/100/{os.fsdecode(raw) or name}") for name, raw in names.items()]
+    system = ("DCIM/Thumbs.db", "System Volume Information/WPSettings.dat", f"DCIM/100/._{films[0].name}")
+    for name in system:
+        (camera.card / name).write_text("no footage")
+    (camera.card / "link").symlink_to(tmp_path)
+    succeed(*library.dock, cluster.context, camera.device, camera.card, cwd=tmp_path)
+    camera.assert_stored_once()
+    assert {it["fileName"]: b64decode(it.get("fileNameBytes", "")) for it in cluster.items(camera.device)} == names
+    assert not any(film.exists() for film in films)
+    assert all((camera.card / name).exists() for name in system)
+
+
+def test_an_empty_film_is_marked_unfinished(cluster, camera):
+    findings = {"a.mp4": ["UNFINISHED"], "a.wav": ["UNFINISHED"], "a.log": []}
+    camera.dock(files=[camera.record(0, name) for name in findings], start=BEGAN.isoformat())
+    assert {item["fileName"]: item["findings"] for item in cluster.items(camera.device)} == findings
 
 
 def test_a_docking_makes_its_calls_in_order(cluster, camera, liar_to):
@@ -97,8 +121,8 @@ def test_an_unreadable_file_holds_up_no_other_and_is_counted(cluster, camera):
 def test_an_unregistered_camera_is_stored_and_not_cleared(camera):
     camera.device = "STRANGER"
     camera.record(1000)
-    with pytest.raises(Failure, match="Refused: NOT_FOUND"):
-        camera.dock()
+    with pytest.raises(Failure, match="Refused: NOT_FOUND.*1 of 2 files are stored, in quarantine.*release-quarantine"):
+        camera.dock(files=[*camera.films, camera.card / "missing.mp4"])
     camera.assert_kept()
     camera.assert_stored_once()
 

@@ -3,6 +3,7 @@
 The messages of every call are in modules such as `strongroom.hold.v1.hold_service_pb2`.
 """
 
+from ._card import card_files
 from ._client import Client, id_bytes
 from ._dock import Dock, Docking
 from ._errors import Error, KeepCard, Refused, Unavailable, Unverified
@@ -20,6 +21,7 @@ __all__ = [
     "Refused",
     "Unavailable",
     "Unverified",
+    "card_files",
     "id_bytes",
     "verify_receipt",
 ]

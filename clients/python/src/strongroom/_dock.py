@@ -17,6 +17,10 @@ from .device.v1.device_service_pb2 import DockDeviceRequest, DockDeviceResponse
 from .station.v1 import station_service_pb2 as station
 
 BATCH_ITEMS_MAX = 1000
+UNREGISTERED_REMEDY = (
+    "keep the card; have the camera registered (`strongroom device add`) and its footage released "
+    "(`strongroom item release-quarantine`), then dock it again"
+)
 
 
 class Dock:
@@ -62,6 +66,9 @@ class Dock:
             # The caller needs the first failure, and the next docking brings the register up to date.
             with contextlib.suppress(Error):
                 docking.finish(deleted=0)
+        elif isinstance(first := failures[0], Refused) and first.reason == "NOT_FOUND" and docking._stored:
+            first.message += f"; {len(docking._stored)} of {len(card)} files are stored, in quarantine"
+            first.remedy = UNREGISTERED_REMEDY
         raise failures[0]
 
     def upload(self, device: str, recording: Recording) -> Receipt:
@@ -70,7 +77,7 @@ class Dock:
         return self._upload(_roster.look_up(self._nodes, self._unit, device).device, recording, source)
 
     def _upload(self, device: str, recording: Recording, source: Source) -> Receipt:
-        original = _recording.describe(recording, device, self._unit)
+        original = _recording.describe(recording, device, self._unit, source.size_bytes)
         return _upload.Upload(self._nodes, self._state, source, original).run()
 
 

@@ -6,6 +6,7 @@ from dataclasses import KW_ONLY, dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+from ._card import readable
 from .ingest.v1.ingest_service_pb2 import MediaFacts, OriginalDescription
 
 ENDINGS = {"video": (".mp4", ".mov", ".avi"), "audio": (".wav", ".mp3", ".aac"), "photo": (".jpg", ".jpeg", ".png")}
@@ -36,11 +37,12 @@ class Recording:
             raise ValueError(f"{self.path} has an end but no start: give both, only the start, or neither")
 
 
-def describe(recording: Recording, device: str, unit: str) -> OriginalDescription:
+def describe(recording: Recording, device: str, unit: str, size_bytes: int) -> OriginalDescription:
     path = Path(recording.path)
     name_bytes = os.fsencode(path.name)
-    name = name_bytes.decode(errors="replace")
+    name = readable(name_bytes)
     by_name = next((kind for kind, endings in ENDINGS.items() if path.suffix.lower() in endings), "")
+    media_type = recording.media_type or by_name
     # The cluster takes 0 for a time that cannot be true, and an end at the start for an unknown length.
     start_ms = unix_ms(recording.start) if recording.start else 0
     return OriginalDescription(
@@ -50,13 +52,14 @@ def describe(recording: Recording, device: str, unit: str) -> OriginalDescriptio
         file_name_bytes=b"" if name.encode() == name_bytes else name_bytes,
         recorded_start_unix_ms=start_ms,
         recorded_end_unix_ms=unix_ms(recording.end) if recording.end else start_ms,
-        media_type=recording.media_type or by_name,
+        media_type=media_type,
         activity_id=recording.activity,
         labels=recording.labels,
         facts=MediaFacts(
             start_source="typed" if recording.start else "unknown",
             length_source="typed" if recording.end else "unknown",
             type_source="typed" if recording.media_type else "name" if by_name else "unknown",
+            findings=["UNFINISHED"] if size_bytes == 0 and media_type in ("video", "audio") else [],
         ),
     )
 

@@ -18,7 +18,7 @@ class Source:
         # A link on a card could lead to the dock's own files, such as its key.
         status = self.path.lstat()
         if not stat.S_ISREG(status.st_mode):
-            raise OSError(f"{self.path} is not a regular file")
+            raise OSError(f"{self.path} is not a regular file: leave folders and links out of the recordings")
         self.size_bytes, self._look = status.st_size, look(status)
         self._hash, self._hashed_bytes = blake3(), 0
         # The thread of a stream that was given up may still be reading.

@@ -10,6 +10,10 @@ import java.util.Map;
 
 /** Takes the footage of cameras. */
 public final class Dock {
+    private static final String UNREGISTERED_REMEDY =
+            "keep the card; have the camera registered (`strongroom device add`) and its footage released "
+                    + "(`strongroom item release-quarantine`), then dock it again";
+
     private final Nodes nodes;
     private final String unit;
     private final Path state;
@@ -72,6 +76,9 @@ public final class Dock {
             } catch (IOException failure) {
                 first.addSuppressed(failure);
             }
+        } else if (RefusedException.is(first, "NOT_FOUND") && !docking.stored.isEmpty()) {
+            String outcome = docking.stored.size() + " of " + card.size() + " files are stored, in quarantine";
+            throw ((RefusedException) first).explained(outcome, UNREGISTERED_REMEDY);
         }
         throw first;
     }
@@ -82,6 +89,6 @@ public final class Dock {
     }
 
     private Receipt upload(Camera camera, Recording recording, Source source) throws IOException {
-        return new Upload(nodes, state, source, recording.describe(camera.device, unit)).run();
+        return new Upload(nodes, state, source, recording.describe(camera.device, unit, source.sizeBytes)).run();
     }
 }

@@ -17,7 +17,11 @@ public final class Recording {
             throw new IllegalArgumentException(path + " has an end but no start: give both, only the start, or neither");
         }
         this.path = path.toAbsolutePath();
-        String name = String.valueOf(path.getFileName());
+        byte[] nameBytes = FileName.bytes(path);
+        if (!FileName.isUtf8(nameBytes)) {
+            original.put("fileNameBytes", nameBytes);
+        }
+        String name = FileName.readable(nameBytes);
         String type = name.matches("(?is).*\\.(mp4|mov|avi)") ? "video"
                 : name.matches("(?is).*\\.(wav|mp3|aac)") ? "audio"
                 : name.matches("(?is).*\\.(jpg|jpeg|png)") ? "photo" : "";
@@ -49,7 +53,11 @@ public final class Recording {
         return this;
     }
 
-    ObjectNode describe(String device, String unit) {
-        return original.deepCopy().put("deviceId", device).put("unitId", unit);
+    ObjectNode describe(String device, String unit, long sizeBytes) {
+        ObjectNode described = original.deepCopy().put("deviceId", device).put("unitId", unit);
+        if (sizeBytes == 0 && original.path("mediaType").asText().matches("video|audio")) {
+            ((ObjectNode) described.get("facts")).putArray("findings").add("UNFINISHED");
+        }
+        return described;
     }
 }

@@ -28,6 +28,16 @@ public final class RefusedException extends IOException {
         return reason + ": " + super.getMessage() + (remedy.isEmpty() ? "" : "; remedy: " + remedy);
     }
 
+    RefusedException explained(String outcome, String newRemedy) {
+        RefusedException refusal = new RefusedException(Client.message()
+                .put("message", super.getMessage() + "; " + outcome)
+                .put("reason", reason)
+                .put("remedy", newRemedy)
+                .put("rule", rule));
+        Arrays.stream(getSuppressed()).forEach(refusal::addSuppressed);
+        return refusal;
+    }
+
     static boolean is(IOException failure, String... reasons) {
         return failure instanceof RefusedException
                 && Arrays.asList(reasons).contains(((RefusedException) failure).reason);

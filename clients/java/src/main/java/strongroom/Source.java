@@ -37,7 +37,7 @@ final class Source {
         // A link on a card could lead to the dock's own files, such as its key.
         BasicFileAttributes file = Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
         if (!file.isRegularFile()) {
-            throw new IOException(path + " is not a regular file");
+            throw new IOException(path + " is not a regular file: leave folders and links out of the recordings");
         }
         boolean isUnix = path.getFileSystem().supportedFileAttributeViews().contains("unix");
         Object changedAt = isUnix ? Files.getAttribute(path, "unix:ctime") : file.creationTime();
