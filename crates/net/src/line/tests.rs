@@ -107,12 +107,12 @@ async fn a_transfer_that_waits_moves_only_while_the_one_before_it_does() {
     let first = line.flight(Direction::In, Priority::Foreground, &|_| ());
     let second = line.flight(Direction::In, Priority::Foreground, &note);
     while timeout(TRIP, first.piece(1 << 20)).await.is_ok() {}
-    let mut waiting = std::pin::pin!(second.piece(1));
+    let mut waiting = std::pin::pin!(second.piece(1000));
     assert!(timeout(RUN, &mut waiting).await.is_err() && lock(&moved).elapsed() >= RUN);
     first.arrived(1, 0);
     assert!(timeout(2 * LOOK_EVERY, &mut waiting).await.is_err() && lock(&moved).elapsed() <= 2 * LOOK_EVERY);
     drop(first);
-    assert_eq!(timeout(TRIP, waiting).await, Ok(1), "what was given up leaves the window");
+    assert_eq!(timeout(TRIP, waiting).await, Ok(1000), "what was given up leaves the window");
 }
 
 #[tokio::test(start_paused = true)]

@@ -13,6 +13,8 @@ const PACKET_BYTES: usize = 1448;
 const FRAMING_BYTES: usize = 30;
 /// A window is not cut into smaller pieces, which would spend the line on acknowledgements.
 const PIECE_BYTES_MIN: usize = 3 * PACKET_BYTES;
+/// Nor into more than two of less than this. Each piece costs the line about 160 bytes.
+const PIECE_BYTES_USUAL: usize = 8 * PACKET_BYTES;
 /// A piece is what the lane carries in this time. Longer bursts would let a large window push the small ones aside.
 const PIECE_TAKES: Duration = Duration::from_millis(3);
 /// A window of less than a piece is kept by resting between pieces.
@@ -84,9 +86,9 @@ impl Window {
             self.bytes = self.bytes.min(bytes_at_first(self.priority));
         }
         let pieces = usize::try_from(self.last_trip.as_millis() / PIECE_TAKES.as_millis()).unwrap_or(usize::MAX).max(2);
-        let bytes = match pieces.min(self.bytes / PIECE_BYTES_MIN) {
+        let bytes = match pieces.min(self.bytes / PIECE_BYTES_MIN).min((self.bytes / PIECE_BYTES_USUAL).max(2)) {
             0 | 1 => (self.bytes + FRAMING_BYTES).next_multiple_of(PACKET_BYTES) - FRAMING_BYTES,
-            pieces => self.bytes / pieces,
+            pieces => self.bytes / pieces / PACKET_BYTES * PACKET_BYTES - FRAMING_BYTES,
         };
         let bytes = bytes.min(left_bytes);
         let is_filled = self.flying_bytes + bytes > self.bytes;
