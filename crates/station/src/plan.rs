@@ -112,8 +112,8 @@ pub(crate) fn of_known_card<'a>(
     };
     let model = best.filter(|best| count <= FILES_MAX && is_enough(best)).map(|(_, model)| model);
     let is_foreign = model.is_none() && !recordings.is_empty();
-    // No file names the camera, so those that were left would be taken again as another's.
-    if best.is_some_and(|(fitting, _)| fitting == 0) && model.is_some() {
+    // Neither the register nor a file names the camera, so those that were left would be taken again as another's.
+    if !is_registered && best.is_some_and(|(fitting, _)| fitting == 0) && model.is_some() {
         found.files.retain(|file| !was_taken(file, Asking::Station));
     }
     let mut files = model.map(|model| of_files(found.files, std::slice::from_ref(model))).unwrap_or_default();
@@ -282,8 +282,13 @@ mod tests {
         for (names, clearable) in [(&["@080000_1.amr", "A/1.amr", "A/2.amr"][..], 1), (&["A/1.amr"], 0)] {
             let card = card(names);
             assert!(of_card(card.path(), &[], &models).is_foreign);
-            let files = of_known_card(card.path(), plugged, &models, &|_, _| false).files;
-            assert_eq!((files.len(), files.iter().filter(|file| file.is_clearable).count()), (names.len(), clearable));
+            for was_left in [false, true] {
+                let files = of_known_card(card.path(), plugged, &models, &|_, _| was_left).files;
+                assert_eq!(
+                    (files.len(), files.iter().filter(|file| file.is_clearable).count()),
+                    (names.len(), clearable)
+                );
+            }
         }
     }
 
