@@ -86,7 +86,7 @@ pub enum TakenWith {
     Unit(UnitId),
     /// With a case that changed hands.
     Case(CaseId),
-    /// With its move to the unit that had its camera.
+    /// With a unit that had its camera, whether or not it has been refiled there.
     Refiling,
 }
 

@@ -80,6 +80,20 @@ impl Selector {
         Ok(Self { queries: prepared, rules: Rules::read(rows)?, owners: Owners::default() })
     }
 
+    /// The units whose minimum an item has: those whose holds cover it, though not always their successors.
+    pub(crate) fn owners(
+        &self,
+        rows: &(impl Rows + ?Sized),
+        id: ItemId,
+        item: &ItemRow,
+    ) -> Result<BTreeSet<UnitId>, RowError> {
+        if self.owners.is_settled(rows, item)? {
+            return Ok(item.units().cloned().collect());
+        }
+        let starts: Vec<_> = corrected_spans(item, &activity::times(rows, id)?).map(|[start, _]| start).collect();
+        self.owners.ever(rows, item, &starts)
+    }
+
     /// The indexes of the queries that select an item which was ever in these activities.
     pub fn selecting(
         &self,

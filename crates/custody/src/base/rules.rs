@@ -51,7 +51,7 @@
 //! - A removal lists the copies of members that are gone, and names their receivers.
 //! - A unit that takes a case over reaches the parts of its evidence. A proposed correction ends no view.
 //! - A waiting signature ends with its signer's access.
-//! - Footage is filed under the unit that had its camera, and that unit's holds cover it. Any station serves any camera.
+//! - Footage is filed under the unit that had its camera, and its holds and minimum apply. Any station serves any camera.
 //! - A device moves to another unit, and two people refile footage.
 //!
 //! Versions 1, 4 and 5 were released, and never change. The newest takes every change until the next release.

@@ -192,7 +192,7 @@ fn recorded(
         || item.description.device.is_desk()
         || item.description.is_companion()
         || item.description.is_taken_over()
-        || !unit::same(rows, &item.description.unit, &activity.unit)?
+        || !was_in_unit(rows, &item, activity)?
     {
         return Ok(None);
     }
@@ -202,6 +202,15 @@ fn recorded(
     let end = times.corrected(item.description.recorded_end).max(start);
     let (whole, about) = (Recording { item: id, start, end }, &item.description);
     Ok(Some((whole, if about.has_length() { whole.without(about.pauses()) } else { Vec::new() })))
+}
+
+/// Whether an item is of an activity's unit, or was before it was refiled.
+pub(super) fn was_in_unit(
+    rows: &(impl Rows + ?Sized),
+    item: &ItemRow,
+    activity: &ActivityRow,
+) -> Result<bool, RowError> {
+    item.units().try_fold(false, |was, own| Ok(was || unit::same(rows, own, &activity.unit)?))
 }
 
 /// A finding if the recording began after the activity's end 事后补录. The earliest end that was ever given counts.

@@ -18,7 +18,7 @@ use crate::{
         activity::{
             ACTIVITIES, ACTIVITIES_BY_UNIT, backfill, facts, own, room,
             row::{ActivityRow, Corrected, Correction, DELAY_TO_CONFIRM, Document, MomentValue, Officer, Phase},
-            times,
+            times, was_in_unit,
         },
         delay,
         device::finding_fact,
@@ -316,7 +316,9 @@ fn check_place(
     item: &ItemRow,
     command: &AttachItem,
 ) -> Result<(), Stop> {
-    if !unit::same(rows, &item.description.unit, &row.unit)? {
+    // A refiled item counts for its old activity, so a mistake there must stay correctable.
+    let may_leave = command.detach.is_some() && was_in_unit(rows, item, row)?;
+    if !may_leave && !unit::same(rows, &item.description.unit, &row.unit)? {
         refuse!(
             OutsideUnit,
             "C5",

@@ -1,7 +1,7 @@
 //! Whose footage it is: that of the unit which had the camera when the recording began, by the register.
 //!
 //! A recording whose time cannot be true counts from its arrival. A companion or a derived item is where its film is.
-//! The sender's word counts only where the register has none.
+//! The sender's word counts only where the register has none, and for a case that is taken over.
 
 use std::{
     cell::RefCell,
@@ -12,6 +12,7 @@ use strongroom_types::{
     DeviceId, ItemId, PrincipalId, UnitId, UnixMillis,
     media_facts::Source,
     rows::{RowError, Rows},
+    takeover,
     time::DAY_MS,
 };
 
@@ -40,6 +41,10 @@ pub(crate) fn of_new(
     now: UnixMillis,
 ) -> Result<Option<UnitId>, RowError> {
     let Some(camera) = Camera::read(rows, &about.device)? else { return Ok(None) };
+    // A case takes only its own unit's items, whoever's cameras filmed it.
+    if about.is_taken_over() && about.labels.contains_key(takeover::CASE) {
+        return Ok(None);
+    }
     if about.is_companion() {
         for film in derived::recording_of(about).into_iter().chain(companion::namesakes(rows, about)?) {
             if let Some(film) = ITEMS.read(rows, &film)?.filter(|film| film.description.device == about.device) {
@@ -52,7 +57,7 @@ pub(crate) fn of_new(
     if !about.is_taken_over() && camera.units().all(|unit| *unit == today) {
         return Ok(Some(today));
     }
-    by_time(rows, &camera, about, started(rows, about, sender, now)?, now)
+    by_time(rows, &camera, about, believed(rows, &camera, about, started(rows, about, sender, now)?)?, now)
 }
 
 /// Whether an original that arrives now gets the finding [`UNCERTAIN`].
@@ -66,8 +71,7 @@ pub(crate) fn is_uncertain(
     if !has_moved || about.is_companion() || about.is_taken_over() {
         return Ok(false);
     }
-    // A clock that falls back to its factory date shows a time before the camera was registered.
-    let earliest = registered_at(rows, &about.device)?.plus_ms(-DAY_MS);
+    let earliest = earliest(rows, &about.device)?;
     Ok(about.facts.as_ref().is_some_and(|facts| facts.start_source == Source::Unknown)
         || started(rows, about, sender, now)?.is_none_or(|at| at < earliest))
 }
@@ -84,7 +88,7 @@ impl Owners {
             units.extend(ITEMS.read(rows, &whole)?.map(|whole| whole.description.unit));
         }
         if let Some(camera) = camera.filter(|_| units.is_empty()) {
-            let started = unassigned::started(item, &activity::times(rows, id)?);
+            let started = believed(rows, &camera, about, unassigned::started(item, &activity::times(rows, id)?))?;
             units.extend(by_time(rows, &camera, about, started, item.sealed_at)?);
         }
         for unit in &units {
@@ -95,8 +99,15 @@ impl Owners {
         Ok(units.into_iter().next())
     }
 
-    /// Every unit whose holds cover an item: those that it was filed under, and those that had its camera at any of the
-    /// times that it has shown. So misfiled footage is safe before anybody has found it.
+    /// Whether the register gives an item no further unit, whatever its time. That is so for most.
+    pub(crate) fn is_settled(&self, rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
+        let about = &item.description;
+        let camera = self.camera(rows, &about.device, item)?;
+        Ok(item.filed_before.is_empty() && camera.iter().flat_map(Camera::units).all(|unit| *unit == about.unit))
+    }
+
+    /// Every unit whose holds and minimum cover an item: those that it was filed under, and those that had its camera at
+    /// any of the times that it has shown. So misfiled footage is safe before anybody has found it.
     pub(crate) fn ever(
         &self,
         rows: &(impl Rows + ?Sized),
@@ -111,6 +122,9 @@ impl Owners {
             }
             for at in times {
                 units.extend(by_time(rows, &camera, &item.description, Some(*at), item.sealed_at)?);
+                if camera.has_moved() && *at < earliest(rows, device)? {
+                    units.extend(by_time(rows, &camera, &item.description, None, item.sealed_at)?);
+                }
             }
         }
         Ok(units)
@@ -137,6 +151,25 @@ fn by_time(
         return Ok(None);
     }
     camera.unit_at(rows, started.map_or(came_at, |at| at.min(came_at))).map(Some)
+}
+
+/// The start, unless it is the factory date of a camera that has moved. A person's correction is believed.
+fn believed(
+    rows: &dyn Rows,
+    camera: &Camera,
+    about: &Description,
+    started: Option<UnixMillis>,
+) -> Result<Option<UnixMillis>, RowError> {
+    if !camera.has_moved() || about.facts.as_ref().is_some_and(|facts| facts.start_source == Source::Correction) {
+        return Ok(started);
+    }
+    let earliest = earliest(rows, &about.device)?;
+    Ok(started.filter(|at| *at >= earliest))
+}
+
+/// A clock that falls back to its factory date shows a time before the camera was registered.
+fn earliest(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<UnixMillis, RowError> {
+    Ok(registered_at(rows, id)?.plus_ms(-DAY_MS))
 }
 
 /// What [`unassigned::started`] will say of it once it is sealed.

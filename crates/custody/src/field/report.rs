@@ -28,7 +28,6 @@ use crate::{
         trace::{self, Going, Gone},
     },
     keeping::shared::AttachedRow,
-    registers::unit,
     rulebook::in_force,
 };
 
@@ -184,7 +183,7 @@ fn item_report(
     if ingest == Standing::Late {
         findings.push(super::intake::LATE.to_owned());
     }
-    if !unit::same(rows, &item.description.unit, &activity.unit)? {
+    if !activity::was_in_unit(rows, &item, activity)? {
         findings.push("ACTIVITY_OF_OTHER_UNIT".to_owned());
     }
     for finding in &item.findings {

@@ -2,11 +2,14 @@
 
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
-use strongroom_types::{DeviceId, ItemDigest, Message, Reason, RecordSeq, Refusal, Role, msg, named, rows::Rows, text};
+use strongroom_types::{
+    DeviceId, ItemDigest, Message, Reason, RecordSeq, Refusal, Role, UnitId, msg, named, rows::Rows, text,
+};
 
 use crate::{
     base::{
         check::{check_reason, names},
+        rules::Rules,
         scan,
         step::Stop,
     },
@@ -95,6 +98,7 @@ pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Resul
                     let (message, remedy) = (msg!("item-is-secret", item, record), msg!("hint-end-secrecy-of-item"));
                     refuse!(WrongState, "B10", message, remedy);
                 }
+                check_owners(&*decision.rows, &by, &copy)?;
                 bytes::SUSPECT.write(decision.rows, blake3, &false);
                 copy.is_released = true;
             }
@@ -108,7 +112,10 @@ pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Resul
                         return refuse(msg!("held-copy-of-lost-item", copy = named, item));
                     }
                     Some((Standing::Stored(_) | Standing::Removed(_), _)) => {}
-                    Some((Standing::Disposed(_), _)) | None => refuse_needed(&*decision.rows, &holder, &copy, &named)?,
+                    Some((Standing::Disposed(_), _)) | None => {
+                        check_owners(&*decision.rows, &by, &copy)?;
+                        refuse_needed(&*decision.rows, &holder, &copy, &named)?;
+                    }
                 }
                 sign_erasure(decision, &by, &mut copy)?;
             }
@@ -151,14 +158,30 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
     Ok(decision.record(Act::HolderClose, "C4", Vec::new(), facts))
 }
 
+/// Every unit that a copy's camera has had. Its time is by a clock that nobody has checked, and cannot tell which.
+fn camera_units(rows: &dyn Rows, copy: &CopyRow) -> Result<Vec<UnitId>, Stop> {
+    let Some(said) = &copy.said.device else { return Ok(Vec::new()) };
+    let camera = Camera::read(rows, &strays::meant(rows, said)?)?;
+    Ok(camera.iter().flat_map(Camera::units).cloned().collect())
+}
+
+/// A station has footage of any unit, which is not for the station's unit to decide on.
+fn check_owners(rows: &dyn Rows, by: &PrincipalRow, copy: &CopyRow) -> Result<(), Stop> {
+    Ok(camera_units(rows, copy)?.iter().try_for_each(|unit| access::within_unit(by, unit))?)
+}
+
 /// Refuses to erase the only copy while a hold would cover its item, or while a restore may have lost that hold.
 fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Message) -> Result<(), Stop> {
     freeze::refuse_frozen(rows)?;
     let camera = copy.said.device.as_ref().map(|said| strays::meant(rows, said)).transpose()?;
-    let registered = camera.as_ref().map(|id| Camera::read(rows, id)).transpose()?.flatten();
+    let mut units = camera_units(rows, copy)?;
+    if Rules::read(rows)?.files_by_register() {
+        units.extend(holder.unit.clone());
+    }
     let mut owners = Vec::new();
-    for owner in registered.iter().flat_map(Camera::units) {
+    for owner in &units {
         owners.push(owner.clone());
+        owners.extend(unit::formers(rows, &unit::current(rows, owner)?.id)?);
         owners.extend(unit::ends(rows, owner)?.into_iter().flat_map(|end| end.successors));
     }
     let would_cover = |query: &HoldQuery| {

@@ -1,6 +1,6 @@
 //! When a recording that is gone was made. Reports count it as before, so that a lawful disposal changes no past month.
 //!
-//! A trace has times and flags only: no name, label or place.
+//! A trace has times, flags and former units only: no name, label or place.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use strongroom_types::{
 use crate::{
     base::{cluster::newest_first, rules::Rules},
     item::{
-        Description, ITEMS, ItemRow, RETURNED,
+        Description, ITEMS, ItemRow, RETURNED, Refiling,
         tombstone::{self, Tombstone},
     },
 };
@@ -49,6 +49,9 @@ struct Trace {
     #[n(10)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     is_sealed_again: bool,
+    #[n(11)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    refilings: Vec<Refiling>,
 }
 
 /// An item as reports count it, whether it is kept or gone.
@@ -122,7 +125,7 @@ pub fn read(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Counted>, 
         findings: trace.iter().filter(|trace| trace.is_sealed_again).map(|_| RETURNED.to_owned()).collect(),
         statements: Vec::new(),
         filed_before: Vec::new(),
-        refilings: Vec::new(),
+        refilings: trace.as_ref().map(|trace| trace.refilings.clone()).unwrap_or_default(),
     };
     let gone = trace.map_or(Gone::Untimed, |trace| Gone::Traced { unlabelled_at: trace.unlabelled_at });
     Ok(Some(Counted { item, gone: Some(gone) }))
@@ -147,6 +150,7 @@ pub(crate) fn leave(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, going: &Goi
         unlabelled_at: going.unlabelled_at,
         is_taken_over: about.is_taken_over(),
         is_sealed_again: item.is_sealed_again(),
+        refilings: item.refilings.clone(),
     };
     TRACES.write(rows, &id, &trace);
     if going.is_unassigned {

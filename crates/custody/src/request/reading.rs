@@ -7,11 +7,13 @@ use strongroom_types::{
 
 use crate::{
     base::{rules::Rules, step::Stop},
-    item::{quarantine_beside, refuse_quarantined, sealed},
+    item::{ItemRow, quarantine_beside, refuse_quarantined, sealed},
     keeping::{
         self, Class,
         standing::{self, Limit},
+        transfer,
     },
+    registers::access,
     request::{self, RequestRow, RequestState, session},
 };
 
@@ -37,9 +39,10 @@ pub fn check(rows: &(impl Rows + ?Sized), way: Way<'_>, id: ItemId) -> Result<()
             refuse_quarantined(id, &item)?;
             keeping::refuse_restricted(rows, id)?;
         }
-        Way::Grant(_) => {
+        Way::Grant(row) => {
             refuse_quarantined(id, &item)?;
             keeping::withdrawal::refuse(rows, id)?;
+            check_refiled(rows, row, id, &item)?;
         }
     }
     quarantine_beside(rows, id)?.map_or(Ok(()), Err)?;
@@ -96,6 +99,22 @@ pub fn ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Option<Ref
         Ok(()) => Ok(None),
         Err(Stop::Refused(refusal)) => Ok(Some(refusal)),
         Err(Stop::Rows(error)) => Err(error),
+    }
+}
+
+/// A grant ends when its item moves out of the requester's reach.
+fn check_refiled(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+    if item.refilings.is_empty() {
+        return Ok(());
+    }
+    let Some(requester) = access::principal(rows, &row.requester)? else { return Ok(()) };
+    match transfer::within_item(rows, &requester, id, item) {
+        Err(Stop::Refused(_)) => {
+            let unit = &item.description.unit;
+            let message = msg!("grant-item-refiled", request = row.id, item = id, unit);
+            refuse!(GrantEnded, "C5", message, msg!("hint-ask-unit-member", unit))
+        }
+        checked => checked,
     }
 }
 

@@ -181,7 +181,8 @@ impl<'a, R: Rows + ?Sized> Keepers<'a, R> {
         activities.extend(paper::activities(rows, id)?);
         let mut cases = case::ever_of_item(rows, id)?;
         cases.extend(self.claimed_case(item)?);
-        let mut kept = terms::of(rows, (id, item), &activities, &cases, self.t)?;
+        let mut kept =
+            terms::of(rows, (id, item), &self.selector.owners(rows, id, item)?, &activities, &cases, self.t)?;
         kept.retain(|one| is_stored || !matches!(one.by, Keeper::Floor | Keeper::Taken(..)));
 
         // A hold on a case covers what was ever bound to it: correcting a binding takes nothing out of a hold.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    ActivityId, CaseId, ItemId, ProfileName, RecordSeq, UnixMillis,
+    ActivityId, CaseId, ItemId, ProfileName, RecordSeq, UnitId, UnixMillis,
     rows::{RowError, Rows},
 };
 
@@ -14,15 +14,16 @@ use crate::{
         case::{self, BindingRow, CaseRow, CaseState},
         correction, shared, transfer,
     },
-    registers::unit,
-    retention::{Keeper, Kept, TakenWith},
+    registers::unit::{self, UNITS},
+    retention::{Keeper, Kept, TakenWith, strength},
     rulebook::minimum_retention::{self, Retention},
 };
 
-/// The terms at compliance time `t` of an item that was ever in these activities and cases. The minimum comes first.
+/// The terms at compliance time `t` of an item that was ever in these units, activities and cases. The minimum is first.
 pub(super) fn of(
     rows: &(impl Rows + ?Sized),
     (id, item): (ItemId, &ItemRow),
+    owners: &BTreeSet<UnitId>,
     activities: &BTreeSet<ActivityId>,
     cases: &[(CaseRow, BindingRow)],
     t: UnixMillis,
@@ -37,6 +38,13 @@ pub(super) fn of(
     }
     for one in &item.refilings {
         kept.extend(taken(rows, item, TakenWith::Refiling, one.profile.clone(), one.version, one.seq)?);
+    }
+    for owner in owners.iter().filter(|owner| item.units().next() != Some(*owner)) {
+        for floor in with_owner(rows, item, owner)? {
+            if kept.iter().all(|known| strength(known) < strength(&floor)) {
+                kept.push(floor);
+            }
+        }
     }
     let said = keeping::read(rows, id)?;
     for one in keeping::extensions(rows, &said, t)? {
@@ -77,6 +85,18 @@ fn floor_of(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<Kept, RowErro
     let sealing = governing.version.version == item.retention.version;
     let seq = if sealing { item.seq } else { governing.version.seq };
     Ok(Kept { by: Keeper::Floor, until: governing.until, seq })
+}
+
+/// The floors that an item would have if it had been sealed in this unit.
+fn with_owner(rows: &(impl Rows + ?Sized), item: &ItemRow, owner: &UnitId) -> Result<Vec<Kept>, RowError> {
+    let Some(row) = UNITS.read(rows, owner)? else { return Ok(Vec::new()) };
+    let versions = minimum_retention::versions(rows, &row.profile)?.versions;
+    let at_seal = versions.iter().rfind(|one| one.seq <= item.seq).map_or(0, |one| one.version);
+    let mut kept = Vec::from_iter(taken(rows, item, TakenWith::Refiling, row.profile, at_seal, item.seq)?);
+    for end in unit::ends(rows, owner)? {
+        kept.extend(taken(rows, item, TakenWith::Refiling, end.profile, end.version, end.seq)?);
+    }
+    Ok(kept)
 }
 
 /// The floors of every profile that a case came under when it changed hands.

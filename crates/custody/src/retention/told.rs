@@ -325,7 +325,7 @@ impl TakenWith {
         match self {
             Self::Unit(unit) => format!("单位并入 {unit} "),
             Self::Case(case) => format!("案件 {case} 移交"),
-            Self::Refiling => "更正所属单位".to_owned(),
+            Self::Refiling => "记录仪所属单位".to_owned(),
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Whose footage it is: cameras at other units' stations, cameras that move, and footage that is refiled.
 
+mod across;
+
 use strongroom_custody::{
     Answer, Command, Fact,
     base::rules::{Rules, VERSION},

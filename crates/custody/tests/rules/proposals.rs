@@ -210,7 +210,7 @@ fn one_person_does_not_propose_and_approve() {
 
 #[test]
 fn a_higher_floor_lengthens_what_is_stored_and_touches_no_item() {
-    let mut cluster = Cluster::with_items();
+    let mut cluster = Cluster::with_own_items();
     let (before, rows) = (kept_until(&cluster, 1), cluster.item(1));
     enforce(
         &mut cluster,

@@ -3,6 +3,7 @@
 use strongroom_custody::{
     Command,
     field::matter::{DOUBTS, Doubt},
+    item::ITEMS,
 };
 
 use crate::{
@@ -52,11 +53,21 @@ pub(super) fn swap(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Opti
     if depends(&one.command, &other.command) || depends(&other.command, &one.command) {
         return None;
     }
+    let uncertain = |fork: &World| {
+        fork.list(&ITEMS).iter().flat_map(|row| &row.findings).filter(|it| *it == "UNIT_UNCERTAIN").count()
+    };
     let after = |steps: [&Step; 2]| {
         let mut fork = world.fork();
-        steps.into_iter().all(|step| fork.send(step).is_some()).then(|| (fork.look(), fork.list(&DOUBTS)))
+        steps
+            .into_iter()
+            .all(|step| fork.send(step).is_some())
+            .then(|| (fork.look(), fork.list(&DOUBTS), uncertain(&fork)))
     };
-    let ((forward, doubts), (backward, more_doubts)) = (after([&one, &other])?, after([&other, &one])?);
+    let ((forward, doubts, first), (backward, more_doubts, second)) = (after([&one, &other])?, after([&other, &one])?);
+    // A recording whose time cannot be true goes to the unit that has its camera when it arrives.
+    if first != second && [&one, &other].iter().any(|step| matches!(step.command, Command::MoveDevice(_))) {
+        return None;
+    }
     // A post tags a recording, or leaves that to a person if it is restricted or placed by then. Terms and holds follow the answer.
     let posts = [&one, &other].iter().any(|step| matches!(step.command, Command::PostMatters(_)));
     for (item, one, other) in sight::pairs(&forward, &backward) {
