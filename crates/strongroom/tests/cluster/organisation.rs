@@ -128,6 +128,11 @@ fn a_merger_is_counted_proposed_approved_and_in_effect_at_its_time(cluster: &Clu
 
 fn a_case_goes_to_another_agency_by_a_receipt_of_two_sides(cluster: &Cluster, item: &str) {
     let until = |who: &str| cluster.json(&["--as", who, "item", "show", item])["retention"]["kept_until"].clone();
+    let scan = cluster.path("scan.pdf").display().to_string();
+    fs::write(&scan, bytes(5000, 3)).expect("writes");
+    let sent = cluster.json(&["ingest", &scan, "--device", "desk", "--unit", "U1", "--media-type", "document"]);
+    let paper = text(&sent[0], "item");
+    cluster.done(&["--as", "head-9", "case", "bind", "C-1", "--item", &paper]);
     let offer = ["case", "transfer", "C-1", "--to", "U3", "--reason", "管辖变更", "--document", "移字〔2026〕3号"];
     let said = cluster.refused(REFUSED, &[&["--as", "head-3"], &offer[..]].concat());
     assert!(said.contains("U1"), "{said}");
@@ -145,8 +150,11 @@ fn a_case_goes_to_another_agency_by_a_receipt_of_two_sides(cluster: &Cluster, it
     let units: Vec<_> = trail.as_array().expect("steps").iter().map(|step| &step["facts"]["unit"]).collect();
     assert!(!units.is_empty() && units.iter().all(|unit| **unit == "U3"), "{trail:#}");
 
-    // The receipt is for those who see the item; a station has those of originals that it could have sent.
+    // The receipt is for those who see the item; a station has only those of originals that it could have sent.
     register(cluster, "station-3", "station", "U3");
+    let to = cluster.path("paper.receipt").display().to_string();
+    cluster.refused(REFUSED, &["--as", "station-3", "receipt", "fetch", &paper, "--to", &to]);
+    cluster.done(&["--as", "head-3", "receipt", "fetch", &paper, "--to", &to]);
     let to = cluster.path("station.receipt").display().to_string();
     cluster.done(&["--as", "station-3", "receipt", "fetch", item, "--to", &to]);
     let to = cluster.path("handed-over.receipt").display().to_string();
@@ -154,7 +162,7 @@ fn a_case_goes_to_another_agency_by_a_receipt_of_two_sides(cluster: &Cluster, it
 
     let receipt = cluster.json(&["--as", "head-3", "case", "transfers", "C-1"]);
     let sides = ["offered", "answered"].map(|side| (text(&receipt[0][side], "by"), receipt[0][side]["items"].as_u64()));
-    assert_eq!(sides, [("head-9".to_owned(), Some(1)), ("head-3".to_owned(), Some(1))], "{receipt:#}");
+    assert_eq!(sides, [("head-9".to_owned(), Some(2)), ("head-3".to_owned(), Some(2))], "{receipt:#}");
     assert_eq!(receipt[0]["profile"], "renfang@1");
     let close =
         |who: &'static str| vec!["--as", who, "case", "close", "C-1", "--outcome", "结案", "--reason", "决定 5"];
@@ -168,7 +176,8 @@ fn a_case_goes_to_another_agency_by_a_receipt_of_two_sides(cluster: &Cluster, it
     assert!(why.contains("profile renfang with case C-1, which changed hands"), "{why}");
     let kept = until("head-3");
     let own = cluster.json(&["--as", "head-9", "item", "list", "--unit", "U1"]);
-    let other = own.as_array().expect("items").iter().find(|other| other["item"] != item).expect("the later one");
+    let is_later = |other: &&Value| other["item"] != item && other["item"] != paper;
+    let other = own.as_array().expect("items").iter().find(is_later).expect("the later one");
     assert!(kept.as_str() > other["retention"]["kept_until"].as_str(), "{kept} is the longer: {other:#}");
 }
 
