@@ -148,6 +148,7 @@ fn a_month_counts_late_unlabelled_and_unassigned_footage_under_every_profile() {
     let now: UnixMillis = text(&cluster.status()["wall"]).parse().expect("a time");
     let old = now.plus_ms(-4 * 24 * HOUR_MS);
     for (number, (name, kind, labels_are_due)) in (1..).zip(profiles) {
+        say(&cluster, &format!("--as custodian device add C{number} --unit U{number} --type bwc"));
         let mut seeds = 10 * number..;
         let mut ingest = |ending: &str, start: UnixMillis, more: &str| {
             let seed = seeds.next().expect("endless");
@@ -157,7 +158,7 @@ fn a_month_counts_late_unlabelled_and_unassigned_footage_under_every_profile() {
             let times = format!("--recorded-start {start} --recorded-end {}", start.plus_ms(HOUR_MS / 2));
             say(
                 &cluster,
-                &format!("--as custodian ingest {} --device D1 --unit U{number} {times}{more}", file.display()),
+                &format!("--as custodian ingest {} --device C{number} --unit U{number} {times}{more}", file.display()),
             )[0]["item"]
                 .take()
         };
