@@ -449,7 +449,8 @@ async fn what_would_not_keep_its_promise_is_sent_again() {
 
 #[tokio::test(start_paused = true)]
 async fn a_rebuild_that_becomes_urgent_waits_for_no_limit() {
-    let (cluster, _) = stored_with(1).await;
+    let (cluster, _) = stored_with(2).await;
+    set_fault(&cluster, 3, MemoryFault::Unreachable);
     change(&cluster, 3, MachineChange::LostIn(0)).await;
     let row = plan(&cluster).await.into_iter().find(|row| volume(&cluster, row).scheme.data() > 1).expect("the film's");
     let engine = crate::lines::starved(&cluster, FREE);

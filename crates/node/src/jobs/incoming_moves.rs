@@ -278,7 +278,7 @@ mod tests {
         }
         let volumes = read::volumes(&rows, None, 100).expect("reads").iter().map(|volume| volume.id).collect();
         done(&mut rows, &Command::PlanMoves(PlanMoves { volumes, avoid: vec![NodeId(4)], ..PlanMoves::default() }));
-        let order = volumes_to(&rows, NodeId(5)).expect("reads");
+        let order = volumes_to(&rows, NodeId(5)).expect("reads").volumes;
         let spares: Vec<_> = order.iter().map(|volume| moves::spares(&rows, *volume).expect("reads")).collect();
         assert!(spares.is_sorted() && !order.is_sorted(), "{order:?} have {spares:?}");
     }
