@@ -317,7 +317,8 @@ def test_the_text_to_sign_goes_to_whoever_may_decide_and_decides_nothing(trial):
     shown = text_to_sign(trial, "approver", "ApproveRequest", approval).json()
     text, at = shown["text"], shown["signedUnixMs"]
     assert text.endswith(f"requester legal\nasks-for copy\nitem {item.hex}\nfield reason review\n")
-    assert trial.call("legal", "ShowRequest", {"requestId": request["requestId"]})["request"]["state"] == request["state"]
+    afterwards = trial.call("legal", "ShowRequest", {"requestId": request["requestId"]})["request"]
+    assert afterwards["state"] == request["state"]
     for who in ["legal", "recorder", "ops"]:
         wrongly_signed = trial.post(who, "ApproveRequest", approval, headers=signed(trial, who, "", at))
         for answer in [text_to_sign(trial, who, "ApproveRequest", approval), wrongly_signed]:
