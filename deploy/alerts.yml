@@ -4,7 +4,7 @@ groups:
   - name: strongroom
     rules:
       - alert: StrongroomNodeDown
-        expr: up{job="strongroom"} == 0 unless on (instance) (last_over_time(strongroom_raft_term[7d]) and on (node) strongroom_node_maintenance == 1)
+        expr: up{job="strongroom"} == 0 unless on (instance) ((last_over_time(strongroom_raft_term[7d]) or last_over_time(strongroom_storage_node[7d])) and on (node) strongroom_node_maintenance == 1)
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} does not answer", what_to_do: "start it again; new footage goes to the others meanwhile"}

@@ -5,11 +5,13 @@
 
 mod agency;
 pub(crate) mod disposal;
+pub(crate) mod films;
 pub(crate) mod holds;
 mod make;
 mod making;
 mod pages;
 mod searches;
+pub(crate) mod upgrade;
 
 use std::{
     fs,
@@ -118,7 +120,7 @@ fn up(binary: &Path, scale: Scale, count: u64, folder: &Path) -> Result<Cluster>
     say("catalogue: three voters come up");
     let cluster = Cluster::up_lasting(folder, binary, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
     if is_new {
-        make::items(&cluster, count)?;
+        make::items(&cluster, count, Ok)?;
         for node in cluster.names().iter().filter(|_| scale == Scale::Quick) {
             let file = cluster.file(&format!("nodes/{node}/node.toml"));
             fs::write(&file, fs::read_to_string(&file)? + "\n[raft]\nsnapshot-after-entries = 200\n")?;

@@ -49,7 +49,7 @@ struct Arguments {
     /// For `repair`: what the lost node holds; 8192 without. Six times as much is written to the temporary folder
     #[arg(long, value_name = "MIB")]
     node_mib: Option<u32>,
-    /// For `catalogue`, `disposal` and `holds`: how many items; without, ten million, and one million for `holds`
+    /// For `catalogue`, `disposal`, `holds` and `films`: how many items; without, ten million, and one million for the last two
     #[arg(long, value_name = "COUNT")]
     items: Option<u64>,
     /// For `catalogue` and `holds`: a folder in which the items are made and stay, so that the next run only measures. `disposal` uses them up
@@ -75,6 +75,10 @@ enum Part {
     Catalogue,
     /// One series disposes of a tenth of that catalogue, while seals go on. Only where it is named.
     Disposal,
+    /// The metadata of a million films, kept and disposed of. Only where it is named: it holds all rows in memory.
+    Films,
+    /// Indexes are filled for 200,000 items, or for `--items`, while seals go on. Only where it is named.
+    Upgrade,
     /// A package against a plain read, and its verification against hashing. Only where it is named.
     Package,
     /// Reading the facts of a large film, against its ingest. It needs ffmpeg. Only where it is named.
@@ -161,6 +165,13 @@ fn measure(arguments: &Arguments) -> Result<()> {
     if is_asked(Part::Holds) {
         let count = arguments.items.unwrap_or_else(|| scale.pick(1_000_000, 20_000));
         measured.figures.extend(catalogue::holds::measure(count, arguments.keep.as_deref())?);
+    }
+    if arguments.only.contains(&Part::Upgrade) {
+        measured.figures.extend(catalogue::upgrade::measure(&binary, arguments.items.unwrap_or(200_000))?);
+    }
+    if arguments.only.contains(&Part::Films) {
+        let count = arguments.items.unwrap_or_else(|| scale.pick(1_000_000, 20_000));
+        measured.figures.extend(catalogue::films::measure(&binary, count)?);
     }
     if arguments.only.contains(&Part::Package) {
         measured.figures.extend(package::measure(&binary, scale)?);

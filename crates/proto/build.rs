@@ -253,8 +253,12 @@ fn write_served(code: &mut String, method: &Method, answer: &str) {
     let (way, stream) = match (method.client_streaming, method.server_streaming) {
         (false, false) => ("unary", ""),
         (true, false) => ("client_streaming", ""),
+        (false, true) if method.input_proto_type == ".strongroom.access.v1.ReadRequest" => {
+            ("footage::server_streaming", ", _")
+        }
         (false, true) => ("server_streaming", ", _"),
-        (true, true) => ("streaming", ", _"),
+        // Only `Upload` streams both ways.
+        (true, true) => ("footage::streaming", ", _"),
     };
     writeln!(
         code,

@@ -23,6 +23,7 @@ from blake3 import blake3
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 CHUNK, TAG = 4 << 20, 16
+FORMATS = ("strongroom-archive/1", "strongroom-archive/2")
 
 
 class Archive:
@@ -91,9 +92,12 @@ def open_piece(kek: bytes, piece: bytes) -> bytes:
     return bytes(AESGCM(blake3(piece[:32], key=keys).digest()).decrypt(bytes(12), piece[32:], piece[:32]))
 
 
-def opened(archive: Archive, kek: bytes, name: str, version: str) -> Any:
+def opened(archive: Archive, kek: bytes, name: str, version: str, digest: str = "") -> Any:
     try:
-        return json.loads(open_piece(kek, archive.read(name, version)))
+        piece = archive.read(name, version)
+        if digest and digest != blake3(piece).hexdigest():
+            raise ValueError("the digest differs")
+        return json.loads(open_piece(kek, piece))
     except Exception as error:  # Anybody with the credentials can add objects.
         print(f"{name} does not open: {error!r}. It is damaged, or needs newer shares", file=sys.stderr)
         return None
@@ -109,6 +113,8 @@ def heads(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
         if any(term == it["term"] and tag in ("", it["tag"]) and records <= most for it, most in covered):
             continue
         if (head := opened(archive, kek, name, version)) and head["name"] == name:
+            if head["format"] not in FORMATS:
+                sys.exit(f"{name} has the format {head['format']}: use the recover.py of the release that wrote it")
             if covered:
                 print(f"{name} is of another history. The items that only it has follow", file=sys.stderr)
             covered += head.get("lineage") or [({"term": term, "tag": tag}, records)]
@@ -117,20 +123,43 @@ def heads(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
         sys.exit("these shares open no head")
 
 
+def indexes_of(head: dict[str, Any]) -> list[dict[str, Any]]:
+    if "tree" in head:
+        return list(head["tree"]["indexes"])
+    spares = {spare["id"]: [spare] for spare in head.get("spares", [])}
+    return [{"copies": [index, *spares.get(index["id"] + "+spare", [])]} for index in head["indexes"]]
+
+
+def entries_in(index: Any) -> list[dict[str, Any]]:
+    if isinstance(index, list):
+        return index
+    return [it | {"receipt": "".join(index["lines"][line] for line in it["receipt"])} for it in index["entries"]]
+
+
+def below(archive: Archive, kek: bytes, parts: list[dict[str, Any]]) -> Iterator[dict[str, Any] | None]:
+    """The entries of these indexes or lists, and None for each of which no copy opens."""
+    for part in parts:
+        tried = (opened(archive, kek, copy["name"], copy["version"], copy["blake3"]) for copy in part["copies"])
+        match next((it for it in tried if it is not None), None):
+            case None:
+                yield None
+            case {"lists": inner} | {"parts": inner}:
+                yield from below(archive, kek, inner)
+            case index:
+                yield from entries_in(index)
+
+
 def entries(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
     seen, damaged = set(), 0
     for head in heads(archive, kek):
-        for index in head["indexes"]:
-            copies = [index, *(it for it in head.get("spares", []) if it["id"] == index["id"] + "+spare")]
-            tried = (opened(archive, kek, copy["name"], copy["version"]) for copy in copies)
-            listed = next((it for it in tried if it is not None), None)
-            damaged += listed is None
-            for entry in listed or []:
-                if entry["item"] not in seen:
-                    seen.add(entry["item"])
-                    yield entry
+        for entry in below(archive, kek, indexes_of(head)):
+            if entry is None:
+                damaged += 1
+            elif entry["item"] not in seen:
+                seen.add(entry["item"])
+                yield entry
     if damaged:
-        sys.exit(f"{damaged} indexes are damaged, so items are missing")
+        sys.exit(f"{damaged} indexes or lists are damaged, so items are missing")
 
 
 def chunks(archive: Archive, entry: dict[str, Any]) -> Iterator[bytes]:

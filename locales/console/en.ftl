@@ -757,6 +757,8 @@ forms-please-fill-in-empty = Please fill in: { $empty }
 
 ## health
 
+health-rules-in-force = Rules version { $version } is in force
+health-no-upgrade = No new rules are waiting, and all indexes are filled.
 health-as-of-time = As of { $time } ·{ " " }
 health-update-again = Update again
 health-every-15-s = every 15 s ·{ " " }
@@ -1149,6 +1151,7 @@ item-ingest-due = Ingest due
 item-sent-by = Sent by
 item-off-site-copies = Off-site copies
 item-archived-locked-until = archived, locked until{ " " }
+item-archive-has-no-good-copy = no good copy
 item-not-archived-yet = not archived yet
 item-command = Command
 item-id = Id

@@ -757,6 +757,8 @@ forms-please-fill-in-empty = 请填写：{ $empty }
 
 ## health
 
+health-rules-in-force = 现行规则为第 { $version } 版
+health-no-upgrade = 没有等待生效的新规则，各索引均已补建完毕。
 health-as-of-time = { $time } 的数据{ "　" }
 health-update-again = 继续更新
 health-every-15-s = 每 15 秒更新{ "　" }
@@ -1079,6 +1081,7 @@ item-ingest-due = 入库期限
 item-sent-by = 上传者
 item-off-site-copies = 异地副本
 item-archived-locked-until = 已归档，锁定至{ " " }
+item-archive-has-no-good-copy = 没有完好的副本
 item-not-archived-yet = 尚未归档
 item-command = 制作命令
 item-id = 资料编号

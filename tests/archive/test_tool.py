@@ -56,7 +56,7 @@ def keys(one, other, item):
         if not name.startswith("meta/"):
             continue
         with contextlib.suppress(InvalidTag, ValueError):
-            if item in (entry["item"] for entry in json.loads(recover.open_piece(kek, data))):
+            if f'"item": "{item}"' in json.dumps(json.loads(recover.open_piece(kek, data))):
                 found.add("index")
         for start in range(0, len(data), PIECE):
             with contextlib.suppress(InvalidTag):

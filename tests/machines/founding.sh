@@ -137,10 +137,10 @@ back_up_and_destroy() {
 
 restore() {
     local who
-    install -d -m 777 "$town/stick"
+    install -d -m 777 "$town/stick" "$town/safe"
     cp -r "$town/chen/backup" "$town/stick/"
-    at founder strongroom recovery restore cluster/recovery-shares/share-{1,3}.txt --genesis cluster/genesis.cbor --to "$town/stick/kek"
-    at n1 chown -R strongroom: "$town/stick"
+    at founder strongroom recovery restore cluster/recovery-shares/share-{1,3}.txt --genesis cluster/genesis.cbor --to "$town/safe/kek"
+    at n1 chown -R strongroom: "$town/stick" "$town/safe"
     for who in "${nodes[@]}"; do runbook 1 "$who"; done
     runbook 2 n1
     for who in wang chen; do runbook 3 "$who"; done

@@ -98,7 +98,7 @@ machine() {
 at() {
     mkdir -p "$town/$1"
     nsenter --target "${first_process[$1]:-${first_process[office]}}" --mount --net --uts --pid env -i -C "$town/$1" HOME="$town/$1" \
-        PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 STICK="$town/stick" \
+        PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 STICK="$town/stick" SAFE="$town/safe" \
         STRONGROOM_KEY_PASSPHRASE_FILE="${key_passphrase_file:-}" "${@:2}"
 }
 

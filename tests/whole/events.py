@@ -774,6 +774,22 @@ def a_line_is_limited_or_freed(world):
 
 
 @world_event
+def the_rules_are_held_or_committed(world):
+    before = world.look("ops", "cluster rules")
+    world.must("ops", f"cluster rules {'commit' if before['held'] else 'hold'}")
+    after = world.look("ops", "cluster rules")
+    require(after == {**before, "held": not before["held"]}, "without newer rules, only the hold changes", after)
+
+
+@world_event
+def a_voter_is_told_to_give_up_the_catalogue(world):
+    voter = world.look("ops", "cluster status")["leader"] or "n1"
+    line = f"cluster set-kind storage {voter} --last-in-district"
+    require(not world.look("ops", f"{line} --dry-run")["possible"], "a plan tells of the refusal")
+    require(not world.run("ops", f"{line} --reason r"), "a voter keeps the catalogue")
+
+
+@world_event
 def the_span_changes(world):
     """It closes the open volumes, also under uploads that are half done."""
     span = None if world.look("ops", "cluster span")["span"] else 3
@@ -920,7 +936,12 @@ def a_node_crashes(world):
     world.must(None, f"dev kill {node} --dir c")
     # This lies among the short films until all of them are re-encoded.
     (world.folder / (name := f"narrow{next(world.serial)}.mp4")).write_bytes(os.urandom(NARROW_BYTES))
-    world.must("station", f"ingest {name} --device D1 --unit U1")
+    # The first short clip goes alone, and the others as a batch that must do without the node.
+    clips = [f"clip{next(world.serial)}.mp4" for _ in range(3)]
+    for clip in clips:
+        (world.folder / clip).write_bytes(os.urandom(3000))
+    sealed = world.must("station", f"ingest {name} {' '.join(clips)} --device D1 --unit U1").json
+    require(len({row["item"] for row in sealed}) == 4, "each file of a batch is an item of its own", sealed)
     world.must(None, f"dev start {node} --dir c")
 
 

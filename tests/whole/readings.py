@@ -95,7 +95,9 @@ cluster scrub
 cluster line
 cluster span
 cluster span set 3 --dry-run
+cluster set-kind catalogue n1 --dry-run
 cluster work
+cluster rules
 cluster size --cameras 500
 cluster orphans
 cluster rebalance
@@ -263,6 +265,7 @@ witness show witness
 READING_NAME = r"(^| )(list|show|status|check|verify|inspect|explain|history|[a-z]+[^s\W]s)$"
 READING_HELP = r"(Lists|Shows|Prints|Checks|Verifies|Previews|Counts|Compares|Searches|Finds|One|All) "
 NOT_RUN = {
+    "archive load": "changes something",
     "archive verify": "changes something",
     "cluster deploy": "its plan needs machines that answer over SSH",
     "cluster upgrade": "its plan needs machines that answer over SSH",

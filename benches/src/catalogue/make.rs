@@ -47,15 +47,9 @@ use crate::{
     say,
 };
 
-/// Leaves the cluster stopped, with `count` items.
-pub(super) fn items(cluster: &Cluster, count: u64) -> Result<()> {
-    let path = |name: &str| cluster.file(name).display().to_string();
-    cluster.done(&["pki", "issue-client", STATION, "--authorities", &path("pki"), "--to", &path("identities")]);
-    let certificate = path(&format!("identities/{STATION}.pem"));
-    cluster.done(&["principal", "register", STATION, "--certificate", &certificate, "--role", "station"]);
-    let folders: Vec<_> = cluster.names().iter().map(|node| cluster.file(&format!("nodes/{node}/data/meta"))).collect();
-    stop_alike(cluster, &folders)?;
-
+/// Leaves the cluster stopped, with `count` items. All rows pass through `stored_as`.
+pub(super) fn items(cluster: &Cluster, count: u64, stored_as: fn(MemoryRows) -> Result<MemoryRows>) -> Result<()> {
+    let folders = prepare(cluster)?;
     let (start, mut load) = (Instant::now(), Load::open(&folders[0])?);
     let mut maker = Maker { rows: Making::default(), random: Random::new(1) };
     load.take_all()?.iter().for_each(|(table, key, value)| maker.rows.write(table, key, value.to_vec()));
@@ -68,7 +62,7 @@ pub(super) fn items(cluster: &Cluster, count: u64) -> Result<()> {
             maker.apply(key_of(cluster, "ops")?, pass.into())?;
         }
         maker.case(cluster, first)?;
-        if made.send(std::mem::take(&mut maker.rows.new)).is_err() {
+        if made.send(stored_as(std::mem::take(&mut maker.rows.new))?).is_err() {
             break;
         }
         let done = first + ITEMS_PER_CASE;
@@ -78,7 +72,7 @@ pub(super) fn items(cluster: &Cluster, count: u64) -> Result<()> {
     }
     drop(made);
     let mut load = writer.join().expect("writing rows does not panic")?;
-    load.add(&maker.rows.shared)?;
+    load.add(&stored_as(maker.rows.shared)?)?;
     load.finish()?;
     say(&format!("catalogue: the tables are sorted, {:.0?}", start.elapsed()));
     for other in &folders[1..] {
@@ -86,6 +80,17 @@ pub(super) fn items(cluster: &Cluster, count: u64) -> Result<()> {
         link(&folders[0].join("state"), &other.join("state"))?;
     }
     Ok(())
+}
+
+/// Registers the agency's station, stops the cluster, and returns the nodes' folders of metadata.
+pub(super) fn prepare(cluster: &Cluster) -> Result<Vec<PathBuf>> {
+    let path = |name: &str| cluster.file(name).display().to_string();
+    cluster.done(&["pki", "issue-client", STATION, "--authorities", &path("pki"), "--to", &path("identities")]);
+    let certificate = path(&format!("identities/{STATION}.pem"));
+    cluster.done(&["principal", "register", STATION, "--certificate", &certificate, "--role", "station"]);
+    let folders: Vec<_> = cluster.names().iter().map(|node| cluster.file(&format!("nodes/{node}/data/meta"))).collect();
+    stop_alike(cluster, &folders)?;
+    Ok(folders)
 }
 
 /// Stops all nodes after the same entry. Now and then a tick comes in between.
@@ -117,13 +122,13 @@ fn link(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-struct Maker {
-    rows: Making,
-    random: Random,
+pub(super) struct Maker<R> {
+    pub(super) rows: R,
+    pub(super) random: Random,
 }
 
-impl Maker {
-    fn register(&mut self, cluster: &Cluster) -> Result<()> {
+impl<R: Rows> Maker<R> {
+    pub(super) fn register(&mut self, cluster: &Cluster) -> Result<()> {
         let (security, custodian) = (key_of(cluster, "security")?, key_of(cluster, "custodian")?);
         for number in 0..agency::UNITS {
             self.apply(security, agency::add_unit(number)?.into())?;
@@ -179,7 +184,7 @@ impl Maker {
     }
 
     /// Applies a command that the person has to sign.
-    fn decide(&mut self, cluster: &Cluster, name: &str, command: Command) -> Result<Answer> {
+    pub(super) fn decide(&mut self, cluster: &Cluster, name: &str, command: Command) -> Result<Answer> {
         let [certificate, key] = ["pem", "key"].map(|ending| cluster.file(&format!("identities/{name}.{ending}")));
         let (signer, at) = (CertificateFiles::open(&certificate, &key)?, now()?);
         let key = format!("bench-{}", self.random.number()).parse()?;
@@ -191,7 +196,7 @@ impl Maker {
         self.submit(key_of(cluster, name)?, command, Some(Idempotency { key, request, assent, source: None }))
     }
 
-    fn apply(&mut self, by: KeyHash, command: Command) -> Result<Answer> {
+    pub(super) fn apply(&mut self, by: KeyHash, command: Command) -> Result<Answer> {
         self.submit(by, command, None)
     }
 

@@ -40,3 +40,8 @@ pub(crate) fn with_steps(
 pub(crate) fn warn_about(output: Output, subject: impl std::fmt::Display, message: &Message) {
     output.warn(output.lang.pair(subject, output.lang.render(message)));
 }
+
+/// The kind of a machine that asks to be a storage node. Nothing is said of the usual kind.
+pub(crate) fn kind(request: &strongroom_machine::NodeRequest) -> Option<Fields> {
+    request.storage.then(|| fields![kind: strongroom_i18n::cell::code("node_kind", request.kind().name())])
+}

@@ -10,7 +10,10 @@
 use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
-use strongroom_custody::{archive::forks::Tip, organisation::restore::RESTORES};
+use strongroom_custody::{
+    archive::{ArchiveRow, forks::Tip},
+    organisation::restore::RESTORES,
+};
 use strongroom_ledger::tree;
 use strongroom_types::{
     RecordSeq, UnixMillis, limits,
@@ -68,6 +71,15 @@ impl fmt::Display for History {
             (term, "") => write!(f, "term-{term}"),
             (_, tag) => f.write_str(tag),
         }
+    }
+}
+
+impl Position {
+    /// Whether the legal office and the agency's head have discarded its history, up to this state.
+    #[must_use]
+    pub fn is_given_up_in(&self, archive: &ArchiveRow) -> bool {
+        let fork = archive.forks.get(&self.history.to_string());
+        fork.is_some_and(|fork| fork.is_discarded() && fork.covers(self.records, self.at))
     }
 }
 

@@ -1,13 +1,14 @@
 //! The objects of an archive, as `docs/formats/archive.md` describes them.
 //!
 //! ```text
-//!  heads/ID-…   the list of everything else in meta/      locked for the key lock
-//!  meta/ID-…    tables of the metadata, and indexes       locked while the newest head lists them
+//!  heads/ID-…   one state: it names its objects in meta/  locked for the key lock
+//!  meta/ID-…    tables, indexes, and lists of them        locked while the newest head lists them
 //!  packs/ID/…   encrypted chunks, and nothing else        locked while an item in them is kept
 //!  tools/…      recover.py, and that description          locked as the heads are
 //! ```
 
 use std::{
+    collections::BTreeMap,
     fs::File,
     io::{Seek as _, Write as _},
     path::Path,
@@ -23,28 +24,41 @@ use strongroom_custody::archive::{
     Register,
     copies::{Extent, PackId, PackRow},
 };
-use strongroom_ledger::tree;
 use strongroom_machine::{StoredChunk, error::broken};
-use strongroom_types::{ArchiveSettings, ClusterId, Message, RecordSeq, Refusal, limits, msg, rows::Rows};
+use strongroom_types::{ArchiveSettings, ClusterId, Message, Reason, RecordSeq, Refusal, limits, msg, rows::Rows};
 
 use crate::{
     history::{HeadName, History, Lineage, Position},
     targets::{Object, Source, Target, trouble},
+    tree::{self, Pair, Tree},
 };
 
-pub const FORMAT: &str = "strongroom-archive/1";
 /// In a folder that [`download`] has filled, the file with [`Head::contents`]. Each table has its id as its name.
 pub const CONTENTS: &str = "contents";
 
 /// The suffix of a second copy's id.
 pub(crate) const SPARE: &str = "+spare";
-const HEAD_BYTES_MAX: usize = 256 << 20;
+/// The largest head that a node writes or reads.
+pub(crate) const HEAD_BYTES_MAX: usize = 256 << 20;
+/// The largest head that a restore reads. Releases up to 0.2.0 wrote heads of any size.
+const RESTORED_HEAD_BYTES_MAX: usize = 2 << 30;
 const RANGE_BYTES: usize = 8 << 20;
+
+/// How a head and its new indexes are written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Format {
+    /// The head lists every part. It is written until the rules version rules out a node that knows no other.
+    #[serde(rename = "strongroom-archive/1")]
+    Flat,
+    /// The head names a tree of lists.
+    #[serde(rename = "strongroom-archive/2")]
+    Tree,
+}
 
 /// A complete state of the metadata.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Head {
-    pub format: String,
+    pub format: Format,
     /// The name of its own object, so that an old head cannot pass for a newer one.
     pub name: String,
     pub at_unix_ms: i64,
@@ -55,7 +69,9 @@ pub struct Head {
     pub client_ca: String,
     /// The contents of a backup's head, in hex.
     pub contents: String,
+    #[serde(default)]
     pub tables: Vec<Part>,
+    #[serde(default)]
     pub indexes: Vec<Part>,
     /// A second copy of each table and index. Heads from release f714812 lack this field and the following ones.
     #[serde(default)]
@@ -65,17 +81,60 @@ pub struct Head {
     /// The ledger's root at `records`, in hex.
     pub root: Option<String>,
     pub items: Option<u64>,
+    /// Stored in the place of `tables`, `indexes` and `spares`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) tree: Option<Tree>,
+    /// Both copies of each list of the tree.
+    #[serde(skip)]
+    pub lists: Vec<Part>,
+    /// Why `tables` is incomplete.
+    #[serde(skip)]
+    pub(crate) tables_unlisted: Option<Refusal>,
 }
 
 impl Head {
     pub fn parts(&self) -> impl Iterator<Item = &Part> {
-        self.tables.iter().chain(&self.indexes).chain(&self.spares)
+        self.tables.iter().chain(&self.indexes).chain(&self.spares).chain(&self.lists)
+    }
+
+    pub(crate) fn set_parts(&mut self, tables: Vec<Pair>, indexes: Vec<Pair>) {
+        let apart = |pairs: Vec<Pair>| pairs.into_iter().map(<(Part, Part)>::from).unzip::<_, _, Vec<_>, Vec<_>>();
+        let ((tables, mut spares), (indexes, more)) = (apart(tables), apart(indexes));
+        spares.extend(more);
+        (self.tables, self.indexes, self.spares) = (tables, indexes, spares);
+    }
+
+    /// Its stored bytes. Refuses a head that could not be read again, because older states are pruned for it.
+    pub(crate) fn seal(&mut self, key: &BackupKey, bytes_max: usize) -> Result<Vec<u8>, Refusal> {
+        let (count, max) = (self.tables.len(), strongroom_metastore::backup::PARTS_MAX);
+        if count > max {
+            return Err(trouble(msg!("archive-too-many-tables", count, max), msg!("hint-operator-must-investigate")));
+        }
+        let sealed = key.seal(&self.text().map_err(broken)?);
+        if sealed.len() > bytes_max {
+            let cause = msg!("archive-head-not-written", max = bytes_max);
+            return Err(trouble(cause, msg!("hint-upgrade-every-node")));
+        }
+        Ok(sealed)
+    }
+
+    fn text(&mut self) -> serde_json::Result<Vec<u8>> {
+        if self.format == Format::Flat {
+            return serde_json::to_vec(self);
+        }
+        let parts = [&mut self.tables, &mut self.indexes, &mut self.spares].map(std::mem::take);
+        let fields = serde_json::to_value(&*self);
+        [self.tables, self.indexes, self.spares] = parts;
+        let mut fields: serde_json::Map<_, _> = serde_json::from_value(fields?)?;
+        // An older `recover.py` ignores `format`. It must fail, and not report an archive without items.
+        fields.retain(|name, _| !["tables", "indexes", "spares"].contains(&name.as_str()));
+        serde_json::to_vec(&fields)
     }
 
     /// Whether the ledger in these rows begins with this head's, as far as the head tells.
     #[must_use]
     pub fn is_continued_by(&self, rows: &dyn Rows) -> bool {
-        tree::root(rows, self.records)
+        strongroom_ledger::tree::root(rows, self.records)
             .is_ok_and(|ours| self.root.as_ref().is_none_or(|root| *root == hex::encode(ours.as_bytes())))
     }
 }
@@ -199,18 +258,50 @@ pub async fn check_place(
     Ok(())
 }
 
-/// Reads and decrypts a head. None unless the object is a head with this name, encrypted under this key.
-pub async fn open_head(
+/// Reads a head and its lists. None unless the object is a head with this name, encrypted under this key. One that is
+/// too large or of an unknown format is `CORRUPT`.
+pub async fn open_head(target: &dyn Source, key: &BackupKey, listed: &(Object, u64)) -> Result<Option<Head>, Refusal> {
+    let Some(mut head) = open_without_lists(target, key, listed, RESTORED_HEAD_BYTES_MAX).await? else {
+        return Ok(None);
+    };
+    tree::read(target, key, &mut head).await?;
+    Ok(Some(head))
+}
+
+/// As [`open_head`], but a head of the second format comes without its parts.
+pub(crate) async fn open_without_lists(
     target: &dyn Source,
     key: &BackupKey,
     (object, size_bytes): &(Object, u64),
+    bytes_max: usize,
 ) -> Result<Option<Head>, Refusal> {
-    let Some(size_bytes) = usize::try_from(*size_bytes).ok().filter(|size| *size <= HEAD_BYTES_MAX) else {
-        return Ok(None);
+    /// What heads of all formats have.
+    #[derive(Deserialize)]
+    struct Label {
+        format: String,
+        name: String,
+    }
+
+    let Some(size_bytes) = usize::try_from(*size_bytes).ok().filter(|size| *size <= bytes_max) else {
+        let cause = msg!("archive-head-too-large", head = object.name, bytes = *size_bytes, max = bytes_max);
+        return Err(Refusal::new(Reason::Corrupt, "", cause, msg!("hint-archive-own-place")));
     };
     let Some(mut bytes) = target.read(object, 0, size_bytes).await? else { return Ok(None) };
-    let head = key.open(&mut bytes).and_then(|text| serde_json::from_slice::<Head>(text).ok());
-    Ok(head.filter(|head| head.format == FORMAT && head.name == object.name))
+    let Some(text) = key.open(&mut bytes) else { return Ok(None) };
+    if let Ok(head) = serde_json::from_slice::<Head>(text) {
+        return Ok(Some(head).filter(|head| head.name == object.name));
+    }
+    match serde_json::from_slice(text) {
+        Ok(Label { format, name }) if name == object.name => {
+            let cause = msg!("archive-format-unknown", head = name, format = Message::quoted(&format));
+            Err(Refusal::new(Reason::Corrupt, "", cause, msg!("hint-archive-newer-release")))
+        }
+        Ok(_) | Err(_) => Ok(None),
+    }
+}
+
+pub(crate) fn damaged(name: &str) -> Refusal {
+    trouble(msg!("archive-object-damaged", object = name), msg!("hint-archive-older-head"))
 }
 
 /// Reads a part range by range, and returns whether it matches the digest in its head.
@@ -236,16 +327,16 @@ pub async fn download(target: &dyn Source, head: &Head, folder: &Path, progress:
     let unwritten = |error: std::io::Error| {
         trouble(msg!("path-write-failed", path = folder).because(Message::of_error(&error)), Message::none())
     };
-    let damaged = |name: &str| trouble(msg!("archive-object-damaged", object = name), msg!("hint-archive-older-head"));
+    head.tables_unlisted.clone().map_or(Ok(()), Err)?;
+    let spares: BTreeMap<_, _> = head.spares.iter().map(|spare| (spare.id.trim_end_matches(SPARE), spare)).collect();
     let contents = hex::decode(&head.contents).map_err(|_| damaged(&head.name))?;
     File::create_new(folder.join(CONTENTS))
         .and_then(|mut file| file.write_all(&contents).and_then(|()| file.sync_all()))
         .map_err(unwritten)?;
     for part in &head.tables {
         let id = hex::decode(&part.id).map_err(|_| damaged(&head.name))?;
-        let spares = head.spares.iter().filter(|spare| spare.id.strip_suffix(SPARE) == Some(&part.id));
         let (mut file, mut outcome) = (File::create_new(folder.join(hex::encode(id))).map_err(unwritten)?, Ok(false));
-        for copy in std::iter::once(part).chain(spares) {
+        for copy in std::iter::once(part).chain(spares.get(part.id.as_str()).copied()) {
             // Both copies have the same length, so the second overwrites all of the first.
             file.rewind().map_err(unwritten)?;
             let write = |bytes: BytesMut| {
@@ -263,4 +354,25 @@ pub async fn download(target: &dyn Source, head: &Head, folder: &Path, progress:
         file.sync_all().map_err(unwritten)?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_codec::wrap::KeyEncryptionKey;
+
+    use super::*;
+
+    #[test]
+    fn a_head_that_a_reader_would_refuse_is_not_written() {
+        let key = BackupKey::of(&KeyEncryptionKey::from_bytes([1; 32]));
+        let text = r#"{"format":"strongroom-archive/1","name":"h","at_unix_ms":1,"records":2,"genesis":"","client_ca":"",
+            "contents":"","indexes":[],"tables":[{"id":"00","rewrites":0,"name":"t","version":"","size_bytes":1,
+            "blake3":"","locked_until_unix_ms":3}]}"#;
+        let mut head: Head = serde_json::from_str(text).unwrap();
+        let size_bytes = head.seal(&key, HEAD_BYTES_MAX).unwrap().len();
+        assert!(head.seal(&key, size_bytes).is_ok());
+        assert!(head.seal(&key, size_bytes - 1).unwrap_err().message.english().contains("could not be read"));
+        head.tables = vec![head.tables[0].clone(); strongroom_metastore::backup::PARTS_MAX + 1];
+        assert!(head.seal(&key, HEAD_BYTES_MAX).unwrap_err().message.english().contains("65"));
+    }
 }

@@ -4,9 +4,11 @@
 //! Rows change only through `custody::archive::notes`, after the target has confirmed. Nothing here is on the path of
 //! an upload.
 
+pub mod compare;
 mod copy;
 pub mod drill;
 pub mod history;
+mod index;
 pub mod layout;
 mod locks;
 mod metadata;
@@ -16,6 +18,7 @@ mod run;
 mod site;
 mod stock;
 pub mod targets;
+mod tree;
 mod verify;
 pub mod voter;
 

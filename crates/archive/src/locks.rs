@@ -34,6 +34,7 @@ const PAUSE_MS_MAX: i64 = 10_000;
 #[derive(Default)]
 pub(crate) struct Locker {
     after: Option<Vec<u8>>,
+    sweep: crate::stock::Sweep,
 }
 
 /// The lock that a pack should have.
@@ -118,6 +119,7 @@ impl Job for Locker {
             site.confirm().await?;
             site.note(Note::Deleted(deleted)).await?;
         }
+        self.sweep.step(site).await?;
         failures.into_iter().next().map_or(Ok(()), Err)?;
         Ok(Duration::from_millis(site.settings.every_ms.min(PAUSE_MS_MAX).unsigned_abs()))
     }

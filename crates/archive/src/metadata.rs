@@ -11,34 +11,31 @@ use std::{
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use strongroom_codec::{backup::BackupKey, wrap::WrappedKey};
 use strongroom_custody::{
     archive::{
         self, ArchiveRow, Work,
-        copies::{COPIES, GROUPED, GROUPS, PACKS, QUEUE},
+        copies::{COPIES, QUEUE},
         notes::Note,
     },
-    base::cluster::COUNTERS,
+    base::{cluster::COUNTERS, rules::Rules},
     disposal::erasure::{self, Keeper},
-    ingest::upload,
-    item::{self, ITEM_KEYS},
 };
 use strongroom_engine::Snapshot;
-use strongroom_ledger::tree;
-use strongroom_machine::error::{broken, refusal_of};
-use strongroom_types::{ItemId, RecordSeq, UnixMillis, limits, msg, rows::Rows};
+use strongroom_ledger::tree as ledger;
+use strongroom_machine::error::broken;
+use strongroom_types::{RecordSeq, UnixMillis, msg, rows::Rows};
 use tokio::{sync::mpsc, time::Instant};
-use zeroize::Zeroizing;
 
 use crate::{
     history::{History, Lineage, Position},
-    layout::{self, FORMAT, Head, Part, SPARE},
+    index,
+    layout::{self, Format, HEAD_BYTES_MAX, Head, Part, SPARE},
     prune::Pruner,
     site::{IDLE, Job, Share, Site, Stop},
     stock,
-    targets::{self, Object, trouble},
+    targets::{self, trouble},
+    tree::{self, Pair, Tree},
     voter::Tables,
 };
 
@@ -89,6 +86,8 @@ struct Round<'a> {
     share: Share,
     state: State,
     history: &'a History,
+    backup: &'a Arc<dyn Tables>,
+    format: Format,
     /// Every part must be locked at least until then.
     least: UnixMillis,
     /// A new lock runs until then, so that the next heads need not extend it.
@@ -153,7 +152,7 @@ impl Writer {
         // The tables hold a deleted key until this replica has compacted them. A replica that was closed as lost is
         // never asked to.
         let is_asked = erasure::LOST.read(rows, &Keeper::Replica(site.host.node))?.is_none();
-        let records = tree::size(rows)?;
+        let records = ledger::size(rows)?;
         let clean = if self.is_compacted && is_asked {
             pending(site, rows)?.unwrap_or(RecordSeq(records))
         } else {
@@ -180,7 +179,7 @@ impl Writer {
         self.take_stock(site, before).await?;
         self.is_compacted = self.is_compacted || before.erasures.is_empty() || site.host.voter.compact().await;
         if self.parts.is_none() {
-            let newest = match newest_head(site).await {
+            let newest = match newest_with_parts(site).await {
                 Err(Stop(refusal)) if refusal == targets::too_many() => None,
                 newest => newest?,
             };
@@ -211,36 +210,38 @@ impl Writer {
             (self.state(site, &**rows, &row)?, site.cluster_now(&**rows)?, Lineage::read(&**rows)?);
         let (backup, history) = (site.host.voter.tables(state.records).await?, lineage.own());
         let known = self.parts.get_or_insert_default();
-        known.retain(|_, part| part.rewrites == state.rewrites);
+        forget_damaged(site, known, state.rewrites);
         let least = site.now().plus_ms(site.settings.key_lock_ms);
         let until = least.plus_ms(site.settings.key_lock_ms / 4);
-        let mut round = Round { site, share, state, history: &history, least, until, known };
-        let (mut tables, mut indexes) = (round.tables(&backup, "").await?, round.indexes(&rows, &backup, "").await?);
-        let mut spares = [round.tables(&backup, SPARE).await?, round.indexes(&rows, &backup, SPARE).await?].concat();
-        round.confirm([&mut tables, &mut indexes, &mut spares]).await?;
-        if before.head.is_some() {
-            site.confirm().await?;
-        }
+        let format = if Rules::read(&**rows)?.scales_archives() { Format::Tree } else { Format::Flat };
+        let mut round = Round { site, share, state, history: &history, backup: &backup, format, least, until, known };
         let mut head = Head {
-            format: FORMAT.to_owned(),
+            format,
             name: String::new(),
             at_unix_ms: at.0,
             records: state.records,
             genesis: hex::encode(site.host.genesis.to_bytes()),
             client_ca: site.host.client_ca.clone(),
             contents: hex::encode(backup.contents()),
-            tables,
-            indexes,
-            spares,
+            tables: Vec::new(),
+            indexes: Vec::new(),
+            spares: Vec::new(),
             lineage,
-            root: Some(hex::encode(tree::head(&**rows)?.root.as_bytes())),
+            root: Some(hex::encode(ledger::head(&**rows)?.root.as_bytes())),
             items: Some(COUNTERS.read(&**rows, &())?.unwrap_or_default().items),
+            tree: None,
+            lists: Vec::new(),
+            tables_unlisted: None,
         };
+        round.fill(&mut head, &rows, &row).await?;
+        if before.head.is_some() {
+            site.confirm().await?;
+        }
         let mut needed: BTreeSet<_> = head.parts().map(|part| part.object.name.clone()).collect();
         let position = Position { history: history.clone(), records: state.records, at: site.now() };
         for _ in 0..2 {
             head.name = site.names.head(&position, site.host.system.draw());
-            let sealed = backup.key().seal(&serde_json::to_vec(&head).map_err(broken)?);
+            let sealed = head.seal(backup.key(), HEAD_BYTES_MAX)?;
             site.target.put(&head.name, sealed.into(), round.fresh(least)).await?;
             needed.insert(head.name.clone());
         }
@@ -255,6 +256,19 @@ impl Writer {
         let pruned = self.pruner.prune(site, &needed, (&history, state.clean)).await;
         site.report(Work::Prune, pruned.and(carry_tools(site).await).err()).await
     }
+}
+
+/// After a report of damage, forgets the parts that have to be written again: all, unless this node found the damage and
+/// so knows which.
+fn forget_damaged(site: &Site, known: &mut BTreeMap<String, Part>, rewrites: u64) {
+    if let Some(damage) = site.damage().as_ref().filter(|damage| damage.rewrites == rewrites) {
+        for part in known.values_mut() {
+            if part.rewrites + 1 == rewrites && !damage.objects.contains(&part.object) {
+                part.rewrites = rewrites;
+            }
+        }
+    }
+    known.retain(|_, part| part.rewrites == rewrites);
 }
 
 /// Keeps the recovery script and the format description in the archive, so that it can be read without this program.
@@ -284,14 +298,54 @@ async fn carry_tools(site: &Site) -> Result<(), Stop> {
     Ok(())
 }
 
+#[async_trait]
+impl tree::Store for Round<'_> {
+    async fn list(&mut self, text: Vec<u8>) -> Result<Pair, Stop> {
+        let id = format!("list-{}-{}", &blake3::hash(&text).to_hex()[..32], self.backup.key().kek());
+        let backup = Arc::clone(self.backup);
+        let fill = in_one_piece(move || Ok(backup.key().seal(&text)));
+        Ok([self.part(id.clone(), fill.clone()).await?, self.part(id + SPARE, fill).await?])
+    }
+}
+
+fn in_one_piece(
+    make: impl FnOnce() -> Result<Vec<u8>, Stop> + Clone,
+) -> impl FnOnce(mpsc::Sender<Vec<u8>>) -> Result<(), Stop> + Clone {
+    move |pieces| {
+        // The receiver is gone only after an error of its own.
+        let _ = pieces.blocking_send(make()?);
+        Ok(())
+    }
+}
+
 impl Round<'_> {
+    /// Gives a head its parts, and writes those that the archive lacks.
+    async fn fill(&mut self, head: &mut Head, rows: &Arc<Snapshot>, row: &ArchiveRow) -> Result<(), Stop> {
+        let wanted = index::all(&***rows, row, self.format)?;
+        let (tables, indexes) = (self.tables("").await?, self.indexes(rows, &wanted, "").await?);
+        let pairs = |parts: Vec<Part>, spares: Vec<Part>| parts.into_iter().zip(spares).map(Pair::from).collect();
+        let mut tables: Vec<Pair> = pairs(tables, self.tables(SPARE).await?);
+        let mut indexes: Vec<Pair> = pairs(indexes, self.indexes(rows, &wanted, SPARE).await?);
+        if self.format == Format::Tree {
+            // By age, because new tables are replaced soonest, and so change few lists.
+            tables.sort_by_cached_key(|[part, _]| self.site.names.clean_of(self.history, &part.object.name));
+            head.tree = Some(Tree {
+                rewrites: self.state.rewrites,
+                tables: tree::write(self, &mut tables, &mut head.lists).await?,
+                indexes: tree::write(self, &mut indexes, &mut head.lists).await?,
+            });
+        }
+        head.set_parts(tables, indexes);
+        self.confirm([&mut head.tables, &mut head.indexes, &mut head.spares, &mut head.lists]).await
+    }
+
     /// Moves `until` forward if needed: a bucket refuses a lock in the past, and a short one can expire mid-round.
     fn fresh(&self, until: UnixMillis) -> UnixMillis {
         until.max(self.site.now().plus_ms(self.site.settings.key_lock_ms))
     }
 
     /// Fails if a part of the head has vanished meanwhile, and extends the locks that a long round has run down.
-    async fn confirm(&mut self, lists: [&mut Vec<Part>; 3]) -> Result<(), Stop> {
+    async fn confirm(&mut self, lists: [&mut Vec<Part>; 4]) -> Result<(), Stop> {
         let (site, mut is_whole) = (self.site, true);
         let listed = site.target.list(&site.names.parts()).await.ok().map(BTreeSet::from_iter);
         let (least, until) = (site.now().plus_ms(site.settings.key_lock_ms / 2), self.fresh(self.until));
@@ -311,10 +365,10 @@ impl Round<'_> {
         if is_whole { Ok(()) } else { Err(site.not_here().into()) }
     }
 
-    async fn tables(&mut self, backup: &Arc<dyn Tables>, copy: &str) -> Result<Vec<Part>, Stop> {
+    async fn tables(&mut self, copy: &str) -> Result<Vec<Part>, Stop> {
         let mut tables = Vec::new();
-        for name in backup.names() {
-            let backup = Arc::clone(backup);
+        for name in self.backup.names() {
+            let backup = Arc::clone(self.backup);
             let fill = move |pieces: mpsc::Sender<Vec<u8>>| {
                 let sent = backup.send(name, &mut |piece| pieces.blocking_send(piece).map_err(io::Error::other));
                 Ok(sent.map_err(broken)?)
@@ -324,26 +378,16 @@ impl Round<'_> {
         Ok(tables)
     }
 
-    async fn indexes(&mut self, rows: &Arc<Snapshot>, backup: &Arc<dyn Tables>, copy: &str) -> Result<Vec<Part>, Stop> {
-        let (mut indexes, mut after) = (Vec::new(), None::<Vec<u8>>);
-        loop {
-            let page = GROUPS.scan(&***rows, &self.site.id, after.as_deref(), limits::PAGE_ROWS_MAX)?;
-            let Some((last, _)) = page.last() else { return Ok(indexes) };
-            after = Some(last.clone());
-            for (_, (group, changes)) in page {
-                if GROUPED.scan(&***rows, &(self.site.id, group), None, 1)?.is_empty() {
-                    continue;
-                }
-                let id = format!("index-{group}-{changes}-{}-{}{copy}", self.history.term, backup.key().kek());
-                let (site, rows, backup) = (Arc::clone(self.site), Arc::clone(rows), Arc::clone(backup));
-                let fill = move |pieces: mpsc::Sender<Vec<u8>>| {
-                    // The receiver is gone only after an error of its own.
-                    let _ = pieces.blocking_send(index(&site, &rows, backup.key(), group)?);
-                    Ok(())
-                };
-                indexes.push(self.part(id, fill).await?);
-            }
+    async fn indexes(&mut self, rows: &Arc<Snapshot>, wanted: &[index::Index], copy: &str) -> Result<Vec<Part>, Stop> {
+        let mut indexes = Vec::new();
+        for index in wanted {
+            // The id names no format, so that an upgrade keeps the indexes that are there.
+            let id = format!("index-{}-{}-{}{copy}", index.name, self.history.term, self.backup.key().kek());
+            let (site, rows, backup) = (Arc::clone(self.site), Arc::clone(rows), Arc::clone(self.backup));
+            let (index, format) = (index.clone(), self.format);
+            indexes.push(self.part(id, in_one_piece(move || index.seal(&site, &rows, backup.key(), format))).await?);
         }
+        Ok(indexes)
     }
 
     /// Returns the part with this id, locked for long enough. If the archive lacks it, `fill` sends its bytes, and may
@@ -388,16 +432,27 @@ impl Round<'_> {
     }
 }
 
-/// The newest head of this cluster's own history that the key in force decrypts.
+/// [`newest_head`], with all that its lists name.
+pub(crate) async fn newest_with_parts(site: &Site) -> Result<Option<Head>, Stop> {
+    let Some(mut head) = newest_head(site).await? else { return Ok(None) };
+    tree::read(&*site.target, &site.host.voter.backup_key()?, &mut head).await?;
+    Ok(Some(head))
+}
+
+/// The newest head of this cluster's own history that the key in force decrypts. Its lists are not read.
 pub(crate) async fn newest_head(site: &Site) -> Result<Option<Head>, Stop> {
     let (key, own) = (site.host.voter.backup_key()?, Lineage::read(&*site.rows()?.0)?.own());
     let mut heads = layout::heads(&*site.target, &site.names.heads()).await?;
     heads.retain(|(name, _)| own.is(&name.position.history));
     let mut failures = Vec::new();
     for (_, listed) in &heads {
-        match layout::open_head(&*site.target, &key, listed).await {
+        match layout::open_without_lists(&*site.target, &key, listed, HEAD_BYTES_MAX).await {
             Ok(Some(head)) => return Ok(Some(head)),
             Ok(None) => {}
+            // Anybody with the credentials can write such an object, and it must not hide the heads behind it.
+            Err(refusal) if listed.1 > HEAD_BYTES_MAX as u64 => {
+                tracing::warn!(error = %refusal, "a head of an archive is passed over");
+            }
             Err(refusal) => failures.push(refusal),
         }
         // Each state has two heads, so stop after two failures.
@@ -407,44 +462,4 @@ pub(crate) async fn newest_head(site: &Site) -> Result<Option<Head>, Stop> {
     }
     // Heads in cold storage must not keep a new one from being written.
     failures.pop().filter(|refusal| !targets::is_lasting(refusal)).map_or(Ok(None), |refusal| Err(refusal.into()))
-}
-
-/// The encrypted index of a group: all that a script needs to recover its items.
-fn index(site: &Site, rows: &Snapshot, key: &BackupKey, group: u64) -> Result<Vec<u8>, Stop> {
-    // Later rows, because they have a checkpoint that covers every seal.
-    let (later, mut entries) = (site.host.catalog.read_here()?, Vec::new());
-    for (_, item) in GROUPED.scan(&**rows, &(site.id, group), None, limits::PAGE_ROWS_MAX)? {
-        if item::ITEMS.read(&*later, &item)?.is_some() {
-            let receipt = site.host.engine.receipt_now(&later, item)?;
-            entries.push(entry(site, &**rows, item, &String::from_utf8_lossy(&receipt))?);
-        }
-    }
-    Ok(key.seal(&Zeroizing::new(serde_json::to_vec(&entries).map_err(broken)?)))
-}
-
-fn entry(site: &Site, rows: &dyn Rows, id: ItemId, receipt: &str) -> Result<Value, Stop> {
-    let original = item::sealed(rows, id).map_err(refusal_of)?.original;
-    let wrapped: WrappedKey =
-        minicbor::decode(&ITEM_KEYS.read(rows, &id)?.unwrap_or_else(|| Vec::new().into())).map_err(broken)?;
-    let key = site.host.voter.item_key(rows, id, &wrapped)?;
-    let runs = upload::manifest(rows, id)?.into_iter().flat_map(|step| step.runs);
-    let mut epochs: Vec<_> = runs.map(|run| (run.first.0, run.epoch.0)).collect();
-    epochs.dedup_by_key(|(_, epoch)| *epoch);
-    let mut extents = Vec::new();
-    for extent in COPIES.read(rows, &(site.id, id))?.map(|row| row.extents).unwrap_or_default() {
-        let version = PACKS.read(rows, &(site.id, extent.pack))?.map(|pack| pack.version).unwrap_or_default();
-        let Object { name, version } = site.names.pack(extent.pack, &version);
-        extents.push(
-            json!({ "name": name, "version": version, "offset_bytes": extent.offset_bytes, "chunks": extent.chunks }),
-        );
-    }
-    Ok(json!({
-        "item": hex::encode(id.as_bytes()),
-        "key": hex::encode(key.expose()),
-        "size_bytes": original.size_bytes,
-        "sha256": original.sha256.to_string(),
-        "epochs": epochs,
-        "extents": extents,
-        "receipt": receipt,
-    }))
 }

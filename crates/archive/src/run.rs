@@ -60,7 +60,7 @@ pub struct Host {
     /// [`crate::targets::open`], outside tests.
     pub open: Box<Open>,
     pub system: System,
-    /// The reachable nodes, by id. Empty until this node trusts its own metadata.
+    /// The reachable nodes that keep the catalogue, by id. Empty until this node trusts its own metadata.
     pub members: Box<dyn Fn() -> Vec<Member> + Send + Sync>,
 }
 
@@ -130,7 +130,10 @@ impl Sites {
             for (id, settings) in wanted.clone() {
                 let names = Names::new(host.genesis.create.cluster.cluster, id);
                 match (host.open)(settings.clone()).await {
-                    Ok(target) => sites.push(Arc::new(Site { host: Arc::clone(host), id, settings, names, target })),
+                    Ok(target) => {
+                        let (host, damage) = (Arc::clone(host), std::sync::Mutex::default());
+                        sites.push(Arc::new(Site { host, id, settings, names, target, damage }));
+                    }
                     Err(refusal) => tracing::error!(error = %refusal, "an archive cannot be opened"),
                 }
             }
@@ -175,16 +178,17 @@ async fn work(site: Arc<Site>, work: Work, mut job: Box<dyn Job>) {
 fn share(row: &ArchiveRow, work: Work, own: NodeId, members: &[Member]) -> Option<Share> {
     let is_able = |member: &&Member| {
         let is_well = member.node == own || !row.troubles.contains_key(&(member.node, work));
-        row.settings.is_for(member.node) && is_well && (member.votes || ![Work::Metadata, Work::Verify].contains(&work))
+        row.settings.is_for(member.node) && is_well && (member.votes || work != Work::Metadata)
     };
     let able: Vec<_> = members.iter().filter(is_able).map(|member| member.node).collect();
     let index = able.iter().position(|node| *node == own)? as u64;
+    let leads = members.iter().filter(is_able).find(|member| member.votes).is_some_and(|voter| voter.node == own);
     match work {
         // Other jobs wait for the first head, which marks the target as this archive.
         _ if work != Work::Metadata && row.head.is_none() => None,
-        Work::Copy | Work::Recover => Some(Share { index, count: able.len() as u64 }),
+        Work::Copy | Work::Recover | Work::Verify => Some(Share { index, count: able.len() as u64, leads }),
         // Always the same node, because another voter's tables are all new.
-        Work::Metadata | Work::Lock | Work::Verify | Work::Prune => (index == 0).then_some(Share { index, count: 1 }),
+        Work::Metadata | Work::Lock | Work::Prune => (index == 0).then_some(Share::ALL),
     }
 }
 

@@ -1,6 +1,10 @@
 //! One archive as this node serves it, and the state that its jobs share.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
 use async_trait::async_trait;
 use strongroom_codec::seal::SealedChunk;
@@ -26,7 +30,7 @@ use tokio::time::Instant;
 use crate::{
     layout::Names,
     run::Host,
-    targets::{Target, trouble},
+    targets::{Object, Target, trouble},
 };
 
 pub(crate) use strongroom_types::time::DAY_MS;
@@ -37,6 +41,14 @@ pub(crate) struct Site {
     pub(crate) settings: ArchiveSettings,
     pub(crate) names: Names,
     pub(crate) target: Arc<dyn Target>,
+    pub(crate) damage: Mutex<Option<Damage>>,
+}
+
+/// The bad parts that this node's read-back of the metadata found last.
+pub(crate) struct Damage {
+    /// The archive's count of rewrites after they were reported.
+    pub(crate) rewrites: u64,
+    pub(crate) objects: BTreeSet<Object>,
 }
 
 /// This node's part of a job that `count` nodes do.
@@ -44,6 +56,8 @@ pub(crate) struct Site {
 pub(crate) struct Share {
     pub(crate) index: u64,
     pub(crate) count: u64,
+    /// Whether this node is the first voter among them, which does what needs a key.
+    pub(crate) leads: bool,
 }
 
 /// The error that ended a step.
@@ -74,6 +88,8 @@ impl From<RowError> for Stop {
 }
 
 impl Share {
+    pub(crate) const ALL: Self = Self { index: 0, count: 1, leads: true };
+
     pub(crate) const fn has(self, number: u64) -> bool {
         number % self.count == self.index
     }
@@ -85,6 +101,10 @@ impl Site {
         let rows = self.host.catalog.read_here()?;
         let row = Register::read(&*rows)?.by_id(self.id)?.clone();
         Ok((rows, row))
+    }
+
+    pub(crate) fn damage(&self) -> MutexGuard<'_, Option<Damage>> {
+        self.damage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The time for locks. A bucket rejects a wrong clock, but a folder cannot: a clock that has jumped ahead would end

@@ -3,16 +3,41 @@
 //!
 //! A head is written only after this check. So only packs from about the time of the target's newest head onward can be
 //! missing, and the listings start one day before that head.
+//!
+//! Packs seldom vanish alone, so after any damage, and after a restore, a [`Sweep`] compares the packs of all days.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
-use strongroom_custody::archive::{ArchiveRow, copies::PACKS};
-use strongroom_types::{limits, rows::Key};
+use strongroom_custody::{
+    archive::{ArchiveRow, copies::PACKS},
+    registers::freeze,
+};
+use strongroom_types::{UnixMillis, limits, rows::Key};
+use tokio::time::Instant;
 
 use crate::{
     layout, locks,
     site::{DAY_MS, Site, Stop},
 };
+
+/// A sweep gives way to the extension of locks after this long.
+const SWEEP_STEP: Duration = Duration::from_secs(10);
+
+/// Compares all packs with listings, so that no item counts as archived until a read-back reaches its missing pack.
+#[derive(Default)]
+pub(crate) struct Sweep {
+    /// When damage had been found last, as the last sweep began. None before this node's first.
+    answered: Option<Option<UnixMillis>>,
+    running: Option<Cursor>,
+}
+
+#[derive(Default)]
+struct Cursor {
+    after: Option<Vec<u8>>,
+    /// The day that `names` lists.
+    day: Option<u64>,
+    names: BTreeSet<String>,
+}
 
 /// Reports the packs that the target lacks, so that their items are copied again. False if it lacks the newest state.
 pub(crate) async fn take(site: &Site, row: &ArchiveRow) -> Result<bool, Stop> {
@@ -21,26 +46,49 @@ pub(crate) async fn take(site: &Site, row: &ArchiveRow) -> Result<bool, Stop> {
     let Some((newest, _)) = heads.first() else { return Err(site.not_here().into()) };
     // A pack is named after the day on which it was begun.
     let first_day = (newest.position.at.min(site.now()).0 / DAY_MS - 1).max(1).unsigned_abs();
-    let (mut after, mut listed) = ((site.id, (first_day - 1, u64::MAX)).to_bytes(), (0, BTreeSet::new()));
-    loop {
-        let page = PACKS.scan(&*site.rows()?.0, &site.id, Some(&after), limits::PAGE_ROWS_MAX)?;
-        if page.is_empty() {
-            return Ok(heads.iter().any(|(head, _)| head.position.records >= claimed.records));
+    let mut cursor = Cursor { after: Some((site.id, (first_day - 1, u64::MAX)).to_bytes()), ..Cursor::default() };
+    while cursor.compare_page(site).await? {}
+    Ok(heads.iter().any(|(head, _)| head.position.records >= claimed.records))
+}
+
+impl Sweep {
+    pub(crate) async fn step(&mut self, site: &Site) -> Result<(), Stop> {
+        let (damaged_at, is_restored) =
+            site.rows().and_then(|(rows, row)| Ok((row.damaged_at, freeze::in_force(&*rows)?.is_some())))?;
+        if self.running.is_none() && (damaged_at.is_some() || is_restored) && self.answered != Some(damaged_at) {
+            (self.answered, self.running) = (Some(damaged_at), Some(Cursor::default()));
         }
+        let began = Instant::now();
+        while let Some(cursor) = self.running.as_mut().filter(|_| began.elapsed() < SWEEP_STEP) {
+            if !cursor.compare_page(site).await? {
+                self.running = None;
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+}
+
+impl Cursor {
+    /// Reports those of the next packs that the target lacks. False if no pack was left.
+    async fn compare_page(&mut self, site: &Site) -> Result<bool, Stop> {
+        let page = PACKS.scan(&*site.rows()?.0, &site.id, self.after.as_deref(), limits::PAGE_ROWS_MAX)?;
+        let has_any = !page.is_empty();
         for (key, pack) in page {
             let (day, object) = (pack.id.0, site.names.pack(pack.id, &pack.version));
-            if listed.0 != day {
+            if self.day != Some(day) {
                 let objects = site.target.list(&site.names.packs_of(day)).await?;
-                listed = (day, objects.into_iter().map(|(object, _)| object.name).collect());
+                (self.day, self.names) = (Some(day), objects.into_iter().map(|(object, _)| object.name).collect());
             }
             // The pack may be newer than the listing.
-            if !listed.1.contains(&object.name)
+            if !self.names.contains(&object.name)
                 && !locks::items_in(site, &pack)?.is_empty()
                 && site.target.locked_until(&object).await?.is_none()
             {
                 locks::missing(site, &pack).await?;
             }
-            after = key;
+            self.after = Some(key);
         }
+        Ok(has_any)
     }
 }

@@ -13,7 +13,7 @@ use bytes::{Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 use strongroom_types::{ArchiveSettings, Clock, Message, Reason, Refusal, UnixMillis, msg};
 
-/// A call to a bucket may stand still for this long. A folder shows no progress, so its call may take this long.
+/// A call may stand still for this long. Of the calls to a folder, only reads show progress.
 const SILENCE_MAX: Duration = Duration::from_secs(300);
 /// Objects in one listing.
 pub(crate) const LISTED_MAX: usize = 1_000_000;

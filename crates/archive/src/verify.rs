@@ -1,15 +1,21 @@
 //! Reads an archive back: every chunk against its name, and then every part of the newest head. A routine read-back
 //! runs slowly, and a requested one at full rate. The metadata is also read on its own, four times per key lock period.
 //!
+//! Chunks need no key, so all nodes share them, lane by lane. One voter reads the metadata, and ends the read-back.
+//!
 //! A missing or changed object is recorded and written again. A refusal or a timeout proves no damage.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
-use strongroom_custody::archive::{
-    Verification,
-    copies::{PACKS, PackRow},
-    notes::Note,
+use strongroom_custody::{
+    archive::{
+        ArchiveRow, Verification,
+        copies::{PACKS, PackId, PackRow},
+        lanes::{LANES_MAX, Lane, Stretch},
+        notes::Note,
+    },
+    base::rules::Rules,
 };
 use strongroom_engine::last_source;
 use strongroom_machine::policies;
@@ -18,12 +24,14 @@ use tokio::time::Instant;
 
 use crate::{
     layout, metadata,
-    site::{DAY_MS, FAILURES_MAX, IDLE, Job, Share, Site, Stop},
+    site::{DAY_MS, Damage, FAILURES_MAX, IDLE, Job, Share, Site, Stop},
     targets,
 };
 
 /// Progress is committed this often.
 const STEP: Duration = Duration::from_secs(2);
+/// Packs that one search for the next of a lane looks at.
+const LOOKED_MAX: usize = 32;
 /// Limit on the first pause, so that even a node that restarts every day reads the metadata.
 const FIRST_PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// A routine read-back begins this long after the last one, and is spread over as long again.
@@ -43,59 +51,89 @@ pub(crate) struct Verifier {
 #[async_trait]
 impl Job for Verifier {
     async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop> {
-        let row = site.rows()?.1;
-        let open = row.verification.filter(|known| known.finished_at.is_none());
-        if open.is_none_or(|open| open.is_routine) {
-            let pause = Duration::from_millis(site.settings.key_lock_ms.unsigned_abs() / 4);
-            let pause = if self.has_read_metadata { pause } else { pause.min(FIRST_PAUSE_MAX) };
-            if self.metadata_read_at.get_or_insert_with(Instant::now).elapsed() >= pause {
-                let read = verify_metadata(site, share).await;
-                // A running read-back continues, and counts the objects in cold storage.
-                if open.is_none() || !read.as_ref().is_err_and(|stop| targets::is_lasting(&stop.0)) {
-                    read?;
-                }
-                (self.metadata_read_at, self.has_read_metadata) = (None, true);
-            }
-            if self.rests_until.is_some_and(|until| Instant::now() < until) {
-                return Ok(IDLE);
-            }
+        if share.leads {
+            self.watch_metadata(site).await?;
         }
-        let Some(mut progress) = open else {
-            if is_due(site)? {
+        let (is_shared, row) = site.rows().and_then(|(rows, row)| Ok((Rules::read(&*rows)?.scales_archives(), row)))?;
+        let Some(open) = open_in(&row) else {
+            if share.leads && is_due(site)? {
                 site.note(Note::ReadBackDue).await?;
             }
             return Ok(IDLE);
         };
-        let (began, before) = (Instant::now(), progress);
-        let read = self.read_on(site, share, &mut progress).await;
-        if progress != before {
-            site.note(Note::Verified(progress)).await?;
+        if open.is_routine && self.rests_until.is_some_and(|until| Instant::now() < until) {
+            return Ok(IDLE);
         }
-        let rate = ROUTINE_BYTES_PER_SECOND_MIN.max(row.counts.copied_bytes / (ROUTINE_MS / 1000).unsigned_abs());
-        self.rests_until = Some(began + Duration::from_secs((progress.bytes - before.bytes) / rate));
-        read.map(|()| Duration::ZERO)
+        let own = (0..).zip(&row.lanes).find_map(|(lane, state)| match state {
+            Lane::After(after) if share.has(lane) => Some(stretch(&open, lane, *after)),
+            Lane::After(_) | Lane::Done => None,
+        });
+        match own {
+            Some(before) => {
+                let mut read = before;
+                let outcome = self.read_on(site, share, &row, &mut read).await;
+                if read != before {
+                    site.note(Note::Read(read)).await?;
+                }
+                outcome?;
+            }
+            None if !share.leads || row.lanes.iter().any(|lane| *lane != Lane::Done) => return Ok(IDLE),
+            None if !is_shared => self.read_alone(site, &row, open).await?,
+            None if row.lanes.is_empty() => site.note(Note::Divided(share.count.min(LANES_MAX))).await?,
+            None => finish(site, open).await?,
+        }
+        Ok(Duration::ZERO)
     }
 }
 
 impl Verifier {
-    async fn read_on(&mut self, site: &Site, share: Share, progress: &mut Verification) -> Result<(), Stop> {
-        let (began, damaged) = (Instant::now(), progress.damaged);
+    /// Reads the metadata on its own when that is due, unless somebody waits for a read-back.
+    async fn watch_metadata(&mut self, site: &Site) -> Result<(), Stop> {
+        let open = open_in(&site.rows()?.1);
+        let pause = Duration::from_millis(site.settings.key_lock_ms.unsigned_abs() / 4);
+        let pause = if self.has_read_metadata { pause } else { pause.min(FIRST_PAUSE_MAX) };
+        if open.is_none_or(|open| open.is_routine)
+            && self.metadata_read_at.get_or_insert_with(Instant::now).elapsed() >= pause
+        {
+            let read = verify_metadata(site).await;
+            // A running read-back continues, and counts the objects in cold storage.
+            if open.is_none() || !read.as_ref().is_err_and(|stop| targets::is_lasting(&stop.0)) {
+                read?;
+            }
+            (self.metadata_read_at, self.has_read_metadata) = (None, true);
+        }
+        Ok(())
+    }
+
+    /// A step under a rules version without lanes.
+    async fn read_alone(&mut self, site: &Site, row: &ArchiveRow, open: Verification) -> Result<(), Stop> {
+        let mut read = stretch(&open, 0, open.after);
+        let outcome = self.read_on(site, Share::ALL, row, &mut read).await;
+        let Lane::After(after) = read.reached else { return finish(site, open).await };
+        let (bytes, unread) = (open.bytes + read.bytes, open.unread + read.unread);
+        let damaged = open.damaged + outcome.as_ref().map_or(0, |damaged| *damaged);
+        if after != open.after {
+            site.note(Note::Verified(Verification { after, bytes, unread, damaged, ..open })).await?;
+        }
+        outcome.map(drop)
+    }
+
+    /// Extends a stretch for one step, and returns the number of damaged items. Only an empty stretch ends its lane.
+    async fn read_on(&mut self, site: &Site, share: Share, row: &ArchiveRow, read: &mut Stretch) -> Result<u64, Stop> {
+        let lane = Share { index: read.lane, count: row.lanes.len().max(1) as u64, ..share };
+        let readers = Share { count: share.count.min(lane.count), ..share };
+        let rate = ROUTINE_BYTES_PER_SECOND_MIN.max(row.counts.copied_bytes / (ROUTINE_MS / 1000).unsigned_abs());
+        let (began, mut after, mut damaged) = (Instant::now(), read.after, 0);
         // Damage is committed at once: when its items are queued again, a repeated step would not find it.
-        while began.elapsed() < STEP && progress.damaged == damaged {
-            let after = progress.after.map(|pack| (site.id, pack).to_bytes());
-            let next = PACKS.scan(&*site.rows()?.0, &site.id, after.as_deref(), 1)?.pop();
-            let Some((_, pack)) = next else {
-                match verify_metadata(site, share).await {
-                    Err(stop) if targets::is_lasting(&stop.0) && site.knows_histories()? => progress.unread += 1,
-                    damaged => progress.damaged += damaged?,
+        while began.elapsed() < STEP && damaged == 0 {
+            let Some(pack) = next_pack(site, lane, after)? else {
+                if after == read.after {
+                    read.reached = Lane::Done;
                 }
-                progress.finished_at = Some(site.now());
                 break;
             };
-            match verify_pack(site, share, &pack).await {
-                Ok((bytes, damaged)) => {
-                    (progress.bytes, progress.damaged) = (progress.bytes + bytes, progress.damaged + damaged)
-                }
+            match verify_pack(site, readers, &pack).await {
+                Ok((bytes, count)) => (read.bytes, damaged) = (read.bytes + bytes, count),
                 Err(stop) => {
                     // Skip a failing pack only while the rest of the archive is reachable.
                     site.confirm().await?;
@@ -103,13 +141,53 @@ impl Verifier {
                     if !(targets::is_lasting(&stop.0) || self.failures >= FAILURES_MAX) || !site.knows_histories()? {
                         return Err(stop);
                     }
-                    progress.unread += 1;
+                    read.unread += 1;
                 }
             }
-            (progress.after, self.failures) = (Some(pack.id), 0);
+            (after, self.failures) = (Some(pack.id), 0);
+            read.reached = Lane::After(after);
+            self.rests_until = Some(began + Duration::from_secs(read.bytes * readers.count / rate));
         }
-        Ok(())
+        Ok(damaged)
     }
+}
+
+fn open_in(row: &ArchiveRow) -> Option<Verification> {
+    row.verification.filter(|known| known.finished_at.is_none())
+}
+
+/// A stretch of which nothing is read yet.
+const fn stretch(open: &Verification, lane: u64, after: Option<PackId>) -> Stretch {
+    Stretch {
+        seq: open.seq,
+        is_routine: open.is_routine,
+        lane,
+        after,
+        reached: Lane::After(after),
+        bytes: 0,
+        unread: 0,
+    }
+}
+
+fn next_pack(site: &Site, lane: Share, after: Option<PackId>) -> Result<Option<PackRow>, Stop> {
+    let (rows, mut after) = (site.rows()?.0, after.map(|pack| (site.id, pack).to_bytes()));
+    loop {
+        let page = PACKS.scan(&*rows, &site.id, after.as_deref(), LOOKED_MAX)?;
+        let Some((last, _)) = page.last() else { return Ok(None) };
+        after = Some(last.clone());
+        if let Some((_, pack)) = page.into_iter().find(|(_, pack)| lane.has(pack.id.1)) {
+            return Ok(Some(pack));
+        }
+    }
+}
+
+/// Reads the metadata, and ends a read-back whose packs are all read.
+async fn finish(site: &Site, mut progress: Verification) -> Result<(), Stop> {
+    match verify_metadata(site).await {
+        Err(stop) if targets::is_lasting(&stop.0) && site.knows_histories()? => progress.unread += 1,
+        damaged => progress.damaged += damaged?,
+    }
+    Ok(site.note(Note::Verified(Verification { finished_at: Some(site.now()), ..progress })).await?)
 }
 
 /// Whether the last read-back, or else the oldest pack, is old enough.
@@ -167,7 +245,7 @@ async fn is_good<F: Future<Output = Result<bool, Stop>>>(site: &Site, read: impl
 }
 
 /// Returns the number of bad parts in the newest state.
-async fn verify_metadata(site: &Site, share: Share) -> Result<u64, Stop> {
+async fn verify_metadata(site: &Site) -> Result<u64, Stop> {
     let (reported, rewrites, begun) = site.rows().and_then(|(rows, row)| {
         let restored = strongroom_custody::organisation::restore::last(&*rows)?.map(|last| last.seq);
         Ok((row.head.map_or(0, |head| head.records), row.rewrites, policies::last_rotation(&*rows)?.max(restored)))
@@ -177,21 +255,34 @@ async fn verify_metadata(site: &Site, share: Share) -> Result<u64, Stop> {
         return Ok(0);
     }
     let is_there = || async { Ok(metadata::newest_head(site).await?.is_some_and(|head| head.records >= reported)) };
-    let (mut damaged, mut is_known) = (u64::from(!is_good(site, is_there).await?), false);
-    let parts: Vec<_> = metadata::newest_head(site).await?.iter().flat_map(layout::Head::parts).cloned().collect();
-    for part in &parts {
+    let (has_head, mut objects) = (is_good(site, is_there).await?, BTreeSet::new());
+    let mut bad = Vec::new();
+    for part in newest_parts(site).await?.unwrap_or_default() {
         let (began, size_bytes) = (Instant::now(), usize::try_from(part.size_bytes).unwrap_or_default());
-        let read = || async move { Ok(layout::read_part(&*site.target, part, |_| Ok(())).await?) };
-        // A part whose lock has ended may have been pruned meanwhile.
-        if !is_good(site, read).await?
-            && metadata::newest_head(site).await?.is_none_or(|head| head.parts().any(|now| now.object == part.object))
-        {
-            (damaged, is_known) = (damaged + 1, part.rewrites < rewrites);
+        let read = || async { Ok(layout::read_part(&*site.target, &part, |_| Ok(())).await?) };
+        if !is_good(site, read).await? {
+            objects.insert(part.object.clone());
+            bad.push(part);
         }
-        site.pace(share, size_bytes, began).await;
+        site.pace(Share::ALL, size_bytes, began).await;
     }
-    if damaged > 0 && !is_known {
+    // A part whose lock has ended may have been pruned meanwhile.
+    if !bad.is_empty()
+        && let Some(now) = newest_parts(site).await?
+    {
+        objects = now.into_iter().map(|part| part.object).filter(|object| objects.contains(object)).collect();
+    }
+    let count = objects.len() as u64 + u64::from(!has_head);
+    let is_awaited = bad.iter().any(|part| part.rewrites < rewrites);
+    let covers = |known: &Damage| known.rewrites != rewrites || known.objects.is_superset(&objects);
+    let is_known = is_awaited && site.damage().as_ref().is_none_or(covers);
+    if count > 0 && !is_known {
+        *site.damage() = (has_head && !is_awaited).then_some(Damage { rewrites: rewrites + 1, objects });
         site.note(Note::MetadataDamaged).await?;
     }
-    Ok(damaged)
+    Ok(count)
+}
+
+async fn newest_parts(site: &Site) -> Result<Option<Vec<layout::Part>>, Stop> {
+    Ok(metadata::newest_with_parts(site).await?.map(|head| head.parts().cloned().collect()))
 }

@@ -63,6 +63,8 @@ pub struct Place {
     pub listen: RawListen,
     /// Folders of its disks, as the configuration names them.
     pub disks: Vec<PathBuf>,
+    /// Whether it joins as a storage node.
+    pub storage: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -106,6 +108,7 @@ impl Home {
             clock_key: self.signing_key("clock", system)?,
             sealing_key: *receiver.public(),
             names: place.names.clone(),
+            storage: place.storage,
         };
         self.write_config(&configuration(place))?;
         let fingerprint = format!("fingerprint {}", request.fingerprint());
@@ -159,8 +162,7 @@ impl Home {
     /// Puts new keys in the place of the present ones, with what certifies them. Taken again after an interruption, it goes on.
     pub fn take_new_keys(&self, admission: &Admission) -> Result<(), Failure> {
         let mut config = self.raw_config()?;
-        let genesis = self.0.join("genesis.cbor");
-        let same = fs::read(&genesis).map_err(Failure::file("read", &genesis))? == *admission.genesis;
+        let same = self.is_of_cluster(admission)?;
         let registration = admission.registration.as_ref().filter(|_| same && config.node_id == admission.node.0);
         let registration = registration.ok_or_else(|| {
             Failure::failed(msg!("admission-not-for-new-keys", node = NodeId(config.node_id)))
@@ -345,13 +347,17 @@ impl Home {
 
     /// The number is written last, so a node that has it has everything, and may have renewed some of it since.
     fn is_joined_by(&self, node: NodeId, admission: &Admission) -> Result<(), Failure> {
-        let path = self.0.join("genesis.cbor");
-        let genesis = fs::read(&path).map_err(Failure::file("read", &path))?;
-        if node == admission.node && genesis == *admission.genesis {
+        if self.is_of_cluster(admission)? && node == admission.node {
             return Ok(());
         }
         Err(Failure::failed(msg!("admission-for-another-node", node, admitted_node = admission.node))
             .hint(msg!("hint-node-identity-is-fixed")))
+    }
+
+    /// Compares digests and not files, because a storage node keeps its genesis file without the people in it.
+    fn is_of_cluster(&self, admission: &Admission) -> Result<bool, Failure> {
+        let brought = Genesis::from_bytes(&admission.genesis).map_err(Failure::failed)?;
+        Ok(read_own_genesis(&self.0.join("genesis.cbor"))?.digest() == brought.digest())
     }
 
     /// Whether the node has its number.
@@ -472,6 +478,11 @@ pub fn read_text(path: &Path) -> Result<String, Failure> {
 
 pub fn read_genesis(path: &Path) -> Result<Genesis, Failure> {
     Genesis::from_bytes(&text_file::read_bytes(path).map_err(Failure::file("read", path))?).map_err(Failure::failed)
+}
+
+/// Reads the genesis file in a node's own folder. That of a storage node names no people.
+pub fn read_own_genesis(path: &Path) -> Result<Genesis, Failure> {
+    Genesis::from_own_bytes(&text_file::read_bytes(path).map_err(Failure::file("read", path))?).map_err(Failure::failed)
 }
 
 /// Reads the request of a node.

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use strongroom_client::Failure;
-use strongroom_topology::DurabilityPolicy;
+use strongroom_machine::NodeRequest;
+use strongroom_topology::{DurabilityPolicy, NodeKind, kinds::CATALOGUE_NODES_MIN};
 use strongroom_types::{DistrictName, ErasureScheme, msg};
 
 /// The [`promise`] of a new cluster, or the refusal of too few nodes.
@@ -26,6 +27,38 @@ pub fn promise(districts: &[DistrictName], scheme: ErasureScheme) -> Option<Dura
     } else {
         None
     }
+}
+
+/// Positions of the first voters, chosen among the catalogue nodes: `count` of them, or the usual number. `districts` and
+/// `kinds` are those of the same nodes.
+pub fn first_voters(
+    districts: &[DistrictName],
+    kinds: &[NodeKind],
+    count: Option<usize>,
+) -> Result<Vec<usize>, Failure> {
+    let able: Vec<_> = (0..kinds.len()).filter(|position| kinds[*position].serves()).collect();
+    if able.len() < kinds.len() && able.len() < CATALOGUE_NODES_MIN {
+        let message = msg!("catalogue-nodes-too-few", count = able.len(), min = CATALOGUE_NODES_MIN);
+        return Err(Failure::usage(message).hint(msg!("hint-fewer-storage-nodes")));
+    }
+    let count = count.unwrap_or_else(|| usual_voters(able.len()));
+    if ![1, 3, 5].contains(&count) || count > able.len() {
+        return Err(Failure::usage(msg!("cluster-voter-count-invalid", voters = count, nodes = able.len())));
+    }
+    let theirs: Vec<_> = able.iter().map(|position| districts[*position].clone()).collect();
+    Ok(voters(&theirs, count).into_iter().map(|voter| able[voter]).collect())
+}
+
+/// The addresses that clients are given: a storage node serves none.
+pub fn endpoints(requests: &[NodeRequest]) -> Vec<String> {
+    requests.iter().filter(|request| !request.storage).map(|request| request.client_address.clone()).collect()
+}
+
+/// The districts that have only storage nodes.
+pub fn without_catalogue<'a>(districts: &'a [DistrictName], kinds: &[NodeKind]) -> Vec<&'a DistrictName> {
+    let mut found = by_district(districts);
+    found.retain(|_, nodes| nodes.iter().all(|position| !kinds[*position].serves()));
+    found.into_keys().collect()
 }
 
 /// How many vote where nobody says it: one in a small cluster, three in any other.
@@ -83,6 +116,18 @@ mod tests {
             let scheme = scheme.parse().expect("a scheme");
             assert_eq!(promise(&districts(nodes), scheme), expected, "{nodes}, {scheme}");
         }
+    }
+
+    #[test]
+    fn only_catalogue_nodes_vote_and_there_are_three_at_least() {
+        use NodeKind::{Catalogue, Storage};
+        let (nodes, mut kinds) =
+            (districts("a a b b c d"), [Storage, Catalogue, Catalogue, Storage, Storage, Catalogue]);
+        assert_eq!(first_voters(&nodes, &kinds, None).expect("three"), [1, 2, 5]);
+        assert_eq!(without_catalogue(&nodes, &kinds), [&nodes[4]]);
+        assert!(first_voters(&nodes, &kinds, Some(5)).is_err());
+        kinds[5] = Storage;
+        assert!(first_voters(&nodes, &kinds, Some(1)).is_err());
     }
 
     #[test]

@@ -13,9 +13,11 @@ use strongroom_net::channel::{Channels, split};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
+use strongroom_proto::gap::Gaps;
 use strongroom_proto::rpc::{self, Call, Paged};
 use strongroom_proto::{
-    DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, SOURCE_HEADER, TRIAL_HEADER, convert, status,
+    BATCHES_HEADER, DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, SOURCE_HEADER, TRIAL_HEADER, convert,
+    status,
 };
 use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Reason, Refusal, UnixMillis, limits, msg};
 use tokio::time::Instant;
@@ -122,6 +124,7 @@ pub struct Client {
     source: Option<IpAddr>,
     /// Index of the one endpoint to ask, where it matters which node answers.
     only: Option<usize>,
+    gaps: Gaps,
     /// Index of the endpoint that answered last. Clones share it, and an upload has its own.
     preferred: Arc<AtomicUsize>,
 }
@@ -132,6 +135,8 @@ struct Inner {
     endpoints: RwLock<Vec<String>>,
     server_name: Option<String>,
     gateways: Mutex<Gateways>,
+    /// Whether the last successful answer offered `IngestOriginals`.
+    takes_batches: AtomicBool,
     channels: Channels,
     /// Connections of their own for the streams of uploads: small calls do not wait behind footage.
     upload_channels: Channels,
@@ -164,6 +169,7 @@ impl Client {
                 endpoints: RwLock::new(context.endpoints.clone()),
                 server_name: context.server_name.clone(),
                 gateways: Mutex::new(gateways),
+                takes_batches: AtomicBool::new(false),
                 channels: Channels::new(Arc::clone(&tls), settings.tuning.for_paused()),
                 upload_channels: Channels::new(tls, settings.tuning),
                 certificate,
@@ -173,6 +179,7 @@ impl Client {
             login: None,
             source: None,
             only: None,
+            gaps: Gaps::default(),
         };
         for index in 0..context.endpoints.len() {
             client.endpoint_at(index)?;
@@ -222,6 +229,28 @@ impl Client {
         (0..count).map(|at| Self { only: Some((first + at) % count), patience_max: patience, ..self.clone() }).collect()
     }
 
+    /// A client that asks only the node at this address, and tries for at most `patience`.
+    #[must_use]
+    pub fn only_at(&self, address: &str, patience: Duration) -> Self {
+        let mut endpoints = self.inner.endpoints.write().unwrap_or_else(PoisonError::into_inner);
+        let index = endpoints.iter().position(|known| known == address).unwrap_or_else(|| {
+            endpoints.push(address.to_owned());
+            endpoints.len() - 1
+        });
+        Self { only: Some(index), patience_max: patience, ..self.clone() }
+    }
+
+    /// This client, noting in `gaps` what its answers may lack during an upgrade.
+    #[must_use]
+    pub fn noting(&self, gaps: Gaps) -> Self {
+        Self { gaps, ..self.clone() }
+    }
+
+    #[must_use]
+    pub const fn gaps(&self) -> &Gaps {
+        &self.gaps
+    }
+
     /// The address of the node that is asked next.
     #[must_use]
     pub fn address(&self) -> String {
@@ -238,6 +267,10 @@ impl Client {
         let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
         let next = self.gateways().next_upload(&endpoints, self.now());
         next.map_or_else(|| self.clone(), |index| Self { preferred: Arc::new(index.into()), ..self.clone() })
+    }
+
+    pub(crate) fn takes_batches(&self) -> bool {
+        self.inner.takes_batches.load(Ordering::Relaxed)
     }
 
     fn gateways(&self) -> MutexGuard<'_, Gateways> {
@@ -330,7 +363,11 @@ impl Client {
         self.change(request, Some(signature)).await
     }
 
-    async fn change<Q: Call>(&self, request: Q, signature: Option<Signature>) -> Result<Q::Answer, ClientError> {
+    pub(crate) async fn change<Q: Call>(
+        &self,
+        request: Q,
+        signature: Option<Signature>,
+    ) -> Result<Q::Answer, ClientError> {
         self.inner.settings.changed.store(true, Ordering::Relaxed);
         self.call(request, signature)
             .await
@@ -413,6 +450,7 @@ impl Client {
             let status = match tokio::time::timeout(deadline, send(endpoint.channel.clone())).await {
                 Ok(Ok(response)) => {
                     self.notice(response.metadata());
+                    self.inner.takes_batches.store(response.metadata().contains_key(BATCHES_HEADER), Ordering::Relaxed);
                     self.gateways().note_answer(&endpoint.address);
                     if let Some(met) = &self.inner.settings.nodes {
                         met.lock().unwrap_or_else(PoisonError::into_inner).answered = Some(endpoint.address.clone());
@@ -435,6 +473,7 @@ impl Client {
     }
 
     fn notice(&self, headers: &MetadataMap) {
+        self.gaps.note(headers);
         if headers.contains_key(TRIAL_HEADER) {
             self.inner.settings.met_trial.store(true, Ordering::Relaxed);
         }

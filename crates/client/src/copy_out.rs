@@ -13,6 +13,7 @@ pub mod name;
 pub mod outgoing;
 mod paper;
 mod part;
+mod small;
 
 use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
@@ -42,6 +43,8 @@ use strongroom_files::file;
 pub(crate) use paper::act_name;
 
 const STATE_FILE: &str = ".strongroom-copy-out";
+const PART_ENDING: &str = ".part";
+const RECEIPT_ENDING: &str = ".receipt";
 /// Pieces that came and are not yet written.
 const PIECES_AHEAD: usize = 4;
 /// Items up to this size are fetched so many at once.
@@ -194,7 +197,7 @@ impl Client {
         folder: &Path,
         mut progress: impl FnMut(CopyOutProgress) + Send,
     ) -> Result<CopiedOut, CopyOutError> {
-        std::fs::create_dir_all(folder).map_err(CopyOutError::file("create", folder))?;
+        file::create_folder(folder).map_err(CopyOutError::file("create", folder))?;
         let mut state = State::begin(self, &request.to_string(), folder)?;
         let by = GrantedBy::Request(request, registered, compared);
         let (begun, session, items) = self.fetch_in_session(&mut state, by, folder, &mut progress).await?;
@@ -214,7 +217,7 @@ impl Client {
         folder: &Path,
         mut progress: impl FnMut(CopyOutProgress) + Send,
     ) -> Result<HandedOver, CopyOutError> {
-        std::fs::create_dir_all(folder).map_err(CopyOutError::file("create", folder))?;
+        file::create_folder(folder).map_err(CopyOutError::file("create", folder))?;
         let mut state = State::begin(self, &removal.to_string(), folder)?;
         let by = GrantedBy::Removal(removal);
         let (begun, session, items) = self.fetch_in_session(&mut state, by, folder, &mut progress).await?;
@@ -303,6 +306,7 @@ impl Client {
         let session = fixed("session_id", &begun.session_id).map_err(wrong_answer)?;
         let (count, mut unreadable) = (begun.items.len(), None);
         let (mut items, mut receipts) = (Vec::with_capacity(count), Vec::new().into_iter());
+        let mut writer = small::Writer::new(folder)?;
         let mut first = 0;
         while first < count {
             if begun.receipts_left_out && receipts.len() == 0 {
@@ -324,7 +328,7 @@ impl Client {
                     total_bytes,
                 });
             };
-            let mut fetches = Vec::new();
+            let (mut fetches, is_gathered) = (Vec::new(), small > 1 && writer.is_usable());
             for index in run.clone() {
                 let (wanted, path, tell) = (wanted(&begun.items[index], compared)?, folder.join(&names[index]), &tell);
                 let receipt = receipts.next().unwrap_or_else(|| begun.items[index].receipt.clone());
@@ -335,19 +339,12 @@ impl Client {
                                 tell(index, wanted, done_bytes)
                             }
                         };
-                        Fetch { client: self, session, wanted, path: &path }.run(&mut on_the_way).await?;
-                        let Wanted { item, size_bytes, blake3, sha256, .. } = wanted;
-                        let copied = move || {
-                            Ok(CopiedItem {
-                                item,
-                                receipt: keep_receipt(&path, &receipt)?,
-                                path,
-                                size_bytes,
-                                blake3,
-                                sha256,
-                            })
+                        let fetch = Fetch { client: self, session, wanted, path: &path };
+                        let copied = match is_gathered && fetch.is_new() {
+                            true => fetch.in_memory(receipt).await,
+                            false => fetch.on_disk(receipt, &mut on_the_way).await.map(|copied| (copied, Vec::new())),
                         };
-                        blocking(copied).await?.map(|copied| (index, wanted, copied))
+                        copied.map(|copied| (index, wanted, copied))
                     }
                     .boxed(),
                 );
@@ -359,8 +356,10 @@ impl Client {
                     Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing) => {
                         unreadable = unreadable.or(Some(error))
                     }
-                    outcome => {
-                        let (index, wanted, copied) = outcome?;
+                    // What has arrived is written, so that the next run need not fetch it.
+                    Err(error) => return writer.finish().await.and(Err(error)),
+                    Ok((index, wanted, (copied, unwritten))) => {
+                        writer.add(unwritten).await?;
                         if small > 1 {
                             tell(index, wanted, wanted.size_bytes);
                         }
@@ -368,8 +367,10 @@ impl Client {
                     }
                 }
             }
+            writer.hand_over().await?;
             first = run.end;
         }
+        writer.finish().await?;
         unreadable.map_or(Ok((session, items)), |error| Err(error.into()))
     }
 }
@@ -484,6 +485,22 @@ struct Fetch<'a> {
 }
 
 impl Fetch<'_> {
+    /// Makes the item and its receipt durable.
+    async fn on_disk(
+        &self,
+        receipt: Bytes,
+        progress: &mut (impl FnMut(u64) + Send),
+    ) -> Result<CopiedItem, CopyOutError> {
+        self.run(progress).await?;
+        let path = self.path.to_owned();
+        Ok(self.copied(blocking(move || keep_receipt(&path, &receipt)).await??))
+    }
+
+    fn copied(&self, receipt: Option<PathBuf>) -> CopiedItem {
+        let Wanted { item, size_bytes, blake3, sha256, .. } = self.wanted;
+        CopiedItem { item, path: self.path.to_owned(), size_bytes, blake3, sha256, receipt }
+    }
+
     async fn run(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
         if self.path.exists() {
             return self.check_present(progress).await;
@@ -511,7 +528,7 @@ impl Fetch<'_> {
     }
 
     async fn fetch(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
-        let part_path = file::beside(self.path, ".part");
+        let part_path = file::beside(self.path, PART_ENDING);
         let writing = || CopyOutError::file("write", &part_path);
         let (open_path, wanted) = (part_path.clone(), self.wanted);
         let part = blocking(move || Part::open(&open_path, &wanted)).await?.map_err(writing())?;
@@ -577,7 +594,7 @@ fn keep_receipt(path: &Path, receipt: &Bytes) -> Result<Option<PathBuf>, CopyOut
     if receipt.is_empty() {
         return Ok(None);
     }
-    let path = file::beside(path, ".receipt");
+    let path = file::beside(path, RECEIPT_ENDING);
     file::replace(&path, receipt).map_err(CopyOutError::file("write", &path))?;
     Ok(Some(path))
 }

@@ -14,12 +14,16 @@
 //! receipt for. So that word is never said on a local receipt alone: the cluster reads the item each time, and one that it
 //! cannot read is sent again and recovered under the same id.
 
+mod batch;
+mod batches;
 mod error;
 mod reading;
 mod receipt;
 mod relay;
+mod small;
 mod station;
 mod stream;
+mod window;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -29,16 +33,16 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use strongroom_proto::convert::fixed;
-use strongroom_proto::ingest::{Derivation, FetchReceiptRequest, IngestOriginalRequest, OriginalDescription};
+use strongroom_proto::ingest::{Derivation, FetchReceiptRequest, OriginalDescription};
 use strongroom_types::media_facts::{Finding, MediaFacts};
 use strongroom_types::{
-    ActivityId, ClusterId, DeviceId, IdempotencyKey, ItemDigest, ItemId, MediaType, Message, Reason, RecordSeq,
-    Refusal, Sha256Digest, UnitId, UnixMillis, limits, msg,
+    ActivityId, ClusterId, DeviceId, ItemDigest, ItemId, MediaType, Message, Reason, RecordSeq, Refusal, Sha256Digest,
+    UnitId, UnixMillis, limits, msg,
 };
 
 use crate::call::Client;
 use crate::error::ClientError;
+pub use batches::{Batches, Room};
 pub use error::IngestError;
 use reading::Reader;
 use receipt::Places;
@@ -103,6 +107,8 @@ pub struct IngestOptions {
     pub expected: Option<ItemDigest>,
     /// The key under which the file rests.
     pub key: Option<strongroom_files::at_rest::Key>,
+    /// Lets a small original share a call with others that have the same [`Batches`].
+    pub batches: Option<Arc<Batches>>,
 }
 
 impl IngestOptions {
@@ -118,6 +124,7 @@ impl IngestOptions {
             recovers: None,
             expected: None,
             key: None,
+            batches: None,
         }
     }
 }
@@ -222,15 +229,19 @@ impl Client {
         let reader = Reader::open(path, options).map_err(IngestError::file("read", path))?;
         // A small original costs its node less than the calls that another node would add.
         let is_small = reader.size_bytes() <= limits::SMALL_ORIGINAL_BYTES_MAX as u64;
+        // A single call shows no progress. If a slow link may need longer for it than the caller waits, send a stream
+        // instead.
+        let in_time = Duration::from_secs(reader.size_bytes() / limits::CALL_BYTES_PER_SECOND_MIN) <= options.patience;
         let job = Ingest {
+            is_one_call: is_small && in_time,
             client: &if is_small { self.clone() } else { self.for_upload().await },
             path,
             original,
             options,
             verify,
             reader,
-            lost_as: OnceLock::new(),
-            recovers: options.recovers.map_or_else(OnceLock::new, OnceLock::from),
+            lost_as: &OnceLock::new(),
+            recovers: &options.recovers.map_or_else(OnceLock::new, OnceLock::from),
         };
         let mut name = EntryName::new(self.cluster(), &job.content().await?);
         let _in_hand = options.station.take(&name).await;
@@ -239,23 +250,17 @@ impl Client {
         {
             return Ok(known);
         }
-        let (known_as, description) = (name.clone(), station::fingerprint(original));
-        let begun = job.aside(move |places| places.station.begin(&known_as, description)).await?;
-        let done = match job.run(&name, &begun, &mut progress).await {
-            Err(error) if (begun.continued && error.is_of_an_earlier_upload()) || error.is_lost_upload() => {
-                let (known_as, description) = (name.clone(), station::fingerprint(original));
-                let anew = job.aside(move |places| places.station.begin_anew(&known_as, description)).await?;
-                job.run(&name, &anew, &mut progress).await
-            }
-            outcome => outcome,
-        }?;
-        job.remember(&name, &done).await?;
+        let done = match options.batches.as_ref().filter(|_| is_small) {
+            Some(batches) => Box::pin(job.among_others(batches, &name, &mut progress)).await?,
+            None => job.alone(&name, &mut progress).await?,
+        };
         let recovered = job.recovers.get() == Some(&done.item);
         let already_ingested = done.already_ingested && !recovered;
         Ok(IngestedItem { lost_as: job.lost_as.get().copied(), recovered, already_ingested, ..done })
     }
 }
 
+#[derive(Clone)]
 struct Ingest<'a> {
     client: &'a Client,
     path: &'a Path,
@@ -263,9 +268,11 @@ struct Ingest<'a> {
     options: &'a IngestOptions,
     verify: &'a VerifyReceipt,
     reader: Reader,
-    lost_as: OnceLock<ItemId>,
+    /// Whether it needs no stream when it goes alone.
+    is_one_call: bool,
+    lost_as: &'a OnceLock<ItemId>,
     /// The item that this file is, and that the cluster cannot read.
-    recovers: OnceLock<ItemId>,
+    recovers: &'a OnceLock<ItemId>,
 }
 
 impl Ingest<'_> {
@@ -469,15 +476,39 @@ impl Ingest<'_> {
         &self,
         work: impl FnOnce(&Places) -> Result<T, IngestError> + Send + 'static,
     ) -> Result<T, IngestError> {
-        let places = Places {
+        let places = self.places();
+        let done = tokio::task::spawn_blocking(move || work(&places));
+        done.await.map_err(|_| ClientError::protocol(msg!("file-thread-died")))?
+    }
+
+    fn places(&self) -> Places {
+        Places {
             original: self.path.to_owned(),
             name: self.original.file_name.clone(),
             wanted: self.options.receipt.clone(),
             station: Arc::clone(&self.options.station),
             on_card: self.reader.is_on_card(),
-        };
-        let done = tokio::task::spawn_blocking(move || work(&places));
-        done.await.map_err(|_| ClientError::protocol(msg!("file-thread-died")))?
+        }
+    }
+
+    /// Begins, sends and remembers the original, outside any batch.
+    async fn alone(
+        &self,
+        name: &EntryName,
+        progress: &mut (impl FnMut(IngestProgress) + Send),
+    ) -> Result<IngestedItem, IngestError> {
+        let (known_as, description) = (name.clone(), station::fingerprint(self.original));
+        let begun = self.aside(move |places| places.station.begin(&known_as, description)).await?;
+        let done = match self.run(name, &begun, progress).await {
+            Err(error) if (begun.continued && error.is_of_an_earlier_upload()) || error.is_lost_upload() => {
+                let (known_as, description) = (name.clone(), station::fingerprint(self.original));
+                let anew = self.aside(move |places| places.station.begin_anew(&known_as, description)).await?;
+                self.run(name, &anew, progress).await
+            }
+            outcome => outcome,
+        }?;
+        self.remember(name, &done).await?;
+        Ok(done)
     }
 
     async fn run(
@@ -486,56 +517,37 @@ impl Ingest<'_> {
         state: &UploadState,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<IngestedItem, IngestError> {
-        let size_bytes = self.reader.size_bytes();
-        let is_small = size_bytes <= limits::SMALL_ORIGINAL_BYTES_MAX as u64;
-        // A single call shows no progress. If a slow link may need longer for it than the caller waits, send a stream
-        // instead.
-        let in_time = Duration::from_secs(size_bytes / limits::CALL_BYTES_PER_SECOND_MIN) <= self.options.patience;
-        let Stored { item, receipt, was_there } = if is_small && in_time {
+        let stored = if self.is_one_call {
             self.ingest_small(&state.key, progress).await?
         } else {
             self.ingest_large(name, state, progress).await?
         };
+        self.keep_receipt(stored, progress).await
+    }
+
+    async fn keep_receipt(
+        &self,
+        Stored { item, receipt, was_there }: Stored,
+        progress: &mut (impl FnMut(IngestProgress) + Send),
+    ) -> Result<IngestedItem, IngestError> {
         let receipt = match receipt {
             Some(receipt) => receipt,
             None => self.wait_for_receipt(item, progress).await?,
         };
-        Ok(IngestedItem { already_ingested: was_there, ..self.keep_receipt(item, receipt).await? })
-    }
-
-    async fn ingest_small(
-        &self,
-        key: &IdempotencyKey,
-        progress: &mut (impl FnMut(IngestProgress) + Send),
-    ) -> Result<Stored, IngestError> {
-        let data = self.on_reader(Reader::read_all).await?;
-        let digests = self.digests()?;
-        progress(IngestProgress::Sealing);
-        let request = IngestOriginalRequest {
-            idempotency_key: key.to_string(),
-            original: Some(self.description()),
-            data,
-            blake3: Bytes::copy_from_slice(digests.blake3.as_bytes()),
-            sha256: digests.sha256_bytes(),
-        };
-        let sealed = self.ask(progress, request).await?;
-        let theirs = fixed::<ItemDigest>("blake3", &sealed.blake3).map_err(wrong_answer)?;
-        self.compare(Message::term("BLAKE3"), &theirs, &digests.blake3)?;
-        let item = fixed("item_id", &sealed.item_id).map_err(wrong_answer)?;
-        let receipt = Some(sealed.receipt).filter(|receipt| !receipt.is_empty());
-        Ok(Stored { item, receipt, was_there: sealed.was_there })
+        let facts = self.check_receipt(item, &receipt)?;
+        let path = self.put_receipt(&facts, receipt.clone()).await?;
+        Ok(IngestedItem { already_ingested: was_there, ..item_of(&facts, receipt, path) })
     }
 
     /// Only a receipt that verifies and speaks of these very bytes is kept.
-    async fn keep_receipt(&self, item: ItemId, receipt: Bytes) -> Result<IngestedItem, IngestError> {
+    fn check_receipt(&self, item: ItemId, receipt: &[u8]) -> Result<ReceiptFacts, IngestError> {
         let rejected = |detail| IngestError::ReceiptRejected { path: self.path.to_owned(), item, detail };
-        let facts = (self.verify)(&receipt).map_err(rejected)?;
+        let facts = (self.verify)(receipt).map_err(rejected)?;
         if (facts.cluster, facts.item) != (self.client.cluster(), item) {
             return Err(rejected(msg!("receipt-for-other-item", item = facts.item, cluster = facts.cluster)));
         }
         self.digests()?.agree_with(&facts).map_err(rejected)?;
-        let path = self.put_receipt(&facts, receipt.clone()).await?;
-        Ok(item_of(&facts, receipt, path))
+        Ok(facts)
     }
 
     async fn on_reader<T: Send + 'static>(

@@ -41,8 +41,8 @@ pub use disposal::disposable;
 pub use error::{ClientError, ExitKind};
 pub use failure::Failure;
 pub use ingest::{
-    IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptFacts, ReceiptPlace, SealedAs, Station,
-    VerifyReceipt,
+    Batches, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptFacts, ReceiptPlace, SealedAs,
+    Station, VerifyReceipt,
 };
 pub use login::{Agreed, LoginToken, Witness, invitation_code};
 pub use reading::Reading;

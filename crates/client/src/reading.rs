@@ -90,7 +90,7 @@ impl Reading {
             length_bytes: self.left.end - self.left.start,
             with_progress: true,
         };
-        Ok(rpc::listen(endpoint.channel.clone(), self.client.request(request)).await?.into_inner())
+        rpc::footage::read(endpoint.channel.clone(), self.client.request(request)).await
     }
 
     fn take(&mut self, message: ReadResponse) -> Result<Bytes, ClientError> {

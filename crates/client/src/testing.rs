@@ -21,9 +21,9 @@ use strongroom_proto::ingest::ingest_service_server::{IngestService, IngestServi
 use strongroom_proto::ingest::upload_request::Part as Sent;
 use strongroom_proto::ingest::upload_response::Part as Told;
 use strongroom_proto::ingest::{
-    FetchReceiptRequest, FetchReceiptResponse, IngestOriginalRequest, IngestOriginalResponse, OpenUploadRequest,
-    OpenUploadResponse, SealRequest, SealResponse, UploadAccepted, UploadProgress, UploadReceived, UploadRequest,
-    UploadResponse,
+    FetchReceiptRequest, FetchReceiptResponse, IngestOriginalRequest, IngestOriginalResponse, IngestOriginalsRequest,
+    IngestOriginalsResponse, OpenUploadRequest, OpenUploadResponse, OriginalOutcome, SealRequest, SealResponse,
+    UploadAccepted, UploadProgress, UploadReceived, UploadRequest, UploadResponse, original_outcome::Outcome,
 };
 use strongroom_proto::request;
 use strongroom_proto::request::request_service_server::{RequestService, RequestServiceServer};
@@ -95,6 +95,11 @@ pub(crate) struct State {
     pub(crate) refuse: Option<Reason>,
     /// This call is never answered.
     pub(crate) silent: Option<Silent>,
+    pub(crate) offers_batches: bool,
+    /// Batches are stored, and then answered with an error.
+    pub(crate) loses_batch_answers: bool,
+    /// The number of originals in each batch.
+    pub(crate) batches: Vec<usize>,
 
     pub(crate) granted: Vec<(GrantedItem, Bytes)>,
     /// Key to uses, by session key.
@@ -132,6 +137,14 @@ pub(crate) struct Upload {
 pub(crate) struct Fake(Arc<Mutex<State>>);
 
 impl Fake {
+    fn offering<T>(&self, answer: T) -> Response<T> {
+        let mut response = Response::new(answer);
+        if self.state().offers_batches {
+            response.metadata_mut().insert(strongroom_proto::BATCHES_HEADER, 1.into());
+        }
+        response
+    }
+
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().expect("unpoisoned")
     }
@@ -265,10 +278,13 @@ impl IngestService for Fake {
         if let Some(reason) = self.state().refuse {
             return Err(refuse(reason));
         }
+        if request.data == "refused" {
+            return Err(refuse(Reason::OutsideUnit));
+        }
         let item = [99; 16];
         let upload = Upload { item, bytes: request.data.to_vec(), sealed: true };
         self.state().uploads.insert(request.idempotency_key, upload);
-        Ok(Response::new(IngestOriginalResponse {
+        Ok(self.offering(IngestOriginalResponse {
             item_id: Bytes::copy_from_slice(&item),
             blake3: Bytes::copy_from_slice(blake3::hash(&request.data).as_bytes()),
             sha256: Bytes::copy_from_slice(&Sha256::digest(&request.data)),
@@ -277,6 +293,25 @@ impl IngestService for Fake {
             sealed_at_unix_ms: NOW.0,
             was_there: false,
         }))
+    }
+
+    async fn ingest_originals(
+        &self,
+        request: Request<IngestOriginalsRequest>,
+    ) -> Result<Response<IngestOriginalsResponse>, Status> {
+        let mut outcomes = Vec::new();
+        for original in request.into_inner().originals {
+            let outcome = match self.ingest_original(Request::new(original)).await {
+                Ok(sealed) => Outcome::Sealed(sealed.into_inner()),
+                Err(status) => Outcome::Refused((&status).into()),
+            };
+            outcomes.push(OriginalOutcome { outcome: Some(outcome) });
+        }
+        self.state().batches.push(outcomes.len());
+        if self.state().loses_batch_answers {
+            return Err(refuse(Reason::Internal));
+        }
+        Ok(self.offering(IngestOriginalsResponse { outcomes }))
     }
 
     async fn fetch_receipt(

@@ -1,6 +1,10 @@
 //! AES-256-GCM over whole chunks, by the library that is faster on this processor.
 
+use std::{ffi::c_int, ptr};
+
 use aws_lc_rs::aead as aws;
+use aws_lc_sys as sys;
+use bytes::Bytes;
 use ring::aead as ring;
 use strongroom_types::cpu;
 
@@ -70,9 +74,86 @@ impl Cipher {
     }
 }
 
+/// Decrypts consecutive pieces into one new buffer.
+pub(crate) fn open_pieces(
+    secret: &[u8; 32],
+    nonce: [u8; 12],
+    data: &[u8; 32],
+    tag: [u8; 16],
+    pieces: &[Bytes],
+) -> Result<Vec<u8>, NotAuthentic> {
+    if !cpu::ring_is_faster() {
+        return open_streaming(secret, nonce, data, tag, pieces);
+    }
+    // ring decrypts only in place.
+    let mut bytes = pieces.concat();
+    Cipher::ring(secret).open(nonce, data, tag, &mut bytes).map(|()| bytes)
+}
+
+#[allow(unsafe_code)] // aws-lc-rs takes a ciphertext only in one piece
+fn open_streaming(
+    secret: &[u8; 32],
+    nonce: [u8; 12],
+    data: &[u8; 32],
+    mut tag: [u8; 16],
+    pieces: &[Bytes],
+) -> Result<Vec<u8>, NotAuthentic> {
+    let plain_bytes = pieces.iter().map(Bytes::len).sum();
+    let mut plain = Vec::<u8>::with_capacity(plain_bytes);
+    aws_lc_rs::init();
+    // SAFETY: the context lives from `new` to `free`, which wipes its key, and keeps no pointer. Key, nonce and tag have
+    // GCM's sizes. GCM writes as many bytes as it reads, and none for associated data or at the end. So `end` stays
+    // within the capacity, and all of it is written before `set_len`.
+    unsafe {
+        let (context, mut end) = (sys::EVP_CIPHER_CTX_new(), plain.as_mut_ptr());
+        assert!(!context.is_null(), "out of memory");
+        let update = |to: *mut u8, from: &[u8]| {
+            let (length, mut done) = (c_int::try_from(from.len()).expect("a chunk is small"), 0);
+            sys::EVP_DecryptUpdate(context, to, &raw mut done, from.as_ptr(), length) == 1 && done == length
+        };
+        let gcm = sys::EVP_aes_256_gcm();
+        let mut is_good = sys::EVP_DecryptInit_ex(context, gcm, ptr::null_mut(), secret.as_ptr(), nonce.as_ptr()) == 1
+            && sys::EVP_CIPHER_CTX_ctrl(context, sys::EVP_CTRL_GCM_SET_TAG, 16, tag.as_mut_ptr().cast()) == 1
+            && update(ptr::null_mut(), data);
+        for piece in pieces.iter().filter(|piece| !piece.is_empty()) {
+            is_good = is_good && update(end, piece);
+            end = end.add(piece.len());
+        }
+        is_good = is_good && sys::EVP_DecryptFinal_ex(context, end, &mut 0) == 1;
+        sys::EVP_CIPHER_CTX_free(context);
+        if !is_good {
+            return Err(NotAuthentic);
+        }
+        plain.set_len(plain_bytes);
+    }
+    Ok(plain)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn pieces_open_wherever_they_are_cut_and_only_if_all_is_authentic() {
+        let (secret, nonce, data) = ([5; 32], [6; 12], [7; 32]);
+        let plain: Vec<u8> = (0..251).cycle().take(7001).collect();
+        let mut sealed = plain.clone();
+        let tag = Cipher::ring(&secret).seal(nonce, &data, &mut sealed);
+        for (open, size) in
+            [open_pieces, open_streaming].iter().flat_map(|open| [1, 15, 16, 1751, 7001].map(|n| (open, n)))
+        {
+            let cut =
+                |all: &[u8]| all.chunks(size).map(Bytes::copy_from_slice).chain([Bytes::new()]).collect::<Vec<_>>();
+            assert_eq!(open(&secret, nonce, &data, tag, &cut(&sealed)).ok().as_ref(), Some(&plain));
+            let (mut spoilt, mut other_tag) = (sealed.clone(), tag);
+            spoilt[size - 1] ^= 1;
+            other_tag[15] ^= 1;
+            assert!(open(&secret, nonce, &data, tag, &cut(&spoilt)).is_err());
+            assert!(open(&secret, nonce, &data, tag, &cut(&sealed[..7000])).is_err());
+            assert!(open(&secret, nonce, &data, other_tag, &cut(&sealed)).is_err());
+            assert!(open(&secret, nonce, &[8; 32], tag, &cut(&sealed)).is_err());
+        }
+    }
 
     #[test]
     fn what_either_library_seals_the_other_opens() {

@@ -2,7 +2,7 @@
 //!
 //! The data shards are the sealed chunk itself, cut; behind its end come zeros, at most [`PADDING_BYTES_MAX`] in
 //! all. Encoding copies no full data shard, and none at all where the buffer has room for the zeros
-//! ([`chunk_buffer`] makes such buffers). Decoding writes the chunk once, into a buffer that is then opened in place.
+//! ([`chunk_buffer`] makes such buffers). Decoding writes the chunk at most once.
 //!
 //! [`decode_agreed`] is the quick way back, for a caller that opens the chunk with its key at once: that fails unless every
 //! byte is right. [`decode_verified`] believes no shard: what it returns has the name that was asked for, and shards that

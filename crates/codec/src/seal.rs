@@ -18,7 +18,7 @@ use bytes::{Bytes, BytesMut};
 use strongroom_types::{ChunkDigest, ChunkIndex, ErasureScheme, ItemId, UploadEpoch, limits::CHUNK_BYTES};
 
 use crate::{
-    cipher::{Cipher, NotAuthentic},
+    cipher::{self, Cipher, NotAuthentic},
     erasure, secret,
 };
 
@@ -158,6 +158,22 @@ pub fn open(
         .open(nonce(at), &associated_data(at, plain_len), tag.0, &mut sealed)
         .map_err(|NotAuthentic| OpenError::NotAuthentic { at })?;
     Ok(sealed.freeze())
+}
+
+/// As [`open`], for a chunk that lies in several buffers, such as its data shards.
+pub fn open_pieces(
+    key: &ItemKey,
+    at: ChunkPosition,
+    plain_len: usize,
+    sealed: &[Bytes],
+    tag: &GcmTag,
+) -> Result<Bytes, OpenError> {
+    let found = sealed.iter().map(Bytes::len).sum();
+    if found != plain_len {
+        return Err(OpenError::WrongLength { at, expected: plain_len, found });
+    }
+    let plain = cipher::open_pieces(&key.0, nonce(at), &associated_data(at, plain_len), tag.0, sealed);
+    plain.map(Bytes::from).map_err(|NotAuthentic| OpenError::NotAuthentic { at })
 }
 
 /// The name of a sealed chunk: BLAKE3 of its ciphertext, then its tag.

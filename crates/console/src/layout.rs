@@ -74,6 +74,9 @@ pub(crate) fn response(v: &Visit, page: &Page, inbox_count: usize) -> Response {
                     @if is_done && !v.is_sent() && page.status.is_success() {
                         .note.green.no-print role="status" { (v.t("layout-done")) }
                     }
+                    @for warning in v.client.gaps().warnings().iter().filter(|_| is_inside) {
+                        (parts::note(parts::Tone::Amber, v.render(warning)))
+                    }
                     (page.body)
                     .printed.signatures {
                         span { (v.t("layout-prepared-by")) }

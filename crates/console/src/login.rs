@@ -56,7 +56,7 @@ pub(crate) async fn identify(v: &mut Visit) -> Result<(), Stop> {
         return Err(log_in(v));
     }
     v.known = v.console.sessions.known(&client).await?;
-    v.client = client;
+    v.client = client.noting(Default::default());
     let person = told.person.unwrap_or_default();
     v.me = Me {
         name: person.principal_id,

@@ -357,7 +357,9 @@ impl Visit {
         if let Some(count) = self.console.sessions.inbox_count(&self.me.name) {
             return count;
         }
-        let inbox = tokio::time::timeout(COUNT_TIMEOUT, self.ask(ListInboxRequest {})).await;
+        // What the inbox may lack is no gap of this page.
+        let client = self.client.noting(Default::default());
+        let inbox = tokio::time::timeout(COUNT_TIMEOUT, client.ask(ListInboxRequest {})).await;
         let count = inbox.ok().and_then(Result::ok).map_or(0, |inbox| inbox.entries.len());
         self.note_inbox_count(count);
         count

@@ -9,6 +9,7 @@ pub mod copies;
 pub mod drills;
 pub mod forks;
 pub mod lag;
+pub mod lanes;
 pub mod notes;
 
 use std::collections::BTreeMap;
@@ -109,6 +110,10 @@ pub struct ArchiveRow {
     /// When damage was found last, unless a read-back has been clean since.
     #[n(14)]
     pub damaged_at: Option<UnixMillis>,
+    /// Empty unless a shared read-back is under way.
+    #[n(15)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub lanes: Vec<lanes::Lane>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -394,8 +399,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
         (Some(at), Some(settings)) => {
             // A copy may lack objects, and has lost its locks.
             if decision.rules.knows_histories() && register.archives[at].settings.place != settings.place {
-                register.archives[at].verification =
-                    Some(Verification { seq: decision.next_seq(), ..Verification::default() });
+                lanes::begin(&mut register.archives[at], decision.next_seq());
             }
             // An archive that goes back to a place takes care of it again.
             if decision.rules.knows_histories() {
@@ -423,6 +427,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
             unsent: Vec::new(),
             drills: drills::Drills::default(),
             damaged_at: None,
+            lanes: Vec::new(),
         }),
         (None, None) => drop(register.abandoned.remove(&said.name)),
     }
@@ -444,9 +449,10 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawArchive) -
 pub(crate) fn verify(decision: &mut Decision<'_>, command: &VerifyArchive) -> Result<RecordSeq, Stop> {
     decision.authorize_agency_wide(Act::ArchiveVerify)?;
     let mut register = Register::read(&*decision.rows)?;
-    let verification = &mut register.named(&command.name)?.verification;
-    verification.take_if(|known| known.finished_at.is_some() || known.is_routine);
-    verification.get_or_insert_with(|| Verification { seq: decision.next_seq(), ..Verification::default() });
+    let archive = register.named(&command.name)?;
+    if archive.verification.is_none_or(|known| known.finished_at.is_some() || known.is_routine) {
+        lanes::begin(archive, decision.next_seq());
+    }
     register.write(decision.rows);
     let facts = [(Fact::Archive, command.name.as_str().into())];
     Ok(decision.record(Act::ArchiveVerify, "C3", Vec::new(), facts.into()))

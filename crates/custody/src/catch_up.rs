@@ -1,4 +1,4 @@
-//! Brings what was stored before rules version 5 into that version's tables, a page with every tick. Nothing is erased meanwhile.
+//! Brings what was stored before rules version 5 into that version's tables, page by page. Nothing is disposed of meanwhile.
 
 use std::collections::BTreeSet;
 
@@ -76,12 +76,15 @@ pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
     }
     if let CaughtUp::Items(after) = &at {
         let (page, last) = page(&*decision.rows, &ITEMS, after.as_ref())?;
+        let mut held = BTreeSet::new();
         for (key, item) in page {
             let id = last_item(ITEMS.name, &key)?;
             take_in(decision, id, &item)?;
             items.insert(id);
+            // Few items have a copy at a holder, and following one reads it again.
+            held.extend(holders::of_bytes(&*decision.rows, item.original.blake3)?.first().map(|_| id));
         }
-        holders::follow(decision.rows, &items)?;
+        holders::follow(decision.rows, &held)?;
         let now = (decision.next_seq(), decision.wall);
         copies::follow(decision.rows, &items, now)?;
         at = last.map_or(CaughtUp::All, |last| CaughtUp::Items(Some(last)));

@@ -1,5 +1,5 @@
 //! Disposal 销毁 (rule C4). A batch is proposed, waits, is approved by two offices, executed,
-//! and closed by two supervisors 监销人 when every disk has erased and every replica has lost the keys.
+//! and closed by two supervisors 监销人 when the items' disks have erased and every replica has lost the keys.
 //!
 //! ```text
 //!  Proposed ──7 days of T──▶ legal ──▶ LegalApproved ──▶ head ──▶ Approved ──▶ execute ──▶ Executed ──▶ Closed
@@ -288,14 +288,15 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
         series::order(decision, &mut row, executor.id, &command.supervisors);
     } else {
         let judged = judge(decision, row.id, now)?;
-        execute_now(decision, &mut row, judged, executor.id, command)?;
+        execute_now(decision, (&mut row, None), judged, executor.id, command)?;
     }
     Ok(row)
 }
 
+/// Executes one batch. `series` is the execution of its series, which the caller writes.
 fn execute_now(
     decision: &mut Decision<'_>,
-    row: &mut BatchRow,
+    (row, series): (&mut BatchRow, Option<&mut ExecutionRow>),
     judged: Judged,
     executor: PrincipalId,
     command: &ExecuteDisposal,
@@ -321,31 +322,27 @@ fn execute_now(
         DISPOSAL_ITEMS.write(decision.rows, &(row.id, *id), &dropped);
     }
     row.state = BatchState::Executed;
-    let pending = erasure::expect(decision.rows, seq, row.id, &command.disks, &command.replicas)?;
-    row.execution = Some(Box::new(ExecutionRow {
-        step,
-        supervisors: command.supervisors.clone(),
+    let mut execution = ExecutionRow {
         disposed: u32::try_from(judged.going.len()).expect("at most DISPOSAL_ITEMS_MAX"),
         dropped: u32::try_from(judged.dropped.len()).expect("at most DISPOSAL_ITEMS_MAX"),
-        disks_pending: pending.disks,
-        replicas_pending: pending.replicas,
-        signatures: Vec::new(),
-        replaced: Vec::new(),
-    }));
+        ..ExecutionRow::new(step, &command.supervisors)
+    };
+    let awaited = erasure::Awaited { disks: &command.disks, replicas: &command.replicas };
+    awaited.expect(decision, (row.id, &mut execution), row.series.zip(series))?;
+    row.execution = Some(Box::new(execution.clone()));
     write(decision.rows, row);
 
     let mut facts = facts(row);
     facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &list)?);
-    facts.insert(Fact::DiskCount, (command.disks.len() as u64).into());
-    facts.insert(Fact::ReplicaCount, (command.replicas.len() as u64).into());
     facts.insert(Fact::Dropped, (judged.dropped.len() as u64).into());
     facts.insert(Fact::Supervisors, names(&command.supervisors).into());
     facts.extend(backups::holding_keys(decision)?);
     // This only orders the erasure. Disks erase after the entry is committed, so a crash cannot leave a listed item
     // without its shards.
-    erasure::order(decision.rows, seq, Some(row.id), list);
+    erasure::order(decision.rows, seq, Some(row.id), list)?;
     let items: Vec<_> = judged.going.into_iter().map(|(id, ..)| id).collect();
     facts.extend(staying::facts(decision, &items)?);
+    awaited.tell(decision, &execution, &mut facts);
     decision.record(Act::DisposalExecute, "C4", items, facts);
     for (id, _, refusal) in judged.dropped {
         let facts = facts!(Batch = row.id);
@@ -360,13 +357,19 @@ pub(crate) fn sign(decision: &mut Decision<'_>, command: &SignDisposal) -> Resul
     let mut row = read(&*decision.rows, command.batch)?;
     series::refuse_member(&row)?;
     let mut members = series::members_in(&*decision.rows, &row, &BatchState::Executed)?;
+    let mut signing = erasure::joint::Signing::default();
     for batch in [&mut row].into_iter().chain(&mut members) {
-        sign_now(decision, batch, &supervisor)?;
+        sign_now(decision, batch, &supervisor, &mut signing)?;
     }
     Ok(row)
 }
 
-fn sign_now(decision: &mut Decision<'_>, row: &mut BatchRow, supervisor: &PrincipalRow) -> Result<(), Stop> {
+fn sign_now(
+    decision: &mut Decision<'_>,
+    row: &mut BatchRow,
+    supervisor: &PrincipalRow,
+    signing: &mut erasure::joint::Signing,
+) -> Result<(), Stop> {
     let (BatchState::Executed, Some(mut execution)) = (row.state.clone(), row.execution.take()) else {
         return Err(wrong_state(row, msg!("hint-supervisors-sign-after-execution")).into());
     };
@@ -394,6 +397,7 @@ fn sign_now(decision: &mut Decision<'_>, row: &mut BatchRow, supervisor: &Princi
     if row.list.is_none() {
         facts.extend(crate::archive::told(&*decision.rows, execution.step.seq)?);
         facts.extend(holders::parts::told(decision, execution.step.seq, &row.units)?);
+        facts.extend(signing.facts(decision, row.id, &execution)?);
     }
     row.execution = Some(execution);
     write(decision.rows, row);

@@ -1,9 +1,11 @@
 //! Indexes: tables that follow from other tables. Each is declared once here.
 //!
 //! [`crate::apply()`] shows every index the rows that a command changes, so no rule has to remember it. Each tick has it fill
-//! a page from the rows that are older than the index. Filling it again gives the same rows.
+//! a page from the rows that are older than the index. Between ticks the leader adds pages with [`FillIndex`]. Filling an
+//! index again gives the same rows.
 
 mod mergers;
+mod progress;
 mod recordings;
 
 use std::collections::BTreeMap;
@@ -16,16 +18,17 @@ use strongroom_types::{
 use crate::{
     archive::{copies, lag},
     base::{
+        cluster::COUNTERS,
         names::{self, Register},
         record::Record,
         rules::Rules,
         step::Stop,
-        subtable::{Number, SHARED},
+        subtable::{Number, SHARED, Subtable},
     },
     catch_up,
     field::activity::ACTIVITIES,
     holders,
-    item::{bytes, companion, index, quota},
+    item::{bytes, companion, index, quota, tombstone::TOMBSTONES},
     keeping::{case::CASES, hold::HOLDS, standing},
     pending,
     registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
@@ -34,7 +37,17 @@ use crate::{
     starts,
 };
 
+pub use progress::Progress;
+
+/// The rules version under which [`FillIndex`] last began, and when.
+const FILLING_SINCE: Subtable<(), (u32, UnixMillis)> = Subtable::new(Number::FillingSince, "filling_since");
+
+/// Fills one page of the first index that is not whole. A tick would do the same, but comes only every few seconds.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct FillIndex {}
+
 pub struct Index {
+    /// As the status and the metrics show it.
     pub name: &'static str,
     /// The first rules version that keeps it.
     pub since: Rules,
@@ -44,6 +57,8 @@ pub struct Index {
     /// None where the rules write the index themselves, because they read it again in the same command.
     follow: Option<Follow>,
     fill: fn(&mut Decision<'_>) -> Result<(), Stop>,
+    /// What an upgrade has left to fill. Work that a command causes, such as a merger, does not count.
+    progress: fn(&dyn Rows) -> progress::Unfinished,
 }
 
 /// A command that was granted.
@@ -65,13 +80,21 @@ type Update = Box<dyn FnOnce(&mut dyn Rows, &Entry<'_>) -> Result<(), RowError>>
 /// The indexes of the catalogue. The order of filling is part of the rules.
 pub(crate) const OF_CATALOGUE: &[Index] = &[
     Index {
-        name: "items by device and time",
+        name: "times",
         since: Rules(1),
         rows: &[(index::ITEMS_BY_DEVICE.id, &[]), (index::ITEMS_BY_TIME.id, &[]), (index::INDEXED.id, &[])],
         follow: None,
         fill: |decision| Ok(index::catch_up(decision.rows)?),
+        progress: |rows| index::INDEXED.read(rows, &()).map(progress::of_items),
     },
-    Index { name: "quotas", since: Rules(1), rows: &[], follow: None, fill: |it| Ok(quota::catch_up(it.rows)?) },
+    Index {
+        name: "quotas",
+        since: Rules(4),
+        rows: &[],
+        follow: None,
+        fill: |decision| Ok(quota::catch_up(decision.rows)?),
+        progress: |rows| quota::COUNTED.read(rows, &()).map(progress::of_items),
+    },
     Index {
         name: "search",
         since: Rules(1),
@@ -88,6 +111,7 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
             Ok(Box::new(|rows, _| filing::refile(rows, touched)))
         }),
         fill: |decision| Ok(filing::catch_up(decision.rows)?),
+        progress: |rows| filing::FILED.read(rows, &()).map(progress::of_items),
     },
     Index {
         name: "names",
@@ -95,16 +119,18 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         rows: &[(names::SPELLINGS.id, &[]), (names::LOOK_ALIKES.id, &[]), (names::FILED.id, &[])],
         follow: None,
         fill: fill_names,
+        progress: progress::of_names,
     },
     Index {
-        name: "copies in archives and at holders",
+        name: "copies",
         since: Rules(1),
         rows: &[],
         follow: Some(follow_standings),
         fill: |decision| Ok(copies::catch_up(decision)?),
+        progress: |_| Ok(None),
     },
     Index {
-        name: "items by bytes and by request",
+        name: "bytes",
         since: Rules(5),
         rows: &[(bytes::ITEMS_BY_BYTES.id, &[]), (bytes::ITEMS_BY_SHA256.id, &[]), (bytes::CAUGHT_UP.id, &[])],
         follow: Some(|_, changes, _| {
@@ -114,6 +140,7 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
             }))
         }),
         fill: catch_up::next_page,
+        progress: progress::of_bytes,
     },
     Index {
         name: "recordings",
@@ -126,6 +153,7 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         ],
         follow: Some(recordings::follow),
         fill: recordings::fill,
+        progress: progress::of_recordings,
     },
     Index {
         name: "namesakes",
@@ -133,13 +161,15 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         rows: &[(SHARED.id, &[Number::NamesakesFiled as u8])],
         follow: None,
         fill: |decision| Ok(companion::catch_up(decision.rows)?),
+        progress: |rows| companion::FILED.read(rows, ()).map(progress::of_items),
     },
     Index {
-        name: "search in merged units",
+        name: "mergers",
         since: Rules(6),
         rows: &[],
         follow: Some(mergers::follow),
         fill: |decision| Ok(mergers::fill(decision.rows)?),
+        progress: |_| Ok(None),
     },
 ];
 
@@ -154,9 +184,10 @@ pub(crate) const OF_WORK: &[Index] = &[
             Ok(Box::new(|rows, _| touched.file(rows)))
         }),
         fill: |decision| Ok(starts::catch_up(decision.rows)?),
+        progress: progress::of_starts,
     },
     Index {
-        name: "open tasks",
+        name: "tasks",
         since: Rules(5),
         rows: &[(pending::PENDING.id, &[]), (pending::UNCHECKED.id, &[]), (pending::FILED.id, &[])],
         follow: Some(|before, changes, _| {
@@ -164,11 +195,41 @@ pub(crate) const OF_WORK: &[Index] = &[
             Ok(Box::new(|rows, _| touched.file(rows)))
         }),
         fill: |decision| Ok(pending::catch_up(decision.rows)?),
+        progress: progress::of_tasks,
     },
 ];
 
 pub fn all() -> impl Iterator<Item = &'static Index> {
     OF_CATALOGUE.iter().chain(OF_WORK)
+}
+
+/// The indexes of the rules in force that are not whole, in the order in which [`FillIndex`] takes them.
+pub fn unfilled(rows: &dyn Rows) -> Result<Vec<(&'static Index, Progress)>, RowError> {
+    let (rules, mut found) = (Rules::read(rows)?, Vec::new());
+    // A new cluster learns only at its first tick that it has nothing to fill.
+    let has_items = COUNTERS.read(rows, &())?.is_some_and(|counters| counters.items > 0);
+    if has_items || !TOMBSTONES.scan(rows, &(), None, 1)?.is_empty() {
+        for index in all().filter(|index| index.since.0 <= rules.0) {
+            found.extend((index.progress)(rows)?.map(|progress| (index, progress)));
+        }
+    }
+    Ok(found)
+}
+
+/// When the leader began to fill the indexes of the rules in force.
+pub fn filling_since(rows: &dyn Rows) -> Result<Option<UnixMillis>, RowError> {
+    let rules = Rules::read(rows)?;
+    Ok(FILLING_SINCE.read(rows, ())?.filter(|(version, _)| *version == rules.0).map(|(_, since)| since))
+}
+
+/// Returns the number of pages that it has filled.
+pub(crate) fn fill_first(decision: &mut Decision<'_>, _: &FillIndex) -> Result<u32, Stop> {
+    decision.node()?;
+    let Some((index, _)) = unfilled(&*decision.rows)?.into_iter().next() else { return Ok(0) };
+    if filling_since(&*decision.rows)?.is_none() {
+        FILLING_SINCE.write(decision.rows, (), &(decision.rules.0, decision.wall));
+    }
+    (index.fill)(decision).map(|()| 1)
 }
 
 /// Writes the changes of a command, and brings every index in line.

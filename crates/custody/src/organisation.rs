@@ -9,6 +9,7 @@ pub mod enrolment;
 pub mod erased;
 pub mod genesis;
 pub mod help;
+pub mod kinds;
 pub(crate) mod lapsed;
 pub mod leave;
 pub mod lines;

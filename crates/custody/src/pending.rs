@@ -70,7 +70,7 @@ const TABLES: [TableId; 8] = [
 pub struct Filed {
     /// So many tables are done.
     #[n(0)]
-    tables: u8,
+    pub(crate) tables: u8,
     /// The key of the next table at which to go on.
     #[n(1)]
     from: Option<ByteVec>,
@@ -102,7 +102,7 @@ pub(crate) struct Touched {
 
 impl Filed {
     pub const ALL: Self = Self { tables: 8, from: None };
-    const ALL_BUT_ACTIVITIES: Self = Self { tables: 7, from: None };
+    pub(crate) const ALL_BUT_ACTIVITIES: Self = Self { tables: 7, from: None };
 }
 
 impl Key for Listed {

@@ -223,7 +223,8 @@ declare! {
     33 NodeChange "node.change" [];
     /// Advances the compliance clock.
     34 ClockTick "clock.tick" []
-        => 16 tick::{Tick, tick} since 1 answers Ticked;
+        => 16 tick::{Tick, tick} since 1 answers Ticked
+        => 519 indexes::{FillIndex, fill_first} since 6 answers Changed;
     /// Records an outage of the compliance clock.
     35 ClockOutage "clock.outage" [];
     /// Connects without a certificate that we know.
@@ -872,6 +873,9 @@ declare! {
     /// Sets over how many districts a new volume spreads.
     516 VolumeSpan "volume.span" [Ops]
         => 513 organisation::lines::{SetSpan, set_span} in Box since 6;
+    /// Orders nodes to give up the catalogue, or to take it.
+    524 NodeKind "node.kind" [Ops]
+        => 518 organisation::kinds::{SetKind, set} in Box since 6 runs on_full_disk;
     /// Records a jump of most voters' wall clocks.
     491 ClockJump "clock.jump" [];
     /// Records that an archive has new copies of items.

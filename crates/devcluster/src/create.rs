@@ -16,7 +16,7 @@ use strongroom_engine::System;
 use strongroom_net::pki;
 use strongroom_profile::Profile;
 use strongroom_profile::equipment::DeviceType;
-use strongroom_topology::DurabilityPolicy;
+use strongroom_topology::{DurabilityPolicy, NodeKind};
 use strongroom_types::{DistrictName, ErasureScheme, Role, UnitId, msg};
 
 use super::folder::{DevFile, DevFolder};
@@ -24,6 +24,7 @@ use super::node::{self, Machine, PORTS};
 use super::ports;
 
 const DEFAULT_PROFILE: &str = include_str!("../../../profiles/dev.toml");
+const NODES_MAX: u64 = 128;
 /// The unit that every local cluster begins with.
 pub const UNIT: &str = "U1";
 /// Its device.
@@ -33,6 +34,7 @@ pub const DEVICE: &str = "D1";
 pub struct Plan {
     /// District of each node.
     districts: Vec<DistrictName>,
+    kinds: Vec<NodeKind>,
     scheme: ErasureScheme,
     promise: DurabilityPolicy,
     profiles: Vec<(Profile, String)>,
@@ -53,18 +55,26 @@ impl Plan {
                 return Err(Failure::usage(msg!("profile-given-twice", profile = profile.name)));
             }
         }
-        if nodes == 0 || nodes > 64 || districts == 0 || districts > nodes {
+        if nodes == 0 || nodes > NODES_MAX || districts == 0 || districts > nodes {
             return Err(Failure::usage(msg!("dev-cluster-size-invalid", nodes, districts)));
         }
         let district = |node| format!("d{}", node % districts + 1).parse().expect("a name");
         let districts: Vec<_> = (0..nodes).map(district).collect();
         let promise = plan::promise_or_refuse(&districts, scheme)?;
-        Ok(Self { districts, scheme, promise, profiles })
+        Ok(Self { kinds: vec![NodeKind::Catalogue; districts.len()], districts, scheme, promise, profiles })
+    }
+
+    /// Makes the last nodes storage nodes.
+    #[must_use]
+    pub fn with_storage_nodes(mut self, count: usize) -> Self {
+        self.kinds.iter_mut().rev().take(count).for_each(|kind| *kind = NodeKind::Storage);
+        self
     }
 }
 
 /// Makes the cluster in `root`, which is absent or empty.
 pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Failure> {
+    let voters = plan::first_voters(&plan.districts, &plan.kinds, None)?;
     make_folder(root)?;
     if fs::read_dir(root).map_err(Failure::file("read", root))?.next().is_some() {
         return Err(
@@ -73,15 +83,15 @@ pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Fa
     }
     let root = root.canonicalize().map_err(Failure::file("open", root))?;
     let ports = ports::free(plan.districts.len() * PORTS, system)?;
-    let prepared = (1..).zip(&plan.districts).zip(ports.chunks_exact(PORTS)).map(|((number, district), ports)| {
+    let places = plan.districts.iter().zip(plan.kinds.iter().copied());
+    let prepared = (1..).zip(places).zip(ports.chunks_exact(PORTS)).map(|((number, place), ports)| {
         let name = format!("n{number}");
-        Machine::prepare(root.join("nodes").join(&name), name, district, ports, system)
+        Machine::prepare(root.join("nodes").join(&name), name, place, ports, system)
     });
     let mut machines = prepared.collect::<Result<Vec<_>, Failure>>()?;
     let requests: Vec<_> = machines.iter().map(|machine| machine.request.clone()).collect();
 
     let founder = FirstNode::draw("strongroom.local", system)?;
-    let voters = plan::voters(&plan.districts, plan::usual_voters(requests.len()));
     let people = people(&plan.profiles);
     let terms = Terms {
         trial: true,
@@ -104,7 +114,7 @@ pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Fa
     let context = ContextFile {
         district: None,
         cluster: founder.cluster.to_string(),
-        endpoints: nodes.iter().map(|node| node.client.clone()).collect(),
+        endpoints: plan::endpoints(&requests),
         ca: "pki/client-ca.pem".into(),
         policy: Some("policy.tlog-policy".into()),
         default_identity: None,
@@ -197,7 +207,7 @@ mod tests {
 
     #[test]
     fn a_plan_that_makes_no_sense_is_a_usage_error() {
-        for (nodes, districts) in [(0, 1), (3, 4), (65, 3), (1, 1)] {
+        for (nodes, districts) in [(0, 1), (3, 4), (NODES_MAX + 1, 3), (1, 1)] {
             let plan = Plan::new(nodes, districts, scheme("4+2"), default_profiles());
             assert_eq!(plan.expect_err("no sense").exit_code(), 2);
         }

@@ -9,20 +9,20 @@ use strongroom_types::{Message, msg, with_causes};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::folder::DevFolder;
+use super::folder::{DevFolder, NodeFolder};
 use super::process;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// One look may take this long.
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Waits until every node that runs answers, knows a leader, and sees the named ones healthy.
+/// Waits until every catalogue node that runs answers, knows a leader, and sees the named ones healthy.
 pub async fn wait(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
     let context = cluster.context()?;
     let deadline = Instant::now() + patience;
     for observer in cluster.nodes() {
         let client = look_at(&context, &observer.node.client)?;
-        while process::running(&observer).is_some() {
+        while serves(&observer) {
             let why = match client.show_status().await {
                 Ok(status) => match fault(&status, names) {
                     None => break,
@@ -62,6 +62,12 @@ pub(crate) async fn answers(address: &str, request: &str) -> std::io::Result<u8>
     stream.read_u8().await
 }
 
+/// Whether a node runs, and not as a storage node, which answers no client.
+fn serves(node: &NodeFolder<'_>) -> bool {
+    let is_storage = |config| strongroom_node::is_storage_node(&config).unwrap_or(false);
+    process::running(node).is_some() && !strongroom_node::Config::load(&node.config()).is_ok_and(is_storage)
+}
+
 fn ensure_running(cluster: &DevFolder, names: &[String]) -> Result<(), Failure> {
     for name in names {
         let node = cluster.node(name)?;
@@ -75,7 +81,7 @@ fn ensure_running(cluster: &DevFolder, names: &[String]) -> Result<(), Failure> 
 /// The cluster as any node that runs sees it; none where none answers.
 pub async fn status(cluster: &DevFolder) -> Result<Option<ShowStatusResponse>, Failure> {
     let context = cluster.context()?;
-    for node in cluster.nodes().filter(|node| process::running(node).is_some()) {
+    for node in cluster.nodes().filter(serves) {
         if let Ok(status) = look_at(&context, &node.node.client)?.show_status().await {
             return Ok(Some(status));
         }
@@ -97,11 +103,16 @@ fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
     if let Some(node) = bad {
         return Some(msg!("dev-node-state", node = node.name, state = Message::term(&node.state)));
     }
+    let is_alone = |node: &&NodeStatus| node.kind == "storage" && node.steward.is_empty();
+    if let Some(node) = status.nodes.iter().filter(is_alone).find(|node| healthy.contains(&node.name)) {
+        return Some(msg!("health-no-steward", node = node.name));
+    }
     // After an upgrade the rules rise when all nodes have said which they know.
     let is_this_build = |node: &NodeStatus| node.commit == strongroom_node::version::commit();
     let known = status.nodes.iter().filter_map(|node| node.rules_version);
     let (version, needed) = (known.fold(status.rules_version?, u32::min), strongroom_machine::rules::NEWEST);
-    (version < needed && status.nodes.iter().all(is_this_build))
+    let is_held = status.upgrade.as_ref().is_some_and(|upgrade| upgrade.held);
+    (version < needed && !is_held && status.nodes.iter().all(is_this_build))
         .then(|| msg!("command-needs-newer-rules", needed, version))
 }
 

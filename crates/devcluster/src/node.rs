@@ -14,6 +14,7 @@ use strongroom_machine::{Genesis, NodeRequest};
 use strongroom_net::pki::AuthorityKind;
 use strongroom_node::config::RawListen;
 use strongroom_proto::cluster::{Admission, ListAdmissionsRequest, ProposeNodeRequest};
+use strongroom_topology::NodeKind;
 use strongroom_types::{DistrictName, Joint, Message, NodeId, RecordSeq, argument, msg};
 
 use crate::folder::{DevFolder, DevNode};
@@ -36,7 +37,7 @@ impl Machine {
     pub(crate) fn prepare(
         folder: PathBuf,
         name: String,
-        district: &DistrictName,
+        (district, kind): (&DistrictName, NodeKind),
         ports: &[u16],
         system: &System,
     ) -> Result<Self, Failure> {
@@ -61,6 +62,7 @@ impl Machine {
                 tiles: None,
             },
             disks: vec!["disk0".into()],
+            storage: !kind.serves(),
         };
         let home = Home::at(folder);
         let request = home.prepare(&place, &[], system)?;
@@ -73,6 +75,7 @@ pub struct NewNode {
     pub district: Option<String>,
     /// Whether it holds a voter's keys ready, so that it can take a voter's place.
     pub can_vote: bool,
+    pub kind: NodeKind,
 }
 
 /// Prepares one more machine. One that was prepared before and did not join keeps its keys.
@@ -87,7 +90,7 @@ pub fn prepare(cluster: &DevFolder, new: &NewNode, system: &System) -> Result<Ma
         // It was broken off before it had its place, so it was never started.
         fs::remove_dir_all(&folder).map_err(Failure::file("delete", &folder))?;
     }
-    Machine::prepare(folder, JOINING.to_owned(), &district, &ports::free(PORTS, system)?, system)
+    Machine::prepare(folder, JOINING.to_owned(), (&district, new.kind), &ports::free(PORTS, system)?, system)
 }
 
 /// Has the machine proposed by ops and approved by security, as far as that is not done, and answers its number.
@@ -113,8 +116,8 @@ pub async fn admit(context: &Context, machine: &Machine) -> Result<NodeId, Failu
         .map_err(|error| Failure::failed(Joint::Colon.of([argument!(proposed.node), argument!(error)])))
 }
 
-/// Joins the machine as this node, and notes it in the cluster's files. It stores shards and holds a copy of the metadata; it
-/// does not vote. With the keys from a voter it could.
+/// Joins the machine as this node, and notes it in the cluster's files. It does not vote. With the keys from a voter, a
+/// catalogue node could.
 pub fn join(
     cluster: &mut DevFolder,
     machine: Machine,
@@ -139,7 +142,7 @@ pub fn join(
     fs::rename(folder, &place).map_err(Failure::file("write", &place))?;
     let path = cluster.context_file();
     let mut context = read_context(&path)?;
-    context.endpoints.push(machine.dev.client.clone());
+    context.endpoints.extend((!machine.request.storage).then(|| machine.dev.client.clone()));
     write_context(&path, &context)?;
     let mut file = cluster.file.clone();
     file.nodes.push(DevNode { name: name.clone(), ..machine.dev });
@@ -184,7 +187,11 @@ mod tests {
         let plan = Plan::new(3, 3, scheme, create::default_profiles()).expect("a plan");
         let mut cluster = create::create(&root, &plan, &system).expect("made");
 
-        let new = |district: Option<&str>, can_vote| NewNode { district: district.map(str::to_owned), can_vote };
+        let new = |district: Option<&str>, can_vote| NewNode {
+            district: district.map(str::to_owned),
+            can_vote,
+            kind: NodeKind::Catalogue,
+        };
         let first = prepare(&cluster, &new(None, false), &system).expect("prepared").request;
         let machine = prepare(&cluster, &new(None, false), &system).expect("prepared again");
         assert_eq!(machine.request.peer_key, first.peer_key, "an attempt that was broken off goes on");

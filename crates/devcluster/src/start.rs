@@ -11,6 +11,8 @@ use crate::{health, process};
 
 /// A cluster must be in service after this long.
 pub const UP_TIMEOUT: Duration = Duration::from_secs(90);
+/// Many nodes take longer, because they share one machine.
+const UP_TIMEOUT_PER_NODE: Duration = Duration::from_secs(4);
 
 /// Starts what does not run and waits until all is in service. What this started and could not bring up, it ends.
 pub async fn bring_up(cluster: &DevFolder, reporter: &dyn Reporter) -> Result<(), Failure> {
@@ -18,7 +20,7 @@ pub async fn bring_up(cluster: &DevFolder, reporter: &dyn Reporter) -> Result<()
     let names: Vec<_> = cluster.nodes().map(|node| node.node.name.clone()).collect();
     reporter.note(&reporter.render(&msg!("dev-starting-nodes", count = down.len())));
     let outcome = match down.iter().try_for_each(|node| process::start(node).map(drop)) {
-        Ok(()) => health::wait(cluster, &names, UP_TIMEOUT).await,
+        Ok(()) => health::wait(cluster, &names, UP_TIMEOUT.max(down.iter().map(|_| UP_TIMEOUT_PER_NODE).sum())).await,
         failed => failed,
     };
     if outcome.is_err() {

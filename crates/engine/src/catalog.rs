@@ -46,6 +46,15 @@ pub trait Catalog: Send + Sync {
         [first, self.submit(then.actor, then.command, then.idempotency).await]
     }
 
+    /// Commits commands in order, in one log entry if they fit. Each can be refused independently of the others.
+    async fn submit_all(&self, all: Vec<Asked>) -> Vec<Result<Answer, Refusal>> {
+        let mut answers = Vec::new();
+        for Asked { actor, command, idempotency } in all {
+            answers.push(self.submit(actor, command, idempotency).await);
+        }
+        answers
+    }
+
     /// A linearizable read: the snapshot shows every command that any node answered before this call. `NO_LEADER` if
     /// that cannot be confirmed.
     async fn read(&self) -> Result<Snapshot, Refusal>;
@@ -55,6 +64,15 @@ pub trait Catalog: Send + Sync {
 
     /// A new item key, raw and wrapped, from a voter that holds the key-encryption key.
     async fn new_item_key(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal>;
+
+    /// Like [`Self::new_item_key`] for each of the small originals that are about to be stored.
+    async fn new_item_keys(&self, items: &[ItemId]) -> Result<Vec<(ItemKey, WrappedKey)>, Refusal> {
+        let mut keys = Vec::new();
+        for item in items {
+            keys.push(self.new_item_key(*item).await?);
+        }
+        Ok(keys)
+    }
 
     /// The key of an open upload, for the node whose stream owns the upload. Other nodes get `UPLOAD_SUPERSEDED`.
     async fn upload_key(&self, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal>;

@@ -9,7 +9,11 @@ use strongroom_custody::{
     Fact, Record,
     disposal::{
         self as batches, BatchItemRow, BatchState, ItemFate,
-        erasure::{self, AttestKeys, EraseOrderRow, Keeper, NoteErasure, PartState},
+        erasure::{
+            self, AttestKeys, EraseOrderRow, Keeper, NoteErasure, PartRow, PartState,
+            attestation::{Scope, Summary},
+            joint,
+        },
     },
 };
 use strongroom_ledger::{TreeHead, tree};
@@ -20,14 +24,14 @@ use strongroom_machine::{
 use strongroom_package::{
     FactsError, Records,
     certificate::{
-        Archives, CertifiedItem, Disposal, DisposalExecution, DisposalFacts, DisposalStep, ErasureStep, Holders, Parts,
-        SignedStatement,
+        Archives, CertifiedItem, Disposal, DisposalExecution, DisposalFacts, DisposalStep, ErasureStep, Holders,
+        JointAttestation, Parts, SignedStatement,
     },
 };
 use strongroom_profile::act::Act;
 use strongroom_shardstore::{CheckpointProof, PermitProof};
 use strongroom_types::{
-    BatchId, ClusterId, DiskId, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, TreeHash, limits, msg, rows::Rows,
+    BatchId, ClusterId, DiskId, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, TreeHash, msg, rows::Rows,
 };
 
 use crate::receipt::{CustodyRecords, done, evidence, missing, prove};
@@ -91,18 +95,16 @@ pub fn certificate(rows: &dyn Rows, id: BatchId, under: Option<CheckpointRow>) -
     prove(rows, about, seqs, under, msg!("disposal-batch-closed", batch = id))
 }
 
-/// The records that close each disk's and replica's part in a batch.
+/// The records that close each disk's and replica's part in a batch. A joint attestation has none of its own.
 pub(crate) fn parts(rows: &dyn Rows, id: BatchId) -> Result<Vec<RecordSeq>, Refusal> {
-    let (mut seqs, mut after) = (Vec::new(), None::<Keeper>);
-    loop {
-        let page = erasure::parts(rows, id, after, limits::PAGE_ROWS_MAX).map_err(broken)?;
-        let Some((last, _)) = page.last() else { return Ok(seqs) };
-        after = Some(*last);
-        seqs.extend(page.iter().filter_map(|(_, part)| match part.state {
-            PartState::Pending => None,
-            PartState::Erased { seq, .. } | PartState::KeysGone { seq, .. } | PartState::Lost { seq } => Some(seq),
-        }));
-    }
+    let joint = joint::of(rows, id).map_err(broken)?;
+    let parts = erasure::all_parts(rows, joint.map_or(id, |joint| joint.number)).map_err(broken)?;
+    let record = |(_, part): (Keeper, PartRow)| match part.state {
+        PartState::Pending => None,
+        PartState::Erased { seq, .. } | PartState::KeysGone { seq, .. } => joint.is_none().then_some(seq),
+        PartState::Lost { seq } => Some(seq),
+    };
+    Ok(parts.into_iter().filter_map(record).collect())
 }
 
 impl Records<Disposal> for CustodyRecords {
@@ -148,11 +150,17 @@ pub(crate) fn named<T: FromStr>(record: &Record, fact: Fact) -> Result<Option<T>
 pub(crate) fn parts_of(record: &Record) -> Result<Parts, FactsError> {
     let number = |fact: Fact| record.number(fact).ok_or_else(|| missing(fact.name()));
     let cluster = record.bytes(Fact::Cluster).and_then(|id| ClusterId::try_from(id).ok());
+    let scope = Scope::of(record).map_err(|error| FactsError(error.to_string()))?;
+    let (disks, replicas) = match scope {
+        Scope::Everybody | Scope::Placed => (number(Fact::DiskCount)?, number(Fact::ReplicaCount)?),
+        Scope::Joint(counts) => (counts.disks, counts.replicas),
+    };
     Ok(Parts {
         cluster: cluster.ok_or_else(|| missing("a cluster"))?,
         supervisors: record.text(Fact::Supervisors).ok_or_else(|| missing("supervisors"))?.to_owned(),
-        disks: number(Fact::DiskCount)?,
-        replicas: number(Fact::ReplicaCount)?,
+        disks,
+        replicas,
+        placed_only: scope != Scope::Everybody,
     })
 }
 
@@ -178,7 +186,8 @@ pub(crate) fn erasure_step(record: &Record, batch: Option<BatchId>) -> Result<Er
             let archives = Archives { erased, holding, behind };
             let facts = [Fact::HoldersErased, Fact::HoldersPending, Fact::HoldersClosed];
             let [erased, pending, closed] = facts.map(|fact| record.text(fact).map(str::to_owned));
-            ErasureStep::Signed { closed: is_closed()?, archives, holders: Holders { erased, pending, closed } }
+            let joint = joint_attestation(record, batch.unwrap_or_default())?;
+            ErasureStep::Signed { closed: is_closed()?, archives, holders: Holders { erased, pending, closed }, joint }
         }
         // Only the record of the second approval names both people.
         Act::DisposalReplace if record.text(Fact::DecidedBy).is_some() => {
@@ -187,6 +196,27 @@ pub(crate) fn erasure_step(record: &Record, batch: Option<BatchId>) -> Result<Er
         }
         other => return Err(FactsError(format!("the record is of {}, no step of this", other.name()))),
     })
+}
+
+fn joint_attestation(record: &Record, batch: BatchId) -> Result<Option<JointAttestation>, FactsError> {
+    let Some(summary) = Summary::of(record).map_err(|error| FactsError(error.to_string()))? else { return Ok(None) };
+    let cluster = record.bytes(Fact::Cluster).and_then(|id| ClusterId::try_from(id).ok());
+    let cluster = cluster.ok_or_else(|| missing("a cluster"))?;
+    let number = record.text(Fact::Series).and_then(|series| series.parse().ok()).unwrap_or(batch);
+    let signed = summary.attestations.iter().map(|(keeper, said)| SignedStatement {
+        message: said.message(*keeper, cluster, (number, summary.through)),
+        signature: said.signature.to_vec(),
+        vkey: said.vkey.clone(),
+    });
+    let count = |count: u64| u32::try_from(count).map(|count| count as usize).map_err(|_| missing("a count"));
+    Ok(Some(JointAttestation {
+        through: summary.through,
+        disks: count(summary.attested.disks)?,
+        replicas: count(summary.attested.replicas)?,
+        lost: count(summary.lost)?,
+        elsewhere: summary.elsewhere,
+        signed: signed.collect(),
+    }))
 }
 
 fn signed_receipt(record: &Record, disk: DiskId, order: RecordSeq) -> Result<SignedStatement, FactsError> {

@@ -1,6 +1,9 @@
 //! Handles items that the disks erased under a permit which a restore has lost. No disk accepts them again, and no
 //! archive may serve them.
 
+use std::collections::BTreeSet;
+
+use futures::future::join_all;
 use strongroom_custody::{
     Actor, Command,
     base::rules::Rules,
@@ -12,8 +15,8 @@ use strongroom_custody::{
 };
 use strongroom_machine::StoredChunk;
 use strongroom_shardstore::{GetError, ShardAddress, Transfer};
-use strongroom_topology::{Slot, moves};
-use strongroom_types::{ItemId, Refusal, ShardIndex, UploadEpoch, VolumeId};
+use strongroom_topology::{NodeState, Slot, moves, read};
+use strongroom_types::{ItemId, NodeId, Refusal, ShardIndex, UploadEpoch, VolumeId};
 
 use crate::{
     Engine,
@@ -32,12 +35,8 @@ impl Engine {
                 false => Ok(Vec::new()),
             }
         })?;
-        // Only the erasure of the whole item covers this address.
-        let address =
-            ShardAddress { upload_epoch: UploadEpoch(u32::MAX), volume: VolumeId(0), ..chunk.address(ShardIndex(0)) };
-        let asked: Vec<_> = slots.into_iter().map(|slot| self.has_erased(slot, address)).collect();
         // A single node's claim is not trusted.
-        if futures::future::join_all(asked).await.into_iter().filter(|has| *has).count() < 2 {
+        if self.nodes_that_erased(chunk, slots).await?.len() < 2 {
             return Ok(false);
         }
         let command = Command::from(QuarantineErased { items: vec![chunk.item], shown_by: Proof::Disks });
@@ -49,6 +48,33 @@ impl Engine {
     pub(crate) fn refuse_erased(&self, id: ItemId) -> Result<(), Refusal> {
         let item = self.read_rows(|rows| ITEMS.read(rows, &id))?.filter(item::ItemRow::was_erased);
         item.map_or(Ok(()), |item| item::refuse_quarantined(id, &item))
+    }
+
+    /// The nodes that have a tombstone of the chunk's item. Only disks that held the item have one.
+    async fn nodes_that_erased(&self, chunk: &StoredChunk, mut slots: Vec<Slot>) -> Result<BTreeSet<NodeId>, Refusal> {
+        let alive = (0..).map(ShardIndex).zip(&chunk.volume.slots).filter(|(_, slot)| slots.contains(slot));
+        let asked: Vec<_> = alive.map(|(index, slot)| self.has_erased(*slot, chunk.address(index))).collect();
+        if !join_all(asked).await.contains(&true) {
+            return Ok(BTreeSet::new());
+        }
+        // Only the erasure of the whole item covers this address.
+        let address =
+            ShardAddress { upload_epoch: UploadEpoch(u32::MAX), volume: VolumeId(0), ..chunk.address(ShardIndex(0)) };
+        let found = self.nodes_with_tombstone(&slots, address).await;
+        if found.len() >= 2 {
+            return Ok(found);
+        }
+        // The lost history has released these places, so it may have erased the item on any other disk.
+        slots.clear();
+        for node in self.read_rows(read::nodes)?.iter().filter(|node| node.state != NodeState::Removed) {
+            slots.extend(node.disks.iter().map(|disk| Slot { node: node.id, disk: disk.id }));
+        }
+        Ok(self.nodes_with_tombstone(&slots, address).await)
+    }
+
+    async fn nodes_with_tombstone(&self, slots: &[Slot], address: ShardAddress) -> BTreeSet<NodeId> {
+        let asked: Vec<_> = slots.iter().map(|slot| self.has_erased(*slot, address)).collect();
+        join_all(asked).await.into_iter().zip(slots).filter(|(has, _)| *has).map(|(_, slot)| slot.node).collect()
     }
 
     async fn has_erased(&self, slot: Slot, address: ShardAddress) -> bool {

@@ -69,7 +69,7 @@ async fn open(chunk: &StoredChunk, opening: &Opening, pieces: Pieces) -> Option<
     let opening = opening.clone();
     off_the_runtime(plain_bytes, move || {
         let (sealed, tag) = erasure::decode_agreed(scheme, &pieces, plain_bytes)?;
-        opening.open(sealed, &tag).ok()
+        opening.open(&sealed, &tag).ok()
     })
     .await
 }

@@ -1,23 +1,24 @@
 //! The ingest of an original: open an upload, send its bytes through an [`UploadStream`], seal it. A small original
 //! takes all three steps in one call.
 
+mod small;
 mod stream;
 
-use bytes::Bytes;
 use minicbor::bytes::ByteVec;
 use strongroom_codec::{
     chunker::PlainChunk,
     seal::{self, ChunkPosition, ItemKey, SealedChunk},
     sha::Sha256Stream,
     tree::{self, ChunkValues},
+    wrap::WrappedKey,
 };
 use strongroom_custody::{
     self as custody, Actor,
     base::step::Stop,
-    ingest::upload::{self, OpenUpload, Seal, SealOriginal},
+    ingest::upload::{self, OpenUpload, Seal},
     item::{
-        Description, ITEMS, UploadEnd,
-        manifest::{ChunkEntry, ManifestRun, ManifestStep},
+        Description, ITEMS,
+        manifest::{ChunkEntry, ManifestRun},
         tombstone::{Tombstone, tombstone},
     },
 };
@@ -26,10 +27,8 @@ use strongroom_machine::{
     error::{broken, refusal_of},
     machine::remembered,
 };
-use strongroom_profile::act::Act;
 use strongroom_types::{
-    ChunkIndex, ItemDigest, ItemId, Message, Priority, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
-    UploadEpoch, limits, msg,
+    ChunkIndex, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, UploadEpoch, msg,
     rows::{RowError, encode},
 };
 
@@ -38,9 +37,10 @@ use crate::{
     loss,
     permits::Caller,
     place::{ChunkId, Placed},
-    system::{Engine, off_the_runtime},
+    system::Engine,
 };
 
+pub use small::{Hashed, SmallOriginal};
 pub use stream::UploadStream;
 
 /// The sender's description of an original, given before its bytes.
@@ -165,113 +165,6 @@ impl Engine {
         Ok(sealed)
     }
 
-    /// Opens, stores and seals a small original in one call. It may have up to 1 MiB.
-    pub async fn ingest_original(
-        &self,
-        actor: Actor,
-        offered: impl Into<Offered>,
-        data: Bytes,
-        announced: Announced,
-        idempotency: Idempotency,
-    ) -> Result<(Sealed, UploadEnd), Refusal> {
-        let offered = offered.into();
-        if data.len() > limits::SMALL_ORIGINAL_BYTES_MAX {
-            return Err(Refusal::invalid(msg!(
-                "original-too-large-for-call",
-                size = data.len(),
-                max = limits::SMALL_ORIGINAL_BYTES_MAX
-            )));
-        }
-        if !self.is_new_here(&actor, &idempotency)? {
-            let rows = self.catalog.read().await?;
-            match remembered_in(&rows, &actor, &idempotency)? {
-                Some(Outcome::Done(answer)) => {
-                    let sealed = sealed(answer)?;
-                    let end = custody::item::sealed(&*rows, sealed.item).map_err(refusal_of)?.original;
-                    drop(rows);
-                    self.confirm_small(sealed.item, actor, offered, data).await?;
-                    return Ok((sealed, end));
-                }
-                // The idempotency key was reused. `open_upload` has `apply` record the refusal, and nothing is stored.
-                Some(Outcome::Refused(refusal)) => {
-                    drop(rows);
-                    self.open_upload(actor, offered, idempotency).await?;
-                    return Err(refusal);
-                }
-                None => {}
-            }
-            // A caller who may not open an upload is refused before any byte is stored.
-            refuse_early(&*rows, &actor)?;
-        }
-        self.check_quota(&actor, &offered)?;
-        // The shards are durable before the command is submitted, so a crash cannot leave an item without its bytes.
-        let seal = self.small_seal(&actor, offered.clone(), data.clone()).await?;
-        let (new, end) = (seal.open.item, seal.end);
-        check_announced(&end, announced)?;
-        let sealed =
-            sealed(self.catalog.submit(actor.clone(), custody::Command::from(seal).into(), Some(idempotency)).await?)?;
-        if offered.recovers.is_some() {
-            self.confirm_stored(sealed.item).await?;
-        } else if sealed.item != new {
-            self.confirm_small(sealed.item, actor, offered, data).await?;
-        }
-        Ok((Sealed { was_there: sealed.item != new, ..sealed }, end))
-    }
-
-    /// Stores a small original under a new id, and makes the command that seals it.
-    async fn small_seal(&self, actor: &Actor, offered: Offered, data: Bytes) -> Result<SealOriginal, Refusal> {
-        let _permits = [self.small_chunks.take(caller_of(actor)).await, self.chunks.take(caller_of(actor)).await];
-        let (key, open) = self.new_item(offered).await?;
-        let (step, end) = self.place_small(open.item, key, data).await?;
-        Ok(SealOriginal { open, step, end })
-    }
-
-    /// Returns once a small item can be read. If it is lost, these bytes become the copy that it is recovered from.
-    async fn confirm_small(&self, item: ItemId, actor: Actor, offered: Offered, data: Bytes) -> Result<(), Refusal> {
-        if self.check_stored(item).await? == loss::Stored::Readable {
-            return Ok(());
-        }
-        // Store these bytes even if an earlier copy is waiting: that copy may be lost too.
-        let seal = self.small_seal(&actor, Offered { recovers: Some(item), ..offered }, data).await?;
-        match self.catalog.submit(actor, custody::Command::from(seal).into(), None).await {
-            // The item has been recovered meanwhile.
-            Err(refusal) if refusal.reason == Reason::WrongState => {}
-            sealed => drop(sealed?),
-        }
-        self.confirm_stored(item).await
-    }
-
-    /// Whether the local replica shows this idempotency key as unused and the caller as authorized. A stale answer
-    /// costs at most some shards that no manifest names, because `apply` checks both again.
-    fn is_new_here(&self, actor: &Actor, idempotency: &Idempotency) -> Result<bool, Refusal> {
-        let rows = self.catalog.read_here()?;
-        let before = remembered_in(&rows, actor, idempotency)?;
-        Ok(before.is_none() && refuse_early(&*rows, actor).is_ok())
-    }
-
-    async fn place_small(&self, item: ItemId, key: ItemKey, data: Bytes) -> Result<(ManifestStep, UploadEnd), Refusal> {
-        let id = StreamId { item, epoch: UploadEpoch(0) };
-        let mut stage = Stage { key, at: id, sha256: Sha256Stream::new() };
-        let Some(plain) = PlainChunk::only(&data) else {
-            let end = UploadEnd { size_bytes: 0, blake3: empty_digest(), sha256: stage.sha256.finish() };
-            return Ok((ManifestStep { runs: Vec::new() }, end));
-        };
-        let size_bytes = plain.bytes.len() as u64;
-        let (done, sha256) = off_the_runtime(plain.bytes.len(), move || {
-            let done = stage.hash(plain)();
-            (done, stage.sha256.finish())
-        })
-        .await;
-        let placed = self.at(Priority::SmallOriginal).place(id.chunk(ChunkIndex(0)), &done.sealed).await?;
-        // Pace by the time on the network only: a disk syncs many small originals as quickly as one.
-        self.small_chunks.pace_over_line(placed.on_line, placed.on_line);
-        let value = done.value.settle(true);
-        let entry = ChunkEntry { name: done.sealed.name, value };
-        let run = run_of(id.epoch, ChunkIndex(0), entry, &placed);
-        let blake3 = tree::item_digest(&[value], size_bytes).map_err(broken)?;
-        Ok((ManifestStep { runs: vec![run] }, UploadEnd { size_bytes, blake3, sha256 }))
-    }
-
     async fn find_upload(&self, item: ItemId) -> Result<Opened, Refusal> {
         let rows = self.catalog.read().await?;
         if ITEMS.read(&*rows, &item).map_err(broken)?.is_some() {
@@ -290,18 +183,7 @@ impl Engine {
     async fn new_item(&self, offered: Offered) -> Result<(ItemKey, OpenUpload), Refusal> {
         let item = ItemId::new(self.system.draw());
         let (key, wrapped) = self.catalog.new_item_key(item).await?;
-        let wrapped_key = ByteVec::from(encode(&wrapped));
-        Ok((
-            key,
-            OpenUpload {
-                item,
-                description: offered.description,
-                wrapped_key,
-                gateway: self.node,
-                recovers: offered.recovers,
-                size_bytes: offered.size_bytes,
-            },
-        ))
+        Ok((key, self.opening(item, offered, &wrapped)))
     }
 
     /// The current time as the rules would see it, for daily quotas.
@@ -309,20 +191,10 @@ impl Engine {
         Ok(custody::base::clock::read(rows)?.bounded_wall(self.system.clock.wall()))
     }
 
-    /// Checks the quota ahead of `apply`, so that a refused original leaves no shards on the disks.
-    fn check_quota(&self, actor: &Actor, offered: &Offered) -> Result<(), Refusal> {
-        let (Actor::Client(key), None) = (actor, offered.recovers) else { return Ok(()) };
-        let rows = self.catalog.read_here()?;
-        let Ok(sender) = custody::registers::access::identify(&*rows, key) else { return Ok(()) };
-        let check = |now| {
-            custody::item::quota::check(
-                &*rows,
-                (&sender.id, &custody::ingest::upload::filed(&*rows, &sender, &offered.description, now)?),
-                custody::item::quota::Coming::Announced(0),
-                now,
-            )
-        };
-        self.now_in(&*rows).and_then(check).map_err(refusal_of)
+    fn opening(&self, item: ItemId, offered: Offered, wrapped: &WrappedKey) -> OpenUpload {
+        let Offered { description, recovers, size_bytes } = offered;
+        let wrapped_key = ByteVec::from(encode(wrapped));
+        OpenUpload { item, description, wrapped_key, gateway: self.node, recovers, size_bytes }
     }
 }
 
@@ -384,20 +256,6 @@ pub(crate) fn run_of(epoch: UploadEpoch, first: ChunkIndex, entry: ChunkEntry, p
     }
 }
 
-fn check_announced(end: &UploadEnd, announced: Announced) -> Result<(), Refusal> {
-    let blake3_fits = announced.blake3.is_none_or(|blake3| blake3 == end.blake3);
-    let sha256_fits = announced.sha256.is_none_or(|sha256| sha256 == end.sha256);
-    if blake3_fits && sha256_fits {
-        return Ok(());
-    }
-    Err(Refusal::new(
-        Reason::DigestMismatch,
-        "G1",
-        msg!("upload-digest-mismatch", blake3 = end.blake3, sha256 = end.sha256),
-        msg!("hint-send-file-again"),
-    ))
-}
-
 fn remembered_in(rows: &Snapshot, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, Refusal> {
     remembered(&**rows, actor, idempotency).map_err(broken)
 }
@@ -406,15 +264,6 @@ const fn caller_of(actor: &Actor) -> Caller {
     match actor {
         Actor::Client(key) => Some(*key),
         Actor::Node(_) => None,
-    }
-}
-
-fn refuse_early(rows: &dyn strongroom_types::rows::Rows, actor: &Actor) -> Result<(), Refusal> {
-    match actor {
-        Actor::Client(key) => {
-            custody::registers::access::authorize(rows, key, Act::ItemSeal).map(|_| ()).map_err(refusal_of)
-        }
-        Actor::Node(_) => Ok(()),
     }
 }
 
@@ -441,8 +290,4 @@ pub(crate) fn unexpected(answer: &Answer) -> Refusal {
         msg!("catalog-answer-unexpected", answer = format!("{answer:?}")),
         Message::none(),
     )
-}
-
-fn empty_digest() -> ItemDigest {
-    tree::item_digest(&[], 0).expect("no chunks make an empty original")
 }

@@ -29,6 +29,7 @@ pub mod place;
 mod puts;
 pub mod read;
 mod read_back;
+pub mod read_cache;
 pub mod receipt;
 pub mod reencoding;
 pub mod removal;

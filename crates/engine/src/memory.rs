@@ -47,9 +47,13 @@ impl MemoryCatalog {
 
     /// Switches to the newest rules version, as if every node had reported it.
     pub fn raise_rules(&self) {
+        self.set_rules(strongroom_machine::rules::NEWEST);
+    }
+
+    /// Decides by this rules version from now on.
+    pub fn set_rules(&self, version: u32) {
         let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
-        strongroom_machine::rules::set(&mut *rows, strongroom_machine::rules::NEWEST)
-            .expect("rows in memory can be read");
+        strongroom_machine::rules::set(&mut *rows, version).expect("rows in memory can be read");
     }
 
     /// The key of an item or upload, as a voter has it.

@@ -390,9 +390,16 @@ impl Engine {
         let is_urgent = self.priority == Priority::UrgentRepair;
         let _under_way = at.under_way[usize::from(is_urgent)].acquire().await.expect("it is never closed");
         let lane = at.lanes[usize::from(is_urgent)].acquire().await.expect("the lanes are never closed");
-        let begun = Instant::now();
+        let mut memory = self.repair_memory.for_copy(self.priority, chunk).await;
+        let mut begun = Instant::now();
         let is_doubted = chunk.bad.contains(&row.slot);
         let copied = if is_doubted { Err(Asked::Silent) } else { self.copied(row, chunk, others).await };
+        if copied.is_err() {
+            // Moves that each held a little and waited for more could block each other.
+            drop(memory);
+            memory = self.repair_memory.for_rebuild(self.priority, chunk).await;
+            begun = Instant::now();
+        }
         let shard = match copied {
             Ok(shard) => shard,
             Err(asked) => match self.rebuild(chunk, row.slot).await {
@@ -423,8 +430,10 @@ impl Engine {
         let lane = (at.is_busy)().then_some(lane);
         let address = ShardAddress { placement_epoch: row.new_epoch(), ..shard.address };
         let bytes = shard.payload.len();
+        memory.keep(bytes);
         let put = at.disks.put(PutShard { disk: row.to.disk, address, ..shard });
         let put = at.wait_for(row.to.disk, put).await?;
+        drop(memory);
         if matches!(put, Err(PutError::Erased { .. })) && self.is_gone(chunk).await? {
             return Ok(Shard::Gone);
         }

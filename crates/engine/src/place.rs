@@ -61,11 +61,17 @@ impl Engine {
 
     /// Makes the chunk durable in some open volume.
     pub(crate) async fn place(&self, chunk: ChunkId, sealed: &SealedChunk) -> Result<Placed, Refusal> {
-        let mut last = None;
+        self.place_all(&[(chunk, sealed.clone())]).await
+    }
+
+    /// Makes chunks durable in one volume, with one put for each disk. They must all be small enough to be replicated
+    /// whole, or none of them.
+    pub(crate) async fn place_all(&self, chunks: &[(ChunkId, SealedChunk)]) -> Result<Placed, Refusal> {
+        let ((chunk, sealed), mut last) = (&chunks[0], None);
         for attempt in 0..ATTEMPTS_MAX {
             let spread = chunk.spread().wrapping_add(attempt);
             match self.volumes.open_volume(sealed.bytes.len(), spread, self.system.clock.boottime_ms()).await {
-                Ok(volume) => match self.place_in(chunk, sealed, &volume, attempt > 0).await {
+                Ok(volume) => match self.place_in(chunks, &volume, attempt > 0).await {
                     Ok(placed) => return Ok(placed),
                     Err(refusal) => last = Some(refusal),
                 },
@@ -83,12 +89,11 @@ impl Engine {
 
     pub(crate) async fn place_in(
         &self,
-        chunk: ChunkId,
-        sealed: &SealedChunk,
+        chunks: &[(ChunkId, SealedChunk)],
         volume: &Arc<OpenVolume>,
         again: bool,
     ) -> Result<Placed, Refusal> {
-        let (shards, on_line) = self.put_shards(chunk, sealed, volume).await;
+        let (shards, on_line) = self.put_shards(chunks, volume).await;
         let durable = shards.flags();
         // A small chunk that lacks a copy tries another volume first, which costs less than a repair.
         if volume.settles(&durable) || (volume.counts(&durable) && (again || !volume.row.scheme.keeps_whole_chunks())) {

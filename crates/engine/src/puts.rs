@@ -13,6 +13,8 @@
 //! If a chunk meets the policy before all its puts have ended, the rest continue in the background for a while. A shard
 //! that is not durable when the manifest is written is listed as absent. If the shard arrives after all, that costs
 //! only a check by repair. The opposite error would hide missing redundancy, and is never made.
+//!
+//! The chunks of a batch of small originals count as one here: a put carries all their shards for one slot.
 
 use std::{
     sync::{
@@ -101,30 +103,20 @@ impl Engine {
     /// returns the time that the lines took.
     pub(crate) async fn put_shards(
         &self,
-        chunk: ChunkId,
-        sealed: &SealedChunk,
+        chunks: &[(ChunkId, SealedChunk)],
         volume: &Arc<OpenVolume>,
     ) -> (DurableShards, Duration) {
-        let scheme = volume.row.scheme;
-        let of_chunk = sealed.clone();
-        let shards = off_the_runtime(sealed.bytes.len(), move || of_chunk.shards(scheme)).await;
+        let (bytes, chunks, to) =
+            (chunks.iter().map(|(_, sealed)| sealed.bytes.len()).sum(), chunks.to_vec(), Arc::clone(volume));
+        let shards = off_the_runtime(bytes, move || by_slot(&chunks, &to)).await;
         let mut race = Race::new(Arc::clone(volume), self.patience(volume), self.priority);
         let durable = race.durable.clone();
         let mut puts: Puts = shards
             .into_iter()
             .zip(&volume.row.slots)
-            .zip(0_u8..)
-            .map(|((payload, slot), index)| {
-                let put = PutShard {
-                    disk: slot.disk,
-                    address: address(chunk, volume, ShardIndex(index)),
-                    chunk: sealed.name,
-                    tag: *sealed.tag.as_bytes(),
-                    sealed_bytes: sealed.bytes.len() as u64,
-                    payload,
-                    payload_crc32c: None,
-                };
-                self.clone().put_one(*slot, put, race.transfers[usize::from(index)].clone(), durable.clone()).boxed()
+            .zip(&race.transfers)
+            .map(|((shards, slot), transfer)| {
+                self.clone().put_one(*slot, shards, transfer.clone(), durable.clone()).boxed()
             })
             .collect();
         self.follow(&mut race, &mut puts, Race::waits_until).await;
@@ -164,22 +156,22 @@ impl Engine {
         volume.row.slots.iter().any(|slot| self.health.is_slow(slot.node, now))
     }
 
-    async fn put_one(self, slot: Slot, shard: PutShard, transfer: Transfer, durable: DurableShards) -> Ended {
-        let index = usize::from(shard.address.slot.0);
-        let stored = self.put(slot, shard, &transfer).await;
+    async fn put_one(self, slot: Slot, shards: Vec<PutShard>, transfer: Transfer, durable: DurableShards) -> Ended {
+        let index = usize::from(shards[0].address.slot.0);
+        let stored = self.put(slot, shards, &transfer).await;
         if stored {
             durable.set(index);
         }
         Ended { index, node: slot.node, took: transfer.silent_from().elapsed(), durable: stored }
     }
 
-    async fn put(&self, slot: Slot, shard: PutShard, transfer: &Transfer) -> bool {
+    async fn put(&self, slot: Slot, shards: Vec<PutShard>, transfer: &Transfer) -> bool {
         let Some(store) = self.shards.of(slot.node) else {
             self.avoid(slot.node, "no address is known");
             return false;
         };
-        self.lines.admit(slot.node, shard.payload.len(), transfer).await;
-        match store.send(shard, transfer).await {
+        self.lines.admit(slot.node, shards.iter().map(|shard| shard.payload.len()).sum(), transfer).await;
+        match store.send_all(shards, transfer).await {
             Ok(()) => {
                 self.health.stored(slot);
                 true
@@ -234,6 +226,26 @@ impl Engine {
             warn!(node_id = %node, "node is far slower than the others and avoided for new chunks");
         }
     }
+}
+
+/// Encodes the chunks, and sorts their shards by slot.
+fn by_slot(chunks: &[(ChunkId, SealedChunk)], volume: &OpenVolume) -> Vec<Vec<PutShard>> {
+    let mut slots = vec![Vec::new(); volume.row.slots.len()];
+    for (chunk, sealed) in chunks {
+        for ((payload, slot), index) in sealed.shards(volume.row.scheme).into_iter().zip(&volume.row.slots).zip(0_u8..)
+        {
+            slots[usize::from(index)].push(PutShard {
+                disk: slot.disk,
+                address: address(*chunk, volume, ShardIndex(index)),
+                chunk: sealed.name,
+                tag: *sealed.tag.as_bytes(),
+                sealed_bytes: sealed.bytes.len() as u64,
+                payload,
+                payload_crc32c: None,
+            });
+        }
+    }
+    slots
 }
 
 const fn address(chunk: ChunkId, volume: &OpenVolume, slot: ShardIndex) -> ShardAddress {

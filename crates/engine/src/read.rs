@@ -2,14 +2,16 @@
 //!
 //! `gather` fetches and decodes the shards of a chunk.
 
+pub(crate) mod ahead;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
-use bytes::{Bytes, BytesMut};
-use futures::{Stream, StreamExt, future::OptionFuture, stream};
+use bytes::Bytes;
+use futures::{Stream, StreamExt, future::OptionFuture};
 use sm3::{Digest, Sm3};
 use strongroom_codec::{
     chunker::chunk_count,
@@ -44,8 +46,6 @@ use crate::{
     system::{Engine, off_the_runtime},
 };
 
-/// Chunks fetched ahead of the reader.
-const READ_AHEAD: usize = 2;
 /// How often, and for how long, to look whether this replica has applied a new session.
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 const APPLIED_WITHIN: Duration = Duration::from_millis(300);
@@ -238,7 +238,7 @@ impl Engine {
         let indices = if offset_bytes == end { 0..0 } else { offset_bytes / chunk..end.div_ceil(chunk) };
         let (engine, reader) = (self.clone(), Some(ticket.reader));
         let newest = Arc::new(Mutex::new(ticket));
-        let pieces = stream::iter(indices).map(move |index| {
+        let pieces = indices.map(move |index| {
             let priority = if index == offset_bytes / chunk { Priority::FirstChunk } else { Priority::Foreground };
             let (engine, newest) = (engine.at(priority), Arc::clone(&newest));
             // Spawn a task, which is aborted with the stream. A stalled reader stops polling, so a plain future would
@@ -259,7 +259,7 @@ impl Engine {
                 Ok((start + from as u64, bytes.slice(from..to)))
             }
         });
-        Ok(pieces.buffered(READ_AHEAD))
+        Ok(ahead::in_order(pieces, Arc::clone(&self.spare_chunks)).boxed())
     }
 
     /// The SM3 digest of an original, from verified chunks. It needs no session, because no byte leaves.
@@ -314,16 +314,16 @@ impl Engine {
         self.follow_moves(&mut chunk)?;
         let (sealed, tag) = match self.gather_open(&chunk, &opening).await {
             Ok(Gathered::Ready(plain)) => return Ok(plain),
-            Ok(Gathered::Named(decoded)) => (decoded.sealed, decoded.tag),
+            Ok(Gathered::Named(decoded)) => (decoded.sealed.freeze(), decoded.tag),
             // A restore can bring back the rows of an erased item. Rule that out before trying the last copy, which
             // could otherwise serve footage that was disposed of.
             Err(refusal) if self.quarantine_if_erased(&chunk).await? => {
                 return self.refuse_erased(chunk.item).and(Err(refusal));
             }
-            Err(refusal) => self.last_copy(&chunk).await.map(|copy| (copy.bytes.into(), copy.tag)).ok_or(refusal)?,
+            Err(refusal) => self.last_copy(&chunk).await.map(|copy| (copy.bytes, copy.tag)).ok_or(refusal)?,
         };
         let plain_bytes = chunk.plain_bytes;
-        let plain = off_the_runtime(plain_bytes, move || opening.open(sealed, &tag)).await;
+        let plain = off_the_runtime(plain_bytes, move || opening.open(&[sealed], &tag)).await;
         plain.map_err(|why| {
             Refusal::new(Reason::Corrupt, "G1", Message::prose(why), msg!("hint-operator-investigate-failed-read"))
         })
@@ -342,8 +342,9 @@ pub(crate) struct Opening {
 }
 
 impl Opening {
-    pub(crate) fn open(&self, sealed: BytesMut, tag: &GcmTag) -> Result<Bytes, String> {
-        let plain = seal::open(&self.key, self.at, self.plain_bytes, sealed, tag).map_err(|error| error.to_string())?;
+    pub(crate) fn open(&self, sealed: &[Bytes], tag: &GcmTag) -> Result<Bytes, String> {
+        let plain =
+            seal::open_pieces(&self.key, self.at, self.plain_bytes, sealed, tag).map_err(|error| error.to_string())?;
         tree::verify_chunk_value(self.at.index, self.only, &plain, &self.value).map_err(|error| error.to_string())?;
         Ok(plain)
     }

@@ -15,7 +15,7 @@ use strongroom_types::{
     ClusterId, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, Unknown, msg, rows::Rows,
 };
 
-use crate::{catalog::Snapshot, system::Engine};
+use crate::{catalog::Snapshot, read_cache::ReadCache, system::Engine};
 
 /// How long a caller of seal waits for the checkpoint before it is told to retry.
 pub(crate) const RECEIPT_WAIT_MS: u64 = 10_000;
@@ -103,6 +103,31 @@ impl Engine {
         self.receipt_now(&self.catalog.read_here()?, item)
     }
 
+    /// The receipts of seals under one checkpoint, for which it waits briefly. Stops before a seal that the checkpoint
+    /// does not cover, and before the receipts exceed `bytes_max` together.
+    pub async fn receipts(&self, seals: &[RecordSeq], bytes_max: usize) -> Result<Vec<Vec<u8>>, Refusal> {
+        let Some(last) = seals.iter().max() else { return Ok(Vec::new()) };
+        self.catalog.checkpoint_covers(last.0 + 1, RECEIPT_WAIT_MS).await;
+        let rows = self.catalog.read_here()?;
+        // Neighbouring records share most of their proofs.
+        let rows = ReadCache::new(&*rows);
+        let Some(CheckpointRow { size, note }) = CHECKPOINT.read(&rows, &()).map_err(broken)? else {
+            return Ok(Vec::new());
+        };
+        let (policy, changes) = (policy_at(&rows, size)?, policies::chain(&rows, size)?);
+        let (mut receipts, mut bytes) = (Vec::new(), 0);
+        for seq in seals.iter().take_while(|seq| seq.0 < size) {
+            let evidence = evidence_under(&rows, *seq, size, &note, policy.clone())?;
+            let receipt = Receipt::issue(evidence, changes.clone(), &CustodyRecords).map_err(broken)?.to_bytes();
+            bytes += receipt.len();
+            if bytes > bytes_max {
+                break;
+            }
+            receipts.push(receipt);
+        }
+        Ok(receipts)
+    }
+
     /// The receipt from these rows, without waiting. `RECEIPT_PENDING` if no checkpoint covers the seal.
     pub fn receipt_now(&self, rows: &Snapshot, item: ItemId) -> Result<Vec<u8>, Refusal> {
         let rows = &**rows;
@@ -154,8 +179,11 @@ where
 
 /// A record with everything that proves it under the checkpoint of `size` records.
 pub fn evidence(rows: &dyn Rows, seq: RecordSeq, size: u64, note: &[u8]) -> Result<Evidence, Refusal> {
-    let (_, policy) = policies::of_checkpoint(rows, size).map_err(broken)?;
-    evidence_under(rows, seq, size, note, policy.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)
+    evidence_under(rows, seq, size, note, policy_at(rows, size)?)
+}
+
+fn policy_at(rows: &dyn Rows, size: u64) -> Result<Policy, Refusal> {
+    policies::of_checkpoint(rows, size).map_err(broken)?.1.ok_or_else(|| Refusal::not_found(Message::term("cluster")))
 }
 
 /// The record, if its act was accepted but is unknown to this release.

@@ -160,7 +160,7 @@ impl Engine {
         let engine = self.at(Priority::Background);
         let Ok(read) = engine.sealed(chunk).await else { return Ok(None) };
         let sealed = SealedChunk::named(chunk.entry.name, read.sealed, read.tag);
-        let placed = engine.place_in(id, &sealed, &volume, false).await?;
+        let placed = engine.place_in(&[(id, sealed.clone())], &volume, false).await?;
         drop(sealed);
         give_way(worker.is_busy, began).await;
         Ok(Some(run_of(id.epoch, id.index, chunk.entry, &placed)))

@@ -9,6 +9,8 @@
 //! found or rebuilt again. A shard that cannot be repaired now stays queued, with the reason. Repair yields to uploads
 //! and reads ([`Busy`]), except for a chunk with no redundancy left.
 
+pub(crate) mod memory;
+
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
     sync::Arc,
@@ -238,11 +240,13 @@ impl Engine {
                 return done(RepairOutcome::Repaired);
             }
         }
+        let mut memory = self.repair_memory.for_rebuild(self.priority, &chunk).await;
         let Ok(shard) = self.rebuild(&chunk, row.slot).await else {
             let are_tracked = loss::are_tracked(&*self.catalog.read_here()?).map_err(broken)?;
             let is_lost = are_tracked && matches!(self.probe(&chunk).await?, Probe::Lost);
             return Ok(Tried { outcome: RepairOutcome::Hindered(Hindrance::TooFewShards), bytes: 0, is_lost });
         };
+        memory.keep(shard.payload.len());
         let (checksum, bytes) = (crc32c(&shard.payload), shard.payload.len() as u64);
         if let Err(error) = keeper.mend(shard).await {
             return done(RepairOutcome::Hindered(hindrance(&error)));
@@ -299,6 +303,7 @@ mod tests {
             disks: vec![DiskId::new([node; 16])],
             cosigner_vkey: format!("cosigner{node}"),
             clock_vkey: format!("clock{node}"),
+            kind: strongroom_topology::NodeKind::Catalogue,
         }
     }
 

@@ -157,7 +157,7 @@ impl Scrubber {
         for (chunk, slot) in sample {
             let address = chunk.address(slot);
             if let Err(GetError::NotFound { .. } | GetError::Corrupt { what: Corruption::SegmentMissing { .. }, .. }) =
-                self.keeper.scrub(self.disk, &address).await
+                self.ask(&address).await?
             {
                 warn!(disk = %self.disk, shard = %address, "the disk lacks what it held: all of it is looked through now");
                 self.has_queued = engine.queue_for_repair(BadShard::of(&chunk, slot, FaultKind::Missing)).await?;
@@ -165,6 +165,16 @@ impl Scrubber {
             }
         }
         Ok(false)
+    }
+
+    /// What the disk says of a shard. A call that did not reach a storage node says nothing, and fails the step.
+    async fn ask(&self, address: &ShardAddress) -> Result<Result<(), GetError>, Refusal> {
+        match self.keeper.scrub(self.disk, address).await {
+            Err(error @ GetError::Unavailable { .. }) => {
+                Err(Refusal::new(error.reason(), "", argument!(error), msg!("hint-retry-shortly")))
+            }
+            said => Ok(said.map(drop)),
+        }
     }
 
     /// Updates the position of the pass, and commits it periodically.
@@ -255,7 +265,7 @@ impl Scrubber {
             strange = self.strange(&*engine.catalog.read().await?, listed)?;
         }
         for (address, standing) in strange {
-            if let Err(GetError::Erased { .. }) = self.keeper.scrub(self.disk, &address).await {
+            if let Err(GetError::Erased { .. }) = self.ask(&address).await? {
                 // The shard was erased after it was listed.
                 continue;
             }

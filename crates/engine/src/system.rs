@@ -78,6 +78,9 @@ pub struct Engine {
     pub(crate) small_chunks: Arc<Permits>,
     /// One permit for each chunk that meets its policy and stays in memory for its late puts.
     pub(crate) late_chunks: Arc<Semaphore>,
+    pub(crate) repair_memory: Arc<crate::repair::memory::Memory>,
+    /// One permit for each further chunk that a fast read fetches ahead.
+    pub(crate) spare_chunks: Arc<Semaphore>,
 }
 
 impl Engine {
@@ -105,10 +108,12 @@ impl Engine {
             checks: Arc::default(),
             first_streams: Arc::default(),
             last_source: Arc::default(),
+            repair_memory: Arc::default(),
             chunks: Permits::fixed(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             streamed_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             small_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
+            spare_chunks: Arc::new(Semaphore::new(crate::read::ahead::SPARE_CHUNKS)),
         }
     }
 
@@ -116,6 +121,12 @@ impl Engine {
     #[must_use]
     pub fn at(&self, priority: Priority) -> Self {
         Self { priority, ..self.clone() }
+    }
+
+    /// This engine for the disks of another node, in whose name `catalog` commits. Limits and lines stay shared.
+    #[must_use]
+    pub fn for_node(&self, node: NodeId, catalog: Arc<dyn Catalog>) -> Self {
+        Self { node, catalog, ..self.clone() }
     }
 
     /// This engine for the read-backs of one client.

@@ -1,6 +1,10 @@
 //! A disposal from the proposal to the certificate, through the replicated machine and real disks: what is proved where,
 //! and what is refused on the way.
 
+#[path = "disposal/jointly.rs"]
+mod jointly;
+#[path = "disposal/node_kinds.rs"]
+mod node_kinds;
 mod people;
 #[path = "../../types/tests/recording/mod.rs"]
 mod recording;
@@ -103,6 +107,16 @@ struct World {
 impl World {
     /// Items 1 and 2 are sealed, and their retention has run out.
     fn new() -> Self {
+        let mut world = Self::founded(|genesis| genesis.commands().into_iter().map(|(command, _)| command).collect());
+        for number in 1..=2 {
+            world.by(Role::Station, Custody::SealOriginal(small(number))).expect("seals");
+        }
+        world.pass(200 * DAY);
+        world
+    }
+
+    /// An empty cluster, made by the commands that `founding` derives from the genesis of three nodes.
+    fn founded(founding: impl FnOnce(Genesis) -> Vec<Command>) -> Self {
         let origin = KeyName::of_cluster("test.local", CLUSTER).expect("a name");
         let voter = |node: u8| {
             let name = origin.of_voter(NodeId(node.into())).expect("a name");
@@ -111,14 +125,10 @@ impl World {
         let voters = (1..=3).map(voter).collect();
         let log = LogKey::from_seed(origin, [50; 32].into()).expect("a key");
         let mut world = Self { rows: MemoryRows::default(), wall: START, log, voters, draws: 0 };
-        for (command, _) in world.genesis().commands() {
+        for command in founding(world.genesis()) {
             world.by_node(1, command).expect("creates");
         }
         world.pass(0);
-        for number in 1..=2 {
-            world.by(Role::Station, Custody::SealOriginal(small(number))).expect("seals");
-        }
-        world.pass(200 * DAY);
         world
     }
 
@@ -143,6 +153,7 @@ impl World {
             labels: BTreeMap::new(),
             disks: vec![disk_id(number)],
             cosigner_vkey: self.voters[usize::from(number) - 1].verifier().to_string(),
+            kind: strongroom_topology::NodeKind::Catalogue,
             clock_vkey: CosignerKey::from_seed(id("clock"), clock_seed(number).into())
                 .expect("a key")
                 .verifier()
@@ -255,6 +266,7 @@ impl World {
             cosigner_key: *cosigner.verifier().public(),
             clock_key: *clock.verifier().public(),
             sealing_key: [new; 32],
+            storage: false,
             names: Vec::new(),
         };
         let propose =

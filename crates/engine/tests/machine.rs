@@ -126,6 +126,7 @@ fn genesis(keys: &Keys) -> Genesis {
         disks: vec![DiskId::new([number; 16])],
         cosigner_vkey: keys.voters[usize::from(number) - 1].verifier().to_string(),
         clock_vkey: keys.voters[usize::from(number) - 1].verifier().to_string(),
+        kind: strongroom_topology::NodeKind::Catalogue,
     };
     let policy = keys.policy();
     Genesis {
@@ -851,6 +852,7 @@ fn c3_a_node_is_taken_in_by_two_people_and_by_no_node() {
         cosigner_key: [machine; 32],
         clock_key: [machine; 32],
         sealing_key: [machine; 32],
+        storage: false,
         names: Vec::new(),
     };
     let nodes = |cluster: &Cluster| topology::read::nodes(&cluster.rows).expect("reads").len();

@@ -7,11 +7,12 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
 /// How the name of a file ends that is being written.
-const DRAFT: &str = ".new";
+pub const DRAFT: &str = ".new";
 
 /// Writes a file beside its place, syncs it, and moves it there: after a crash the old one stands, or the new one. Where
 /// that fails, as on a full disk, nothing is left behind.
@@ -50,13 +51,18 @@ fn draft_of(path: &Path) -> io::Result<(PathBuf, File)> {
             Err(error) if error.kind() != io::ErrorKind::Unsupported => return Err(error),
             Ok(()) | Err(_) => (),
         }
-        let id = |metadata: Metadata| (metadata.dev(), metadata.ino());
         // The process that held it before may have moved it to its place.
-        if fs::metadata(&draft).is_ok_and(|there| file.metadata().is_ok_and(|ours| id(ours) == id(there))) {
+        if is_at(&file, &draft) {
             file.set_len(0)?;
             return Ok((draft, file));
         }
     }
+}
+
+/// Whether an open file still has this name.
+pub(crate) fn is_at(file: &File, path: &Path) -> bool {
+    let id = |metadata: Metadata| (metadata.dev(), metadata.ino());
+    fs::metadata(path).is_ok_and(|there| file.metadata().is_ok_and(|ours| id(ours) == id(there)))
 }
 
 /// Folders that this process has made last.
@@ -163,8 +169,17 @@ pub fn is_on_card(metadata: &Metadata) -> bool {
 
 /// The kind of a file's file system, and its options.
 pub fn mount_of(metadata: &Metadata) -> Option<(String, String)> {
-    let mounts = fs::read_to_string("/proc/self/mountinfo").ok()?;
-    let mut words = kind_of_mount(&mounts, metadata.dev())?.split(' ').map(str::to_owned);
+    /// The kernel takes longer to print its table than a small file takes to read. No card is swapped within this time.
+    const FRESH: Duration = Duration::from_millis(20);
+    static MOUNTS: Mutex<Option<(Instant, String)>> = Mutex::new(None);
+    let mut known = MOUNTS.lock().unwrap_or_else(PoisonError::into_inner);
+    if !known
+        .as_ref()
+        .is_some_and(|(at, mounts)| at.elapsed() < FRESH && kind_of_mount(mounts, metadata.dev()).is_some())
+    {
+        *known = Some((Instant::now(), fs::read_to_string("/proc/self/mountinfo").ok()?));
+    }
+    let mut words = kind_of_mount(&known.as_ref()?.1, metadata.dev())?.split(' ').map(str::to_owned);
     words.next().zip(words.nth(1))
 }
 

@@ -4,3 +4,4 @@
 pub mod at_rest;
 pub mod file;
 pub mod file_name;
+pub mod together;

@@ -16,6 +16,7 @@ pub mod table;
 pub mod text_file;
 pub mod traffic;
 pub mod units;
+pub mod upgrade;
 pub mod version_1;
 pub mod words;
 

@@ -15,7 +15,11 @@
 //! [`PolicyFingerprint`] can be printed, published and bound into records. [`Policy::verify`] is the only
 //! maker of a [`VerifiedCheckpoint`].
 
-use std::{collections::BTreeSet, fmt};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    fmt,
+    sync::{Mutex, PoisonError},
+};
 
 use sha2::{Digest, Sha256};
 use strongroom_types::UnixMillis;
@@ -28,6 +32,12 @@ use crate::{
 pub const POLICY_BYTES_MAX: usize = 32 << 10;
 /// Most voters and outside witnesses together; what tlog-policy asks every tool to take.
 pub const WITNESSES_MAX: usize = 32;
+
+/// The checkpoints that passed last, newest first. The receipts of a batch share one, whose signatures cost more than
+/// all their other checks. An entry serves only the very same policy and signed note, so it changes no result.
+static PASSED: Mutex<VecDeque<(Policy, SignedCheckpoint, VerifiedCheckpoint)>> = Mutex::new(VecDeque::new());
+/// A receipt also holds a checkpoint for each change of the voters.
+const PASSED_MAX: usize = 32;
 
 const VOTERS: &str = "voters";
 const WITNESSES: &str = "witnesses";
@@ -256,6 +266,18 @@ impl Policy {
 
     /// [`Policy::verify`] for what is parsed already.
     pub fn verify_signed(&self, signed: &SignedCheckpoint) -> Result<VerifiedCheckpoint, VerifyError> {
+        let passed = || PASSED.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((.., verified)) = passed().iter().find(|(policy, note, _)| note == signed && policy == self) {
+            return Ok(verified.clone());
+        }
+        let verified = self.check_signatures(signed)?;
+        let mut passed = passed();
+        passed.push_front((self.clone(), signed.clone(), verified.clone()));
+        passed.truncate(PASSED_MAX);
+        Ok(verified)
+    }
+
+    fn check_signatures(&self, signed: &SignedCheckpoint) -> Result<VerifiedCheckpoint, VerifyError> {
         self.check_log_signature(signed)?;
         let checkpoint = signed.checkpoint();
         let cosigned_by = signed

@@ -76,14 +76,34 @@ impl Genesis {
         encode(self)
     }
 
+    /// Reads a whole file. One without names only claims its digest, so no fingerprint may rest on it.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Message> {
+        Some(Self::from_own_bytes(bytes)?).filter(Self::is_whole).ok_or_else(|| msg!("genesis-file-of-storage-node"))
+    }
+
+    /// What a storage node keeps of the file: no people, units, cameras or profiles, and the whole file's digest.
+    #[must_use]
+    pub fn without_names(self) -> Self {
+        let (profiles, units, devices, principals) = Default::default();
+        let (genesis, cluster) = (self.digest(), self.create.cluster.clone());
+        Self { create: CreateCluster { cluster, profiles, units, devices, principals, genesis }, ..self }
+    }
+
+    /// False for what [`Self::without_names`] leaves.
+    #[must_use]
+    pub fn is_whole(&self) -> bool {
+        !self.create.principals.is_empty() || self.create.genesis == [0; 32]
+    }
+
+    /// Reads the file in a node's own folder, with or without names.
+    pub fn from_own_bytes(bytes: &[u8]) -> Result<Self, Message> {
         minicbor::decode(bytes).map_err(|error| msg!("genesis-file-malformed", error))
     }
 
-    /// SHA-256 of the file.
+    /// SHA-256 of the whole file.
     #[must_use]
     pub fn digest(&self) -> [u8; 32] {
-        Sha256::digest(self.to_bytes()).into()
+        if self.is_whole() { Sha256::digest(self.to_bytes()).into() } else { self.create.genesis }
     }
 
     /// The trust anchors for joining, given the key hashes of the client and peer CAs.

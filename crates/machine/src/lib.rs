@@ -19,6 +19,7 @@ pub mod chunk;
 pub mod confined;
 pub mod error;
 pub mod genesis;
+mod keepers;
 pub mod key_ring;
 mod late;
 pub mod loss;

@@ -51,7 +51,7 @@ use strongroom_custody::organisation::{genesis::CreateCluster, restore::RestoreC
 use facts::filled_in;
 pub use facts::voters_now;
 use follow_up::follow_up;
-pub use follow_up::{change_machine, machine_time};
+pub use follow_up::{change_machine, machine_time, set_kind};
 use nodes::{decide_topology, is_recorded, node_says};
 pub use plans::apply_plan;
 pub use rehearsal::Rehearsal;

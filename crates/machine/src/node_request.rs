@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::IpAddr};
 
 use sha2::{Digest, Sha256};
 use strongroom_ledger::{KeyName, VerifierKey, key::KeyError, key::KeyKind};
-use strongroom_topology::Registration;
+use strongroom_topology::{NodeKind, Registration};
 use strongroom_types::{DiskId, DistrictName, KeyHash, Message, NodeId, limits, msg, rows::encode, spoken};
 
 /// A machine that asks to become a node.
@@ -42,6 +42,10 @@ pub struct NodeRequest {
     /// Further names by which clients reach it.
     #[n(10)]
     pub names: Vec<String>,
+    /// Whether it joins as a storage node.
+    #[n(11)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub storage: bool,
 }
 
 /// The node label that lists further host names for clients.
@@ -83,6 +87,12 @@ impl NodeRequest {
         Hosts::of(&self.client_address, &self.labels())
     }
 
+    /// What it joins as.
+    #[must_use]
+    pub const fn kind(&self) -> NodeKind {
+        if self.storage { NodeKind::Storage } else { NodeKind::Catalogue }
+    }
+
     fn labels(&self) -> BTreeMap<String, String> {
         let names = (!self.names.is_empty()).then(|| (NAMES.to_owned(), self.names.join(" ")));
         names.into_iter().collect()
@@ -120,6 +130,7 @@ impl NodeRequest {
             disks: self.disks.clone(),
             cosigner_vkey: vkey(self.cosigner_key),
             clock_vkey: vkey(self.clock_key),
+            kind: self.kind(),
         })
     }
 }

@@ -175,11 +175,25 @@ pub fn chain(rows: &dyn Rows, size: u64) -> Result<Vec<Evidence>, Refusal> {
 /// The nodes that may cosign the next checkpoint, and its quorum. These are the policy's voters, one of which may be
 /// about to lose or gain its vote.
 pub fn cosigners(rows: &dyn Rows) -> Result<(Vec<NodeId>, usize), RowError> {
+    cosigners_expecting(rows, [])
+}
+
+/// As [`cosigners`], but reads no other node's row if all of them are among the `likely`.
+pub fn cosigners_expecting(
+    rows: &dyn Rows,
+    likely: impl IntoIterator<Item = NodeId>,
+) -> Result<(Vec<NodeId>, usize), RowError> {
     let Some(policy) = current(rows)? else { return Ok((Vec::new(), 0)) };
     let policy = parsed(&policy)?;
     let is_listed = |vkey: &str| vkey.parse().is_ok_and(|key: VerifierKey| policy.voters().contains(&key));
-    let nodes = read::nodes(rows)?.into_iter().filter(|node| is_listed(&node.cosigner_vkey));
-    Ok((nodes.map(|node| node.id).collect(), policy.majority()))
+    let mut nodes = Vec::new();
+    for id in likely {
+        nodes.extend(read::node(rows, id)?.filter(|node| is_listed(&node.cosigner_vkey)));
+    }
+    if nodes.len() < policy.voters().len() {
+        nodes = read::nodes(rows)?.into_iter().filter(|node| is_listed(&node.cosigner_vkey)).collect();
+    }
+    Ok((nodes.iter().map(|node| node.id).collect(), policy.majority()))
 }
 
 /// A node's cosigner key, if the node is registered.

@@ -6,8 +6,9 @@
 //! refused unless that is higher than the node's last.
 
 use minicbor::bytes::ByteVec;
+use strongroom_custody::disposal::erasure::{self, Keeper};
 use strongroom_ledger::VerifierKey;
-use strongroom_topology::{self as topology, DiskRow, DiskState, NodeUpdate, Registration};
+use strongroom_topology::{self as topology, DiskRow, DiskState, NodeKind, NodeRow, NodeUpdate, Registration};
 use strongroom_types::{
     ClusterId, NodeId, Reason, Refusal, msg,
     rows::{RowError, Rows, Table, encode},
@@ -72,11 +73,22 @@ pub fn rules_in(signed: &[u8]) -> Option<u32> {
     Some(minicbor::decode::<Word>(&signed.word).ok()?.rules)
 }
 
+/// The kind that a node gets by reporting what it is now; none if its kind stays. A node stays `Shedding` while a
+/// disposal awaits its attestation, because nobody asks a storage node for one.
+pub fn new_kind(rows: &dyn Rows, node: &NodeRow, reported: NodeKind) -> Result<Option<NodeKind>, RowError> {
+    let kind = node.kind.after_report(reported);
+    let stays =
+        kind == node.kind || !kind.holds_keys() && !erasure::pending(rows, Keeper::Replica(node.id), 1)?.is_empty();
+    Ok((!stays).then_some(kind))
+}
+
 /// A verified update.
 pub(crate) struct Said {
     pub(crate) turn: u64,
     pub(crate) update: NodeUpdate,
     pub(crate) rules: u32,
+    /// The node's kind after this update, if it changes.
+    pub(crate) kind: Option<NodeKind>,
 }
 
 /// Decodes and verifies a signed update.
@@ -105,6 +117,7 @@ pub(crate) fn read(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusa
     if let Err(refusal) = rules::refuse_older(rules::version(rows)?, rules) {
         return Ok(Err(refusal));
     }
+    let kind = new_kind(rows, &row, registration.kind)?;
     let mut disks = row.disks;
     for disk in registration.disks {
         // A removed disk may still be in the node's configuration.
@@ -114,7 +127,7 @@ pub(crate) fn read(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusa
     }
     let (client_address, peer_address) = (registration.client_address, registration.peer_address);
     let update = NodeUpdate { node: id, client_address, peer_address, labels: registration.labels, disks };
-    Ok(Ok(Said { turn: said, update, rules }))
+    Ok(Ok(Said { turn: said, update, rules, kind }))
 }
 
 fn message(word: &[u8]) -> Vec<u8> {

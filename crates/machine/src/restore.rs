@@ -16,7 +16,9 @@ use strongroom_custody::{
 use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey, tree};
 use strongroom_profile::act::Act;
 use strongroom_shardstore::restore::check_order;
-use strongroom_topology::{self as topology, NodeState, Part, Reachability, ReachabilityNote, Registration};
+use strongroom_topology::{
+    self as topology, KindChange, NodeKind, NodeState, Part, Reachability, ReachabilityNote, Registration,
+};
 use strongroom_types::{
     Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg,
     rows::{Overlay, RowError, Rows, encode},
@@ -205,6 +207,13 @@ pub(crate) fn change_nodes(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<Re
             let part = Part { node: old.id, disk: None };
             lost.push(topology::Command::NoteReachability(ReachabilityNote { part, says, at }));
         }
+    }
+    // When the catalogue nodes are lost, a backup can be loaded on storage nodes. They vote with it.
+    for node in topology::read::nodes(rows)?.iter().filter(|node| !node.kind.serves() && plan.voters.contains(&node.id))
+    {
+        let change = KindChange { nodes: vec![node.id], storage: false, last_in_district: false };
+        commands
+            .extend([topology::Command::NoteKind(node.id, NodeKind::Storage), topology::Command::ChangeKind(change)]);
     }
     commands.push(topology::Command::SetVoters { voters: plan.voters.clone() });
     for command in commands.iter().chain(&lost) {

@@ -1,11 +1,14 @@
 //! The cluster's rules version. All replicas must compute the same rows, so a change of the rules takes effect at one
 //! log entry: the tick at which every node that is not removed has reported support for it. Until then a newer release
 //! decides as the older ones do, and any node can be downgraded. `RaiseRules` does not wait for lost nodes.
+//! Operators can put the change off with a [`hold`].
 //!
 //! A new cluster starts on the version in its genesis file. `docs/dev/releases.md` says how to change the rules.
 
+pub mod hold;
+
 use strongroom_custody::base::rules::{Rules, VERSION};
-use strongroom_topology::{NodeState, Part, read, unreachable};
+use strongroom_topology::{NodeRow, NodeState, Part, read, unreachable};
 use strongroom_types::{
     NodeId, Reason, Refusal, msg,
     rows::{RowError, Rows, Table},
@@ -59,12 +62,16 @@ pub enum Awaited {
     NotLost,
 }
 
-/// A newer version that all awaited nodes support, if there is one.
-pub fn next(rows: &dyn Rows, awaited: Awaited) -> Result<Option<u32>, RowError> {
+pub fn awaited_nodes(rows: &dyn Rows, awaited: Awaited) -> Result<Vec<NodeRow>, RowError> {
     let away = if awaited == Awaited::NotLost { unreachable::away(rows)? } else { Vec::new() };
     let is_lost = |node| away.iter().any(|row| row.lost && row.part == Part { node, disk: None });
+    Ok(read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed && !is_lost(node.id)).collect())
+}
+
+/// A newer version that all awaited nodes support, if there is one.
+pub fn next(rows: &dyn Rows, awaited: Awaited) -> Result<Option<u32>, RowError> {
     let mut all_know = u32::MAX;
-    for node in read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed && !is_lost(node.id)) {
+    for node in awaited_nodes(rows, awaited)? {
         all_know = all_know.min(known(rows, node.id)?);
     }
     Ok((all_know > version(rows)? && all_know != u32::MAX).then_some(all_know))

@@ -23,6 +23,9 @@ use crate::{
     snapshot::SnapshotFolder,
 };
 
+/// [`load`] refuses a backup with more parts.
+pub const PARTS_MAX: usize = crate::snapshot::FILES_MAX;
+
 /// The public name of an encrypted file.
 pub type PartName = [u8; 32];
 

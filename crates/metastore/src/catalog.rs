@@ -23,7 +23,8 @@ use strongroom_proto::{
     status,
 };
 use strongroom_types::{
-    CommandDigest, ItemId, Message, NodeId, Reason, Refusal, SessionId, UnixMillis, UploadEpoch, argument, msg,
+    CommandDigest, ErrorKind, ItemId, Message, NodeId, Reason, Refusal, SessionId, UnixMillis, UploadEpoch, argument,
+    msg,
     rows::{RowError, Rows, StoredRow, TableId, encode},
 };
 use tokio::{sync::watch, time::Instant};
@@ -201,7 +202,7 @@ impl RaftCatalog {
     }
 
     /// Commits commands in one entry, in order, and returns the answer to each.
-    async fn commit<const N: usize>(&self, asked: [Asked; N]) -> Result<[Result<Answer, Refusal>; N], Refusal> {
+    async fn commit(&self, asked: Vec<Asked>) -> Result<Vec<Result<Answer, Refusal>>, Refusal> {
         if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.rules_version()).max() {
             let version = strongroom_machine::rules::version(&*self.read().await?).map_err(broken)?;
             strongroom_machine::rules::refuse_newer(version, needed)?;
@@ -214,13 +215,13 @@ impl RaftCatalog {
         {
             return Err(refusal);
         }
-        let envelopes = asked.map(|asked| self.envelope(asked));
+        let envelopes: Vec<_> = asked.into_iter().map(|asked| self.envelope(asked)).collect();
         let may_repeat = envelopes.iter().all(|envelope| envelope.idempotency.is_some());
-        let envelopes = envelopes.map(|envelope| Bytes::from(encode(&envelope)));
+        let envelopes: Vec<_> = envelopes.into_iter().map(|envelope| Bytes::from(encode(&envelope))).collect();
         let deadline = Instant::now() + SUBMIT_DEADLINE;
         loop {
             let error = match self.metastore.propose_together(envelopes.clone()).await {
-                Ok(committed) => return Ok(committed.map(|committed| answer_in(&committed.outcome))),
+                Ok(committed) => return Ok(committed.iter().map(|committed| answer_in(&committed.outcome)).collect()),
                 Err(error) => error,
             };
             match &error {
@@ -248,12 +249,24 @@ impl Catalog for RaftCatalog {
         command: Command,
         idempotency: Option<Idempotency>,
     ) -> Result<Answer, Refusal> {
-        let [answer] = self.commit([Asked { actor, command, idempotency }]).await?;
-        answer
+        self.commit(vec![Asked { actor, command, idempotency }]).await?.remove(0)
     }
 
     async fn submit_both(&self, first: Asked, then: Asked) -> [Result<Answer, Refusal>; 2] {
-        self.commit([first, then]).await.unwrap_or_else(|refusal| [Err(refusal.clone()), Err(refusal)])
+        let answers = self.commit(vec![first, then]).await.unwrap_or_else(|refusal| vec![Err(refusal); 2]);
+        answers.try_into().expect("each command has an answer")
+    }
+
+    async fn submit_all(&self, all: Vec<Asked>) -> Vec<Result<Answer, Refusal>> {
+        if all.len() > 1 {
+            match self.commit(all.clone()).await {
+                Ok(answers) => return answers,
+                Err(refusal) if refusal.reason.kind() == ErrorKind::TryAgain => return vec![Err(refusal); all.len()],
+                // Nothing was proposed: the commands are too long for one entry, or one is too new for the rules.
+                Err(_) => {}
+            }
+        }
+        futures::future::join_all(all.into_iter().map(|one| self.submit(one.actor, one.command, one.idempotency))).await
     }
 
     async fn read(&self) -> Result<Snapshot, Refusal> {
@@ -268,17 +281,29 @@ impl Catalog for RaftCatalog {
     }
 
     async fn new_item_key(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
+        Ok(self.new_item_keys(&[item]).await?.remove(0))
+    }
+
+    async fn new_item_keys(&self, items: &[ItemId]) -> Result<Vec<(ItemKey, WrappedKey)>, Refusal> {
         if self.has_key_in_force() {
-            return self.new_key_here(item);
+            return self.new_keys_here(items);
         }
-        let request = NewItemKeyRequest { item_id: Bytes::copy_from_slice(item.as_bytes()) };
-        let answer = self
-            .ask_voters(|mut client| {
-                let request = timed(request.clone());
-                async move { client.new_item_key(request).await }
-            })
-            .await?;
-        Ok((raw_key(&answer.key)?, minicbor::decode(&answer.wrapped_key).map_err(broken)?))
+        let mut keys = Vec::new();
+        // A voter of 0.2.0 answers for the first item only.
+        while let [first, more @ ..] = &items[keys.len()..] {
+            let more_item_ids = more.iter().copied().map(Into::into).collect();
+            let request = NewItemKeyRequest { item_id: (*first).into(), more_item_ids };
+            let answer = self
+                .ask_voters(|mut client| {
+                    let request = timed(request.clone());
+                    async move { client.new_item_key(request).await }
+                })
+                .await?;
+            for one in std::iter::once(&answer).chain(answer.more.iter().take(more.len())) {
+                keys.push((raw_key(&one.key)?, minicbor::decode(&one.wrapped_key).map_err(broken)?));
+            }
+        }
+        Ok(keys)
     }
 
     async fn upload_key(&self, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal> {
@@ -321,7 +346,9 @@ impl Catalog for RaftCatalog {
 }
 
 impl RaftCatalog {
-    fn envelope(&self, Asked { actor, command, idempotency }: Asked) -> Envelope {
+    /// A command as it goes into the log, with this node's time and randomness.
+    #[must_use]
+    pub fn envelope(&self, Asked { actor, command, idempotency }: Asked) -> Envelope {
         // A command without an idempotency key gets a random one, so that it can be retried. Ticks and checkpoints get
         // none: they are not retried and need not be.
         let once = matches!(command, Command::Tick(_) | Command::PublishCheckpoint(_));
@@ -456,7 +483,11 @@ mod tests {
         let mut asked = 0;
         let answer = ask_in_turn(voters, |mut client| {
             asked += 1;
-            async move { client.new_item_key(NewItemKeyRequest { item_id: Bytes::from_static(ITEM) }).await }
+            async move {
+                client
+                    .new_item_key(NewItemKeyRequest { item_id: Bytes::from_static(ITEM), more_item_ids: Vec::new() })
+                    .await
+            }
         })
         .await;
         assert_eq!((asked, answer.err().map(|refusal| refusal.reason)), (2, Some(Reason::NoLeader)));

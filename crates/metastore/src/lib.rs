@@ -41,7 +41,6 @@ pub mod offline;
 mod proposer;
 mod purges;
 mod raft;
-mod read_cache;
 mod reader;
 mod reception;
 mod rocks;

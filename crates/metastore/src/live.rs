@@ -489,6 +489,9 @@ fn column_families() -> [(&'static str, Options); 4] {
     };
     let table = || {
         let mut options = buffered();
+        // Most reads of a seal are for rows that do not exist yet. A filter saves them the search of the write buffer.
+        options.set_memtable_prefix_bloom_ratio(0.02);
+        options.set_memtable_whole_key_filtering(true);
         options.set_compression_type(DBCompressionType::Lz4);
         options.set_bottommost_compression_type(DBCompressionType::Zstd);
         options.set_block_based_table_factory(&blocks);

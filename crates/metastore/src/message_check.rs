@@ -121,6 +121,14 @@ pub enum BadMessage {
     Store(#[from] StoreError),
 }
 
+/// Where a sound snapshot stands to this node's rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Offered {
+    Needed,
+    /// A leader that does not know how far this node is sends its newest snapshot, which may be older than the rows.
+    Passed,
+}
+
 impl Core {
     /// Validates an AppendEntries request.
     pub(crate) async fn doubt_append(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), BadMessage> {
@@ -194,11 +202,22 @@ impl Core {
         checked.map_err(|why| BadMessage::Unsigned { why })
     }
 
-    /// Checks that the ledger in a snapshot's verified rows extends this node's.
-    pub(crate) fn doubt_rows(&self, next: &StateView) -> Result<(), BadMessage> {
-        let view = self.state.view();
-        let continues = self.signing.signers.continues(&*view.rows(), self.guard.cosigned(), &*next.rows());
-        continues.map_err(|why| BadMessage::Forked { why })
+    /// Compares this node's rows with a snapshot's verified rows, which stand after the entry `last`. The ledger of
+    /// the later state must extend that of the earlier one.
+    pub(crate) fn doubt_rows(&self, last: Option<LogId>, offered: &StateView) -> Result<Offered, BadMessage> {
+        let (view, signers) = (self.state.view(), &self.signing.signers);
+        // The checkpoint is read first, so that entries which are applied meanwhile do not put it ahead of the rows.
+        let (cosigned, own, offered) = (self.guard.cosigned(), view.rows(), offered.rows());
+        let applied = own
+            .applied_index()
+            .map_err(|source| StoreError::Apply { index: last.map_or(0, |last| last.index), source })?;
+        let is_earlier = |(last, own): (LogId, LogId)| last.index < applied && last.leader_id <= own.leader_id;
+        let checked = if last.zip(self.state.last_applied()).is_some_and(is_earlier) {
+            signers.continues(&*offered, None, &*own).map(|()| Offered::Passed)
+        } else {
+            signers.continues(&*own, cosigned, &*offered).map(|()| Offered::Needed)
+        };
+        checked.map_err(|why| BadMessage::Forked { why })
     }
 
     /// Validates the vote of a node that claims to be the leader.

@@ -17,6 +17,7 @@ use openraft::{
     error::{ChangeMembershipError, ClientWriteError, Fatal, InitializeError, RaftError},
     raft::ClientWriteResponse,
 };
+use strongroom_proto::peer::ProposeRequest;
 use strongroom_types::{ErrorKind, NodeId, msg};
 use tokio::{
     sync::watch,
@@ -29,6 +30,7 @@ use crate::{
     core::Core,
     digest::StateDigest,
     durable::{self, FormatError},
+    encoding::{self, OpaquesRow},
     guard::{CosignError, Guard, GuardError},
     live::StateView,
     log_store::LogStore,
@@ -36,7 +38,7 @@ use crate::{
     network::{Network, PeerChannels},
     proposer::{Committed, ProposeError, Proposer},
     purges::{self, Transfers},
-    raft::{PeerNode, Raft},
+    raft::{Opaque, PeerNode, Raft},
     reader::{Ask, ReadError, Reader},
     signing::{Signing, StateSigners},
     state_machine::StateMachine,
@@ -141,7 +143,7 @@ struct Inner {
     /// Batches other nodes' read-index requests, too: each round costs a call to every voter.
     reader_for_peers: Reader,
     /// The nodes that are sending a snapshot now. Each may send one, so a slow sender does not block the others.
-    receiving: Mutex<BTreeSet<NodeId>>,
+    receiving: handlers::Arrivals,
     /// Serialises the installation of snapshots.
     installing: tokio::sync::Mutex<()>,
     /// When a refused message from each peer was last logged.
@@ -334,14 +336,21 @@ impl Metastore {
     /// Proposes a command, here or through the leader, and waits until it is applied by the node that took it. After
     /// [`ProposeError::Unknown`], retry with the same idempotency key.
     pub async fn propose(&self, command: impl Into<Bytes>) -> Result<Committed, ProposeError> {
-        let [committed] = self.propose_together([command.into()]).await?;
-        Ok(committed)
+        Ok(self.propose_together(vec![command.into()]).await?.remove(0))
     }
 
     /// As [`Self::propose`], for commands that become one entry and are applied in their order. An error applies to all
     /// of them.
-    pub async fn propose_together<const N: usize>(&self, commands: [Bytes; N]) -> Result<[Committed; N], ProposeError> {
+    pub async fn propose_together(&self, commands: Vec<Bytes>) -> Result<Vec<Committed>, ProposeError> {
         self.inner.proposer.propose(commands).await
+    }
+
+    /// Proposes a command as if `node` had sent it, and returns its outcome. Leader only; never forwarded.
+    pub async fn propose_as(&self, node: NodeId, command: Bytes) -> Result<Bytes, HandleError> {
+        let batch_cbor = encoding::to_bytes(&OpaquesRow { items: vec![Opaque(command)] }).into();
+        let answer = self.handle_propose(node, ProposeRequest { batch_cbor }).await?;
+        let mut outcomes = encoding::from_bytes::<OpaquesRow>("the outcomes of a batch", &answer.outcomes_cbor)?.items;
+        Ok(outcomes.pop().expect("every command has an outcome").0)
     }
 
     // --- Reading ---

@@ -114,16 +114,16 @@ impl Proposer {
     }
 
     /// Puts the commands into one entry, in this order.
-    pub(crate) async fn propose<const N: usize>(&self, commands: [Bytes; N]) -> Result<[Committed; N], ProposeError> {
-        let bytes = commands.iter().map(Bytes::len).sum();
+    pub(crate) async fn propose(&self, commands: Vec<Bytes>) -> Result<Vec<Committed>, ProposeError> {
+        let (count, bytes) = (commands.len(), commands.iter().map(Bytes::len).sum());
         if bytes > limits::BATCH_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes, max: limits::BATCH_BYTES_MAX });
         }
         let done = self.enqueue(commands.into_iter().map(Opaque).collect(), Origin::Own).await?;
         let committed = |outcome: Opaque| Committed { log_index: done.log_index, outcome: outcome.0 };
         let committed: Vec<_> = done.outcomes.into_iter().map(committed).collect();
-        let lost = |_| ProposeError::Unknown { detail: msg!("raft-entry-outcome-missing") };
-        committed.try_into().map_err(lost)
+        let lost = || ProposeError::Unknown { detail: msg!("raft-entry-outcome-missing") };
+        (committed.len() == count).then_some(committed).ok_or_else(lost)
     }
 
     /// Proposes a peer's batch on this node, without forwarding it. The caller has checked its size.

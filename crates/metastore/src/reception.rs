@@ -3,9 +3,9 @@
 use std::{path::PathBuf, time::Duration};
 
 use futures::{Stream, StreamExt};
-use strongroom_proto::peer::{InstallSnapshotRequest, SnapshotFile, install_snapshot_request::Part};
+use strongroom_proto::peer::{ArrivingSnapshot, InstallSnapshotRequest, SnapshotFile, install_snapshot_request::Part};
 use strongroom_types::limits;
-use tokio::{fs::File, io::AsyncWriteExt};
+use tokio::{fs::File, io::AsyncWriteExt, sync::watch};
 use tonic::Status;
 
 use crate::{
@@ -50,6 +50,7 @@ pub enum ReceiveError {
 /// The messages of one snapshot, in order.
 pub(crate) struct Parts<S> {
     stream: S,
+    progress: watch::Sender<ArrivingSnapshot>,
 }
 
 impl<S> Parts<S>
@@ -57,7 +58,12 @@ where
     S: Stream<Item = Result<InstallSnapshotRequest, Status>> + Unpin,
 {
     pub(crate) fn new(stream: S) -> Self {
-        Self { stream }
+        Self { stream, progress: watch::Sender::default() }
+    }
+
+    /// Its size is 0 until the files begin.
+    pub(crate) fn progress(&self) -> watch::Receiver<ArrivingSnapshot> {
+        self.progress.subscribe()
     }
 
     /// Receives the header, with the sender's vote and the sealed manifest.
@@ -81,6 +87,7 @@ where
         if needed > free {
             return Err(ReceiveError::NoRoom { needed, free });
         }
+        self.progress.send_modify(|it| it.size_bytes = size);
         let mut begun = self.next().await?;
         for expected in &reception.manifest().files {
             let Some(Part::File(file)) = begun else {
@@ -113,6 +120,7 @@ where
             if size_bytes > expected.size_bytes || data.len() > limits::MESSAGE_DATA_BYTES {
                 return Err(ReceiveError::OutOfOrder("a file is longer than announced"));
             }
+            self.progress.send_modify(|it| it.received_bytes += data.len() as u64);
             hasher.update(&data);
             target.write_all(&data).await.map_err(|error| fail("write", error))?;
         };

@@ -41,7 +41,7 @@ const DB_FOLDER: &str = "db";
 /// The database that this node builds from the rows of a received snapshot.
 const ROWS_FOLDER: &str = "rows";
 /// Limit on the files of a received snapshot.
-const FILES_MAX: usize = 1 << 16;
+pub(crate) const FILES_MAX: usize = 1 << 16;
 
 /// A finished snapshot on disk.
 #[derive(Debug)]

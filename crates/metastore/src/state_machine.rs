@@ -18,6 +18,7 @@ use std::{
 
 use bytes::Bytes;
 use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot, storage::RaftStateMachine};
+use strongroom_engine::read_cache::ReadCache;
 use strongroom_types::{
     NodeId,
     rows::{Overlay, Rows},
@@ -32,7 +33,6 @@ use crate::{
     raft::{
         Entry, LogId, Opaque, Outcomes, Payload, SnapshotData, SnapshotMeta, StorageError, StoredMembership, TypeConfig,
     },
-    read_cache::ReadCache,
     signing::{Collected, Signing},
     snapshot::{SnapshotFolder, Snapshots},
     store_error::{StoreError, blocking, writing_snapshot, writing_state},

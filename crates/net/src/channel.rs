@@ -11,16 +11,16 @@ use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use strongroom_types::{Message, NodeId, ToMessage};
-use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_rustls::{TlsConnector, client::TlsStream};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
-use crate::listen::{READ_AHEAD_BYTES, SEND_BYTES_MAX};
+use crate::listen::SEND_BYTES_MAX;
 use crate::pki::peer_name;
 use crate::shard_link::{ALPN_PACED, ALPN_SHARDS, ShardLinks};
+use crate::socket::Socket;
 use crate::tuning::{NetTuning, tune_endpoint, tune_socket};
 
 /// An address or name that cannot be called.
@@ -181,7 +181,7 @@ pub fn tls_fault(status: &Status) -> Option<String> {
 }
 
 /// A connection that this process has made.
-pub(crate) type PeerStream = TlsStream<BufReader<TcpStream>>;
+pub(crate) type PeerStream = TlsStream<Socket>;
 
 /// Makes connections to one address, whose certificate must carry one name.
 pub(crate) struct Connector {
@@ -218,7 +218,7 @@ impl Connector {
     async fn try_connect(&self) -> io::Result<PeerStream> {
         let stream = TcpStream::connect(&self.address).await?;
         tune_socket(&stream)?;
-        let stream = BufReader::with_capacity(READ_AHEAD_BYTES, stream);
+        let stream = Socket::new(stream);
         self.tls.connect_with(self.name.clone(), stream, |session| session.set_buffer_limit(Some(SEND_BYTES_MAX))).await
     }
 

@@ -13,6 +13,7 @@ pub mod outside;
 pub mod pki;
 pub mod sealed;
 pub mod shard_link;
+mod socket;
 pub mod tls;
 pub mod token;
 pub mod tuning;

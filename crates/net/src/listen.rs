@@ -17,7 +17,7 @@ use futures::{Stream, future::BoxFuture, stream::BoxStream};
 use rustls::{CertificateError, ServerConfig, ServerConnection};
 use strongroom_proto::status;
 use strongroom_types::{KeyHash, Reason, Refusal, UnixMillis, msg};
-use tokio::io::{AsyncRead, AsyncWrite, BufReader, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{Id, JoinError, JoinSet};
@@ -27,10 +27,9 @@ use tonic::{Extensions, Status, service::Routes};
 
 use crate::pki::{PkiError, inspect, public_key_of_certificate};
 use crate::shard_link::{ALPN_PACED, ALPN_SHARDS};
+use crate::socket::Socket;
 use crate::tuning::{NetTuning, tune_server, tune_socket};
 
-/// Read ahead under TLS. rustls asks for 4 to 16 KiB at a time; this cuts the receive calls tenfold.
-pub(crate) const READ_AHEAD_BYTES: usize = 256 << 10;
 /// Bytes that a connection encrypts before sending, so that many records go out in one system call. With rustls' own
 /// limit of 64 KiB a GiB takes three times as many calls.
 pub(crate) const SEND_BYTES_MAX: usize = 2 << 20;
@@ -279,14 +278,14 @@ async fn shake_hands(
     permit: OwnedSemaphorePermit,
 ) -> Result<TlsConnection, HandshakeFault> {
     tune_socket(&stream).map_err(|error| HandshakeFault::Other(error.to_string()))?;
-    let stream = BufReader::with_capacity(READ_AHEAD_BYTES, stream);
+    let stream = Socket::new(stream);
     let limited = |session: &mut ServerConnection| session.set_buffer_limit(Some(unsent_bytes_max));
     let stream = tls.accept_with(stream, limited).await.map_err(|error| fault(&error))?;
     let identity = identify(&stream, address)?;
     Ok(TlsConnection { stream, identity, _permit: permit })
 }
 
-fn identify(stream: &TlsStream<BufReader<TcpStream>>, address: SocketAddr) -> Result<PeerIdentity, HandshakeFault> {
+fn identify(stream: &TlsStream<Socket>, address: SocketAddr) -> Result<PeerIdentity, HandshakeFault> {
     let certificates = stream.get_ref().1.peer_certificates().unwrap_or_default();
     let certificate = certificates.first().ok_or(HandshakeFault::NoCertificate)?;
     let facts = inspect(certificate).map_err(|error: PkiError| HandshakeFault::Other(error.to_string()))?;
@@ -337,7 +336,7 @@ async fn pause_after(error: &io::Error) {
 /// A connection whose caller has proved a key.
 #[derive(Debug)]
 pub struct TlsConnection {
-    stream: TlsStream<BufReader<TcpStream>>,
+    stream: TlsStream<Socket>,
     identity: PeerIdentity,
     /// Held for as long as the connection stands.
     _permit: OwnedSemaphorePermit,

@@ -123,11 +123,15 @@ impl ShardLinks {
         Ok((answer, payload))
     }
 
+    /// Closes the connections that nobody needed for a while. Among many nodes, the next call may be hours away.
+    pub fn close_idle(&self) {
+        self.idle().retain(|idle| idle.since.elapsed() < IDLE_MAX);
+    }
+
     /// The connection that was used last, without those that nobody needed for a while.
     fn take_idle(&self) -> Option<PeerStream> {
-        let mut idle = self.idle();
-        idle.retain(|idle| idle.since.elapsed() < IDLE_MAX);
-        idle.pop().map(|idle| idle.link)
+        self.close_idle();
+        self.idle().pop().map(|idle| idle.link)
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<Idle>> {

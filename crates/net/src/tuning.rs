@@ -34,8 +34,12 @@ pub struct NetTuning {
     pub connect_timeout: Duration,
     /// After a failed connect, calls fail at once for this long instead of each waiting for its own attempt.
     pub reconnect_pause: Duration,
-    /// A ping goes out this often, on idle connections too.
+    /// A caller pings this often while it hears nothing.
     pub keepalive_interval: Duration,
+    /// Whether it also does so without a call under way. A hundred nodes have thousands of idle connections.
+    pub pings_while_idle: bool,
+    /// A server pings a silent caller this often, with or without a call.
+    pub server_keepalive_interval: Duration,
     /// A ping that is not answered within this ends the connection and every call on it.
     pub keepalive_timeout: Duration,
     /// Whether a server also answers HTTP/1.1.
@@ -52,6 +56,8 @@ impl NetTuning {
         connect_timeout: Duration::from_secs(3),
         reconnect_pause: Duration::from_millis(200),
         keepalive_interval: Duration::from_secs(2),
+        pings_while_idle: false,
+        server_keepalive_interval: Duration::from_secs(12),
         keepalive_timeout: Duration::from_secs(3),
         serves_http1: false,
     };
@@ -61,6 +67,8 @@ impl NetTuning {
     pub const CLIENTS: Self = Self {
         connect_timeout: Duration::from_secs(8),
         keepalive_interval: Duration::from_secs(5),
+        pings_while_idle: true,
+        server_keepalive_interval: Duration::from_secs(5),
         keepalive_timeout: Duration::from_secs(90),
         serves_http1: true,
         ..Self::LAN
@@ -104,7 +112,7 @@ pub(crate) fn tune_server(server: Server, tuning: &NetTuning) -> Server {
         .initial_connection_window_size(tuning.connection_window_bytes)
         .max_frame_size(tuning.frame_bytes_max)
         .max_concurrent_streams(tuning.streams_max)
-        .http2_keepalive_interval(Some(tuning.keepalive_interval))
+        .http2_keepalive_interval(Some(tuning.server_keepalive_interval))
         .http2_keepalive_timeout(Some(tuning.keepalive_timeout))
         .accept_http1(tuning.serves_http1)
 }
@@ -122,7 +130,7 @@ pub(crate) fn tune_endpoint(endpoint: Endpoint, tuning: &NetTuning) -> Endpoint 
         .max_frame_size(tuning.frame_bytes_max)
         .http2_keep_alive_interval(tuning.keepalive_interval)
         .keep_alive_timeout(tuning.keepalive_timeout)
-        .keep_alive_while_idle(true)
+        .keep_alive_while_idle(tuning.pings_while_idle)
 }
 
 #[cfg(test)]

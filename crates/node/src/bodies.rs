@@ -1,24 +1,45 @@
 //! Limits on incoming request bodies. A unary call is buffered until it is complete, so it must arrive before a
 //! deadline, and counts against the [budget](crate::budget).
 
+pub(crate) mod weight;
+
 use std::{sync::Arc, time::Duration};
 
-use axum::body::Body;
+use axum::{body::Body, extract::Request};
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
+use prost_reflect::MessageDescriptor;
 use strongroom_proto::status;
 use strongroom_types::{limits, msg};
 use tokio::time::Instant;
 use tonic::Status;
 
-use crate::budget::Claim;
+use crate::{budget::Claim, json_api::DESCRIPTORS};
 
-/// Wraps a request body so that it fails when it times out or exceeds the memory budget.
-pub(crate) fn bounded(claim: &Arc<Claim>, body: Body) -> Body {
-    Body::from_stream(received(Arc::clone(claim), body.into_data_stream()))
+/// Wraps the body of a gRPC call so that it fails when it times out, or when its bytes or its [weight] exceed the memory
+/// budget.
+pub(crate) fn bounded(claim: &Arc<Claim>, request: Request) -> Request {
+    let (uri, held) = (request.uri().clone(), Arc::clone(claim));
+    let mut scale = weight::Scale::new(move || request_of(uri.path()));
+    let weighed = move |piece: Result<Bytes, Status>| {
+        let piece = piece?;
+        let taken = scale.add(&piece).and_then(|weight| held.decodes(weight));
+        taken.map(|()| piece).map_err(|refusal| status::from_refusal(&refusal))
+    };
+    request.map(|body| Body::from_stream(received(Arc::clone(claim), body.into_data_stream()).map(weighed)))
 }
 
-/// The pieces of a body, under the same limits.
+/// The type of the request of the call at `/package.Service/Method`.
+fn request_of(path: &str) -> Option<MessageDescriptor> {
+    let (service, name) = path.strip_prefix('/')?.split_once('/')?;
+    DESCRIPTORS
+        .get_service_by_name(service)?
+        .methods()
+        .find(|method| method.name() == name)
+        .map(|method| method.input())
+}
+
+/// The pieces of a body, under the limits of time and bytes.
 pub(crate) fn received<E: std::fmt::Display + Send>(
     claim: Arc<Claim>,
     pieces: impl Stream<Item = Result<Bytes, E>> + Send + Unpin,

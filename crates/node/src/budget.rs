@@ -17,7 +17,8 @@ use strongroom_types::{KeyHash, Reason, Refusal, limits, msg};
 use crate::metrics::OpenStream;
 
 /// The part of `memory-budget` that clients cannot draw on: the program and the metadata's caches (550 MiB at ten
-/// million items), the chunks and shards in flight (208), and the unfinished chunks of interrupted uploads (192).
+/// million items), the chunks and shards in flight (208), the unfinished chunks of interrupted uploads (192), and
+/// repairs and moves (72).
 const OWN_BYTES: u64 = 1 << 30;
 pub(crate) const DEFAULT_BYTES: u64 = OWN_BYTES + (512 << 20);
 /// With less, the largest call or the widest window would not fit.
@@ -86,6 +87,16 @@ impl Budget {
 impl Claim {
     pub(crate) fn received(&self, bytes: usize) -> Result<(), Refusal> {
         self.add(CALL_COPIES * bytes as u64)
+    }
+
+    /// An empty claim of the same holder, for memory that is given back sooner.
+    pub(crate) fn another(&self) -> Self {
+        self.of.claim(self.holder.0, self.holder.1)
+    }
+
+    /// Adds what the entries of a request will [weigh](crate::bodies::weight) once it is decoded.
+    pub(crate) fn decodes(&self, weight_bytes: u64) -> Result<(), Refusal> {
+        if weight_bytes == 0 { Ok(()) } else { self.add(weight_bytes) }
     }
 
     fn add(&self, more: u64) -> Result<(), Refusal> {

@@ -7,18 +7,17 @@ use std::{
     sync::{Arc, Mutex, PoisonError, RwLock},
 };
 
-use strongroom_custody::organisation::restore;
-use strongroom_machine::{Genesis, policies};
+use strongroom_machine::Genesis;
 use strongroom_metastore::{ChannelError, PeerChannels};
 use strongroom_net::{channel::Channels, pki::peer_name};
-use strongroom_topology::{DiskRow, DiskState, NodeRow, NodeState, Registration, read};
+use strongroom_topology::{DiskRow, DiskState, NodeRow, NodeState, Registration};
 use strongroom_types::{
     KeyHash, NodeId,
     rows::{RowError, Rows},
 };
 use tonic::transport::Channel;
 
-use crate::introduction::Introduced;
+use crate::{introduction::Introduced, roster::Roster};
 
 /// This node's cache of the cluster's nodes.
 pub(crate) struct Directory {
@@ -52,16 +51,19 @@ impl Directory {
     /// yet is taken from that file. The last genesis command sets the voters; until it is applied, the file says who
     /// votes.
     pub(crate) fn refresh(&self, rows: &dyn Rows) -> Result<bool, RowError> {
+        Ok(self.follow(Roster::read(rows)?))
+    }
+
+    /// Like [`Self::refresh`], from a roster.
+    pub(crate) fn follow(&self, Roster { nodes: mut registered, aside, changes: settled }: Roster) -> bool {
         let mut nodes: BTreeMap<_, _> = self.genesis.iter().map(|node| (node.id, node.clone())).collect();
-        let mut registered = read::nodes(rows)?;
         if !registered.iter().any(|node| node.voter) {
             for node in &mut registered {
                 node.voter = nodes.get(&node.id).is_some_and(|node| node.voter);
             }
         }
         nodes.extend(registered.into_iter().map(|node| (node.id, node)));
-        let settled = policies::count(rows)?;
-        *self.aside.write().unwrap_or_else(PoisonError::into_inner) = restore::set_aside(rows)?;
+        *self.aside.write().unwrap_or_else(PoisonError::into_inner) = aside;
         let mut introduced = self.introduced.lock().unwrap_or_else(PoisonError::into_inner);
         introduced.retain(|_, voter| voter.changes > settled);
         nodes.extend(introduced.iter().map(|(id, voter)| (*id, voter.row.clone())));
@@ -72,7 +74,7 @@ impl Directory {
         if changed {
             *known = Arc::new(nodes);
         }
-        Ok(changed)
+        changed
     }
 
     /// Every node, removed ones included.
@@ -123,6 +125,7 @@ pub(crate) fn row_of(node: &Registration, voter: bool) -> NodeRow {
         voter,
         cosigner_vkey: node.cosigner_vkey.clone(),
         clock_vkey: node.clock_vkey.clone(),
+        kind: node.kind,
     }
 }
 

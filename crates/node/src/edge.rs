@@ -133,7 +133,7 @@ impl Edge {
         handler(caller, asked).await.map(Response::new).map_err(|stop| self.refused_with_spelling(stop, is_counted))
     }
 
-    fn refused_with_spelling(&self, stop: Stop, is_counted: bool) -> Status {
+    pub(crate) fn refused_with_spelling(&self, stop: Stop, is_counted: bool) -> Status {
         if !is_counted {
             return status::from_refusal(&refusal_of(stop));
         }
@@ -407,6 +407,11 @@ impl Caller {
     pub(crate) fn idempotency(&self) -> Result<Idempotency, Stop> {
         let given = self.idempotency.clone().ok_or_else(|| unexpected(&"a command without an idempotency key"))?;
         Ok(Idempotency { source: Some(self.source.to_string()), ..given })
+    }
+
+    /// The same for a part of a call that has its own idempotency key, which `part` must not hold any more.
+    pub(crate) fn idempotency_of_part(&self, key: &str, part: &impl Call) -> Result<Idempotency, Refusal> {
+        Ok(Idempotency { source: Some(self.source.to_string()), ..idempotency(key, digest(part))? })
     }
 
     /// Advances to the next command of a call that submits several. Each command's idempotency key is derived from the

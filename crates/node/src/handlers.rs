@@ -48,6 +48,7 @@ mod sign_on;
 mod station;
 mod stopping;
 mod takeover;
+pub(crate) mod upgrade;
 mod wire;
 mod witnesses;
 mod work;
@@ -55,7 +56,9 @@ mod work;
 use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
-use strongroom_proto::{COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services};
+use strongroom_proto::{
+    BATCHES_HEADER, COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services,
+};
 use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::limits;
 use tonic::service::Routes;
@@ -81,6 +84,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
     let json = JsonApi { edge, grpc: router.clone() };
     let router =
         router.layer(middleware::from_fn_with_state(json.clone(), json_api::serve)).layer(axum::Extension(json));
+    let router = router.layer(middleware::from_fn_with_state(Arc::clone(&node), crate::incomplete::mark));
     let router = router.layer(middleware::map_response(move |response| {
         let answer = marked(&node, response);
         async move { answer }
@@ -88,19 +92,23 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
     Ok(Routes::from(router).prepare())
 }
 
-/// Adds the headers that list the nodes' addresses and mark a trial cluster.
+/// Adds the headers that list the nodes' addresses, mark a trial cluster and offer batches.
 fn marked(node: &Node, mut response: Response) -> Response {
     let headers = response.headers_mut();
     if node.genesis.create.cluster.trial {
         headers.insert(TRIAL_HEADER, HeaderValue::from_static("1"));
     }
+    if ingest::all_know_batches(&*node.metastore.view().rows()) {
+        headers.insert(BATCHES_HEADER, HeaderValue::from_static("1"));
+    }
     let nodes = node.directory.nodes();
-    let serving = nodes.iter().filter(|row| row.state == NodeState::InService).take(limits::NODES_TOLD_MAX);
+    let serves = |row: &&NodeRow| row.state == NodeState::InService && row.kind.serves();
+    let serving = nodes.iter().filter(serves).take(limits::NODES_TOLD_MAX);
     let addresses: Vec<_> = serving.map(|row| row.client_address.as_str()).collect();
     if let Ok(addresses) = HeaderValue::from_str(&addresses.join(",")) {
         headers.insert(NODES_HEADER, addresses);
     }
-    let answers = |row: &&NodeRow| row.state == NodeState::InService && node.beats.answers(row.id, node.boottime_ms());
+    let answers = |row: &&NodeRow| serves(row) && node.beats.answers(row.id, node.boottime_ms());
     let gateway = |row: &NodeRow| format!("{} {}", row.client_address, hex::encode(row.district.as_str()));
     let gateways: Vec<_> = nodes.iter().filter(answers).take(limits::NODES_TOLD_MAX).map(gateway).collect();
     if let Ok(gateways) = HeaderValue::from_str(&gateways.join(",")) {

@@ -2,7 +2,7 @@
 //! decide what is durable.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
@@ -12,7 +12,7 @@ use strongroom_types::NodeId;
 
 /// State digests kept per node: more than are produced between two comparisons.
 const DIGESTS_MAX: usize = 64;
-/// A node that has not answered for this long counts as unreachable.
+/// A node that has been asked in vain for this long counts as unreachable.
 pub(crate) const REACHABLE_MS: i64 = 4000;
 
 #[derive(Default)]
@@ -22,6 +22,8 @@ pub(crate) struct Heartbeats {
 
 struct Heartbeat {
     answered_at_ms: i64,
+    /// The last answer, or a later round in which the node was not asked.
+    trusted_at_ms: i64,
     /// Since when the node has been continuously reachable.
     since_ms: i64,
     answer: PingResponse,
@@ -34,10 +36,10 @@ impl Heartbeats {
         let digest =
             StateDigest::try_from(answer.state_digest.as_ref()).ok().map(|digest| (answer.digest_index, digest));
         let mut nodes = self.lock();
-        let unbroken = nodes.get(&node).filter(|beat| boottime_ms - beat.answered_at_ms <= REACHABLE_MS);
+        let unbroken = nodes.get(&node).filter(|beat| boottime_ms - beat.trusted_at_ms <= REACHABLE_MS);
         let since_ms = unbroken.map_or(boottime_ms, |beat| beat.since_ms);
         let digests = nodes.remove(&node).map(|beat| beat.digests).unwrap_or_default();
-        let mut beat = Heartbeat { answered_at_ms: boottime_ms, since_ms, answer, digests };
+        let mut beat = Heartbeat { answered_at_ms: boottime_ms, trusted_at_ms: boottime_ms, since_ms, answer, digests };
         if let Some(digest) = digest
             && beat.digests.back() != Some(&digest)
         {
@@ -49,24 +51,41 @@ impl Heartbeats {
         nodes.insert(node, beat);
     }
 
-    /// A node's last response, if it is within [`REACHABLE_MS`].
+    /// Keeps a node's last response fresh through a round in which it is not asked, if it was when that began.
+    pub(crate) fn pass_over(&self, node: NodeId, began_ms: i64, boottime_ms: i64) {
+        if let Some(beat) = self.lock().get_mut(&node).filter(|beat| began_ms - beat.trusted_at_ms <= REACHABLE_MS) {
+            beat.trusted_at_ms = boottime_ms;
+        }
+    }
+
+    /// The nodes that some response since then calls unreachable.
+    pub(crate) fn missed_since(&self, boottime_ms: i64) -> BTreeSet<NodeId> {
+        let nodes = self.lock();
+        let recent = nodes.values().filter(|beat| beat.answered_at_ms >= boottime_ms);
+        recent.flat_map(|beat| &beat.answer.unreached_node_ids).copied().map(NodeId).collect()
+    }
+
+    /// A node's last response, if the node is reachable.
     pub(crate) fn fresh(&self, node: NodeId, boottime_ms: i64) -> Option<PingResponse> {
         let nodes = self.lock();
         let beat = nodes.get(&node)?;
-        (boottime_ms - beat.answered_at_ms <= REACHABLE_MS).then(|| beat.answer.clone())
+        (boottime_ms - beat.trusted_at_ms <= REACHABLE_MS).then(|| beat.answer.clone())
     }
 
-    /// Whether a node has answered within [`REACHABLE_MS`].
+    /// Whether a node is reachable.
     pub(crate) fn answers(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.answered_at_ms(node).is_some_and(|at_ms| boottime_ms - at_ms <= REACHABLE_MS)
+        self.lock().get(&node).is_some_and(|beat| boottime_ms - beat.trusted_at_ms <= REACHABLE_MS)
     }
 
     /// Whether a node has just become reachable or may just have become unreachable, so that other nodes may not have
     /// noticed yet.
     pub(crate) fn is_changing(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.lock().get(&node).is_some_and(|beat| {
-            let silent_ms = boottime_ms - beat.answered_at_ms;
-            boottime_ms - beat.since_ms <= REACHABLE_MS || (REACHABLE_MS / 2..2 * REACHABLE_MS).contains(&silent_ms)
+        let nodes = self.lock();
+        // Where nodes take turns, another notices up to one turn later, and tells of it up to one turn after that.
+        let turn_ms = nodes.values().map(|beat| beat.trusted_at_ms - beat.answered_at_ms).max().unwrap_or(0);
+        nodes.get(&node).is_some_and(|beat| {
+            boottime_ms - beat.since_ms <= REACHABLE_MS + turn_ms
+                || (REACHABLE_MS / 2..2 * (REACHABLE_MS + turn_ms)).contains(&(boottime_ms - beat.trusted_at_ms))
         })
     }
 
@@ -101,6 +120,17 @@ mod tests {
 
     fn answer(index: u64) -> PingResponse {
         PingResponse { digest_index: index, state_digest: vec![1; 32].into(), ..PingResponse::default() }
+    }
+
+    #[test]
+    fn a_node_stays_reachable_between_its_turns_and_only_an_answer_brings_it_back() {
+        let (beats, node) = (Heartbeats::default(), NodeId(2));
+        beats.answered(node, 0, PingResponse { unreached_node_ids: vec![3], ..answer(1) });
+        beats.pass_over(node, 1000, 9000);
+        assert!(beats.answers(node, 10_000) && beats.fresh(node, 10_000).is_some());
+        assert_eq!([0, 1].map(|since_ms| beats.missed_since(since_ms).contains(&NodeId(3))), [true, false]);
+        beats.pass_over(node, 14_000, 14_000);
+        assert!(!beats.answers(node, 14_000));
     }
 
     #[test]

@@ -5,18 +5,15 @@
 use strongroom_custody::organisation::restore::{self, RestorePlan};
 use strongroom_engine::succession::{self, Succession};
 use strongroom_ledger::{Policy, VerifierKey};
-use strongroom_machine::{Genesis, error::broken, policies};
+use strongroom_machine::{Genesis, error::broken};
 use strongroom_proto::{
     convert,
     peer::{IntroduceRequest, ProvedVoterChange},
 };
 use strongroom_topology::{NodeRow, read};
-use strongroom_types::{
-    KeyHash, Message, NodeId, Reason, Refusal, msg,
-    rows::{Rows, encode},
-};
+use strongroom_types::{KeyHash, Message, NodeId, Reason, Refusal, msg, rows::encode};
 
-use crate::node::Node;
+use crate::{node::Node, roster::Roster};
 
 /// Domain separator for the cosigner key's signature, so that it is valid for nothing else.
 const DOMAIN: &[u8] = b"strongroom introduction v1\n";
@@ -61,14 +58,14 @@ pub(crate) fn of(node: &Node) -> Result<Option<IntroduceRequest>, Refusal> {
 /// Verifies the introduction of a voter that calls with the certificate of `key`.
 pub(crate) fn verify(
     genesis: &Genesis,
-    rows: &dyn Rows,
+    roster: &Roster,
     key: &KeyHash,
     request: IntroduceRequest,
 ) -> Result<Introduced, Refusal> {
     let refused = |why: String| {
         Refusal::new(Reason::RoleNotAllowed, "C3", msg!("voter-introduction-unproven", reason = why), Message::none())
     };
-    let known = policies::count(rows).map_err(broken)?;
+    let known = roster.changes;
     let changes = request.changes.len();
     if changes < known {
         return Err(refused("there are newer ones".to_owned()));
@@ -96,21 +93,20 @@ pub(crate) fn verify(
     if row.peer_key != *key || !row.cosigner_vkey.parse().is_ok_and(is_voter) {
         return Err(refused(format!("the last policy does not name {}, or this is not its certificate", row.id)));
     }
-    if !row.voter || !is_itself(genesis, rows, &row)? {
+    if !row.voter || !is_itself(genesis, roster, &row) {
         return Err(refused(format!("{} is another node, or says itself that it does not vote", row.id)));
     }
     Ok(Introduced { row, changes, restored })
 }
 
 /// Whether no other known node has `row`'s id or one of its keys. A node's id and keys never change.
-fn is_itself(genesis: &Genesis, rows: &dyn Rows, row: &NodeRow) -> Result<bool, Refusal> {
-    let registered = read::nodes(rows).map_err(broken)?;
-    let known = registered.into_iter().map(|node| (node.id, node.peer_key, node.cosigner_vkey));
+fn is_itself(genesis: &Genesis, roster: &Roster, row: &NodeRow) -> bool {
+    let known = roster.nodes.iter().map(|node| (node.id, node.peer_key, node.cosigner_vkey.clone()));
     let first = genesis.nodes.iter().map(|node| (node.id, node.peer_key, node.cosigner_vkey.clone()));
     let shown = (row.id, row.peer_key, row.cosigner_vkey.clone());
     let alike = |node: &(NodeId, KeyHash, String)| node.0 == shown.0 || node.1 == shown.1 || node.2 == shown.2;
     let mut alike = known.chain(first).filter(alike).peekable();
-    Ok(alike.peek().is_none() || alike.any(|node| node == shown))
+    alike.peek().is_none() || alike.any(|node| node == shown)
 }
 
 fn message(genesis: &Genesis, row: &[u8]) -> Vec<u8> {
@@ -120,7 +116,7 @@ fn message(genesis: &Genesis, row: &[u8]) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule};
-    use strongroom_types::{ClusterId, rows::MemoryRows};
+    use strongroom_types::ClusterId;
 
     use super::*;
     use crate::{
@@ -153,7 +149,7 @@ mod tests {
             let changes = Vec::new();
             let request =
                 IntroduceRequest { changes, node_row_cbor: node_row_cbor.into(), signature: signature.into() };
-            verify(&genesis, &MemoryRows::default(), key, request)
+            verify(&genesis, &Roster::default(), key, request)
         };
         let known = row_of(&registration(2), true);
         assert_eq!(shown(&own, &own.peer_key), Ok(Introduced { row: own.clone(), changes: 0, restored: None }));

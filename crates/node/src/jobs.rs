@@ -3,10 +3,10 @@
 
 mod archives;
 mod bootstrap;
-mod certificates;
+pub(crate) mod certificates;
 mod compliance;
 mod digests;
-mod disk_changes;
+pub(crate) mod disk_changes;
 mod disks;
 mod draws;
 mod each_disk;
@@ -15,7 +15,7 @@ mod expiry;
 mod faults;
 mod gauges;
 mod incoming_moves;
-mod join;
+pub(crate) mod join;
 pub(crate) mod key_device;
 mod key_erasure;
 mod losses;
@@ -31,10 +31,13 @@ mod rotation;
 mod samples;
 mod scrub;
 mod series;
-mod serving;
+pub(crate) mod serving;
+pub(crate) mod shedding;
 mod sm3;
 mod time_stamps;
 mod topology;
+pub(crate) mod upgrade;
+mod wards;
 mod witnesses;
 
 use std::{future::Future, sync::Arc};
@@ -52,7 +55,7 @@ pub(crate) use pings::unanswered;
 pub(crate) use placement::seen;
 pub(crate) use readers::give_way;
 
-use crate::{Config, node::Node};
+use crate::{Config, node::Node, site::Site};
 
 /// Starts jobs and tells them to stop.
 #[derive(Clone)]
@@ -106,8 +109,13 @@ impl Jobs {
 /// Starts all background jobs of a node.
 pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: HealthReporter) {
     jobs.once("bootstrap", bootstrap::run(Arc::clone(node), Arc::clone(&jobs.on_fatal)));
-    jobs.once("rollback", rollback::run(Arc::clone(node), Arc::clone(&jobs.on_fatal)));
-    jobs.spawn("showing checkpoints", rollback::show_checkpoints(Arc::clone(node)));
+    let site = Site::own(node);
+    jobs.once("rollback", rollback::run(Arc::clone(&site), Arc::clone(&jobs.on_fatal)));
+    for (name, job) in of_disks(&site) {
+        jobs.spawn(name, job);
+    }
+    jobs.spawn("wards", wards::run(Arc::clone(node)));
+    jobs.spawn("sweep", erasure::sweep_rows(Arc::clone(node)));
     jobs.once("join", join::run(Arc::clone(node)));
     jobs.spawn("topology", topology::run(Arc::clone(node)));
     jobs.spawn("disk changes", disk_changes::run(Arc::clone(node), config.clone()));
@@ -122,24 +130,32 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("time-stamps", time_stamps::run(Arc::clone(node)));
     jobs.spawn("sm3", sm3::run(Arc::clone(node)));
     jobs.spawn("faults", faults::run(Arc::clone(node)));
-    jobs.spawn("repair", repair::run(Arc::clone(node)));
     jobs.spawn("re-encoding", reencoding::run(Arc::clone(node)));
-    jobs.spawn("scrub", scrub::run(Arc::clone(node)));
     jobs.spawn("losses", losses::run(Arc::clone(node)));
     jobs.spawn("archives", archives::run(Arc::clone(node)));
-    jobs.spawn("orphans", orphans::run(Arc::clone(node)));
     jobs.spawn("series", series::run(Arc::clone(node)));
-    jobs.spawn("erasure", erasure::run(Arc::clone(node)));
-    jobs.spawn("incoming moves", incoming_moves::run(Arc::clone(node)));
     jobs.spawn("placement", placement::run(Arc::clone(node)));
     jobs.spawn("key erasure", key_erasure::run(Arc::clone(node), config.meta_dir.with_file_name("rotated")));
     jobs.spawn("key device", key_device::run(Arc::clone(node), config.clone()));
     jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
+    jobs.spawn("upgrade", upgrade::run(Arc::clone(node)));
     jobs.spawn("gauges", gauges::run(Arc::clone(node)));
     jobs.spawn("samples", samples::run(Arc::clone(node)));
     jobs.spawn("certificates", certificates::run(Arc::clone(node)));
     jobs.spawn("serving", serving::run(Arc::clone(node), health));
     jobs.once("checkpoints", Arc::clone(&node.catalog).publish_checkpoints(jobs.stop_signal()));
+}
+
+/// The jobs that keep a node's disks. None of them returns.
+fn of_disks(site: &Arc<Site>) -> [(&'static str, BoxFuture<'static, ()>); 6] {
+    [
+        ("showing checkpoints", Box::pin(rollback::show_checkpoints(Arc::clone(site)))),
+        ("repair", Box::pin(repair::run(Arc::clone(site)))),
+        ("scrub", Box::pin(scrub::run(Arc::clone(site)))),
+        ("orphans", Box::pin(orphans::run(Arc::clone(site)))),
+        ("erasure", Box::pin(erasure::run(Arc::clone(site)))),
+        ("incoming moves", Box::pin(incoming_moves::run(Arc::clone(site)))),
+    ]
 }
 
 #[cfg(test)]

@@ -37,7 +37,7 @@ use tower::ServiceExt as _;
 use crate::{budget::Claim, edge::Edge};
 use error::Error;
 
-static DESCRIPTORS: LazyLock<DescriptorPool> =
+pub(crate) static DESCRIPTORS: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(COMMENTED_DESCRIPTORS).expect("the build wrote them"));
 
 const JSON: &str = "application/json";

@@ -1,5 +1,5 @@
 //! The files of key-encryption keys. Each key of a rotation is a file `kek-NAME` beside the guard, where the node may
-//! write. No key is ever deleted, or overwritten with another.
+//! write. No key is overwritten with another, or deleted while the node keeps the catalogue.
 //!
 //! A file holds its key in hexadecimal, or wrapped by a key that never leaves a PKCS#11 device. Once a folder has the file
 //! `device.uri`, every key that is written there is wrapped, so no caller can forget it.
@@ -169,7 +169,7 @@ fn device_beside(path: &Path) -> anyhow::Result<Option<Uri>> {
     }
 }
 
-fn rotated(config: &Config) -> anyhow::Result<Vec<PathBuf>> {
+pub(crate) fn rotated(config: &Config) -> anyhow::Result<Vec<PathBuf>> {
     listed(&config.keys.guard.with_file_name("."))
 }
 

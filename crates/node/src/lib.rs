@@ -1,4 +1,4 @@
-//! The storage node: configuration, wiring, thin gRPC handlers, background jobs, metrics, shutdown.
+//! A node: configuration, wiring, thin gRPC handlers, background jobs, metrics, shutdown.
 //!
 //! This crate has no rules of its own. `apply` (custody and topology) authorizes changes, `custody::registers::access`
 //! authorizes reads, and the engine moves the bytes. This crate parses requests, passes them on, and answers. It
@@ -24,11 +24,19 @@ mod peer;
 mod tiles;
 
 mod edge;
+mod incomplete;
 mod streams;
 mod unknown;
 
 mod jobs;
+mod member;
 mod node;
+
+mod kind;
+mod roster;
+mod site;
+mod steward;
+mod storage;
 
 mod agreed_clock;
 mod bodies;
@@ -62,6 +70,7 @@ pub mod version;
 pub use agreed_clock::OFFSET_MS_MAX;
 pub use check::check;
 pub use config::{Config, ConfigError, RawConfig};
+pub use kind::is_storage_node;
 pub use run::{Listeners, run, run_on};
 
 /// The message of an error of this crate, with its causes.

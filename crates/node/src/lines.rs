@@ -109,7 +109,10 @@ fn reports(node: &Node) -> Reports {
     let mut reports = Reports::default();
     for row in node.directory.nodes().iter().filter(|row| row.state != NodeState::Removed) {
         reports.districts.insert(row.id, row.district.clone());
-        reports.told.extend(node.beats.fresh(row.id, node.boottime_ms()).map(|answer| (row.id, answer.lines)));
+        // A storage node calls nobody for shards, so its silence leaves no gap in the sums.
+        let nothing = (!row.kind.serves()).then(PingLines::default);
+        let answer = node.beats.fresh(row.id, node.boottime_ms());
+        reports.told.extend(answer.map(|answer| (row.id, answer.lines.or(nothing))));
     }
     reports.told.insert(node.id, Some(node.lines.told()));
     reports
@@ -146,8 +149,9 @@ pub(crate) const REASSURE_EVERY: std::time::Duration = std::time::Duration::from
 
 /// Whether something is true of the way to any peer.
 pub(crate) fn any(node: &Node, is_so: impl Fn(&strongroom_net::line::Line) -> bool) -> bool {
-    let peers = node.directory.others(node.id);
-    peers.iter().flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address)).any(|links| is_so(links.line()))
+    let nodes = node.directory.nodes();
+    let peers = nodes.iter().filter(|row| row.id != node.id && row.state != NodeState::Removed);
+    peers.flat_map(|peer| node.channels.shards(peer.id, &peer.peer_address)).any(|links| is_so(links.line()))
 }
 
 #[cfg(test)]

@@ -49,6 +49,18 @@ impl MeasuredShards {
 
 #[async_trait]
 impl ShardStore for MeasuredShards {
+    async fn send_all(
+        &self,
+        shards: Vec<PutShard>,
+        transfer: &strongroom_shardstore::Transfer,
+    ) -> Result<(), PutError> {
+        let (begun, sizes) = (Instant::now(), shards.iter().map(|shard| shard.payload.len()).collect::<Vec<_>>());
+        let outcome = self.0.send_all(shards, transfer).await;
+        self.1.1.store(self.1.now_ms().max(1), Ordering::Relaxed);
+        sizes.into_iter().for_each(|bytes| metrics::shard_put(begun.elapsed(), bytes, outcome.is_ok()));
+        outcome
+    }
+
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
         let (begun, bytes) = (Instant::now(), shard.payload.len());
         let outcome = self.0.put(shard).await;

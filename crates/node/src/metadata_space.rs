@@ -37,9 +37,13 @@ pub(crate) struct MetadataSpace {
 }
 
 impl MetadataSpace {
+    pub(crate) fn at(folder: &Path) -> Self {
+        Self { folder: folder.to_owned() }
+    }
+
     /// Checks that there is space to start, and deletes the reserve if needed.
     pub(crate) fn open(folder: &Path) -> anyhow::Result<Self> {
-        let room = Self { folder: folder.to_owned() };
+        let room = Self::at(folder);
         let failed = || format!("could not look for room in {}", folder.display());
         if !folder.is_dir() {
             // A new node. The metastore creates its folder itself, durably, and the reserve is created later.
@@ -201,6 +205,13 @@ impl Catalog for Door {
         }
     }
 
+    async fn submit_all(&self, all: Vec<Asked>) -> Vec<Result<Answer, Refusal>> {
+        match self.room.refuse_beyond(all.iter().map(|one| needed(&one.actor, &one.command)).max().unwrap_or(0)) {
+            Ok(()) => self.catalog.submit_all(all).await,
+            Err(refusal) => vec![Err(refusal); all.len()],
+        }
+    }
+
     async fn read(&self) -> Result<Snapshot, Refusal> {
         self.catalog.read().await
     }
@@ -211,6 +222,12 @@ impl Catalog for Door {
 
     async fn new_item_key(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
         self.catalog.new_item_key(item).await
+    }
+
+    async fn new_item_keys(&self, items: &[ItemId]) -> Result<Vec<(ItemKey, WrappedKey)>, Refusal> {
+        // The seals would be refused later, and each retry would leave its shards behind.
+        self.room.refuse_beyond(limits::METADATA_ROOM_FOR_UPLOADS)?;
+        self.catalog.new_item_keys(items).await
     }
 
     async fn upload_key(&self, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal> {

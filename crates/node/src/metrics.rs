@@ -195,6 +195,11 @@ pub(crate) fn undocked_cameras(count: u32) {
     gauge!("strongroom_undocked_cameras").set(count);
 }
 
+/// Names a storage node to alerts, as the metrics of Raft name the others.
+pub(crate) fn storage_node(node: strongroom_types::NodeId) {
+    gauge!("strongroom_storage_node", "node" => node.to_string()).set(1);
+}
+
 pub(crate) fn ready(is_ready: bool) {
     gauge!("strongroom_ready").set(u8::from(is_ready));
 }

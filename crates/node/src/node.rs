@@ -1,4 +1,4 @@
-//! One node's parts, as its handlers and jobs see them.
+//! A catalogue node's parts, as its handlers and jobs see them.
 
 use std::sync::{
     Arc,
@@ -13,87 +13,66 @@ use strongroom_custody::{
         voters::{self, VoterChangeRow},
     },
 };
-use strongroom_engine::{Catalog, Engine, Shards, System};
-use strongroom_machine::Genesis;
+use strongroom_engine::{Catalog, Engine, Shards};
 use strongroom_metastore::{Metastore, RaftRole, catalog::RaftCatalog};
-use strongroom_net::{channel::Channels, tls::CertificateFiles};
-use strongroom_proto::peer::{
-    KnownVoters, PingDisk, PingResponse, Voter, VoterSet, meta_service_client::MetaServiceClient,
-};
-use strongroom_shardstore::{DiskStat, DiskState};
+use strongroom_proto::peer::{KnownVoters, PingResponse, Voter, VoterSet};
 use strongroom_topology::{NodeRow, read};
 use strongroom_types::{
-    DiskId, NodeId, UnixMillis, msg,
+    DiskId, NodeId, UnixMillis,
     rows::{RowError, Rows},
 };
 use tonic::Status;
 
 use crate::{
-    agreed_clock::AgreedClock,
-    budget::Budget,
-    directory::Directory,
     draw_shares::DrawShares,
     heartbeats::Heartbeats,
     jobs::IncomingMoves,
-    keys::ClockKey,
     lines::Lines,
-    measured::MeasuredShards,
+    member::Member,
     metadata_space::{MetadataSpace, VotersSpace},
     progress::Progress,
-    ready::Ready,
     remote_shards::{RemoteShards, ShardDeadlines},
-    renewal::Renewing,
     samples::Samples,
+    steward::Wards,
 };
 
 pub(crate) struct Node {
-    pub(crate) id: NodeId,
-    pub(crate) genesis: Genesis,
-    /// The registration that this node sends to the cluster when it starts.
-    pub(crate) registration: Option<strongroom_topology::Registration>,
+    pub(crate) member: Arc<Member>,
     /// Whether this node was a voter before a restore, and starts without its old metadata.
     pub(crate) begins_anew: bool,
-    pub(crate) system: System,
-    /// The clock of `system`.
-    pub(crate) clock: Arc<AgreedClock>,
-    pub(crate) timing: strongroom_types::Timing,
     pub(crate) metastore: Arc<Metastore>,
     pub(crate) catalog: Arc<RaftCatalog>,
     pub(crate) engine: Engine,
     pub(crate) shards: Arc<Shards>,
-    pub(crate) local: Arc<MeasuredShards>,
-    pub(crate) channels: Channels,
-    /// The server certificate, then the peer certificate.
-    pub(crate) certificates: [Arc<CertificateFiles>; 2],
-    pub(crate) renewing: Renewing,
-    /// The peer CAs as read at startup, in PEM.
-    pub(crate) peers_pem: String,
     /// The cluster fingerprint, which people compare.
     pub(crate) fingerprint: String,
-    pub(crate) directory: Arc<Directory>,
     pub(crate) beats: Heartbeats,
     pub(crate) lines: Lines,
     pub(crate) progress: Progress,
     pub(crate) samples: Samples,
-    pub(crate) clock_key: ClockKey,
     pub(crate) history: History,
     /// Set on a former voter that returns without metadata: the current voters, and the index of the log entry that
     /// names them.
     pub(crate) returning: std::sync::OnceLock<(std::collections::BTreeSet<NodeId>, u64)>,
-    pub(crate) settled: Settled,
-    pub(crate) proving: crate::jobs::ProofTurns,
+    pub(crate) settled: Arc<Settled>,
+    pub(crate) wards: Wards,
     pub(crate) draw_shares: DrawShares,
     pub(crate) room: MetadataSpace,
     pub(crate) voters_room: VotersSpace,
-    /// The memory budget for calls of nodes that are not registered yet.
-    pub(crate) joining: Arc<Budget>,
     /// Slots that are moving to this node.
-    pub(crate) arrivals: IncomingMoves,
-    pub(crate) ready: Arc<Ready>,
+    pub(crate) arrivals: Arc<IncomingMoves>,
     /// Where its key-encryption keys lie, as [`crate::jobs::key_device`] names it; empty if it has none.
     pub(crate) key_place: tokio::sync::watch::Sender<&'static str>,
     /// Whether the volume of the metadata is encrypted; none where the kernel does not tell.
     pub(crate) is_volume_encrypted: Option<bool>,
+}
+
+impl std::ops::Deref for Node {
+    type Target = Member;
+
+    fn deref(&self) -> &Member {
+        &self.member
+    }
 }
 
 /// Whether this node is known to have lost none of its Raft state. A voter without metadata is either new or wiped, and
@@ -139,28 +118,9 @@ impl Node {
         clock::read(rows).map(|clock| clock.now().plus_ms(-clock.trial_ms))
     }
 
-    pub(crate) fn boottime_ms(&self) -> i64 {
-        self.system.clock.boottime_ms()
-    }
-
     /// This node's metadata as the `Catalog` trait, which the layers above use.
     pub(crate) fn catalog(&self) -> Arc<dyn Catalog> {
         Arc::clone(&self.catalog) as Arc<dyn Catalog>
-    }
-
-    /// A client of another node's `MetaService`.
-    pub(crate) fn meta_client(&self, node: &NodeRow) -> Option<MetaServiceClient> {
-        self.meta_client_at(node.id, &node.peer_address)
-    }
-
-    pub(crate) fn meta_client_at(&self, node: NodeId, address: &str) -> Option<MetaServiceClient> {
-        match self.channels.peer(node, address) {
-            Ok(channel) => Some(MetaServiceClient::new(channel)),
-            Err(error) => {
-                tracing::error!(peer_id = %node, %error, "peer has an address that cannot be called");
-                None
-            }
-        }
     }
 
     /// Connects to the shard store of every other node at its current address.
@@ -221,8 +181,9 @@ impl Node {
             true => Some(*self.metastore.applied_watch().borrow()),
             false => self.beats.applied_index(id),
         };
-        let is_removed =
-            |id| self.directory.node(id).is_some_and(|row| row.state == strongroom_topology::NodeState::Removed);
+        // A former voter that has become a storage node has left the group as well.
+        let has_left = |row: NodeRow| row.state == strongroom_topology::NodeState::Removed || !row.kind.holds_keys();
+        let is_removed = |id| self.directory.node(id).is_some_and(has_left);
         let voters: std::collections::BTreeSet<_> =
             voted.into_iter().map(NodeId).chain(group.members.sets.iter().flatten().copied()).collect();
         let behind = voters.into_iter().filter(|id| !is_removed(*id) && applied(*id) < Some(group.since.index));
@@ -277,64 +238,30 @@ impl Node {
         })
     }
 
-    /// A disk's status for a ping response.
-    fn told(&self, stat: &DiskStat) -> PingDisk {
-        let (state, why) = match self.is_removed(stat.disk) {
-            true => (REMOVED, msg!("configured-disk-was-removed", path = stat.path).frozen()),
-            false => (state_name(&stat.state), why(stat)),
-        };
-        PingDisk {
-            disk_id: Bytes::copy_from_slice(stat.disk.as_bytes()),
-            state: state.to_owned(),
-            used_bytes: stat.used_bytes,
-            total_bytes: stat.total_bytes,
-            free_bytes: stat.free_bytes,
-            shards: stat.shards,
-            why,
-        }
-    }
-
     /// This node's status, as a ping response.
     pub(crate) fn ping(&self) -> PingResponse {
-        let disks = self.local.stat();
         let (digest_index, _) = self.metastore.state_digest();
         // There is no digest before the first entry: other nodes would mistake it for the digest after that entry.
         let digest = self.metastore.digest_at(digest_index);
         // Other nodes remember a voter by its readings, so a voter that may have lost its state sends none.
         let votes = self.history.is_known() && self.directory.node(self.id).is_some_and(|node| node.voter);
         PingResponse {
-            node_id: self.id.0,
             applied_index: self.metastore.metrics().last_applied,
             reading_cbor: if votes { self.reading() } else { Bytes::new() },
-            disks: disks.iter().map(|stat| self.told(stat)).collect(),
             state_digest: digest.map_or_else(Bytes::new, |digest| Bytes::copy_from_slice(&digest)),
             digest_index,
-            clock_offset_ms: self.clock.offset_ms(),
+            snapshot: self.metastore.arriving_snapshot(),
             unreached_node_ids: self.unreached().iter().map(|id| id.0).collect(),
-            wall_unix_ms: Some(self.clock.machine_wall().0),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            commit: crate::version::commit().to_owned(),
-            data_version: Some(strongroom_metastore::DATA_VERSION),
             key_place: (*self.key_place.borrow()).to_owned(),
             lacks_key: votes && !self.catalog.has_key_in_force(),
             metadata_encrypted: self.is_volume_encrypted,
             lines: Some(self.lines.told()),
-            have_voted: Vec::new(),
-            voters: None,
-            follows_caller: false,
-            line_stamp_us: Some(strongroom_net::line::stamp()),
-            restored: false,
             // 0 would mean "not reported".
             metadata_free_bytes: self.room.free_bytes().map_or(0, |free| free.max(1)),
             old_metadata: self.room.old_folders().unwrap_or_default(),
             moves: self.arrivals.told(),
             moved_bytes_per_second: self.arrivals.bytes_per_second(),
-            certificates_end_unix_ms: self
-                .certificates
-                .iter()
-                .map(|files| files.facts().not_after.0)
-                .min()
-                .unwrap_or(0),
+            ..self.status(&|disk| self.is_removed(disk))
         }
     }
 }
@@ -348,24 +275,3 @@ pub(crate) const FAILED: &str = "failed";
 pub(crate) const REMOVED: &str = "removed";
 /// The state name of a disk whose index is being rebuilt. It serves no reads meanwhile.
 pub(crate) const REBUILDING: &str = "rebuilding";
-
-const fn state_name(state: &DiskState) -> &'static str {
-    match state {
-        DiskState::InService => IN_SERVICE,
-        DiskState::Full => FULL,
-        DiskState::Rebuilding => REBUILDING,
-        DiskState::Failed { .. } => FAILED,
-    }
-}
-
-/// Why a disk accepts no shards, with its path.
-fn why(stat: &DiskStat) -> String {
-    let path = stat.path.display();
-    match &stat.state {
-        DiskState::InService => String::new(),
-        DiskState::Full => format!("{path}: no space above the reserve"),
-        DiskState::Rebuilding => format!("{path}: its index is being built from its segments; then it serves again"),
-        DiskState::Failed { why } if stat.path.as_os_str().is_empty() => why.clone(),
-        DiskState::Failed { why } => format!("{path}: {why}"),
-    }
-}

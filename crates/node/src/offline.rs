@@ -4,19 +4,25 @@
 //!  survey of each node ─▶ plan, on the node with the newest metadata ─▶ two people sign ─▶ it starts the new group
 //! ```
 //!
-//! Of the functions in this file, only [`begin`] changes a node's state, and it does so in one write.
+//! Of the functions in this file, only [`begin`] and [`take_catalogue`] change a node's state.
 
 pub mod archive;
 pub mod backup;
 pub mod fsck;
 pub mod migration;
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use anyhow::{Context, bail, ensure};
 use minicbor::bytes::ByteVec;
+use strongroom_archive::history::Lineage;
 use strongroom_codec::wrap::{KeyEncryptionKey, WrappedKey};
 use strongroom_custody::{
+    archive::{ArchiveRow, Register},
     item::ITEM_KEYS,
     organisation::restore::{self as rules, RestoreOrder, RestorePlan},
 };
@@ -34,7 +40,7 @@ use strongroom_types::{
     rows::{Rows, encode},
 };
 
-use crate::{Config, run};
+use crate::{Config, kind, run};
 
 /// Domain separator for the clock key's signature, so that it is valid for nothing else.
 const DOMAIN: &[u8] = b"strongroom survey v1\n";
@@ -201,6 +207,9 @@ pub struct Planned {
     pub surveys: Vec<Survey>,
     /// The node, disk or checkpoint that knows the longest ledger, if that is longer than the restored one.
     pub missed_by: Option<String>,
+    /// The archives that the restored state knows, which may hold a newer one.
+    pub archives: Vec<ArchiveRow>,
+    pub lineage: Lineage,
 }
 
 /// A plan, or the node on which it must be made.
@@ -274,7 +283,8 @@ fn planned(
     let sealing = |voter: &NodeId| surveys.iter().find(|survey| survey.node == *voter).map(|survey| survey.sealing_key);
     let voters = voters.iter().filter_map(|voter| Some((*voter, sealing(voter)?))).collect();
     let order = RestoreOrder { plan, signatures: Vec::new(), people };
-    Ok(Planning::Here(Box::new(Planned { cluster: own.cluster, order, voters, surveys, missed_by })))
+    let (archives, lineage) = (Register::read(rows)?.archives, Lineage::read(rows)?);
+    Ok(Planning::Here(Box::new(Planned { cluster: own.cluster, order, voters, surveys, missed_by, archives, lineage })))
 }
 
 /// Decodes a survey, and verifies that the surveyed node signed it.
@@ -372,7 +382,8 @@ fn choose(
     while chosen.len() < count {
         let is_new = |row: &&NodeRow| !chosen.iter().any(|known| known.id == row.id);
         let is_elsewhere = |row: &&NodeRow| !chosen.iter().any(|known| known.district == row.district);
-        let next = able.iter().copied().filter(is_new).min_by_key(|row| (!is_elsewhere(row), !row.voter, row.id));
+        let next =
+            able.iter().copied().filter(is_new).min_by_key(|row| (!is_elsewhere(row), !row.voter, row.kind, row.id));
         chosen.extend(next);
     }
     let mut chosen: Vec<_> = chosen.iter().map(|row| row.id).collect();
@@ -405,6 +416,17 @@ pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
     let after = LogEnd { term: plan.term, index: plan.index };
     replica.begin_anew(NewGroup { address, term: plan.next_term, after, command: encode(&command).into() })?;
     Ok(())
+}
+
+/// Makes a storage node that is to vote a catalogue node. `genesis` is the cluster's whole genesis file, because the
+/// node's own lacks the people.
+pub fn take_catalogue(config: &Config, genesis: &Path) -> anyhow::Result<()> {
+    let (own, given) = (run::read_genesis(&config.genesis)?, run::read_genesis(genesis)?);
+    ensure!(
+        given.is_whole() && given.digest() == own.digest(),
+        msg!("restore-needs-whole-genesis", node = config.node, path = genesis).into_error()
+    );
+    kind::take_catalogue(config, &given.to_bytes())
 }
 
 /// How a node's metadata compares with a restore plan.

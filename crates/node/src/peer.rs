@@ -1,5 +1,5 @@
 //! The services of the peer port. A caller is the node whose row names its certificate's key. Any other caller may only
-//! join or introduce itself.
+//! join or introduce itself. A storage node gets neither keys nor rows nor shards, and proposes nothing.
 
 mod meta;
 
@@ -12,8 +12,18 @@ use axum::{
     middleware::{self, Next},
     response::Response,
 };
+use strongroom_engine::Catalog;
+use strongroom_machine::error::broken;
 use strongroom_net::listen::{PeerIdentity, TlsConnection};
-use strongroom_proto::{peer::meta_service_server::MetaServiceServer, status};
+use strongroom_proto::{
+    peer::{
+        CheckInRequest, PingRequest, RenewCertificateRequest, meta_service_server::MetaServiceServer,
+        steward_service_server::StewardServiceServer,
+    },
+    rpc::Call,
+    status,
+};
+use strongroom_topology::NodeRow;
 use strongroom_types::{NodeId, Reason, Refusal, msg};
 use tokio::sync::watch;
 use tonic::{Request, Status, service::Routes};
@@ -21,45 +31,90 @@ use tracing::Instrument;
 
 use crate::{
     bodies,
+    directory::Directory,
+    member::Member,
     node::Node,
     refusals::{PeerFault, Refusals},
+    steward::Steward,
 };
 
 /// Calls that a node may make before it is known here. Each brings its own proof.
 const BY_STRANGERS: [&str; 2] = ["/strongroom.peer.v1.MetaService/Join", "/strongroom.peer.v1.MetaService/Introduce"];
 
-pub(crate) fn routes(node: &Arc<Node>, refusals: &Arc<Refusals>) -> Routes {
+/// The further calls that a node without the catalogue may make.
+const BY_STORAGE_NODES: [&str; 3] = [CheckInRequest::PATH, PingRequest::PATH, RenewCertificateRequest::PATH];
+
+/// The services of a catalogue node.
+pub(crate) fn services(node: &Arc<Node>, refusals: &Arc<Refusals>) -> Router {
     let meta = meta::Meta { node: Arc::clone(node), refusals: Arc::clone(refusals) };
-    let router: Router = Routes::new(MetaServiceServer::new(meta)).into_axum_router();
-    Routes::from(router.layer(middleware::from_fn_with_state((Arc::clone(node), Arc::clone(refusals)), who_is_it)))
-        .prepare()
+    let steward = StewardServiceServer::new(Steward(Arc::clone(node)));
+    Routes::new(MetaServiceServer::new(meta)).add_service(steward).into_axum_router()
+}
+
+/// Identifies the callers of the peer port.
+#[derive(Clone)]
+pub(crate) struct Gate {
+    pub(crate) member: Arc<Member>,
+    pub(crate) refusals: Arc<Refusals>,
+    /// None on a storage node.
+    pub(crate) replica: Option<Arc<dyn Catalog>>,
+}
+
+impl Gate {
+    pub(crate) fn before(&self, services: Router) -> Routes {
+        Routes::from(services.layer(middleware::from_fn_with_state(self.clone(), who_is_it))).prepare()
+    }
+
+    /// The node that has this key, unless its certificate has expired: a connection may outlive its certificate.
+    fn node_of(&self, identity: &PeerIdentity) -> Option<NodeId> {
+        if identity.certificate_not_after < self.member.clock.for_certificates() {
+            tracing::warn!(subject = identity.subject, ended = %identity.certificate_not_after, "a peer's certificate has ended");
+            return None;
+        }
+        self.look_up(|directory| directory.by_key(&identity.key))
+    }
+
+    fn keeps_catalogue(&self, node: NodeId) -> bool {
+        let is_it = |row: &NodeRow| row.id == node && row.kind.serves();
+        self.look_up(|directory| directory.nodes().iter().position(is_it)).is_some()
+    }
+
+    /// A node whose row changed a moment ago may call before this node's cache has seen that.
+    fn look_up<T>(&self, find: impl Fn(&Directory) -> Option<T>) -> Option<T> {
+        let directory = &self.member.directory;
+        find(directory).or_else(|| {
+            let rows = self.replica.as_ref()?.read_here();
+            if let Err(error) = rows.and_then(|rows| directory.refresh(&*rows).map_err(broken)) {
+                tracing::error!(%error, "rows of nodes could not be read");
+            }
+            find(directory)
+        })
+    }
 }
 
 /// Serves this node's disks on shard connections from other nodes.
 #[derive(Clone)]
 pub(crate) struct Shards {
     port: Arc<ShardPort>,
-    node: Arc<Node>,
-    refusals: Arc<Refusals>,
+    gate: Gate,
     stopped: watch::Receiver<bool>,
 }
 
 impl Shards {
-    pub(crate) fn new(node: &Arc<Node>, refusals: &Arc<Refusals>, stopped: watch::Receiver<bool>) -> Self {
-        let port = Arc::new(ShardPort::new(Arc::clone(&node.local) as _));
-        Self { port, node: Arc::clone(node), refusals: Arc::clone(refusals), stopped }
+    pub(crate) fn new(port: ShardPort, gate: Gate, stopped: watch::Receiver<bool>) -> Self {
+        Self { port: Arc::new(port), gate, stopped }
     }
 
-    /// Answers a connection for as long as its caller is a node of the cluster.
+    /// Answers a connection for as long as its caller is a catalogue node of the cluster.
     pub(crate) async fn serve(mut self, connection: TlsConnection) {
         let identity = connection.identity().clone();
         let address = identity.address;
         let admits = || {
-            let is_node = node_of(&self.node, &identity).is_some();
-            if !is_node {
-                self.refusals.peer(address.ip(), PeerFault::Stranger);
+            let caller = self.gate.node_of(&identity);
+            if caller.is_none() {
+                self.gate.refusals.peer(address.ip(), PeerFault::Stranger);
             }
-            is_node
+            caller.is_some_and(|caller| self.gate.keeps_catalogue(caller))
         };
         let stopped = async {
             let _ = self.stopped.wait_for(|stopped| *stopped).await;
@@ -74,52 +129,37 @@ impl Shards {
 #[derive(Clone, Copy, Debug)]
 struct CallingNode(NodeId);
 
-async fn who_is_it(
-    State((node, refusals)): State<(Arc<Node>, Arc<Refusals>)>,
-    mut request: HttpRequest,
-    next: Next,
-) -> Response {
+async fn who_is_it(State(gate): State<Gate>, mut request: HttpRequest, next: Next) -> Response {
     let identity = request.extensions().get::<PeerIdentity>();
     let shown = identity.map(|identity| (identity.key, identity.address.ip()));
-    let caller = identity.and_then(|identity| node_of(&node, identity));
-    let held = shown.map(|(key, _)| node.joining.call(key));
+    let caller = identity.and_then(|identity| gate.node_of(identity));
+    let held = shown.map(|(key, _)| gate.member.joining.call(key));
+    let is_open = BY_STORAGE_NODES.iter().chain(&BY_STRANGERS).any(|path| *path == request.uri().path());
     match caller {
+        Some(caller) if !is_open && !gate.keeps_catalogue(caller) => {
+            // A node that has just been told to give up the catalogue passes this on, and its clients try another.
+            let what = msg!("storage-node-serves-no-clients", node = caller);
+            let refusal = Refusal::new(Reason::NoLeader, "", what, msg!("hint-call-catalogue-node"));
+            return status::from_refusal(&refusal).into_http();
+        }
         Some(caller) => {
             request.extensions_mut().insert(CallingNode(caller));
         }
         None if BY_STRANGERS.contains(&request.uri().path()) => {
             // The caller is not a registered node yet, so its message has stricter bounds.
             if let Some(held) = &held {
-                request = request.map(|body| bodies::bounded(held, body));
+                request = bodies::bounded(held, request);
             }
         }
         None => {
             if let Some((_, source)) = shown {
-                refusals.peer(source, PeerFault::Stranger);
+                gate.refusals.peer(source, PeerFault::Stranger);
             }
             return stranger().into_http();
         }
     }
     let span = tracing::debug_span!("peer rpc", method = request.uri().path(), peer_id = caller.map(|caller| caller.0));
     next.run(request).instrument(span).await
-}
-
-/// The node that has this key, unless its certificate has expired: a connection may outlive its certificate.
-fn node_of(node: &Node, identity: &PeerIdentity) -> Option<NodeId> {
-    if identity.certificate_not_after < node.clock.for_certificates() {
-        tracing::warn!(subject = identity.subject, ended = %identity.certificate_not_after, "a peer's certificate has ended");
-        return None;
-    }
-    node.directory.by_key(&identity.key).or_else(|| known_by_rows(node, &identity.key))
-}
-
-/// A node that was registered a moment ago may call before this node's cache has seen its row.
-fn known_by_rows(node: &Node, key: &strongroom_types::KeyHash) -> Option<NodeId> {
-    let view = node.metastore.view();
-    if let Err(error) = node.directory.refresh(&*view.rows()) {
-        tracing::error!(%error, "rows of nodes could not be read");
-    }
-    node.directory.by_key(key)
 }
 
 fn stranger() -> Status {
@@ -129,6 +169,6 @@ fn stranger() -> Status {
     status::from_refusal(&refusal)
 }
 
-fn caller<T>(request: &Request<T>) -> Result<NodeId, Status> {
+pub(crate) fn caller<T>(request: &Request<T>) -> Result<NodeId, Status> {
     request.extensions().get::<CallingNode>().map(|caller| caller.0).ok_or_else(stranger)
 }

@@ -5,7 +5,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use strongroom_custody::archive::Register;
+use strongroom_custody::{archive::Register, indexes};
 use strongroom_machine::repaired;
 use strongroom_topology::narrow;
 use strongroom_types::{
@@ -22,6 +22,8 @@ pub(crate) enum Total {
     ReencodedBytes,
     ArchivedBytes(RecordSeq),
     VerifiedBytes(RecordSeq),
+    /// Millionths of this step of an index.
+    Filled(&'static str, u32),
 }
 
 /// Five minutes of readings, because an archive reports whole packs.
@@ -37,6 +39,10 @@ impl Progress {
         for row in Register::read(rows)?.archives {
             totals.insert(Total::ArchivedBytes(row.id), row.counts.copied_bytes);
             totals.insert(Total::VerifiedBytes(row.id), row.verification.map_or(0, |pass| pass.bytes));
+        }
+        // The others wait for their turn, so their rate says nothing.
+        if let Some((index, at)) = indexes::unfilled(rows)?.first() {
+            totals.extend(at.millionths.map(|done| (Total::Filled(index.name, at.step), done.into())));
         }
         let mut meters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         meters.retain(|of, _| totals.contains_key(of));

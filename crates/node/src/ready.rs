@@ -39,6 +39,10 @@ impl Ready {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).turned_away.is_some()
     }
 
+    pub(crate) fn serves(&self) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).waits_for.is_none()
+    }
+
     /// The probe's HTTP status and body.
     pub(crate) fn answer(&self) -> (StatusCode, String) {
         let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -20,7 +20,7 @@ use tokio::sync::{mpsc, watch};
 /// The most refusals that can wait to be recorded.
 const QUEUE: usize = 1024;
 /// Addresses that are counted separately in one minute; further ones share a count.
-const SOURCES_MAX: usize = 1024;
+pub(crate) const SOURCES_MAX: usize = 1024;
 /// How often counts become records.
 const MINUTE: Duration = Duration::from_secs(60);
 /// The delay before retrying a refusal's commit. Retries go on for as long as the node runs.
@@ -136,7 +136,7 @@ impl Refusals {
     }
 
     /// Takes the counts since the last call, as one note per address.
-    fn take_counted(&self) -> Vec<NoteRefusal> {
+    pub(crate) fn take_counted(&self) -> Vec<NoteRefusal> {
         let sources = std::mem::take(&mut self.lock().sources);
         sources.into_iter().map(|(source, faults)| counted_note(source, &faults)).collect()
     }
@@ -193,7 +193,7 @@ pub(crate) async fn record(
     }
 }
 
-async fn commit(catalog: &dyn Catalog, node: NodeId, mut note: NoteRefusal) {
+pub(crate) async fn commit(catalog: &dyn Catalog, node: NodeId, mut note: NoteRefusal) {
     // Under older rules the act does not exist yet. The record still names it, as the call.
     let in_force = catalog.read_here().ok().and_then(|rows| Rules::read(&*rows).ok());
     if in_force.map_or(1, |rules| rules.0) < note.first_rules().0 {

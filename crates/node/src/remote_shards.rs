@@ -3,12 +3,15 @@
 //! Payloads are not copied. The receiver verifies crc32c: the remote store on a put, this side on a get. If a call
 //! stands still for its timeout, the node counts as unreachable.
 //!
-//! Scrubbing, listing, statistics and erasing are not offered between nodes, on purpose: each node does these to its
-//! own disks ([`strongroom_shardstore::DiskKeeper`]), and erases only against a permit that it has verified itself.
+//! Scrubbing and mending are offered only by a storage node, and only to its steward. No call here erases.
 
-use std::collections::{BTreeMap, HashMap};
+mod batch;
+mod keeping;
+mod room;
+
+use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -26,11 +29,12 @@ use strongroom_shardstore::{
     Corruption, GetError, PutError, PutShard, ShardAddress, ShardHeader, ShardStore, Transfer, VerifiedShard, crc32c,
 };
 use strongroom_types::{
-    ChunkIndex, DiskId, KeyHash, PlacementEpoch, Priority, Refusal, ShardIndex, UploadEpoch, VolumeId, limits, msg,
+    ChunkIndex, DiskId, KeyHash, PlacementEpoch, Priority, Refusal, ShardIndex, UploadEpoch, VolumeId, msg,
 };
 use tokio::io::AsyncReadExt;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
+
+use room::Room;
 
 /// For how long a shard call may stand still.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,7 +66,8 @@ impl RemoteShards {
 
     /// The answer of the other node, or why there is none.
     async fn ask(&self, call: Call, payload: Bytes, transfer: &Transfer) -> Result<(Answer, Bytes), String> {
-        let silence = if matches!(call, Call::Put(_)) { self.deadlines.put } else { self.deadlines.get };
+        let silence =
+            if matches!(call, Call::Put(_) | Call::PutAll(_)) { self.deadlines.put } else { self.deadlines.get };
         let (call, moving) = (ShardCall { call: Some(call) }, |until| transfer.moves_until(until));
         let asked = Box::pin(self.links.call::<_, ShardAnswer>(&call, &payload, (transfer.priority, &moving)));
         match transfer.unless_silent(silence, asked).await {
@@ -95,6 +100,10 @@ impl ShardStore for RemoteShards {
             Ok((Answer::Found(_) | Answer::Excerpt(_), _)) => Err(PutError::Unavailable { why: strange() }),
             Err(why) => Err(PutError::Unavailable { why }),
         }
+    }
+
+    async fn send_all(&self, shards: Vec<PutShard>, transfer: &Transfer) -> Result<(), PutError> {
+        self.send_batch(shards, transfer).await
     }
 
     async fn fetch(
@@ -132,27 +141,20 @@ fn strange() -> String {
     "it answered with something that was not asked for".to_owned()
 }
 
-/// The most bytes of other nodes' shards that are being received or stored at once. Further calls wait at the sender.
-const RECEIVED_BYTES_MAX: usize = 64 << 20;
-/// The same limit per peer, sized for a busy gateway, so that a peer that announces shards and sends none cannot block
-/// the others.
-const RECEIVED_OF_ONE_BYTES_MAX: usize = limits::GATEWAY_CHUNKS_IN_FLIGHT << 20;
 /// A call waits this long for buffer space; then the connection is closed and the caller does without this node.
 const ROOM_TIMEOUT: Duration = Duration::from_secs(4);
-/// The bytes per semaphore permit.
-const ROOM_UNIT: usize = 4096;
 
 /// Serves this node's disks to other nodes over the peer port.
 pub struct ShardPort {
     store: Arc<dyn ShardStore>,
-    room: Arc<Semaphore>,
-    of_one: Mutex<HashMap<KeyHash, Arc<Semaphore>>>,
+    room: Room,
+    for_steward: keeping::ForSteward,
 }
 
 impl ShardPort {
     #[must_use]
     pub fn new(store: Arc<dyn ShardStore>) -> Self {
-        Self { store, room: Arc::new(Semaphore::new(RECEIVED_BYTES_MAX / ROOM_UNIT)), of_one: Mutex::default() }
+        Self { store, room: Room::new(), for_steward: Box::new(|_| None) }
     }
 
     /// Answers the calls of a connection until the caller closes it or `stopped` is ready. A call in progress is
@@ -171,11 +173,11 @@ impl ShardPort {
                 next = shard_link::next_call(&mut connection) => next?,
             };
             let Some(lengths) = next.filter(|_| admits()) else { return Ok(()) };
-            let room = self.make_room(connection.identity().key, lengths.payload);
+            let room = self.room.take(connection.identity().key, lengths.payload);
             let Ok(_room) = timeout(ROOM_TIMEOUT, room).await else { return Ok(()) };
             let (call, payload) = shard_link::receive_call(&mut connection, lengths).await?;
             let (answer, payload) = tokio::select! {
-                answer = self.answer(call, payload) => answer,
+                answer = self.answer(connection.identity().key, call, payload) => answer,
                 // A caller sends nothing before its answer, so it has hung up. Returning frees its buffer space even if
                 // the disk hangs.
                 _ = connection.read_u8() => return Ok(()),
@@ -184,25 +186,13 @@ impl ShardPort {
         }
     }
 
-    /// Reserves buffer space for this caller's payload until the permits are dropped.
-    async fn make_room(&self, caller: KeyHash, bytes: usize) -> [OwnedSemaphorePermit; 2] {
-        let of_one = {
-            let mut all = self.of_one.lock().unwrap_or_else(PoisonError::into_inner);
-            let new = || Arc::new(Semaphore::new(RECEIVED_OF_ONE_BYTES_MAX / ROOM_UNIT));
-            Arc::clone(all.entry(caller).or_insert_with(new))
-        };
-        let units = u32::try_from(bytes.div_ceil(ROOM_UNIT)).expect("a shard has a few MiB");
-        let taken = |room: Arc<Semaphore>| room.acquire_many_owned(units);
-        let open = "the semaphore is never closed";
-        let own = taken(of_one).await.expect(open);
-        [own, taken(Arc::clone(&self.room)).await.expect(open)]
-    }
-
-    async fn answer(&self, ShardCall { call }: ShardCall, payload: Bytes) -> (Answer, Bytes) {
+    async fn answer(&self, caller: KeyHash, ShardCall { call }: ShardCall, payload: Bytes) -> (Answer, Bytes) {
         let answered = match call {
             Some(Call::Put(message)) => self.put(message, payload).await,
+            Some(Call::PutAll(message)) => self.put_all(message, payload).await,
             Some(Call::Get(message)) => self.get(message).await,
             Some(Call::Excerpt(message)) => self.excerpt(message).await,
+            Some(Call::Keep(message)) => self.keep(&caller, message, payload).await,
             None => Err(Fault::new("unavailable").with("why", "this version of the node does not know the call")),
         };
         answered.unwrap_or_else(|fault| (Answer::Fault(fault.0), Bytes::new()))
@@ -230,7 +220,7 @@ impl ShardPort {
 
 impl std::fmt::Debug for ShardPort {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ShardPort").field("free_units", &self.room.available_permits()).finish_non_exhaustive()
+        f.debug_struct("ShardPort").field("room", &self.room).finish_non_exhaustive()
     }
 }
 

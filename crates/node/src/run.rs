@@ -4,17 +4,20 @@
 //! start takes the same idempotent steps. At shutdown the node stops accepting calls, drains those in progress for a
 //! bounded time, and closes its metadata and disks.
 
-use std::{future::Future, net::SocketAddr, path::Path, sync::Arc, time::Duration};
+use std::{
+    future::Future, net::SocketAddr, os::unix::process::CommandExt, path::Path, process::Command, sync::Arc,
+    time::Duration,
+};
 
 use anyhow::{Context, bail, ensure};
 use futures::{
-    StreamExt,
+    FutureExt, StreamExt,
     future::{BoxFuture, LocalBoxFuture},
 };
 use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_engine::{Catalog, Engine, Shards};
 use strongroom_i18n::text_file;
-use strongroom_ledger::{CosignerKey, KeyName, LogKey, Policy, VerifierKey};
+use strongroom_ledger::{CosignerKey, KeyName, LogKey, VerifierKey};
 use strongroom_machine::{Genesis, policies, rules};
 use strongroom_metastore::{
     FormatError, Metastore, MetastoreConfig,
@@ -22,42 +25,43 @@ use strongroom_metastore::{
     signers::ClusterSigners,
 };
 use strongroom_net::{
-    channel::Channels,
     listen::{self, AcceptLimits, incoming},
     pki,
-    tls::{self, CertificateFiles, RegisteredKeys, TlsTime, TrustedAuthority},
     tuning::NetTuning,
 };
-use strongroom_shardstore::{ExpectedMarker, LocalShards, StoreSettings, space};
-use strongroom_topology::{NodeRow, Registration};
-use strongroom_types::{DiskId, Timing, ToMessage, msg, rows::Rows};
+use strongroom_shardstore::{ExpectedMarker, space};
+use strongroom_topology::{NodeKind, NodeRow, Registration};
+use strongroom_types::{ToMessage, msg, rows::Rows};
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::task::TaskTracker;
 use tonic::service::Routes;
 
 use crate::{
-    agreed_clock::{AgreedClock, ForCertificates},
-    budget::{self, Budget},
-    clock,
+    budget::Budget,
     config::{Config, VoterKeyPaths},
-    directory::{Directory, RaftChannels, row_of},
+    directory::{RaftChannels, row_of},
     draw_shares::DrawShares,
     edge::Edge,
     handlers,
     heartbeats::Heartbeats,
-    jobs::{self, IncomingMoves, Jobs},
+    jobs::{self, Jobs},
     key_files,
     keys::{ClockKey, read_secret},
+    kind,
     lines::Lines,
-    measured::MeasuredShards,
+    member::{self, Member},
     metadata_space::{Door, MetadataSpace, VotersSpace},
     metrics,
-    node::{History, Node, Settled},
-    offline, peer,
+    node::{History, Node},
+    offline,
+    peer::{self, Gate},
     progress::Progress,
     refusals::{self, Refusals},
+    remote_shards::ShardPort,
     renewal::Renewing,
     samples::Samples,
+    steward::Wards,
+    storage,
 };
 
 /// The timeout for draining client streams at shutdown.
@@ -65,7 +69,7 @@ const DRAIN: Duration = Duration::from_secs(10);
 /// The timeout for recording queued refusals at shutdown.
 const RECORD_DRAIN: Duration = Duration::from_secs(3);
 /// The timeout for draining peers' calls at shutdown.
-const PEER_DRAIN: Duration = Duration::from_secs(2);
+pub(crate) const PEER_DRAIN: Duration = Duration::from_secs(2);
 
 /// Sockets that are bound already, so that a port may be chosen by the system.
 pub struct Listeners {
@@ -96,19 +100,35 @@ async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
     TcpListener::bind(address).await.with_context(|| format!("could not listen on {address}"))
 }
 
-/// Runs a node until `shutdown` is ready.
-pub async fn run(config: Config, shutdown: impl Future<Output = ()> + Send) -> anyhow::Result<()> {
-    let listeners = Listeners::bind(&config).await?;
-    run_on(config, listeners, shutdown).await
+/// Why a node has stopped.
+pub(crate) enum Ended {
+    Stopped,
+    /// It must start again, as its other kind.
+    KindChanged,
 }
 
-/// Like [`run`], on sockets that are already bound.
+/// Runs a node until `shutdown` is ready. A node that changes its kind executes this process anew, so that neither
+/// memory nor open files keep anything of the catalogue.
+pub async fn run(config: Config, shutdown: impl Future<Output = ()> + Send) -> anyhow::Result<()> {
+    let listeners = Listeners::bind(&config).await?;
+    match compiled_here(config, listeners, Box::pin(shutdown)).await? {
+        Ended::Stopped => Ok(()),
+        Ended::KindChanged => {
+            let mut arguments = std::env::args_os();
+            let mut again = Command::new(std::env::current_exe()?);
+            let error = again.arg0(arguments.next().unwrap_or_default()).args(arguments).exec();
+            Err(error).context(msg!("kind-change-needs-start").into_error())
+        }
+    }
+}
+
+/// Like [`run`], on sockets that are already bound. It also returns when the node has changed its kind.
 pub async fn run_on(
     config: Config,
     listeners: Listeners,
     shutdown: impl Future<Output = ()> + Send,
 ) -> anyhow::Result<()> {
-    compiled_here(config, listeners, Box::pin(shutdown)).await
+    compiled_here(config, listeners, Box::pin(shutdown)).await.map(drop)
 }
 
 /// An `async fn` is compiled into whichever crate awaits it. Behind this box the node is compiled once, and not again
@@ -117,18 +137,30 @@ pub async fn run_on(
 fn compiled_here(
     config: Config,
     listeners: Listeners,
-    shutdown: BoxFuture<'_, ()>,
-) -> LocalBoxFuture<'_, anyhow::Result<()>> {
-    Box::pin(run_until(config, listeners, shutdown))
+    mut shutdown: BoxFuture<'_, ()>,
+) -> LocalBoxFuture<'_, anyhow::Result<Ended>> {
+    Box::pin(async move {
+        let ended = if kind::is_storage_node(&config)? {
+            Box::pin(storage::run(config, listeners, &mut shutdown)).await?
+        } else {
+            Box::pin(run_until(config, listeners, &mut shutdown)).await?
+        };
+        // A new process would not know of a signal that came while this one was stopping.
+        Ok(if matches!(ended, Ended::KindChanged) && shutdown.now_or_never().is_some() {
+            Ended::Stopped
+        } else {
+            ended
+        })
+    })
 }
 
-async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
+async fn run_until(config: Config, listeners: Listeners, shutdown: &mut BoxFuture<'_, ()>) -> anyhow::Result<Ended> {
     let (stop, stopped) = watch::channel(false);
     let on_fatal: strongroom_metastore::FatalHook = Arc::new(strongroom_metastore::abort_process);
     let metrics_handle = metrics::install();
     let (refusals, waiting) = Refusals::new();
     let opened = Box::pin(open(&config)).await?;
-    let Opened { node, disks, client_ca, peer_ca, time } = opened;
+    let Opened { node, client_tls, peer_tls } = opened;
 
     let jobs = Jobs::new(stopped.clone(), on_fatal);
     let recorder = refusals::record(node.catalog(), node.id, Arc::clone(&refusals), waiting, stopped.clone());
@@ -145,14 +177,15 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_,
 
     let budget = Budget::new(config.memory_budget_bytes, config.upload_window_bytes);
     let edge = Edge::new(Arc::clone(&node), Arc::clone(&refusals), budget);
-    let [server_files, peer_files] = node.certificates.clone();
+    let gate =
+        Gate { member: Arc::clone(&node.member), refusals: Arc::clone(&refusals), replica: Some(node.catalog()) };
     let streams = Arc::clone(&edge.streams);
     // The client port stops first, while jobs and the peer port can still finish the work in progress.
     let (stop_clients, clients_stopped) = watch::channel(false);
     let (stop_peers, peers_stopped) = watch::channel(false);
     let client_port = Port {
         listener: listeners.client,
-        tls: tls::server(server_files, &client_ca, time.clone())?,
+        tls: client_tls,
         limits: AcceptLimits::default(),
         tuning: NetTuning::CLIENTS.for_path(config.upload_window_bytes),
         routes: handlers::routes(edge, health_service)?,
@@ -161,11 +194,11 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_,
     };
     let peer_port = Port {
         listener: listeners.peer,
-        tls: tls::peer_server(peer_files, &peer_ca, time)?,
+        tls: peer_tls,
         limits: AcceptLimits::of_peers(),
         tuning: NetTuning::LAN,
-        routes: peer::routes(&node, &refusals),
-        shards: Some(peer::Shards::new(&node, &refusals, peers_stopped.clone())),
+        routes: gate.before(peer::services(&node, &refusals)),
+        shards: Some(peer::Shards::new(ShardPort::new(Arc::clone(&node.local) as _), gate, peers_stopped.clone())),
         refusals,
     };
     let mut clients = tokio::spawn(client_port.serve(clients_stopped));
@@ -174,7 +207,8 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_,
     tracing::info!(node_id = %node.id, client = %config.listen.client, peer = %config.listen.peer, "node runs");
 
     let ended = tokio::select! {
-        () = shutdown => Ok(()),
+        () = shutdown => Ok(Ended::Stopped),
+        () = Box::pin(jobs::shedding::ordered(&node, &config)) => Ok(Ended::KindChanged),
         ended = &mut clients => Err(anyhow::anyhow!("the client port is no longer served: {ended:?}")),
         ended = &mut peers => Err(anyhow::anyhow!("the peer port is no longer served: {ended:?}")),
     };
@@ -195,24 +229,24 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_,
         tracing::debug!("peers were still calling");
     }
     node.metastore.shutdown().await;
-    disks.shutdown().await;
+    node.local.0.shutdown().await;
     ended
 }
 
 /// A listener and its services.
-struct Port {
-    listener: TcpListener,
-    tls: Arc<rustls::ServerConfig>,
-    limits: AcceptLimits,
-    tuning: NetTuning,
-    routes: Routes,
+pub(crate) struct Port {
+    pub(crate) listener: TcpListener,
+    pub(crate) tls: Arc<rustls::ServerConfig>,
+    pub(crate) limits: AcceptLimits,
+    pub(crate) tuning: NetTuning,
+    pub(crate) routes: Routes,
     /// Serves shard connections; `None` on the client port.
-    shards: Option<peer::Shards>,
-    refusals: Arc<Refusals>,
+    pub(crate) shards: Option<peer::Shards>,
+    pub(crate) refusals: Arc<Refusals>,
 }
 
 impl Port {
-    async fn serve(self, mut stop: watch::Receiver<bool>) -> Result<(), tonic::transport::Error> {
+    pub(crate) async fn serve(self, mut stop: watch::Receiver<bool>) -> Result<(), tonic::transport::Error> {
         let refusals = self.refusals;
         let connections = incoming(self.listener, self.tls, self.limits, move |refused| refusals.handshake(&refused));
         let carrying = TaskTracker::new();
@@ -241,19 +275,8 @@ impl Port {
 /// A node that is opened but does not serve yet.
 struct Opened {
     node: Arc<Node>,
-    disks: Arc<LocalShards>,
-    client_ca: TrustedAuthority,
-    peer_ca: TrustedAuthority,
-    time: TlsTime,
-}
-
-/// Only a trial cluster can shorten its timers.
-fn timing(is_trial: bool, speed: Option<std::ffi::OsString>) -> anyhow::Result<Timing> {
-    if !is_trial && speed.is_some() {
-        tracing::warn!(variable = Timing::VARIABLE, "ignored: this is no trial cluster");
-        return Ok(Timing::PRODUCTION);
-    }
-    Ok(Timing::of_trial(speed)?)
+    client_tls: Arc<rustls::ServerConfig>,
+    peer_tls: Arc<rustls::ServerConfig>,
 }
 
 async fn open(config: &Config) -> anyhow::Result<Opened> {
@@ -262,105 +285,66 @@ async fn open(config: &Config) -> anyhow::Result<Opened> {
         !offline::migration::is_due(config),
         FormatError::Version1 { path: config.meta_dir.clone() }.to_message().into_error()
     );
-    let mut system = clock::system().context("could not read this machine's clocks")?;
-    let clock = AgreedClock::new(system.clock);
-    system.clock = Arc::clone(&clock) as _;
-    let time = TlsTime::of(Arc::new(ForCertificates(Arc::clone(&clock))));
-    let genesis = read_genesis(&config.genesis)?;
-    let registration = config.registration.as_deref().map(read_registration).transpose()?;
-    let own = own_row(config, &genesis, registration.as_ref())?;
-    let server_files = CertificateFiles::open(&config.tls.server_certificate, &config.tls.server_key)?;
-    let peer_files = CertificateFiles::open(&config.tls.peer_certificate, &config.tls.peer_key)?;
-    ensure!(
-        peer_files.facts().key_hash == own.peer_key,
-        "{} has another key than the one that {} is registered with",
-        config.tls.peer_certificate.display(),
-        own.id
-    );
-    let client_ca = TrustedAuthority::from_file(&config.tls.client_ca)?;
-    let renewing = open_renewing(config)?;
-    let peers_pem = text_file::read_pem(&config.tls.peer_ca).context("could not read the authority of nodes")?;
+    let member::Opened { member, own, client_tls, peer_tls, spare_channels } =
+        member::open(config, NodeKind::Catalogue).await?;
+    let Member { genesis, system, local, renewing, peers_pem, .. } = &*member;
+    ensure!(genesis.is_whole(), msg!("catalogue-needs-whole-genesis", path = config.genesis).into_error());
     let keys = pki::keys_of_authorities;
-    let fingerprint = genesis.trusted(keys(&renewing.clients_pem)?, keys(&peers_pem)?).fingerprint();
-    let peer_ca = TrustedAuthority::from_file(&config.tls.peer_ca)?;
-    let clock_key = open_clock_key(config, &own)?;
-    let secrets = open_secrets(config, &genesis, &own)?.map(Arc::new);
+    let fingerprint = genesis.trusted(keys(&renewing.clients_pem)?, keys(peers_pem.as_bytes())?).fingerprint();
+    let secrets = open_secrets(config, genesis, &own)?.map(Arc::new);
     let signers =
-        ClusterSigners::new(&genesis, secrets.clone()).context("could not read the policy in the genesis file")?;
+        ClusterSigners::new(genesis, secrets.clone()).context("could not read the policy in the genesis file")?;
 
-    let disks = open_disks(config, &genesis, &own).await?;
-    pin_voters(&disks, &genesis)?;
-    let local = Arc::new(MeasuredShards::new(Arc::clone(&disks)));
-    let directory = Arc::new(Directory::new(&genesis, new_machines(config, &genesis)?));
-    let known = Arc::clone(&directory);
-    let registered: RegisteredKeys = Arc::new(move |name, key| known.is_key_of(name, key));
-    let tls = tls::peer_client(Arc::clone(&peer_files), &peer_ca, time.clone(), registered)?;
-    let channels = |tls| Channels::new(tls, NetTuning::LAN).with_moved(config.peer_addresses.clone());
     // Raft gives a peer a quarter of a second to answer, so its messages do not queue behind shards: they have their
     // own connections.
-    let raft_channels = Arc::new(RaftChannels(channels(Arc::clone(&tls))));
-    let channels = channels(tls);
+    let raft_channels = Arc::new(RaftChannels(spare_channels));
     let room = MetadataSpace::open(&config.meta_dir)?;
     let metastore = open_metastore(config, signers, Arc::clone(&raft_channels)).await?;
     if let Some(secrets) = &secrets {
-        check_log_key(config, &genesis, &*metastore.view().rows(), secrets.log.verifier())?;
+        check_log_key(config, genesis, &*metastore.view().rows(), secrets.log.verifier())?;
     }
     let was_told_of_restore = config.restore_order.exists();
     let is_empty = !metastore.is_initialized().await.context("could not ask whether there is metadata")?;
     let catalog = RaftCatalog::new(config.node, Arc::clone(&metastore), system.clone(), secrets, raft_channels);
     let shards = Arc::new(Shards::default());
-    shards.set(config.node, Arc::clone(&local) as Arc<dyn strongroom_shardstore::ShardStore>);
+    shards.set(config.node, Arc::clone(local) as Arc<dyn strongroom_shardstore::ShardStore>);
     let voters_room = VotersSpace::default();
     let door = Door { catalog: Arc::clone(&catalog) as Arc<dyn Catalog>, room: voters_room.clone() };
     let engine = Engine::new(config.node, Arc::new(door), Arc::clone(&shards), system.clone(), Arc::default());
     rules::refuse_unknown(&*metastore.view().rows())?;
     let node = Arc::new(Node {
-        id: config.node,
-        registration: to_tell(config, &genesis, registration, local.stat().iter().map(|stat| stat.disk).collect()),
+        member: Arc::clone(&member),
         begins_anew: was_told_of_restore && is_empty,
-        timing: timing(genesis.create.cluster.trial, std::env::var_os(Timing::VARIABLE))?,
-        genesis,
-        system,
-        clock,
         metastore,
         catalog,
         engine,
         shards,
-        local,
-        channels,
-        certificates: [server_files, peer_files],
-        renewing,
-        peers_pem: String::from_utf8_lossy(&peers_pem).into_owned(),
         fingerprint,
-        directory,
         beats: Heartbeats::default(),
         lines: Lines::default(),
         progress: Progress::default(),
         samples: Samples::at(config.meta_dir.with_file_name("samples")),
-        clock_key,
         history: History::default(),
         returning: std::sync::OnceLock::new(),
-        settled: Settled::default(),
-        proving: crate::jobs::ProofTurns::default(),
+        settled: Arc::default(),
+        wards: Wards::default(),
         draw_shares: DrawShares::open(&config.draws_dir)?,
         room,
         voters_room,
-        joining: Budget::new(budget::LEAST_BYTES, 0),
-        arrivals: IncomingMoves::default(),
-        ready: Arc::default(),
+        arrivals: Arc::default(),
         key_place: watch::Sender::new(""),
         is_volume_encrypted: strongroom_host::volume::is_encrypted(&config.meta_dir),
     });
     node.directory.refresh(&*node.metastore.view().rows()).context("could not read the rows of nodes")?;
     node.connect_shards();
     node.follow_clocks();
-    Ok(Opened { node, disks, client_ca, peer_ca, time })
+    Ok(Opened { node, client_tls, peer_tls })
 }
 
 pub(crate) fn read_genesis(path: &Path) -> anyhow::Result<Genesis> {
     let bytes =
         text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
-    Genesis::from_bytes(&bytes)
+    Genesis::from_own_bytes(&bytes)
         .map_err(|error| anyhow::anyhow!(msg!("file-unusable-with-error", path = path.display(), error).into_error()))
 }
 
@@ -369,19 +353,6 @@ pub(crate) fn read_registration(path: &Path) -> anyhow::Result<Registration> {
         text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
     minicbor::decode(&bytes)
         .map_err(|error| anyhow::anyhow!("could not use {}: it is no registration: {error}", path.display()))
-}
-
-/// The registration that this node sends at each start, with its current peer address and disks.
-fn to_tell(
-    config: &Config,
-    genesis: &Genesis,
-    registration: Option<Registration>,
-    mut disks: Vec<DiskId>,
-) -> Option<Registration> {
-    let own = registration.or_else(|| genesis.nodes.iter().find(|node| node.id == config.node).cloned())?;
-    let address = config.peer_addresses.get(&config.node);
-    disks.sort_unstable();
-    Some(Registration { peer_address: address.cloned().unwrap_or(own.peer_address), disks, ..own })
 }
 
 /// This node's row, from the registration that it joins with or else from the genesis file.
@@ -395,7 +366,8 @@ pub(crate) fn own_row(
         bail!("{} is not in the genesis file, and the configuration names no registration to join with", config.node)
     };
     ensure!(own.id == config.node, "the registration is that of {}, not of {}", own.id, config.node);
-    Ok(row_of(own, genesis.voters.contains(&config.node)))
+    // A founding voter that was a storage node since has lost its vote and a voter's keys.
+    Ok(row_of(own, genesis.voters.contains(&config.node) && !kind::was_ever_storage(config)))
 }
 
 pub(crate) fn open_clock_key(config: &Config, own: &NodeRow) -> anyhow::Result<ClockKey> {
@@ -469,13 +441,6 @@ pub(crate) fn check_log_key(
     Ok(())
 }
 
-/// The machines that the cluster was restored onto, if this is one of them.
-fn new_machines(config: &Config, genesis: &Genesis) -> anyhow::Result<Vec<NodeRow>> {
-    let Some(RestoreOrder { plan, .. }) = read_restore_order(config)? else { return Ok(Vec::new()) };
-    let new = strongroom_machine::restore::registrations_of(&genesis.create.cluster.origin, &plan.machines)?;
-    Ok(new.iter().map(|node| row_of(node, plan.voters.contains(&node.id))).collect())
-}
-
 /// The restore order, if one was applied on this machine.
 pub(crate) fn read_restore_order(config: &Config) -> anyhow::Result<Option<RestoreOrder>> {
     let path = &config.restore_order;
@@ -488,27 +453,6 @@ pub(crate) fn read_restore_order(config: &Config) -> anyhow::Result<Option<Resto
     order
         .map(Some)
         .map_err(|error| anyhow::anyhow!(msg!("file-unusable-with-error", path = path.display(), error).into_error()))
-}
-
-async fn open_disks(config: &Config, genesis: &Genesis, own: &NodeRow) -> anyhow::Result<Arc<LocalShards>> {
-    let expected = expected_marker(config, genesis);
-    let disks = config.disks.clone();
-    // An unreadable folder is assumed to be one of these disks. Ids from the configuration come first.
-    let named = config.named_disks.iter().map(|(_, disk)| *disk);
-    let registered: Vec<_> = named.chain(own.disks.iter().map(|disk| disk.id)).collect();
-    let open = move || LocalShards::open(&disks, &registered, &expected, &StoreSettings::default());
-    let opened = tokio::task::spawn_blocking(open).await?;
-    Ok(Arc::new(opened.context("could not open the disks")?))
-}
-
-/// Pins the genesis policy on the disks. A disk on which that fails still serves, but erases nothing.
-fn pin_voters(disks: &LocalShards, genesis: &Genesis) -> anyhow::Result<()> {
-    let policy = Policy::parse_canonical(&genesis.create.cluster.policy)
-        .context("could not read the policy in the genesis file")?;
-    if let Err(error) = disks.pin(&policy) {
-        tracing::error!(%error, "a disk has other voters pinned, or none: it erases nothing");
-    }
-    Ok(())
 }
 
 pub(crate) fn expected_marker(config: &Config, genesis: &Genesis) -> ExpectedMarker {
@@ -530,15 +474,4 @@ async fn open_metastore(
     settings.free_bytes = Arc::new(move || space(&folder).map_or(u64::MAX, |space| space.available_bytes));
     let opened = Metastore::open(settings, Arc::new(MachineApplier), Arc::new(signers), channels).await;
     Ok(Arc::new(opened.context("could not open the metadata")?))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_trial_cluster_shortens_its_timers() {
-        let minute = |is_trial| timing(is_trial, Some("3".into())).expect("a speed").of(Duration::from_secs(60));
-        assert_eq!([minute(true), minute(false)].map(|timer| timer.as_secs()), [20, 60]);
-    }
 }

@@ -47,7 +47,7 @@ pub(crate) async fn guard(State(edge): State<Edge>, request: Request, next: Next
         let held = edge.budget.call(caller.key);
         let request = match sends {
             Some(Sends::Stream) => request,
-            Some(Sends::Message) | None => request.map(|body| bodies::bounded(&held, body)),
+            Some(Sends::Message) | None => bodies::bounded(&held, request),
         };
         return next.run(request).instrument(span).await;
     }

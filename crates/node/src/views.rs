@@ -1,4 +1,5 @@
-//! Health as each node sees it: which peers it reaches, and its clock offset. An unreachable node has no view.
+//! Health as each node sees it: which peers it reaches, and its clock offset. An unreachable node has no view, and a
+//! storage node has only a clock.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,6 +23,8 @@ pub(crate) struct Views {
     pub(crate) answers: BTreeMap<NodeId, PingResponse>,
     /// Nodes that have just come up or gone down. Views of them differ briefly even without a network partition.
     changing: BTreeSet<NodeId>,
+    /// Nodes that ping nobody.
+    blind: BTreeSet<NodeId>,
 }
 
 impl Views {
@@ -32,10 +35,11 @@ impl Views {
         Self {
             answers: ids().filter_map(|id| Some((id, node.beats.fresh(id, now_ms)?))).collect(),
             changing: ids().filter(|id| node.beats.is_changing(*id, now_ms)).collect(),
+            blind: blind(node),
         }
     }
 
-    /// Makes every node ping every other node now.
+    /// Makes every catalogue node ping every other node now.
     pub(crate) async fn probed(node: &Node) -> Self {
         let unanswered = jobs::unanswered(node).await;
         let others = node.directory.others(node.id).into_iter().filter(|row| !unanswered.contains(&row.id));
@@ -45,7 +49,7 @@ impl Views {
             node.id,
             PingResponse { unreached_node_ids: unanswered.iter().map(|id| id.0).collect(), ..node.ping() },
         );
-        Self { answers, changing: BTreeSet::new() }
+        Self { answers, changing: BTreeSet::new(), blind: blind(node) }
     }
 
     /// The answers that include a view; older releases send none.
@@ -55,7 +59,7 @@ impl Views {
 
     /// Broken links: pairs whose first node does not reach the second, although the second is running.
     pub(crate) fn cuts(&self) -> Vec<(NodeId, NodeId)> {
-        let steady = || self.known().filter(|(id, _)| !self.changing.contains(id));
+        let steady = || self.known().filter(|(id, _)| !self.changing.contains(id) && !self.blind.contains(id));
         let runs = |to: &NodeId| {
             !self.changing.contains(to) && steady().any(|(_, any)| !any.unreached_node_ids.contains(&to.0))
         };
@@ -97,6 +101,10 @@ impl Views {
     }
 }
 
+fn blind(node: &Node) -> BTreeSet<NodeId> {
+    node.directory.nodes().iter().filter(|row| !row.kind.serves()).map(|row| row.id).collect()
+}
+
 /// To the nearest second.
 fn offset_text(ms: i64) -> String {
     length_text(ms.saturating_add(ms.signum() * 500))
@@ -122,11 +130,13 @@ mod tests {
             let views = Views {
                 answers: (1..).map(NodeId).zip(unreached.iter().map(answer)).collect(),
                 changing: BTreeSet::new(),
+                blind: [NodeId(4)].into(),
             };
             views.cuts().iter().map(|(from, to)| (from.0, to.0)).collect::<Vec<_>>()
         };
         assert_eq!(cuts(&[&[], &[3], &[2]]), [(2, 3), (3, 2)]);
         assert_eq!(cuts(&[&[3], &[]]), [(1, 3)]);
         assert_eq!(cuts(&[&[3], &[3]]), []);
+        assert_eq!(cuts(&[&[5], &[5], &[5], &[]]), [], "the storage node has not asked n5");
     }
 }

@@ -18,9 +18,9 @@ use strongroom_proto::{
     cluster::{DiskStatus, ShowStatusRequest, ShowStatusResponse, cluster_service_client::ClusterServiceClient},
     hold::{PreviewHoldRequest, Scope, hold_service_client::HoldServiceClient},
     ingest::{
-        DeviceProof, IngestOriginalRequest, IngestOriginalResponse, OpenUploadRequest, OriginalDescription,
-        SealRequest, UploadData, UploadHeader, UploadRequest, ingest_service_client::IngestServiceClient,
-        upload_request, upload_response,
+        DeviceProof, IngestOriginalRequest, IngestOriginalResponse, IngestOriginalsRequest, OpenUploadRequest,
+        OriginalDescription, SealRequest, UploadData, UploadHeader, UploadRequest,
+        ingest_service_client::IngestServiceClient, original_outcome::Outcome, upload_request, upload_response,
     },
     ledger::{ListRecordsRequest, ProveInclusionRequest, ledger_service_client::LedgerServiceClient},
     peer::{PingRequest, meta_service_client::MetaServiceClient},
@@ -62,6 +62,7 @@ async fn an_original_goes_in_at_one_node_and_comes_out_approved_at_another() {
     all_healthy(&mut cluster).await;
     let again = ingest(&mut cluster, 0, "after the restart", &bytes_of(1000)).await.expect("ingested");
     assert!(!again.receipt.is_empty());
+    takes_a_batch(&mut cluster, &again).await;
     for node in 0..3 {
         cluster.stop(node).await;
     }
@@ -399,6 +400,36 @@ async fn ingest(cluster: &mut Cluster, node: usize, key: &str, data: &[u8]) -> R
     };
     let mut station = IngestServiceClient::new(cluster.channel("station", node));
     station.ingest_original(request).await.map(tonic::Response::into_inner)
+}
+
+/// The batch begins with a retry of the single call that gave `earlier`.
+async fn takes_a_batch(cluster: &mut Cluster, earlier: &IngestOriginalResponse) {
+    let original = |(key, size): (&str, usize)| IngestOriginalRequest {
+        idempotency_key: key.to_owned(),
+        original: Some(description("small")),
+        data: Bytes::copy_from_slice(&bytes_of(size)),
+        ..IngestOriginalRequest::default()
+    };
+    let mut station = IngestServiceClient::new(cluster.channel("station", 1));
+    let sent =
+        [("after the restart", 1000), ("", 1), ("a", 2), ("b", (1 << 20) + 1), ("after the restart", 3), ("c", 4)];
+    let answer = station.ingest_originals(IngestOriginalsRequest { originals: sent.map(original).into() }).await;
+    let told = answer.expect("answered").into_inner().outcomes.into_iter().map(|one| match one.outcome.expect("set") {
+        Outcome::Sealed(sealed) => {
+            assert!(
+                !sealed.was_there && String::from_utf8_lossy(&sealed.receipt).contains(&hex::encode(&sealed.item_id))
+            );
+            if sealed.item_id == earlier.item_id { "same" } else { "new" }.to_owned()
+        }
+        Outcome::Refused(refusal) => refusal.reason,
+    });
+    let expected = ["same", "FIELD_MISSING", "new", "INVALID_ARGUMENT", "IDEMPOTENCY_KEY_REUSED", "new"];
+    assert_eq!(told.collect::<Vec<_>>(), expected);
+    for (count, size) in [(0, 1), (65, 1), (5, 1 << 20)] {
+        let refused =
+            station.ingest_originals(IngestOriginalsRequest { originals: vec![original(("d", size)); count] }).await;
+        assert!(refused.expect_err("beyond the limits").message().contains("send 1 to 64 originals"), "{count}");
+    }
 }
 
 fn description(file_name: &str) -> OriginalDescription {

@@ -109,6 +109,19 @@ async fn shards_of_every_size_come_back_as_they_were_put() {
 }
 
 #[tokio::test]
+async fn the_shards_of_a_batch_come_back_apart_and_a_bad_one_is_named() {
+    let remote = remote(|| true).await;
+    let transfer = strongroom_shardstore::Transfer::begin(strongroom_types::Priority::SmallOriginal);
+    let mut shards: Vec<_> = (0..64).map(|slot| shard(slot, vec![slot; usize::from(slot) + 1].into())).collect();
+    remote.send_all(shards.clone(), &transfer).await.expect("put");
+    for shard in &shards {
+        assert_eq!(remote.get(DISK, &shard.address).await.expect("got").payload(), &shard.payload);
+    }
+    shards[1] = shard(1, Bytes::from_static(b"other"));
+    assert_eq!(remote.send_all(shards[..3].to_vec(), &transfer).await, Err(PutError::Conflict { address: address(1) }));
+}
+
+#[tokio::test]
 async fn the_stores_errors_come_through_as_they_are() {
     let remote = remote(|| true).await;
     let (one, other) = (Bytes::from_static(b"one"), Bytes::from_static(b"other"));

@@ -1,10 +1,13 @@
-//! The certificate of a disposal 销毁证明 shows what was disposed of, by whom, and that nothing is left.
+//! The certificate of a disposal 销毁证明 shows what was disposed of, by whom, and which disks and replicas have erased it.
 //!
 //! Its file (`strongroom-certificate/1`) lists every item that was proposed, with its basis and whether it went. Its
 //! records are the proposal, the approvals by legal and by the head, the execution, the receipt of each disk, the word of
 //! each replica, what was closed as lost, and the signatures of both supervisors. The proposal binds all items with their
 //! basis, the execution those that went. Every disk and replica that the execution counts must have answered, or two
 //! people have closed it as lost.
+//!
+//! If they attested jointly, they have no records of their own: the first supervisor's record counts them. It also holds
+//! their signatures, or names the batch of the same series whose record does.
 
 use std::collections::BTreeSet;
 
@@ -81,6 +84,22 @@ pub struct Parts {
     pub supervisors: String,
     pub disks: u64,
     pub replicas: u64,
+    /// Whether only the disks on which the items were placed have a part, and not all of the cluster.
+    pub placed_only: bool,
+}
+
+/// What a supervisor's record says of the disks and replicas that attested jointly. In a series, it counts those of all
+/// batches.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JointAttestation {
+    /// The disks have followed all orders up to this one.
+    pub through: RecordSeq,
+    pub disks: usize,
+    pub replicas: usize,
+    pub lost: usize,
+    /// The batch whose certificate holds the nodes' signatures, unless they are in `signed`.
+    pub elsewhere: Option<BatchId>,
+    pub signed: Vec<SignedStatement>,
 }
 
 /// A step after the execution of a disposal or a removal.
@@ -103,6 +122,7 @@ pub enum ErasureStep {
         closed: bool,
         archives: Archives,
         holders: Holders,
+        joint: Option<JointAttestation>,
     },
     /// Legal and the head put another supervisor in the place of one.
     Replaced { person: String, successor: String },
@@ -169,6 +189,10 @@ pub struct CertificateVerdict {
     pub replicas_clean: usize,
     /// Number of disks and replicas that were closed as lost.
     pub lost: usize,
+    /// As [`Parts::placed_only`].
+    pub placed_only: bool,
+    /// As [`JointAttestation::elsewhere`].
+    pub attested_in: Option<BatchId>,
     /// As [`DisposalExecution::backups`].
     pub backups: Option<String>,
     pub archives: Archives,
@@ -222,9 +246,11 @@ impl Provable for Disposal {
             batch: self.batch,
             disposed,
             dropped: self.items.len() - disposed,
-            disks_erased: story.disks.len(),
-            replicas_clean: story.replicas.len(),
+            disks_erased: story.disks_erased(),
+            replicas_clean: story.replicas_clean(),
             lost: story.lost(),
+            placed_only: parts.placed_only,
+            attested_in: story.joint.and_then(|joint| joint.elsewhere),
             backups,
             archives: story.archives,
             holders: story.holders,
@@ -242,8 +268,9 @@ pub(crate) struct Story {
     pub(crate) approvals: Vec<String>,
     /// Record of the execution.
     executed: Option<RecordSeq>,
-    pub(crate) disks: BTreeSet<DiskId>,
-    pub(crate) replicas: BTreeSet<NodeId>,
+    disks: BTreeSet<DiskId>,
+    replicas: BTreeSet<NodeId>,
+    joint: Option<JointAttestation>,
     lost_disks: BTreeSet<DiskId>,
     lost_replicas: BTreeSet<NodeId>,
     supervisors: BTreeSet<PrincipalId>,
@@ -312,7 +339,12 @@ impl Story {
                 self.step(msg!("label-step-supervisor-replaced", person, successor), taken)?;
                 self.replaced.push((person, successor));
             }
-            ErasureStep::Signed { closed, archives, holders } => {
+            ErasureStep::Signed { closed, archives, holders, joint } => {
+                if let Some(joint) = joint {
+                    require(self.executed <= Some(joint.through), msg!("proof-receipt-of-other-order", record = seq))?;
+                    joint.signed.iter().try_for_each(|signed| signed.verify(seq))?;
+                    self.joint = Some(joint);
+                }
                 let by = self.step(msg!("label-step-supervisor-signed"), taken)?;
                 self.supervisors.insert(by);
                 (self.closed, self.archives, self.holders) = (closed, archives, holders);
@@ -342,9 +374,11 @@ impl Story {
         let people: BTreeSet<_> = self.deciders.iter().collect();
         require(people.len() == self.deciders.len(), msg!("proof-steps-same-person"))?;
 
-        let disks = self.disks.union(&self.lost_disks).count() as u64;
-        require_step(disks >= parts.disks, msg!("proof-disks-not-erased"))?;
-        let replicas = self.replicas.union(&self.lost_replicas).count() as u64;
+        let disks = (self.disks_erased() + self.lost_disks.difference(&self.disks).count()) as u64;
+        // A series counts more disks than one batch needs, so the sum alone would let a lost one be left out.
+        let names_lost = self.joint.as_ref().is_none_or(|joint| joint.lost == self.lost());
+        require_step(disks >= parts.disks && names_lost, msg!("proof-disks-not-erased"))?;
+        let replicas = (self.replicas_clean() + self.lost_replicas.difference(&self.replicas).count()) as u64;
         require_step(replicas >= parts.replicas, msg!("proof-replica-keys-not-erased"))?;
 
         let mut named: BTreeSet<_> = parts.supervisors.split(" / ").collect();
@@ -356,6 +390,14 @@ impl Story {
         }
         let signed: BTreeSet<_> = self.supervisors.iter().map(PrincipalId::as_str).collect();
         require_step(self.closed && signed.len() == 2 && signed == named, msg!("proof-supervisor-signatures-missing"))
+    }
+
+    pub(crate) fn disks_erased(&self) -> usize {
+        self.joint.as_ref().map_or(self.disks.len(), |joint| joint.disks)
+    }
+
+    pub(crate) fn replicas_clean(&self) -> usize {
+        self.joint.as_ref().map_or(self.replicas.len(), |joint| joint.replicas)
     }
 
     /// Number of disks and replicas that were closed as lost.

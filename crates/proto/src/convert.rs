@@ -8,6 +8,20 @@ use strongroom_types::{
 
 use crate::backup;
 
+impl crate::cluster::NodeStatus {
+    /// Whether it keeps the catalogue and serves clients. Earlier releases know no other kind, and name none.
+    #[must_use]
+    pub fn keeps_catalogue(&self) -> bool {
+        ["", "catalogue"].contains(&self.kind.as_str())
+    }
+
+    /// Its role in Raft, or the kind of a node that has none.
+    #[must_use]
+    pub fn role(&self) -> &str {
+        if self.keeps_catalogue() { &self.raft_role } else { &self.kind }
+    }
+}
+
 /// A value that a field of the type `Wire` carries. The table of declarations reads its fields in this way.
 pub trait FromWire<Wire>: Sized {
     fn from_wire(field: &str, wire: Wire) -> Result<Self, Refusal>;

@@ -4,6 +4,8 @@
 //! (`docs/dev/design/data-path.md`). Nothing is copied for it: a message is written straight into the buffer that is
 //! sent, and the bytes of a received one are shared.
 
+pub mod footage;
+
 use std::{
     collections::HashMap,
     convert::Infallible,
@@ -249,11 +251,11 @@ pub struct Served {
 }
 
 impl Served {
-    pub(crate) fn new(methods: impl IntoIterator<Item = (&'static str, Answering)>) -> Self {
+    pub fn new(methods: impl IntoIterator<Item = (&'static str, Answering)>) -> Self {
         Self { methods: Arc::new(methods.into_iter().collect()) }
     }
 
-    pub(crate) fn answer(&self, request: http::Request<Body>) -> BoxFuture<http::Response<Body>, Infallible> {
+    pub fn answer(&self, request: http::Request<Body>) -> BoxFuture<http::Response<Body>, Infallible> {
         match self.methods.get(request.uri().path()) {
             Some(method) => method(request),
             None => Box::pin(async { Ok(Status::unimplemented("there is no such call").into_http()) }),
@@ -273,7 +275,7 @@ type Handler<T, Q, R> = fn(Arc<T>, Request<Q>) -> BoxFuture<R, Status>;
 type Encoding = dyn Fn(Request<Bytes>) -> BoxFuture<Response<Outgoing>, Status> + Send + Sync;
 
 /// A method with one request and one answer.
-pub(crate) fn unary<T: Send + Sync + 'static, Q: Call>(
+pub fn unary<T: Send + Sync + 'static, Q: Call>(
     handlers: &Arc<T>,
     answer: Handler<T, Q, Response<Q::Answer>>,
 ) -> (&'static str, Answering) {
@@ -358,10 +360,6 @@ streaming! {
 streaming! {
     /// A method with one request and a stream of answers.
     server_streaming<S>(Q) -> S, of std::convert::identity
-}
-streaming! {
-    /// A method with a stream of requests and a stream of answers.
-    streaming<S>(Streaming<Q>) -> S, of whole
 }
 
 /// One method of some handlers, as tonic calls it.

@@ -8,7 +8,7 @@ use strongroom_types::{ErrorKind, Message, Reason, Refusal, limits};
 use tonic::{Code, Status};
 use tonic_types::{StatusExt, pb};
 
-use crate::{message::RefusalDetail, typed};
+use crate::{ingest::OriginalRefusal, message::RefusalDetail, typed};
 
 const DOMAIN: &str = "strongroom";
 const TYPE_URL: &str = "type.googleapis.com/";
@@ -80,6 +80,36 @@ pub fn to_refusal(status: &Status) -> Refusal {
         remedy: typed::read(&text("remedy"), detail.remedy.as_ref()),
         article: text("article"),
         record_seq: text("record").parse().unwrap_or_default(),
+    }
+}
+
+impl From<&Status> for OriginalRefusal {
+    fn from(status: &Status) -> Self {
+        let Refusal { reason, rule, message, remedy, article, record_seq } = to_refusal(status);
+        Self {
+            reason: reason.name().to_owned(),
+            rule,
+            message: message.english(),
+            message_typed: typed::one(&message),
+            remedy: remedy.english(),
+            remedy_typed: typed::one(&remedy),
+            article,
+            record_seq,
+        }
+    }
+}
+
+impl From<OriginalRefusal> for Refusal {
+    fn from(told: OriginalRefusal) -> Self {
+        Self {
+            // Most reasons that a later release may add are of this kind, and it is not retried.
+            reason: Reason::from_name(&told.reason).unwrap_or(Reason::WrongState),
+            rule: told.rule,
+            message: typed::read(&told.message, told.message_typed.as_ref()),
+            remedy: typed::read(&told.remedy, told.remedy_typed.as_ref()),
+            article: told.article,
+            record_seq: told.record_seq,
+        }
     }
 }
 

@@ -22,7 +22,10 @@ use tokio::{
 use crate::{
     CheckpointProof, DiskMarker, DiskStat, DiskTrust, EraseError, ErasePermit, Erasure, ExpectedMarker, GetError,
     ListError, ListedShard, MarkerError, PAYLOAD_BYTES_MAX, PermitError, PermitProof, PutError, PutShard,
-    RecoveryReport, ShardAddress, ShardHeader, TrustError, VerifiedShard, VoterChangeProof, crc32c,
+    RecoveryReport, ShardAddress, ShardHeader, TrustError, VerifiedShard, VoterChangeProof,
+    chore::{self, Chore, Tended},
+    crc32c,
+    freeing::Freed,
     index::{Index, Opened},
     marker,
     queue::{Closed, EraseJob, Job, OtherContent, PutJob, Queue},
@@ -273,25 +276,40 @@ impl Disk {
 
     /// See [`crate::ShardStore::put`].
     pub async fn put(&self, shard: PutShard) -> Result<(), PutError> {
-        self.store(shard, OtherContent::Stays).await
+        self.put_all(vec![shard]).await
+    }
+
+    /// See [`crate::ShardStore::send_all`].
+    pub async fn put_all(&self, shards: Vec<PutShard>) -> Result<(), PutError> {
+        self.store(shards, OtherContent::Stays).await
     }
 
     /// See [`crate::DiskKeeper::mend`].
     pub async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
-        self.store(shard, OtherContent::GivesWay).await
+        self.store(vec![shard], OtherContent::GivesWay).await
     }
 
-    async fn store(&self, shard: PutShard, other_content: OtherContent) -> Result<(), PutError> {
+    async fn store(&self, shards: Vec<PutShard>, other_content: OtherContent) -> Result<(), PutError> {
         let disk = self.shared.disk;
         if let Some(why) = self.shared.failed.get().cloned().or_else(|| self.why_not_yet()) {
             return Err(PutError::DiskFailed { disk, why });
         }
-        let (header, payload) = checked(shard)?;
-        let room = self.enter(payload.len()).await?;
-        let (answer, answered) = oneshot::channel();
-        let job = Job::Put(PutJob { header, payload, other_content, answer, room });
-        self.queue.push(job).map_err(|Closed| PutError::Unavailable { why: self.why_closed() })?;
-        answered.await.unwrap_or_else(|_| Err(PutError::Unavailable { why: self.why_closed() }))
+        let shards = shards.into_iter().map(checked).collect::<Result<Vec<_>, _>>()?;
+        // Take the room at once: callers that each hold a part could wait for one another.
+        let mut all = self.enter(shards.iter().map(|(_, payload)| payload.len()).sum()).await?;
+        let (mut jobs, mut answers) = (Vec::new(), Vec::new());
+        for (header, payload) in shards {
+            let room = all.split(payload.len().div_ceil(ROOM_UNIT).min(all.num_permits())).expect("so many are left");
+            let (answer, answered) = oneshot::channel();
+            jobs.push(Job::Put(PutJob { header, payload, other_content, answer, room }));
+            answers.push(answered);
+        }
+        let closed = || PutError::Unavailable { why: self.why_closed() };
+        self.queue.push_all(jobs).map_err(|Closed| closed())?;
+        for answered in answers {
+            answered.await.map_err(|_| closed())??;
+        }
+        Ok(())
     }
 
     /// See [`crate::ShardStore::get`].
@@ -326,11 +344,22 @@ impl Disk {
             return Err(EraseError::DiskFailed { disk, why });
         }
         let (answer, answered) = oneshot::channel();
-        let job = Job::Erase(EraseJob { scopes: permit.scopes().to_vec(), answer });
+        let job = Job::Erase(EraseJob { scopes: permit.scopes().to_vec(), anew: false, answer });
         self.queue.push(job).map_err(|Closed| EraseError::Unavailable { why: self.why_closed() })?;
         answered.await.unwrap_or_else(|_| Err(EraseError::Unavailable { why: self.why_closed() }))?;
         let (shared, scopes) = (Arc::clone(&self.shared), permit.scopes().to_vec());
         self.blocking(move || shared.finish_erasure(&scopes))
+            .await
+            .unwrap_or_else(|why| Err(EraseError::Unavailable { why }))
+    }
+
+    /// Does what erase orders need beside [`Self::erase`].
+    pub async fn tend(&self, chore: Chore) -> Result<Tended, EraseError> {
+        if let Some(why) = self.why_not_yet() {
+            return Err(EraseError::DiskFailed { disk: self.shared.disk, why });
+        }
+        let (shared, queue) = (Arc::clone(&self.shared), Arc::clone(&self.queue));
+        self.blocking(move || chore::run(&shared, &queue, &chore))
             .await
             .unwrap_or_else(|why| Err(EraseError::Unavailable { why }))
     }
@@ -368,14 +397,16 @@ impl Disk {
     }
 
     /// Verifies a permit and stores its checkpoint; durable when it returns. Blocks for an fsync. After an error
-    /// nothing may be erased.
+    /// nothing may be erased. After [`Chore::Screen`], the permit leaves out the items that the disk does not hold.
     pub fn admit(&self, proof: &PermitProof) -> Result<ErasePermit, PermitError> {
         let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
         let pinned = self.trust()?;
-        let (permit, newest) = ErasePermit::verify(&pinned, proof)?;
+        let (mut permit, newest) = ErasePermit::verify(&pinned, proof)?;
         if newest != pinned.newest {
             self.keep_trust(DiskTrust { newest, ..pinned })?;
         }
+        // If the index cannot answer, the scope stays, and the erasure reports the fault.
+        permit.retain(|scope| self.why_not_yet().is_some() || self.shared.index.is_fenced_out(scope) != Ok(true));
         Ok(permit)
     }
 
@@ -540,6 +571,8 @@ fn recover(shared: &Shared, mut report: RecoveryReport) -> Result<(RecoveryRepor
     if report.rebuilt.is_some() {
         index.complete(disk).map_err(|error| error.to_string())?;
     }
+    let freed = Freed::read(&shared.path, disk);
+    report.segments_missing.retain(|number| !freed.contains(*number));
     tell(disk, &shared.path, &report);
     // Finish interrupted erases: their tombstones are synced, but their payloads may remain. If hole punching fails,
     // the disk is marked as failed, which stops writes but not reads.

@@ -1,6 +1,7 @@
 //! The index of a disk: which shard is where, which scopes were erased, and how far each segment is indexed.
 //!
-//! Everything here is derived from the segments, so a put does not sync it, and there is no write-ahead log: RocksDB
+//! Everything here follows from the segments and the erase orders, so
+//! a put does not sync it, and there is no write-ahead log: RocksDB
 //! silently skips a zeroed part of its own, so a power cut could leave an index with rows missing in the middle. A
 //! crash leaves the index at its last flush. Each batch holds both rows and the watermark of their segment, so exactly
 //! the records past the watermark are missing. The index is flushed whenever a segment is closed, so that there is
@@ -19,6 +20,10 @@
 //! e  2 ‖ item ‖ upload epoch                                              phase u8 ‖ first chunk u64
 //! e  3 ‖ volume ‖ slot                                                    phase u8 ‖ last placement epoch u32
 //! e  4 ‖ as in s                                                          phase u8
+//! h  as in e                                                              CBOR Trace
+//! f  as in e                                                              order u64 ‖ as in e
+//! c                                                                       CBOR Mark
+//! a  segment u64                                                          CBOR of the time since which it is closed
 //! ```
 //!
 //! After a flush fails for lack of space, RocksDB refuses writes and checks every few seconds whether there is space
@@ -26,7 +31,9 @@
 //!
 //! `o` rows are copies that no read uses: a torn record, or a bad one that a repair replaced. Erase punches them too.
 
+mod fences;
 mod rows;
+mod traces;
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -36,8 +43,8 @@ use std::{
 };
 
 use rocksdb::{
-    BlockBasedOptions, Cache, DB, DBCompressionType, Direction, FlushOptions, IteratorMode, Options, WriteBatch,
-    WriteOptions,
+    BlockBasedOptions, Cache, DB, DBCompressionType, Direction, FlushOptions, IteratorMode, Options, PrefixRange,
+    ReadOptions, WriteBatch, WriteOptions,
 };
 use strongroom_types::DiskId;
 
@@ -58,6 +65,10 @@ const SHARD: u8 = b's';
 const BY_SLOT: u8 = b'v';
 const COPY: u8 = b'o';
 const ERASED: u8 = b'e';
+const TRACE: u8 = b'h';
+const FENCE: u8 = b'f';
+const MARK: u8 = b'c';
+const AGE: u8 = b'a';
 const PENDING: u8 = 0;
 const DONE: u8 = 1;
 const FORMAT_VERSION: u32 = 1;
@@ -132,6 +143,10 @@ pub(crate) struct Change {
     pub(crate) dropped_copies: Vec<(ShardAddress, Location)>,
     /// Scopes whose tombstone is synced.
     pub(crate) erased: Vec<EraseScope>,
+    /// The segment that holds those tombstones.
+    pub(crate) erased_in: u64,
+    /// The scope that covers the dropped rows, and their segments.
+    pub(crate) punched: Option<(EraseScope, Vec<u64>)>,
     /// Scopes whose bytes are gone.
     pub(crate) erasures_done: Vec<EraseScope>,
     /// Watermarks.
@@ -206,7 +221,7 @@ impl Index {
 
     /// Flushes the index to disk, so that the next open has nothing to scan.
     pub(crate) fn flush(&self) -> Result<(), IndexError> {
-        self.db.flush().map_err(store("flush"))
+        self.db.flush().map_err(no_space_or("flush"))
     }
 
     /// Starts a flush without waiting for it. If it fails, later writes report that.
@@ -361,15 +376,20 @@ impl Index {
             batch.delete(copy_key(address, location));
         }
         self.merge_erased(change, &mut batch)?;
+        self.merge_traces(change, &mut batch)?;
         for (number, row) in &change.segments {
             batch.put(segment_key(*number), encode(row));
         }
         if after != *totals {
             batch.put([TOTALS], encode_totals(&after));
         }
-        self.db.write_opt(batch, &without_wal()).map_err(no_space_or("write"))?;
+        self.write(batch)?;
         *totals = after;
         Ok(())
+    }
+
+    fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
+        self.db.write_opt(batch, &without_wal()).map_err(no_space_or("write"))
     }
 
     fn add_shards(
@@ -449,9 +469,11 @@ impl Index {
         prefix: Vec<u8>,
         take: impl FnOnce(&mut dyn Iterator<Item = Result<Row, IndexError>>) -> Result<T, IndexError>,
     ) -> Result<T, IndexError> {
-        let rows =
-            self.db.iterator(IteratorMode::From(&from, Direction::Forward)).map(|row| row.map_err(store("read")));
-        take(&mut rows.take_while(|row| row.as_ref().map_or(true, |(key, _)| key.starts_with(&prefix))))
+        // Without the bound, a search that finds nothing would step over all deleted rows behind the prefix.
+        let mut options = ReadOptions::default();
+        options.set_iterate_range(PrefixRange(prefix));
+        let rows = self.db.iterator_opt(IteratorMode::From(&from, Direction::Forward), options);
+        take(&mut rows.map(|row| row.map_err(store("read"))))
     }
 
     /// Every row but the watermarks of segments, for comparing two indexes.
@@ -504,6 +526,10 @@ fn store(what: &'static str) -> impl FnOnce(rocksdb::Error) -> IndexError {
 
 fn encode<T: minicbor::Encode<()>>(value: &T) -> Vec<u8> {
     minicbor::to_vec(value).expect("encoding into memory cannot fail")
+}
+
+fn decode<T: for<'b> minicbor::Decode<'b, ()>>(kind: u8, bytes: &[u8]) -> Result<T, IndexError> {
+    minicbor::decode(bytes).map_err(|_| IndexError::Row { kind: kind.into() })
 }
 
 /// Whether `scope` covers more than a row under the same key.

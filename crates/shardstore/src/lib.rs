@@ -11,7 +11,7 @@
 //! - **No unverified byte comes out.** Reads return a [`VerifiedShard`]: the checksums of header and payload match
 //!   and the header names the shard that was asked for.
 //! - **Nothing is erased without an [`ErasePermit`]**, and puts of an erased shard stay refused, also after a restart
-//!   and after the index was rebuilt.
+//!   and after the index was rebuilt, for at least 400 days. A segment is deleted only when all its shards are erased.
 //! - **When in doubt, keep.** Recovery discards only bad records past the offset known to be synced; a bad record
 //!   before that is reported, skipped and left in place.
 //!
@@ -34,12 +34,14 @@ pub mod transfer;
 mod local;
 mod memory;
 
+mod chore;
 mod disk;
 mod marker;
 mod permit;
 pub mod restore;
 mod trust;
 
+mod freeing;
 mod recovery;
 mod shared;
 mod writer;
@@ -54,6 +56,7 @@ mod sys;
 #[cfg(test)]
 mod tests;
 
+pub use chore::{Chore, Mark, Tended};
 pub use disk::{Disk, DiskConfig, OpenError, ReadTrustError, StoreSettings};
 pub use local::LocalShards;
 pub use marker::{DiskMarker, ExpectedMarker, MarkerError};

@@ -165,6 +165,15 @@ impl LocalShards {
         self.open_disk(disk)?.follow(proof)
     }
 
+    /// See [`Disk::tend`].
+    pub async fn tend(&self, disk: DiskId, chore: crate::Chore) -> Result<crate::Tended, EraseError> {
+        match self.slot(disk) {
+            Some(Slot::Open(open)) => open.tend(chore).await,
+            Some(Slot::Unusable { why, .. }) => Err(EraseError::DiskFailed { disk, why }),
+            None => Err(EraseError::UnknownDisk { disk }),
+        }
+    }
+
     fn slots(&self) -> BTreeMap<DiskId, Slot> {
         self.disks.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -231,6 +240,18 @@ fn with_cause(error: &MarkerError) -> String {
 
 #[async_trait]
 impl ShardStore for LocalShards {
+    async fn send_all(&self, shards: Vec<PutShard>, _: &crate::Transfer) -> Result<(), PutError> {
+        for shards in shards.chunk_by(|one, next| one.disk == next.disk) {
+            let disk = shards[0].disk;
+            match self.slot(disk) {
+                Some(Slot::Open(open)) => open.put_all(shards.to_vec()).await?,
+                Some(Slot::Unusable { why, .. }) => return Err(PutError::DiskFailed { disk, why }),
+                None => return Err(PutError::UnknownDisk { disk }),
+            }
+        }
+        Ok(())
+    }
+
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
         let disk = shard.disk;
         match self.slot(disk) {

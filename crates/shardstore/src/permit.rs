@@ -62,7 +62,7 @@ impl EraseScope {
 
 impl EraseScope {
     /// The scope of a target on `disk`; `None` if the target is a slot on another disk.
-    fn on(disk: DiskId, target: EraseTarget) -> Option<Self> {
+    pub(crate) fn on(disk: DiskId, target: EraseTarget) -> Option<Self> {
         match target {
             EraseTarget::Item(item) => Some(Self::Item(item)),
             EraseTarget::Upload(item, upload_epoch, chunks_from) => {
@@ -170,6 +170,9 @@ pub enum PermitError {
         /// The check that failed.
         why: String,
     },
+    /// One of these errors, as a storage node told it to its steward.
+    #[error("{why}")]
+    Elsewhere { reason: Reason, why: String },
     /// The disk could not be opened, or was closed.
     #[error("could not reach the shard store: {why}")]
     Unavailable { why: String },
@@ -181,6 +184,7 @@ impl PermitError {
         match self {
             Self::UnknownDisk { .. } => Reason::NotFound,
             Self::Trust(_) => Reason::DiskUnavailable,
+            Self::Elsewhere { reason, .. } => *reason,
             Self::Record(_)
             | Self::OtherCluster { .. }
             | Self::OtherKind { .. }
@@ -248,6 +252,11 @@ impl ErasePermit {
     #[must_use]
     pub fn scopes(&self) -> &[EraseScope] {
         &self.scopes
+    }
+
+    /// Narrows the permit.
+    pub(crate) fn retain(&mut self, is_needed: impl FnMut(&EraseScope) -> bool) {
+        self.scopes.retain(is_needed);
     }
 
     #[cfg(test)]

@@ -30,6 +30,8 @@ pub(crate) enum OtherContent {
 /// Scopes whose tombstones are to be written.
 pub(crate) struct EraseJob {
     pub(crate) scopes: Vec<EraseScope>,
+    /// Whether a scope that has a tombstone gets another.
+    pub(crate) anew: bool,
     pub(crate) answer: oneshot::Sender<Result<(), EraseError>>,
 }
 
@@ -64,14 +66,27 @@ struct State {
 impl Queue {
     /// Adds a job, unless the queue is closed.
     pub(crate) fn push(&self, job: Job) -> Result<(), Closed> {
+        self.push_all([job])
+    }
+
+    /// Adds jobs at once, so that the writer does not begin a group with only the first.
+    pub(crate) fn push_all(&self, jobs: impl IntoIterator<Item = Job>) -> Result<(), Closed> {
         let mut state = self.lock();
         if state.closed {
             return Err(Closed);
         }
-        state.jobs.push_back(job);
+        state.jobs.extend(jobs);
         drop(state);
         self.wake.notify_one();
         Ok(())
+    }
+
+    /// Has tombstones that the disk already holds written again, after all jobs that are queued. Blocks until then.
+    pub(crate) fn write_tombstones(&self, scopes: Vec<EraseScope>) -> Result<(), EraseError> {
+        let closed = || EraseError::Unavailable { why: "the disk is closed".to_owned() };
+        let (answer, answered) = oneshot::channel();
+        self.push(Job::Erase(EraseJob { scopes, anew: true, answer })).map_err(|Closed| closed())?;
+        answered.blocking_recv().map_err(|_| closed())?
     }
 
     /// Refuses new jobs; queued jobs are still done.

@@ -155,6 +155,17 @@ pub(crate) fn recover(
     })
 }
 
+/// The records of a closed segment, read from the segment itself. None if any of them is damaged.
+pub(crate) fn records_of(
+    disk: DiskId,
+    segments: &Segments,
+    number: u64,
+    row: &SegmentRow,
+) -> Result<Option<Change>, RecoveryError> {
+    let scan = Scan { disk, segments, number, proven_to: row.indexed_to, end: row.indexed_to }.run(0)?;
+    Ok(scan.damaged.is_empty().then(|| scan.change(number)))
+}
+
 /// Reads each segment's name block for its summary of the previous segment.
 fn claims_on(
     disk: DiskId,
@@ -339,6 +350,7 @@ impl Scanned {
             shards: self.shards.clone(),
             copies: self.copies.clone(),
             erased: self.erased.clone(),
+            erased_in: number,
             segments: vec![(number, self.row())],
             ..Change::default()
         }

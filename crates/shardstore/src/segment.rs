@@ -278,6 +278,11 @@ impl Segments {
         OpenOptions::new().write(true).open(self.path(segment))
     }
 
+    /// Closes a deleted segment, whose space stays taken while it is open.
+    pub(crate) fn close(&self, segment: u64) {
+        self.open.lock().unwrap_or_else(PoisonError::into_inner).files.remove(&segment);
+    }
+
     fn file(&self, segment: u64) -> io::Result<Arc<OpenFile>> {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         open.tick += 1;

@@ -89,6 +89,16 @@ impl Shared {
         self.failed.get().cloned().unwrap_or_else(|| self.fail(why))
     }
 
+    /// Stops the disk for an error of its index, unless only space was lacking.
+    pub(crate) fn index_failed(&self, error: &IndexError) -> EraseError {
+        match error {
+            IndexError::NoSpace { .. } => EraseError::DiskFull { disk: self.disk },
+            IndexError::Store { .. } | IndexError::Row { .. } => {
+                EraseError::DiskFailed { disk: self.disk, why: self.fail(error.to_string()) }
+            }
+        }
+    }
+
     pub(crate) fn room(&self) -> io::Result<Room> {
         let space = sys::space(&self.path)?;
         let capacity = self.capacity_bytes.unwrap_or(u64::MAX);
@@ -185,17 +195,17 @@ impl Shared {
     pub(crate) fn finish_erasure(&self, scopes: &[EraseScope]) -> Result<Erasure, EraseError> {
         let _one_at_a_time = self.erasing.lock().unwrap_or_else(PoisonError::into_inner);
         self.erase_rows(scopes).map_err(|error| match error {
-            PunchError::Index(IndexError::NoSpace { .. }) => EraseError::DiskFull { disk: self.disk },
+            PunchError::Index(error) => self.index_failed(&error),
             PunchError::Gone(why) => EraseError::DiskFailed { disk: self.disk, why },
-            PunchError::Index(_) | PunchError::Segment { .. } => {
-                EraseError::DiskFailed { disk: self.disk, why: self.fail(error.to_string()) }
-            }
+            PunchError::Segment { .. } => EraseError::DiskFailed { disk: self.disk, why: self.fail(error.to_string()) },
         })
     }
 
     fn erase_rows(&self, scopes: &[EraseScope]) -> Result<Erasure, PunchError> {
         let mut erasure = Erasure::default();
         for scope in scopes {
+            let in_segments =
+                |rows: &[(ShardAddress, Location)]| Some((*scope, rows.iter().map(|(_, at)| at.segment).collect()));
             loop {
                 let shards = self.index.shards_in(scope, ERASE_PAGE)?;
                 if shards.is_empty() {
@@ -206,8 +216,9 @@ impl Shared {
                     erasure.shards += 1;
                     erasure.payload_bytes += u64::from(location.payload_bytes);
                 }
+                let punched = in_segments(&shards);
                 let dropped_shards = shards.into_iter().map(|(address, _)| address).collect();
-                self.index.commit(&Change { dropped_shards, ..Change::default() })?;
+                self.index.commit(&Change { dropped_shards, punched, ..Change::default() })?;
             }
             loop {
                 let dropped_copies = self.index.copies_in(scope, ERASE_PAGE)?;
@@ -215,7 +226,8 @@ impl Shared {
                     break;
                 }
                 self.punch(&dropped_copies)?;
-                self.index.commit(&Change { dropped_copies, ..Change::default() })?;
+                let punched = in_segments(&dropped_copies);
+                self.index.commit(&Change { dropped_copies, punched, ..Change::default() })?;
             }
         }
         self.index.commit(&Change { erasures_done: scopes.to_vec(), ..Change::default() })?;

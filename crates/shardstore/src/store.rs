@@ -28,6 +28,14 @@ pub trait ShardStore: Send + Sync {
         self.put(shard).await
     }
 
+    /// Like [`Self::send`] for shards of one disk, which then share a call and a sync. `Ok` only if all are durable.
+    async fn send_all(&self, shards: Vec<PutShard>, transfer: &Transfer) -> Result<(), PutError> {
+        for shard in shards {
+            self.send(shard, transfer).await?;
+        }
+        Ok(())
+    }
+
     /// Like [`Self::get`], with priority and progress as in [`Self::send`].
     async fn fetch(&self, disk: DiskId, address: &ShardAddress, _: &Transfer) -> Result<VerifiedShard, GetError> {
         self.get(disk, address).await

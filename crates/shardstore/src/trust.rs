@@ -26,7 +26,6 @@ use crate::{
 
 /// Name of the file in a disk's folder.
 pub(crate) const FILE_NAME: &str = "strongroom-trust.cbor";
-const TEMPORARY_NAME: &str = "strongroom-trust.cbor.tmp";
 /// Read limit, larger than any trust file.
 const TRUST_BYTES_MAX: u64 = 128 << 10;
 
@@ -195,15 +194,18 @@ pub(crate) fn read(folder: &Path, disk: DiskId, cluster: ClusterId) -> Result<Op
 /// Writes a disk's trust; durable when it returns.
 pub(crate) fn write(folder: &Path, trust: &DiskTrust) -> Result<(), TrustError> {
     let path = folder.join(FILE_NAME);
-    let replace = || -> io::Result<()> {
-        let temporary = folder.join(TEMPORARY_NAME);
-        let mut file = File::create(&temporary)?;
-        file.write_all(&trust.encode())?;
-        file.sync_all()?;
-        fs::rename(&temporary, &path)?;
-        sync_folder(folder)
-    };
-    replace().map_err(|error| TrustError::Io { path: path.clone(), what: "write", why: error.to_string() })
+    let written = replace_file(folder, FILE_NAME, &trust.encode());
+    written.map_err(|error| TrustError::Io { path, what: "write", why: error.to_string() })
+}
+
+/// Replaces a file in a disk's folder atomically; durable when it returns.
+pub(crate) fn replace_file(folder: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
+    let temporary = folder.join(format!("{name}.tmp"));
+    let mut file = File::create(&temporary)?;
+    file.write_all(bytes)?;
+    file.sync_all()?;
+    fs::rename(&temporary, folder.join(name))?;
+    sync_folder(folder)
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use crate::{
-    EraseError, EraseScope, GetError, PutError, ShardAddress, ShardHeader,
+    EraseError, GetError, PutError, ShardAddress, ShardHeader,
     index::{Change, IndexError, Location, SegmentRow},
     layout::{self, Body, HEADER_BYTES, NAME_BLOCK_BYTES, Place, Previous, Record, SegmentName},
     marker,
@@ -191,7 +191,7 @@ impl Writer {
     /// The result of a put if the stored data already decides it; `None` if the shard must be written.
     fn compare_with_stored(&self, header: &ShardHeader) -> Result<Option<Result<(), PutError>>, IndexError> {
         let address = header.address;
-        if self.shared.index.is_erased(&address)? {
+        if self.shared.index.is_erased(&address)? || self.shared.index.is_fenced(&address)? {
             return Ok(Some(Err(PutError::Erased { address })));
         }
         let Some(location) = self.shared.index.location(&address)? else { return Ok(None) };
@@ -294,17 +294,17 @@ impl Writer {
     /// Writes tombstones for the scopes that have none yet; from then on puts in those scopes are refused. The payloads
     /// are erased later, outside this thread.
     fn erase(&mut self, job: EraseJob) {
-        let result = self.write_tombstones(&job.scopes);
+        let result = self.write_tombstones(&job);
         let _ = job.answer.send(result);
     }
 
-    fn write_tombstones(&mut self, scopes: &[EraseScope]) -> Result<(), EraseError> {
+    fn write_tombstones(&mut self, job: &EraseJob) -> Result<(), EraseError> {
         let disk = self.shared.disk;
         let mut news = Vec::new();
-        for scope in scopes {
+        for scope in &job.scopes {
             match self.shared.index.remembers(scope) {
-                Ok(true) => {}
-                Ok(false) => news.push(*scope),
+                Ok(true) if !job.anew => {}
+                Ok(_) => news.push(*scope),
                 Err(error) => return Err(EraseError::DiskFailed { disk, why: self.shared.fail(error.to_string()) }),
             }
         }
@@ -364,6 +364,7 @@ impl Writer {
             }
             offset += layout::record_bytes(payload_bytes);
         }
+        change.erased_in = number;
         change.segments.push((number, SegmentRow { indexed_to: end, proven_to: end, closed: false }));
         if start == 0 && self.previous.segment > 0 {
             self.shared.index.flush_soon();

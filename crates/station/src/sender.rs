@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use strongroom_client::{Failure, IngestError, IngestOptions, IngestProgress, Original, ReceiptPlace, Station};
+use strongroom_client::{
+    Batches, Failure, IngestError, IngestOptions, IngestProgress, Original, ReceiptPlace, Station,
+};
 use strongroom_types::media_facts::Finding;
 use strongroom_types::station::Trouble;
 use strongroom_types::{ItemId, Message, Reason, UnitId};
@@ -17,8 +19,6 @@ use crate::link::{Missed, logged};
 use crate::service::Service;
 use crate::{dropping, lock, orders, reading};
 
-/// Uploads at once, of all bays together.
-const AT_ONCE: usize = 8;
 const SOON: Duration = Duration::from_secs(1);
 /// An upload that stands still for so long gives way, and goes on later where it was.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -49,18 +49,22 @@ impl OverQuota {
 
 pub(crate) async fn send_all(service: Arc<Service>) {
     let (mut running, over_quota, mut probed) = (JoinSet::new(), Arc::new(OverQuota::default()), Instant::now());
+    // All bays share the room for uploads.
+    let batches = Batches::new();
     loop {
         if probed.elapsed() >= QUOTA_PROBE {
             probed = Instant::now();
             over_quota.release(&service, 1);
         }
-        while running.len() < AT_ONCE
+        while batches.has_room()
             && service.link.is_online()
             && let Some((entry, source)) = service.spool.next()
         {
             let (service, over_quota) = (Arc::clone(&service), Arc::clone(&over_quota));
+            let (room, batches) = (batches.room(entry.size_bytes).await, Arc::clone(&batches));
             running.spawn(async move {
-                match Box::pin(send(&service, &entry, source, &over_quota)).await {
+                let _room = room;
+                match Box::pin(send(&service, &entry, source, &over_quota, batches)).await {
                     Ok(item) => {
                         logged(block_in_place(|| service.spool.note_sealed(&entry.id, item)));
                         // There is room again. Two for one soon fill all places, and risk few refusals.
@@ -83,6 +87,7 @@ async fn send(
     entry: &Entry,
     source: Option<PathBuf>,
     over_quota: &OverQuota,
+    batches: Arc<Batches>,
 ) -> Result<ItemId, Later> {
     let Service { link, spool, config, .. } = service;
     let outage = || {
@@ -109,6 +114,7 @@ async fn send(
         recovers: entry.recovers,
         expected: Some(entry.known.blake3),
         key,
+        batches: Some(batches),
         ..IngestOptions::new(Arc::new(Station::with_seed(entry.seed)))
     };
     let progress = |progress| match progress {

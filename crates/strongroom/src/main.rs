@@ -36,6 +36,7 @@ fn main() {
         }
     };
     globals.tell_who_acted();
+    globals.tell_of_gaps();
     globals.tell_of_trial();
     globals.remember_nodes();
     if let Err(failure) = done {

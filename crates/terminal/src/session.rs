@@ -14,6 +14,7 @@ use strongroom_i18n::offices::office;
 use strongroom_i18n::{Lang, agency, signing};
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
 use strongroom_proto::catalog::{Item, ShowItemRequest};
+use strongroom_proto::gap::Gaps;
 use strongroom_proto::search::SearchItemsRequest;
 use strongroom_types::{DeviceId, ItemId, Reason, Refusal, UnixMillis, msg};
 
@@ -40,6 +41,8 @@ pub struct Globals {
     pub yes: bool,
     #[arg(skip)]
     pub met_trial: Arc<AtomicBool>,
+    #[arg(skip)]
+    pub gaps: Gaps,
     #[arg(skip)]
     pub changed: Arc<AtomicBool>,
     #[arg(skip)]
@@ -132,6 +135,11 @@ impl Globals {
         }
     }
 
+    /// Says what the cluster's answers may lack during an upgrade.
+    pub fn tell_of_gaps(&self) {
+        self.gaps.warnings().into_iter().for_each(|warning| self.output().warn(warning));
+    }
+
     /// Says who acted, where nobody was named and something was changed.
     pub fn tell_who_acted(&self) {
         let output = self.output();
@@ -197,7 +205,7 @@ impl Globals {
             state_folder: ClientSettings::of_command().state_folder,
             ..settings
         };
-        let client = Client::connect_with(&context, identity, settings)?;
+        let client = Client::connect_with(&context, identity, settings)?.noting(self.gaps.clone());
         let output = self.output();
         let (end, now) = (client.certificate().facts().not_after, crate::clock::now());
         if output.format == Format::Text && end > now && end.since_ms(now) < RENEW_BEFORE_MS {
@@ -346,6 +354,7 @@ mod tests {
             lang: None,
             yes: false,
             met_trial: Arc::default(),
+            gaps: Gaps::default(),
             has_succeeded: Arc::default(),
             changed: Arc::default(),
             acted: Arc::default(),

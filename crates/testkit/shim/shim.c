@@ -668,25 +668,27 @@ int posix_fallocate64(int fd, off_t offset, off_t length) { return posix_falloca
 
 /* ---- syncs: the machine keeps its power, so nothing real needs to be waited for ---- */
 
-static int do_sync(int fd) {
+/* A commit of inode 0 stands for the whole file system. */
+static int do_sync(int fd, int is_of_all) {
     pthread_mutex_lock(&lock);
     int result = -1;
     struct tracked *file = current(fd);
     if (!file) {
         pthread_mutex_unlock(&lock);
-        return (int)syscall(SYS_fsync, fd);
+        return (int)syscall(is_of_all ? SYS_syncfs : SYS_fsync, fd);
     }
     if (!refuses(file->path, 1) && (file = current(fd))) {
         if (!ignores_sync)
-            commit(file->inode);
+            commit(is_of_all ? 0 : file->inode);
         result = 0;
     }
     leave();
     return result;
 }
 
-int fsync(int fd) { return tracked(fd) ? do_sync(fd) : (int)syscall(SYS_fsync, fd); }
-int fdatasync(int fd) { return tracked(fd) ? do_sync(fd) : (int)syscall(SYS_fdatasync, fd); }
+int fsync(int fd) { return tracked(fd) ? do_sync(fd, 0) : (int)syscall(SYS_fsync, fd); }
+int fdatasync(int fd) { return tracked(fd) ? do_sync(fd, 0) : (int)syscall(SYS_fdatasync, fd); }
+int syncfs(int fd) { return tracked(fd) ? do_sync(fd, 1) : (int)syscall(SYS_syncfs, fd); }
 int sync_file_range(int fd, off_t offset, off_t length, unsigned flags) {
     return tracked(fd) ? 0 : (int)syscall(SYS_sync_file_range, fd, offset, length, flags);
 }

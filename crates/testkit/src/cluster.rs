@@ -30,6 +30,8 @@ const LOG_LINES: usize = 30;
 pub struct Shape {
     /// How many nodes.
     pub nodes: usize,
+    /// How many of them are storage nodes: the last ones.
+    pub storage_nodes: usize,
     /// Over how many districts.
     pub districts: usize,
     /// Such as `4+2`.
@@ -42,7 +44,7 @@ pub struct Shape {
 
 impl Default for Shape {
     fn default() -> Self {
-        Self { nodes: 6, districts: 3, scheme: "4+2", profile: None, further_profiles: Vec::new() }
+        Self { nodes: 6, storage_nodes: 0, districts: 3, scheme: "4+2", profile: None, further_profiles: Vec::new() }
     }
 }
 
@@ -147,6 +149,9 @@ impl Cluster {
         let dir = self.dir();
         let mut words = vec!["dev", "up", "--dir", &dir, "--nodes", &nodes, "--districts", &districts];
         words.extend(["--scheme", self.shape.scheme, "--no-console"]);
+        // Earlier releases lack the option.
+        let storage_nodes = format!("--storage-nodes={}", self.shape.storage_nodes);
+        words.extend((self.shape.storage_nodes > 0).then_some(storage_nodes.as_str()));
         let profiles = self.shape.profile.iter().chain(&self.shape.further_profiles);
         let profiles: Vec<_> = profiles.map(|path| path.display().to_string()).collect();
         words.extend(profiles.iter().flat_map(|profile| ["--profile", profile]));

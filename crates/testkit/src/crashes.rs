@@ -302,23 +302,33 @@ impl Scene {
         reached
     }
 
-    /// A small original in one call, one of two chunks, and labels. All of it succeeds: at most one voter is away.
+    /// A small original in one call, a batch, an original of two chunks, and labels. All of it succeeds: at most one voter is away.
     fn workload(&mut self) -> Vec<PathBuf> {
         self.workloads += 1;
         let stage = &mut self.stage;
         let mut files = Vec::new();
-        for (name, length) in [("small", 3000), ("large", (4 << 20) + 500)] {
-            let file = stage.cluster.path(&format!("{name}-{}", self.workloads));
-            let seed = u64::try_from(self.workloads * 2 + files.len()).expect("small");
-            fs::write(&file, data::bytes(length, seed)).expect("writes an original");
-            let item = stage.cluster.json(&ingest_words(&file))[0].clone();
-            stage.history.acknowledge(&file, &item);
-            stage.cluster.done(&["item", "label", item["item"].as_str().expect("an item"), "place=gate"]);
-            files.push(file);
+        // The first small one of a run goes alone. The others are replicated or erasure-coded.
+        for lengths in [&[3000, 3000, 3000, 20_000, 20_000][..], &[(4 << 20) + 500]] {
+            let first = files.len();
+            for length in lengths {
+                let number = self.workloads * 10 + files.len();
+                let file = stage.cluster.path(&format!("original-{number}"));
+                fs::write(&file, data::bytes(*length, number as u64)).expect("writes an original");
+                files.push(file);
+            }
+            let items = stage.cluster.json(&ingest_all_words(&files[first..]));
+            files[first..].iter().enumerate().for_each(|(at, file)| stage.history.acknowledge(file, &items[at]));
+            stage.cluster.done(&["item", "label", items[0]["item"].as_str().expect("an item"), "place=gate"]);
         }
         self.newly += files.len();
         files
     }
+}
+
+/// One `ingest` of all these files.
+pub(crate) fn ingest_all_words(files: &[PathBuf]) -> Vec<&str> {
+    let others = files[1..].iter().map(|file| file.to_str().expect("UTF-8"));
+    ingest_words(&files[0]).into_iter().chain(others).collect()
 }
 
 /// The points of one trace: every number that was reached, with every fate.

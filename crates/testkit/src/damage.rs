@@ -4,7 +4,7 @@
 use std::{
     fs::{self, File, OpenOptions},
     os::unix::fs::FileExt,
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::LazyLock,
 };
 
@@ -86,8 +86,16 @@ pub fn has_bytes_of(cluster: &Cluster, item: &str) -> bool {
     shards_of(cluster, item).iter().any(|shard| shard.payload().iter().any(|&byte| byte != 0))
 }
 
-fn in_segment(node: &str, path: &PathBuf, item: &str) -> Vec<StoredShard> {
-    let file = File::open(path).expect("opens");
+/// Opens a segment that was listed; none if its node has freed it since.
+pub(crate) fn open_segment(path: &Path) -> Option<File> {
+    match File::open(path) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
+        opened => Some(opened.expect("opens")),
+    }
+}
+
+fn in_segment(node: &str, path: &Path, item: &str) -> Vec<StoredShard> {
+    let Some(file) = open_segment(path) else { return Vec::new() };
     let (mut at, mut found) = (BLOCK_BYTES as u64, Vec::new());
     let mut header = [0; HEADER_BYTES];
     while file.read_exact_at(&mut header, at).is_ok() {
@@ -101,7 +109,7 @@ fn in_segment(node: &str, path: &PathBuf, item: &str) -> Vec<StoredShard> {
         let record_bytes = (HEADER_BYTES + payload_bytes).next_multiple_of(BLOCK_BYTES);
         let of_item: String = header[16..32].iter().map(|byte| format!("{byte:02x}")).collect();
         if header[10] == 1 && of_item == item {
-            let (node, slot, path) = (node.to_owned(), header[11], path.clone());
+            let (node, slot, path) = (node.to_owned(), header[11], path.to_owned());
             let chunk = u64::from_be_bytes(header[32..40].try_into().expect("eight"));
             let volume = u64::from_be_bytes(header[40..48].try_into().expect("eight"));
             found.push(StoredShard { node, slot, chunk, volume, path, at, record_bytes, payload_bytes });

@@ -24,7 +24,7 @@ use serde_json::Value;
 
 use self::disks::{Changes, Disks};
 use self::plan::{End, Members, Moment, Plan, Struck, Work};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Shape};
 use crate::data;
 use crate::random::Random;
 use crate::rounds::{Failed, Stage, Summary, ingest_words, said, submit_words};
@@ -113,7 +113,7 @@ pub fn play(
     Ok(summary)
 }
 
-/// A cluster of two nodes in each of three districts, of which one votes.
+/// A cluster of two nodes in each of three districts, of which one votes. The last is a storage node.
 struct Town {
     /// The nodes that have to run.
     running: BTreeMap<String, Process>,
@@ -149,7 +149,7 @@ struct Errand {
 
 impl Town {
     fn new(binary: &Path, scheme: &'static str) -> Self {
-        let stage = Stage::with_scheme(binary, scheme);
+        let stage = Stage::with_shape(binary, Shape { scheme, storage_nodes: 1, ..Shape::default() });
         let (members, disks) = (stage.cluster.names(), Disks::below(stage.cluster.file("nodes")));
         Self {
             running: BTreeMap::new(),
@@ -162,14 +162,16 @@ impl Town {
         }
     }
 
-    /// Makes every node able to vote, and stores something in volumes that are closed: only those spread.
+    /// Makes every catalogue node able to vote, and stores something in volumes that are closed: only those spread.
     fn prepare(&mut self, random: &mut Random) {
         let (members, keys) = (self.members.clone(), self.cluster().path("keys").display().to_string());
-        for node in &members[3..] {
+        for node in &members[3..5] {
             let (voter, home) = (self.home("n1"), self.home(node));
             let request = format!("{home}/node.request");
             self.cluster().done(&["node", "share-keys", &request, "--to", &keys, "--home", &voter, "--yes"]);
             self.cluster().done(&["node", "take-keys", &keys, "--home", &home]);
+        }
+        for node in &members[3..] {
             let station = self.begin_ingest(3, random);
             self.acknowledge(station);
             self.order(&["drain", node]);
@@ -377,10 +379,12 @@ impl Town {
 impl Town {
     /// In another district than the subject's. Answers the number of the proposal.
     fn propose_voter(&mut self, subject: &str, random: &mut Random) -> String {
-        let voters = self.nodes(|node| node["raft_role"] != "learner" && node["district"] != self.district(subject));
-        let old = random.one_of(&voters);
-        let new = self.nodes(|node| node["raft_role"] == "learner" && node["district"] == self.district(old));
-        let proposed = self.insist(&[&["cluster", "voter", "replace", old, &new[0]], &REASON[..]].concat());
+        let able = self.nodes(|node| {
+            node["raft_role"] == "learner" && node["kind"] == "catalogue" && node["district"] != self.district(subject)
+        });
+        let new = random.one_of(&able);
+        let old = self.nodes(|node| node["raft_role"] != "learner" && node["district"] == self.district(new));
+        let proposed = self.insist(&[&["cluster", "voter", "replace", &old[0], new], &REASON[..]].concat());
         text(&proposed["proposal"]).to_owned()
     }
 
@@ -401,7 +405,9 @@ impl Town {
 
     fn begin_joining(&mut self, subject: &str) -> Errand {
         let (district, dir) = (self.district(subject).to_owned(), self.cluster().dir());
-        self.begin(&["dev", "add-node", "--can-vote", "--district", &district, "--dir", &dir])
+        let is_storage = self.nodes(|node| node["kind"] == "storage").iter().any(|node| node == subject);
+        let kind = if is_storage { "--storage" } else { "--can-vote" };
+        self.begin(&["dev", "add-node", kind, "--district", &district, "--dir", &dir])
     }
 
     fn take_in(&mut self, joining: Errand) {

@@ -34,6 +34,8 @@ pub struct Undone {
 }
 
 const HEADER_BYTES: usize = 88;
+/// What `syncfs` commits.
+const ALL_INODES: u64 = 0;
 /// What reaches the medium whole or not at all.
 const SECTOR: u64 = 512;
 const BLOCK: u64 = 4096;
@@ -153,8 +155,9 @@ impl Pending {
         for (position, record) in records.iter().enumerate().filter(|(_, record)| record.kind == Kind::Commit) {
             committed.insert(record.inode, position);
         }
-        let is_safe =
-            |position: usize, inode: u64| committed.get(&inode).is_some_and(|commit: &usize| *commit > position);
+        let is_safe = |position: usize, inode: u64| {
+            committed.get(&inode).max(committed.get(&ALL_INODES)).is_some_and(|commit: &usize| *commit > position)
+        };
         let mut pending = Self { changes: BTreeMap::new(), names: Vec::new() };
         for (position, record) in records.into_iter().enumerate() {
             if is_safe(position, record.inode) || (record.kind == Kind::Rename && is_safe(position, record.other)) {

@@ -27,6 +27,8 @@ use crate::shim::{Rule, Shim};
 /// A cluster is replaced by a new one after so many rounds.
 const ROUNDS_OF_A_CLUSTER: u64 = 50;
 const NODES: usize = 6;
+/// Of the three that do not vote, one keeps the catalogue.
+const STORAGE_NODES: usize = 2;
 const CLIENTS: usize = 3;
 const MIB: u64 = 1 << 20;
 /// No client needs longer, faults and all.
@@ -116,7 +118,7 @@ pub fn play(
     range: std::ops::RangeInclusive<u64>,
     tell: impl FnMut(u64, &Report),
 ) -> Result<Summary, Failed> {
-    play_on(|| Stage::new(binary), seed, range, tell)
+    play_on(|| Stage::with_storage_nodes(binary), seed, range, tell)
 }
 
 /// As [`play`], where each fault is a district's line that is slow, full, or bad in one direction.
@@ -204,22 +206,26 @@ struct Errand {
 
 impl Stage {
     pub(crate) fn new(binary: &Path) -> Self {
-        Self::with_scheme(binary, Shape::default().scheme)
+        Self::with_shape(binary, Shape::default())
     }
 
-    pub(crate) fn with_scheme(binary: &Path, scheme: &'static str) -> Self {
+    fn with_storage_nodes(binary: &Path) -> Self {
+        Self::with_shape(binary, Shape { storage_nodes: STORAGE_NODES, ..Shape::default() })
+    }
+
+    pub(crate) fn with_shape(binary: &Path, shape: Shape) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let shim = Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes"));
         let profile = folder.path().join("profile.toml");
         let text = include_str!("../../../profiles/dev.toml").replace("uses = 10", "uses = 1");
         fs::write(&profile, text).expect("writes");
-        let shape = Shape { nodes: NODES, scheme, profile: Some(profile), ..Shape::default() };
+        let shape = Shape { nodes: NODES, profile: Some(profile), ..shape };
         let cluster = Cluster::up_in(folder, binary, shape, shim.environment(Some("node run")));
         Self { history: History::default(), cluster, shim, network: None, rounds: 0 }
     }
 
     fn with_network(binary: &Path) -> Self {
-        let mut stage = Self::new(binary);
+        let mut stage = Self::with_storage_nodes(binary);
         stage.network = Some(Network::between(&stage.cluster));
         stage
     }

@@ -3,7 +3,7 @@
 //! and a receipt that verifies and outlives a power cut.
 //!
 //! Where the process alone was gone, a second run may end as well: what it found unsynced, it must not have relied on.
-//! All of it is in one process and one folder, so the same point always comes to the same.
+//! All of it is in one process and one folder, so the same point always comes to the same, except in a batch.
 
 use std::fmt;
 use std::fs;
@@ -15,12 +15,12 @@ use std::process::Output;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Shape};
-use crate::crashes::{Fate, Slice, Summary};
+use crate::crashes::{Fate, Slice, Summary, ingest_all_words};
 use crate::data;
 use crate::history::History;
 use crate::powercut::Loss;
 use crate::random::Random;
-use crate::rounds::{Failed, ingest_words, said};
+use crate::rounds::{Failed, said, submit_words};
 use crate::shim::{Rule, Shim};
 
 /// Holds the folders of the stations.
@@ -36,12 +36,21 @@ enum Travel {
     Whole,
     /// In a stream.
     Streamed,
+    /// With others, of which the first goes alone.
+    Batched,
 }
 
 impl Travel {
+    const fn count(self) -> u64 {
+        match self {
+            Self::Whole | Self::Streamed => 1,
+            Self::Batched => 6,
+        }
+    }
+
     const fn bytes(self) -> usize {
         match self {
-            Self::Whole => 3000,
+            Self::Whole | Self::Batched => 3000,
             Self::Streamed => (4 << 20) + 500,
         }
     }
@@ -81,11 +90,12 @@ pub fn play(binary: &Path, slice: &Slice, mut tell: impl FnMut(usize, &str)) -> 
         })
         .map_err(|failed| Failed { why: format!("{point}: {}", failed.why), ..failed })?;
         summary.played += 1;
-        summary.items += 1;
+        summary.items += usize::try_from(point.travel.count()).expect("a few");
         summary.reached += usize::from(reached);
         let reached = if reached { "" } else { ", not reached" };
         tell(position, &format!("{point}{reached}"));
     }
+    guarded(&mut dock, summary.played, |dock| dock.as_mut().expect("made above").check_copy_out())?;
     guarded(&mut dock, summary.played, |dock| dock.as_mut().expect("made above").check_ledger())?;
     Ok(summary)
 }
@@ -106,19 +116,19 @@ struct Dock {
     stations: u64,
 }
 
-/// A station with one original. Each has a folder of its own, so that no cut reaches into what was before.
+/// A station with its originals. Each has a folder of its own, so that no cut reaches into what was before.
 struct Station {
     name: String,
-    file: PathBuf,
+    files: Vec<PathBuf>,
 }
 
 impl Station {
-    fn receipt(&self) -> PathBuf {
-        self.file.with_extension("receipt")
+    fn with_receipts(&self) -> Vec<PathBuf> {
+        self.files.iter().filter(|file| file.with_extension("receipt").exists()).cloned().collect()
     }
 
     fn state(&self) -> PathBuf {
-        self.file.with_file_name("state")
+        self.files[0].with_file_name("state")
     }
 }
 
@@ -134,7 +144,7 @@ impl Dock {
     /// Every change that an undisturbed run makes, with each fate; and after a run whose process alone was gone, every
     /// change of a second one.
     fn points(&mut self) -> Vec<Point> {
-        [Travel::Whole, Travel::Streamed]
+        [Travel::Whole, Travel::Streamed, Travel::Batched]
             .into_iter()
             .flat_map(|travel| points_of(travel, self.changes(travel)))
             .collect()
@@ -167,37 +177,60 @@ impl Dock {
         let output = self.ingest(station);
         self.shim.set_rules(&[]);
         if output.status.success() {
-            return Some(item_of(&output));
+            return Some(printed(&output));
         }
         assert_eq!(output.status.signal(), Some(SIGKILL), "{}", String::from_utf8_lossy(&output.stderr));
         if let Some(loss) = end.fate.loss() {
             self.shim.cut(&station.name, loss, random);
         }
-        if station.receipt().exists() {
-            self.history.check_receipts(&self.cluster, std::slice::from_ref(&station.file));
-        }
+        self.history.check_receipts(&self.cluster, &station.with_receipts());
         None
     }
 
     /// Checks that an acknowledged item is there after a power cut, and that ingesting it again changes nothing.
-    fn finish(&mut self, station: &Station, item: &Value) {
-        self.history.acknowledge(&station.file, item);
+    fn finish(&mut self, station: &Station, items: &Value) {
         self.shim.cut(&station.name, Loss::All, &mut Random::new(0));
+        // Look before the next run, which would fetch a lost receipt again.
+        assert_eq!(station.with_receipts(), station.files, "a receipt is gone");
         let again = self.ingested(station);
-        assert_eq!(again["already_ingested"], true, "the receipt is gone: {again:#}");
-        assert_eq!(again["item"], item["item"], "one original, two items");
-        self.history.check_receipts(&self.cluster, std::slice::from_ref(&station.file));
+        for (at, file) in station.files.iter().enumerate() {
+            self.history.acknowledge(file, &items[at]);
+            assert_eq!(again[at]["already_ingested"], true, "the receipt is gone: {again:#}");
+            assert_eq!(again[at]["item"], items[at]["item"], "one original, two items");
+        }
+        self.history.check_receipts(&self.cluster, &station.files);
         let in_folder = |folder: &Path| {
             let entries = fs::read_dir(folder).expect("lists").map(|it| it.expect("an entry").path());
             entries.collect::<std::collections::BTreeSet<_>>()
         };
-        let left = in_folder(station.file.parent().expect("a folder"));
+        let left = in_folder(station.files[0].parent().expect("a folder"));
+        let wanted = station.files.iter().flat_map(|file| [file.clone(), file.with_extension("receipt")]);
+        assert_eq!(left, wanted.chain([station.state()]).collect(), "something was left behind");
         assert_eq!(
-            left,
-            [station.file.clone(), station.receipt(), station.state()].into(),
-            "something was left behind"
+            in_folder(&station.state().join("originals")).len(),
+            station.files.len(),
+            "one original, two memories"
         );
-        assert_eq!(in_folder(&station.state().join("originals")).len(), 1, "one original, two memories");
+    }
+
+    /// The copies of small items share their syncs. Once the command has ended, they must outlive a power cut.
+    fn check_copy_out(&mut self) {
+        let (station, random) = (self.station(Travel::Batched), &mut Random::new(0));
+        self.finish(&station, &self.ingested(&station));
+        let items = self.history.some(&station.files, 0, random);
+        let request = self.cluster.json(&submit_words(&items))["request"].as_str().expect("a number").to_owned();
+        self.cluster.done(&["--as", "approver", "request", "approve", &request]);
+        let folder = station.files[0].with_file_name("copies");
+        let words =
+            ["--as", "archivist", "--output", "json", "copy-out", &request, "--to", folder.to_str().expect("UTF-8")];
+        let output = self.cluster.command(&words).envs(self.shim.environment(None)).output().expect("the binary runs");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        self.shim.cut(&station.name, Loss::All, random);
+        let copied = printed(&output);
+        self.history.compare_copies(&copied, &items);
+        let copies =
+            copied["items"].as_array().expect("items").iter().map(|it| it["path"].as_str().expect("a path").into());
+        self.history.check_receipts(&self.cluster, &copies.collect::<Vec<_>>());
     }
 
     fn station(&mut self, travel: Travel) -> Station {
@@ -205,13 +238,16 @@ impl Dock {
         let name = format!("s{}", self.stations);
         let folder = self.cluster.path(STATIONS).join(&name);
         fs::create_dir(&folder).expect("a folder");
-        let file = folder.join("original");
-        fs::write(&file, data::bytes(travel.bytes(), self.stations)).expect("writes an original");
-        Station { name, file }
+        let files = (0..travel.count()).map(|number| {
+            let file = folder.join(format!("original-{number}"));
+            fs::write(&file, data::bytes(travel.bytes(), self.stations * 10 + number)).expect("writes an original");
+            file
+        });
+        Station { name, files: files.collect() }
     }
 
     fn ingest(&self, station: &Station) -> Output {
-        let words = [ingest_words(&station.file), vec!["--output", "json"]].concat();
+        let words = [ingest_all_words(&station.files), vec!["--output", "json"]].concat();
         let mut command = self.cluster.command(&words);
         command.env("STRONGROOM_STATE", station.state()).envs(self.shim.environment(None));
         command.output().expect("the binary runs")
@@ -220,7 +256,7 @@ impl Dock {
     fn ingested(&self, station: &Station) -> Value {
         let output = self.ingest(station);
         assert!(output.status.success(), "{}: {}", station.name, String::from_utf8_lossy(&output.stderr));
-        item_of(&output)
+        printed(&output)
     }
 
     fn check_ledger(&mut self) {
@@ -228,9 +264,8 @@ impl Dock {
     }
 }
 
-fn item_of(output: &Output) -> Value {
-    let printed: Value = serde_json::from_slice(&output.stdout).expect("JSON on stdout");
-    printed[0].clone()
+fn printed(output: &Output) -> Value {
+    serde_json::from_slice(&output.stdout).expect("JSON on stdout")
 }
 
 fn points_of(travel: Travel, changes: u32) -> Vec<Point> {
@@ -240,7 +275,12 @@ fn points_of(travel: Travel, changes: u32) -> Vec<Point> {
             points.push(Point { travel, ends: vec![End { number, fate }] });
         }
         let first = End { number, fate: Fate::Persisted };
-        for number in 1..=changes + MORE_OF_A_SECOND_RUN {
+        let seconds = match travel {
+            Travel::Whole | Travel::Streamed => 1..=changes + MORE_OF_A_SECOND_RUN,
+            // All pairs of a batch's changes would crowd out the other points.
+            Travel::Batched => number..=number,
+        };
+        for number in seconds {
             for fate in [Fate::Lost, Fate::Torn] {
                 points.push(Point { travel, ends: vec![first, End { number, fate }] });
             }

@@ -10,6 +10,7 @@ use strongroom_types::{
 };
 
 use crate::{
+    kinds::{KindChange, NodeKind},
     name::ClassName,
     row::{
         ClassRow, CloseReason, DiskRow, DiskState, FaultKind, Hindrance, LeftPlace, NodeState, Part, ScrubCounts,
@@ -180,6 +181,12 @@ pub enum Command {
     /// Sets over how many districts a new volume spreads; none for as many as possible.
     #[n(47)]
     SetSpan(#[n(0)] Option<u32>),
+    /// Nodes are to become storage nodes, or catalogue nodes. Repeating it changes nothing.
+    #[n(60)]
+    ChangeKind(#[n(0)] KindChange),
+    /// A node has signed what it is now.
+    #[n(61)]
+    NoteKind(#[n(0)] NodeId, #[n(1)] NodeKind),
 }
 
 impl Command {
@@ -187,6 +194,7 @@ impl Command {
     #[must_use]
     pub const fn first_rules(&self) -> u32 {
         match self {
+            Self::RegisterNode(node) if !node.kind.serves() => 6,
             Self::RegisterNode(_)
             | Self::UpdateNode(_)
             | Self::SetNodeState { .. }
@@ -214,7 +222,7 @@ impl Command {
             | Self::AdoptSlots(_) => 1,
             Self::DropRepairs { .. } | Self::AbandonVolume(_) | Self::ReviveVolume(_) | Self::TransferDisk { .. } => 3,
             Self::AdvanceReencoding(..) | Self::CountReencoded(..) => 5,
-            Self::SetSpan(_) => 6,
+            Self::SetSpan(_) | Self::ChangeKind(_) | Self::NoteKind(..) => 6,
         }
     }
 }
@@ -341,6 +349,10 @@ pub struct Registration {
     /// The verifier key of its compliance-clock readings.
     #[n(8)]
     pub clock_vkey: String,
+    /// What it joins as. In a node's later updates: what it is on its own disks now.
+    #[n(9)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub kind: NodeKind,
 }
 
 /// The parts of a node that may change during its life. Each part replaces what was there.

@@ -17,6 +17,7 @@
 pub mod command;
 pub mod durability;
 pub mod faults;
+pub mod kinds;
 pub mod losses;
 pub mod moves;
 pub mod name;
@@ -52,6 +53,7 @@ pub use command::{
     TriedShard,
 };
 pub use durability::{DurabilityPolicy, meets};
+pub use kinds::{KindChange, NodeKind};
 pub use name::ClassName;
 pub use row::{
     ClassRow, CloseReason, DiskRow, DiskState, FaultKind, FinishedScrub, Hindrance, LeftPlace, MoveCause, MoveRow,
@@ -117,6 +119,8 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::ReviveVolume(volume) => losses::revive(rows, *volume),
         Command::AdvanceReencoding(volume, stage) => narrow::advance(rows, *volume, *stage),
         Command::CountReencoded(volume, bytes) => narrow::count(rows, *volume, *bytes),
+        Command::ChangeKind(change) => kinds::change(rows, change),
+        Command::NoteKind(node, reported) => kinds::note(rows, *node, *reported),
         Command::SetSpan(districts) => span::set(rows, *districts),
         Command::TransferDisk { disk, to } => losses::transfer_disk(rows, *disk, *to),
     };

@@ -400,6 +400,18 @@ pub fn old_places(rows: &dyn Rows, volume: VolumeId) -> Result<Vec<MoveRow>, Row
     read::all(&OLD_PLACES, rows, &volume)
 }
 
+/// The disks that may hold shards of a volume: its slots, both ends of a move, and the places that were left. A place
+/// whose erasure is already ordered is not among them.
+pub fn disks_of(rows: &dyn Rows, volume: &VolumeRow) -> Result<BTreeSet<DiskId>, RowError> {
+    let mut disks: BTreeSet<_> = read::all(&LEFT, rows, &volume.id)?.iter().map(|place| place.disk).collect();
+    if narrow::of_volume(rows, volume.id)?.is_none_or(|row| row.stage != narrow::Stage::Released) {
+        disks.extend(volume.slots.iter().map(|slot| slot.disk));
+    }
+    let moves = of_volume(rows, volume.id)?.into_iter().chain(old_places(rows, volume.id)?);
+    disks.extend(moves.flat_map(|row| [row.from.disk, row.to.disk]));
+    Ok(disks)
+}
+
 /// Everything that has to come to its new place: slots on their way, then those that lack what an old place may still have.
 pub fn coming(rows: &dyn Rows) -> Result<Vec<MoveRow>, RowError> {
     let mut coming = under_way(rows)?;

@@ -7,7 +7,7 @@ use strongroom_types::{DiskId, Message, NodeId, Reason, Refusal, UnitId, limits,
 use crate::{
     DISKS_PER_NODE_MAX, NODES_MAX,
     command::{Event, NodeUpdate, Registration},
-    moves,
+    kinds, moves,
     outcome::{Outcome, Stop, done},
     read,
     row::{DISK_USE, DiskRow, DiskState, NODES, NodeRow, NodeState, Part, REMOVED_DISKS, Slot, UNREACHABLE},
@@ -139,6 +139,9 @@ pub(crate) fn set_voters(rows: &mut dyn Rows, voters: &[NodeId]) -> Outcome {
     for id in &wanted {
         let node = nodes.iter().find(|node| node.id == *id);
         let node = node.ok_or_else(|| Refusal::not_found(msg!("the-node", node = id)))?;
+        if !node.kind.serves() {
+            return Err(kinds::cannot_vote(*id).into());
+        }
         if node.state != NodeState::InService {
             let message = msg!("node-state-prevents-voting", node = id, state = Message::term(node.state));
             return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-choose-in-service-nodes")).into());
@@ -171,6 +174,7 @@ fn checked_row(registration: &Registration) -> Result<NodeRow, Refusal> {
         voter: false,
         cosigner_vkey: registration.cosigner_vkey.clone(),
         clock_vkey: registration.clock_vkey.clone(),
+        kind: registration.kind,
     };
     if node.id == NodeId(0) {
         return Err(Refusal::invalid(msg!("node-id-zero")));
@@ -184,7 +188,8 @@ fn checked_row(registration: &Registration) -> Result<NodeRow, Refusal> {
 /// Whether the stored node came from the same registration, wherever its life has led it since, short of removal.
 fn is_same_registration(stored: &NodeRow, asked: &NodeRow) -> bool {
     let ids = |node: &NodeRow| node.disks.iter().map(|disk| disk.id).collect::<Vec<_>>();
-    let lived = NodeRow { state: stored.state, voter: stored.voter, disks: stored.disks.clone(), ..asked.clone() };
+    let NodeRow { state, voter, kind, .. } = *stored;
+    let lived = NodeRow { state, voter, kind, disks: stored.disks.clone(), ..asked.clone() };
     stored.state != NodeState::Removed && *stored == lived && ids(stored) == ids(asked)
 }
 

@@ -19,6 +19,9 @@ use crate::{
 
 /// Names in a refusal's remedy, beyond which the rest is counted.
 const NAMED_NODES_MAX: usize = 8;
+/// A node with so many slots among the volumes that take chunks side by side waits until the others have as many. The
+/// mean is one, so an empty node still catches up.
+const CROWDED_SLOTS: usize = 2;
 
 /// Nodes and disks that the caller knows to take nothing now, whatever the rows say.
 #[derive(Clone, Copy, Debug, Default)]
@@ -192,12 +195,22 @@ struct DiskLoad {
     volumes: u64,
 }
 
+/// A node's load, in order of importance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct NodeLoad {
+    crowding: usize,
+    disk: DiskLoad,
+    busy_slots: usize,
+}
+
 /// The load of every disk that carries anything.
 #[derive(Debug, Default)]
 pub(crate) struct Load {
     disks: BTreeMap<DiskId, DiskLoad>,
     /// The free bytes of the disks that reported them.
     free: BTreeMap<DiskId, u64>,
+    /// See [`Self::count_nodes`].
+    busy_slots: BTreeMap<NodeId, usize>,
 }
 
 impl Load {
@@ -222,6 +235,15 @@ impl Load {
             let disk = self.disks.entry(slot.disk).or_default();
             disk.open += 1;
             disk.volumes += 1;
+        }
+    }
+
+    /// Counts each node's slots in the volumes that take chunks side by side. By the load of disks alone, a few nodes
+    /// with many empty disks would get all writes.
+    pub(crate) fn count_nodes(&mut self, busy: &[VolumeRow]) {
+        self.busy_slots.clear();
+        for slot in busy.iter().flat_map(|volume| &volume.slots) {
+            *self.busy_slots.entry(slot.node).or_default() += 1;
         }
     }
 
@@ -268,14 +290,16 @@ pub(crate) const fn on_disk(bytes: u64) -> u64 {
 
 /// The nodes of one district, least loaded first, each with its least loaded disk.
 struct DistrictQueue {
-    nodes: Vec<(DiskLoad, Slot)>,
+    nodes: Vec<(NodeLoad, Slot)>,
     taken: usize,
 }
 
 impl DistrictQueue {
     fn new(nodes: &[&NodeRow], avoid: Avoid<'_>, load: &Load) -> Self {
         let best_disk = |node: &&NodeRow| {
-            usable_disks(node, avoid).map(|disk| (load.of(disk.id), Slot { node: node.id, disk: disk.id })).min()
+            let busy_slots = load.busy_slots.get(&node.id).copied().unwrap_or(0);
+            let with = |disk| NodeLoad { crowding: busy_slots / CROWDED_SLOTS, disk: load.of(disk), busy_slots };
+            usable_disks(node, avoid).map(|disk| (with(disk.id), Slot { node: node.id, disk: disk.id })).min()
         };
         let mut nodes: Vec<_> = nodes.iter().filter_map(best_disk).collect();
         nodes.sort();
@@ -287,8 +311,8 @@ impl DistrictQueue {
     }
 
     /// The lesser is served first. The list of districts is in name order, which settles what is equal here.
-    fn rank(&self) -> (usize, DiskLoad) {
-        (self.taken, self.nodes[self.taken].0)
+    fn rank(&self) -> (usize, NodeLoad, usize) {
+        (self.taken, self.nodes[self.taken].0, self.nodes.iter().map(|(load, _)| load.busy_slots).sum())
     }
 
     fn take(&mut self) -> Slot {

@@ -26,6 +26,11 @@ pub fn nodes(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
     all(&NODES, rows, &())
 }
 
+/// The nodes that keep the catalogue and serve clients, by id. Removed ones are left out.
+pub fn catalogue_nodes(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
+    Ok(nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed && node.kind.serves()).collect())
+}
+
 /// The topology that plans are made for: a line for each node with its disks, for each class, and for the lost parts.
 /// Where nodes are reached and what they are called does not matter, nor does what they hold: that changes all the
 /// time.

@@ -8,7 +8,7 @@ use strongroom_types::{
     rows::{Key, Table},
 };
 
-use crate::{durability::DurabilityPolicy, name::ClassName};
+use crate::{durability::DurabilityPolicy, kinds::NodeKind, name::ClassName};
 
 /// Every node that was ever registered.
 pub(crate) const NODES: Table<NodeId, NodeRow> = Table::new(100, "nodes");
@@ -132,6 +132,10 @@ pub struct NodeRow {
     /// The verifier key of its compliance-clock readings, as a C2SP vkey line.
     #[n(10)]
     pub clock_vkey: String,
+    /// Whether it keeps the catalogue.
+    #[n(11)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub kind: NodeKind,
 }
 
 /// A class: what it promises and the widest scheme to keep it by.

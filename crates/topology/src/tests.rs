@@ -4,6 +4,7 @@ mod absurd;
 mod faults;
 mod golden;
 mod history;
+mod kinds;
 mod moves;
 mod orphans;
 mod rebalance;
@@ -55,6 +56,7 @@ fn registration(node: u64, place: usize, disks: u64) -> Registration {
         disks: (0..disks).map(|number| disk(node, number)).collect(),
         cosigner_vkey: format!("n{node}+01+cosigner"),
         clock_vkey: format!("n{node}+01+clock"),
+        kind: crate::NodeKind::Catalogue,
     }
 }
 

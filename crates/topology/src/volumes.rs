@@ -62,7 +62,12 @@ pub(crate) fn ensure(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, wh
     };
     if are_too_few(&fitting) {
         let mut load = Load::new(&read::all(&DISK_USE, rows, &())?, &read::open_volumes_of_all_classes(rows)?);
+        // Storage nodes exist only from rules version 6 on, so earlier logs place as they did.
+        let counts_nodes = nodes.iter().any(|node| !node.kind.serves());
         while are_too_few(&fitting) {
+            if counts_nodes {
+                load.count_nodes(&fitting);
+            }
             let near = span.map(|span| candidates.within(span, (&class, scheme), &fitting, &load));
             let slots = near.as_ref().unwrap_or(&candidates).choose(scheme, &load);
             let opened = open(rows, &class, scheme, slots)?;

@@ -12,11 +12,16 @@ use strongroom_types::rows::{RowError, Rows};
 use crate::row::{NodeRow, NodeState};
 use crate::{read, unreachable};
 
-/// The voters, and the other nodes that are not lost.
+/// The voters, and the other catalogue nodes that are not lost.
 pub fn candidates(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
+    let lost = lost(rows)?;
+    Ok(read::catalogue_nodes(rows)?.into_iter().filter(|node| node.voter || !lost.contains(&node.id)).collect())
+}
+
+/// The nodes that count as lost.
+pub(crate) fn lost(rows: &dyn Rows) -> Result<BTreeSet<NodeId>, RowError> {
     let away = unreachable::away(rows)?;
-    let is_lost = |node| away.iter().any(|row| row.lost && row.part.node == node && row.part.disk.is_none());
-    Ok(read::nodes(rows)?.into_iter().filter(|node| node.voter || !is_lost(node.id)).collect())
+    Ok(away.iter().filter(|row| row.lost && row.part.disk.is_none()).map(|row| row.part.node).collect())
 }
 
 /// So many voters, as far as there are nodes for it: those of now with others, or without some. Those that are `ready`, because they
@@ -70,6 +75,7 @@ mod tests {
                 disks: Vec::new(),
                 cosigner_vkey: format!("cosigner{id}"),
                 clock_vkey: format!("clock{id}"),
+                kind: crate::NodeKind::Catalogue,
             };
             apply(&mut rows, &Command::RegisterNode(registration)).expect("reads").expect("is taken");
         }

@@ -14,6 +14,10 @@ pub const PROGRESS_MS: i64 = 5 * 1000;
 pub const ORIGINAL_BYTES_MAX: u64 = 1 << 40;
 /// Largest original that may open, upload and seal in one call.
 pub const SMALL_ORIGINAL_BYTES_MAX: usize = 1 << 20;
+/// Most small originals in one call.
+pub const ORIGINALS_PER_CALL_MAX: usize = 64;
+/// Their most bytes together. They take the memory of one chunk.
+pub const ORIGINALS_BYTES_MAX: usize = CHUNK_BYTES;
 /// A chunk up to this length is not cut: each of its shards is the whole chunk, on 1+m nodes.
 pub const WHOLE_CHUNK_BYTES_MAX: usize = 16 << 10;
 /// Footage bytes in one message of a stream.

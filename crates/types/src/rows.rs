@@ -216,7 +216,8 @@ pub fn prefix_end(prefix: &[u8]) -> Option<Vec<u8>> {
 /// Changes over a base that stays as it is until they are taken: how one command is applied whole or not at all.
 pub struct Overlay<'a> {
     base: &'a dyn Rows,
-    changes: BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
+    /// By table first, so that a read need not copy its key. A rule reads through three overlays.
+    changes: BTreeMap<TableId, BTreeMap<Vec<u8>, Option<Vec<u8>>>>,
 }
 
 impl<'a> Overlay<'a> {
@@ -229,32 +230,36 @@ impl<'a> Overlay<'a> {
     /// The changes in order of table and key; none means removed.
     #[must_use]
     pub fn into_changes(self) -> BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>> {
-        self.changes
+        let tables = self.changes.into_iter();
+        tables.flat_map(|(table, rows)| rows.into_iter().map(move |(key, value)| ((table, key), value))).collect()
     }
 }
 
 impl Rows for Overlay<'_> {
     fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
-        match self.changes.get(&(table, key.to_vec())) {
+        match self.changes.get(&table).and_then(|rows| rows.get(key)) {
             Some(change) => Ok(change.clone()),
             None => self.base.read(table, key),
         }
     }
 
     fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
+        let Some(rows) = self.changes.get(&table) else { return self.base.scan(table, from, to, limit) };
         let inside = |key: &[u8]| match to {
             Bound::Included(end) => key <= end,
             Bound::Excluded(end) => key < end,
             Bound::Unbounded => true,
         };
-        let mut changed = self
-            .changes
-            .range((table, from.to_vec())..)
-            .take_while(|((other, key), _)| *other == table && inside(key))
-            .map(|((_, key), value)| (key.clone(), value.clone()))
-            .collect::<BTreeMap<_, _>>();
         // Each removed row can cost the base one of its places, so as many more are asked for.
-        let removed = changed.values().filter(|value| value.is_none()).count();
+        let (mut changed, mut removed) = (BTreeMap::new(), 0);
+        for (key, value) in rows.range::<[u8], _>((Bound::Included(from), Bound::Unbounded)) {
+            // Behind `limit` written rows, nothing can be in the answer.
+            if !inside(key) || changed.len() - removed == limit {
+                break;
+            }
+            removed += usize::from(value.is_none());
+            changed.insert(key.clone(), value.clone());
+        }
         for (key, value) in self.base.scan(table, from, to, limit.saturating_add(removed))? {
             changed.entry(key).or_insert(Some(value));
         }
@@ -262,11 +267,11 @@ impl Rows for Overlay<'_> {
     }
 
     fn write(&mut self, table: TableId, key: &[u8], value: Vec<u8>) {
-        self.changes.insert((table, key.to_vec()), Some(value));
+        self.changes.entry(table).or_default().insert(key.to_vec(), Some(value));
     }
 
     fn remove(&mut self, table: TableId, key: &[u8]) {
-        self.changes.insert((table, key.to_vec()), None);
+        self.changes.entry(table).or_default().insert(key.to_vec(), None);
     }
 }
 

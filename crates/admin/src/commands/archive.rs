@@ -1,8 +1,10 @@
 //! `strongroom archive`: off-site archives are proposed, approved, watched and read back.
 
 mod drill;
+pub(super) mod kit;
 pub(super) mod restore;
 mod states;
+pub(super) mod survivors;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -65,6 +67,7 @@ pub(crate) enum Archive {
         reason: String,
     },
     Restore(Box<restore::Restore>),
+    Load(Box<survivors::Load>),
 }
 
 /// Where an archive is.
@@ -136,6 +139,7 @@ impl Archive {
                 show::noted(globals.output(), &fields.json(), fields, [msg!("archive-discard-signed")])
             }
             Self::Restore(restore) => restore.run(globals).await,
+            Self::Load(load) => load.run(globals).await,
         }
     }
 }

@@ -5,6 +5,7 @@ mod arguments;
 pub(super) mod create;
 mod deploy;
 mod keys;
+mod kinds;
 mod line;
 mod machines;
 mod maintenance;
@@ -14,6 +15,7 @@ mod plans;
 mod quota;
 mod restore;
 mod risks;
+mod rules;
 mod size;
 mod span;
 mod transfer;
@@ -38,6 +40,7 @@ use strongroom_proto::{request, typed};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
+use strongroom_topology::NodeKind;
 use strongroom_types::{DiskId, Joint, Message, NodeId, RecordSeq, limits, msg, time::DAY_MS};
 
 use admission::Admission;
@@ -52,6 +55,10 @@ pub(crate) enum Cluster {
     Create(Box<create::Create>),
     Deploy(deploy::Deploy),
     Upgrade(deploy::upgrade::Upgrade),
+    Rules {
+        #[command(subcommand)]
+        step: Option<rules::Rules>,
+    },
     Admit {
         request: PathBuf,
         #[arg(long, value_name = "NODE")]
@@ -102,6 +109,7 @@ pub(crate) enum Cluster {
         #[command(subcommand)]
         step: Option<orphans::Orphans>,
     },
+    SetKind(kinds::SetKind),
     TransferDisk(transfer::TransferDisk),
     #[command(flatten)]
     Machine(Machine),
@@ -154,11 +162,13 @@ impl Cluster {
             Self::Create(create) => create.run(globals),
             Self::Deploy(deploy) => Box::pin(deploy.run(globals)).await,
             Self::Upgrade(upgrade) => Box::pin(upgrade.run(globals)).await,
+            Self::Rules { step } => Box::pin(rules::run(globals, &ops()?, step)).await,
             Self::Keys(keys) => keys.run(globals).await,
             Self::Witness(witness) => witness.run(globals).await,
             Self::TimeAuthority(authority) => authority.run(globals).await,
-            Self::Restore(restore) => restore.run(globals),
+            Self::Restore(restore) => Box::pin(restore.run(globals)).await,
             Self::Orphans { step } => orphans::run(globals, step).await,
+            Self::SetKind(order) => order.run(globals, &ops()?).await,
             Self::TransferDisk(transfer) => transfer.run(globals).await,
             Self::Admit { request, keys_of } => admission::propose(globals, &ops()?, &request, keys_of).await,
             Self::Admission(admission) => admission.run(globals).await,
@@ -314,6 +324,7 @@ async fn show_status(output: Output, client: &Client) -> Result<(), Failure> {
         if status.reencoding.is_some_and(|reencoding| reencoding.waits) {
             page.print(msg!("reencoding-waits"));
         }
+        rules::show(page, &status);
         show_nodes(page, &status.nodes);
         at_rest(&status.nodes).for_each(|remark| page.print(remark));
         page.sublist(&status.lines, &line::columns());
@@ -350,7 +361,7 @@ fn at_rest(nodes: &[NodeStatus]) -> impl Iterator<Item = Message> {
         let names: Vec<_> = nodes.iter().filter(|node| is_so(node)).map(|node| &node.name).collect();
         (!names.is_empty()).then(|| Joint::Comma.of(names))
     };
-    let plain = those(|node| node.metadata_encrypted == Some(false));
+    let plain = those(|node| node.kind != NodeKind::Storage.name() && node.metadata_encrypted == Some(false));
     let wrapped = those(|node| node.key_place.starts_with("device"));
     let in_files = those(|node| node.key_place == "file").filter(|_| wrapped.is_some());
     let remarks = [
@@ -368,7 +379,8 @@ fn show_nodes(page: &mut Page, nodes: &[NodeStatus]) {
         nodes,
         &columns![it: NodeStatus;
             node: it.name, district, state: cell::code("state", &it.state),
-            raft_role: cell::code("raft_role", &it.raft_role), applied: it.applied_index, bad_shards,
+            raft_role: cell::code("raft_role", it.role()),
+            applied: it.keeps_catalogue().then_some(it.applied_index), bad_shards,
             disks: disks(lang, it), address,
         ],
     );
@@ -378,6 +390,10 @@ fn show_nodes(page: &mut Page, nodes: &[NodeStatus]) {
             node: it.name, clock_offset: it.clock_offset_ms.map_or_else(unknown, rounded),
             does_not_reach: if it.view_known { cell::list(&it.unreached_nodes, cell::text) } else { unknown() },
         ],
+    );
+    page.sublist(
+        nodes.iter().filter(|node| !node.keeps_catalogue()),
+        &columns![it: NodeStatus; storage_node: it.name, steward],
     );
     // A build from a source archive does not know its commit.
     page.sublist(

@@ -21,6 +21,7 @@ use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
+use strongroom_topology::NodeKind;
 use strongroom_types::{ErasureScheme, msg};
 
 use crate::passphrase::Passphrase;
@@ -55,6 +56,8 @@ pub(crate) enum Dev {
         district: Option<String>,
         #[arg(long)]
         can_vote: bool,
+        #[arg(long, conflicts_with = "can_vote")]
+        storage: bool,
     },
     Down {
         #[command(flatten)]
@@ -82,6 +85,8 @@ pub(crate) struct Which {
 pub(crate) struct Shape {
     #[arg(long, default_value_t = 6, value_name = "COUNT")]
     nodes: u64,
+    #[arg(long, default_value_t = 0, value_name = "COUNT")]
+    storage_nodes: usize,
     #[arg(long, default_value_t = 3, value_name = "COUNT")]
     districts: u64,
     #[arg(long, default_value = "4+2", value_name = "K+M")]
@@ -112,8 +117,9 @@ impl Dev {
             Self::Stop(which) => end(&which, Signal::Terminate, STOP_TIMEOUT, output).await,
             Self::Kill(which) => end(&which, Signal::Kill, KILL_TIMEOUT, output).await,
             Self::Start(which) => start_again(&which, output).await,
-            Self::AddNode { at, district, can_vote } => {
-                add_node(&at.dir, node::NewNode { district, can_vote }, output).await
+            Self::AddNode { at, district, can_vote, storage } => {
+                let kind = if storage { NodeKind::Storage } else { NodeKind::Catalogue };
+                add_node(&at.dir, node::NewNode { district, can_vote, kind }, output).await
             }
             Self::Down { at, delete } => down(&at.dir, delete, output).await,
         }
@@ -127,7 +133,7 @@ async fn up(dir: &Path, shape: &Shape, output: Output) -> Result<DevFolder, Fail
         cluster
     } else {
         let plan = Plan::new(shape.nodes, shape.districts, shape.scheme, profiles(&shape.profiles)?)?;
-        create::create(dir, &plan, &clock::system()?)?
+        create::create(dir, &plan.with_storage_nodes(shape.storage_nodes), &clock::system()?)?
     };
     bring_up(&cluster, &output).await?;
     Ok(cluster)
@@ -263,7 +269,7 @@ impl<'a> Seen<'a> {
     fn of(folder: NodeFolder<'a>, status: Option<&ShowStatusResponse>) -> Self {
         let seen = status.and_then(|status| status.nodes.iter().find(|seen| seen.name == folder.node.name));
         let state = seen.map(|seen| cell::code("state", &seen.state));
-        let raft_role = seen.map(|seen| cell::code("raft_role", &seen.raft_role));
+        let raft_role = seen.map(|seen| cell::code("raft_role", seen.role()));
         Self { pid: process::running(&folder), folder, state, raft_role }
     }
 

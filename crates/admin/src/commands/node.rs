@@ -12,7 +12,7 @@ use clap::{Args, Subcommand};
 use strongroom_bootstrap::admission::Sealed as _;
 use strongroom_bootstrap::clock;
 use strongroom_bootstrap::home::{
-    HOME, Home, Place, make_folder, of_node, put_away, read_genesis, read_request, write_over,
+    HOME, Home, Place, make_folder, of_node, put_away, read_own_genesis, read_request, write_over,
 };
 use strongroom_bootstrap::letter::Letter;
 use strongroom_bootstrap::restore::RestoreFile;
@@ -103,6 +103,8 @@ pub(crate) enum Node {
         order: PathBuf,
         #[arg(long)]
         set_aside: bool,
+        #[arg(long, value_name = "FILE")]
+        genesis: Option<PathBuf>,
         #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
@@ -146,6 +148,8 @@ pub(crate) struct Init {
     names: Vec<String>,
     #[arg(long = "disk", value_name = "DIR")]
     disks: Vec<PathBuf>,
+    #[arg(long)]
+    storage: bool,
     #[arg(long, value_name = "IP")]
     listen: Option<IpAddr>,
     #[arg(long, value_name = "DIR", default_value = HOME)]
@@ -177,7 +181,9 @@ impl Node {
                 backups::load(globals, &path, &key_encryption_key, &Home::at(home))
             }
             Self::Survey { to, home } => survey(globals, &to, &Home::at(home)),
-            Self::Restore { order, set_aside, home } => restore(globals, &order, &Home::at(home), set_aside),
+            Self::Restore { order, set_aside, genesis, home } => {
+                restore(globals, &order, &Home::at(home), set_aside, genesis.as_deref())
+            }
             Self::Migrate(migrate) => migrate.run(globals.output()),
             Self::Run { config, log_json } => run(&config, if log_json { LogFormat::Json } else { LogFormat::Text }),
             Self::CheckConfig { file } => check(globals, &file),
@@ -201,6 +207,7 @@ impl Init {
             .map_err(|failure| failure.hint(msg!("hint-init-as-service-user")))?;
         let (file, fingerprint) = (home.request_file(), request.fingerprint());
         let place = fields![request; address: request.client_address, district, disks: request.disks.len()];
+        let place = place.and(show::kind(&request));
         let json = fields![request: file, fingerprint].and(place.clone()).json();
         show::with_steps(
             output,
@@ -233,6 +240,7 @@ impl Init {
             client_address: advertised(self.port),
             peer_address: advertised(self.port + 1),
             names: self.names.clone(),
+            storage: self.storage,
             listen: RawListen {
                 client: listen(here, self.port),
                 peer: listen(here, self.port + 1),
@@ -318,9 +326,15 @@ fn release_disks(config: &Config, plan: &RestorePlan, standing: Standing, set_as
     Ok(())
 }
 
-fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Result<(), Failure> {
+fn restore(
+    globals: &Globals,
+    path: &Path,
+    home: &Home,
+    set_aside: bool,
+    whole_genesis: Option<&Path>,
+) -> Result<(), Failure> {
     let config = home.load()?;
-    let genesis = read_genesis(&config.genesis)?;
+    let genesis = read_own_genesis(&config.genesis)?;
     let file = RestoreFile::read(path)?;
     let (plan, node) = (&file.order.plan, config.node);
     if file.cluster != genesis.create.cluster.cluster {
@@ -342,6 +356,7 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
         standing => standing.map_err(of_node)?,
     };
     let votes = plan.voters.contains(&node);
+    let is_storage = strongroom_node::is_storage_node(&config).map_err(of_node)?;
     let mut from_backup = offline::has_newer_backup(&config).map_err(of_node)?;
     let keep_order = || {
         config.restore_order.parent().map_or(Ok(()), make_folder)?;
@@ -356,6 +371,12 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
         }
         Standing::Ahead if !set_aside => {
             return Err(Failure::failed(msg!("restore-node-holds-more", node)).hint(msg!("hint-replan-or-set-aside")));
+        }
+        Standing::Empty | Standing::Ahead | Standing::Behind { .. } if is_storage && !votes => {
+            release_disks(&config, plan, standing, set_aside)?;
+            keep_order()?;
+            from_backup = false;
+            msg!("restore-node-follows-voters")
         }
         Standing::Empty | Standing::Ahead | Standing::Behind { voted: true } if !votes => {
             release_disks(&config, plan, standing, set_aside)?;
@@ -375,6 +396,9 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
                 refuse_old(&file.order)?;
             }
             release_disks(&config, plan, standing, set_aside)?;
+            if is_storage {
+                offline::take_catalogue(&config, whole_genesis.unwrap_or(&config.genesis)).map_err(of_node)?;
+            }
             if let Some(kek) = file.key_of(node, &home.receiver_key()?)? {
                 home.keep_secrets(kek.expose(), &log_seed(&kek, plan.key.as_str()))?;
             }

@@ -15,14 +15,22 @@ use std::{
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use strongroom_types::{Clock, Message, Reason, Refusal, UnixMillis, msg};
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::{LISTED_MAX, Object, SILENCE_MAX, Source, Target, Upload, lacks, too_many, trouble};
+use super::{
+    LISTED_MAX, Object, SILENCE_MAX, Source, Target, Upload, lacks,
+    silence::{Progress, Watch, unless_silent},
+    too_many, trouble,
+};
 
 /// A hung share blocks its threads, and must not use up those that the node's own disks need.
 const THREADS_MAX: usize = 8;
 /// Written bytes are synced this often, so that no single call waits for a gigabyte.
 const UNSYNCED_BYTES_MAX: u64 = 64 << 20;
+/// A read shows progress after this many bytes: every second at 1 Mbit/s.
+const PIECE_BYTES: usize = 128 << 10;
+/// How often a call that waits for a thread looks whether the others move.
+const QUEUE_POLL: Duration = Duration::from_secs(1);
 /// `EIO`, and what file systems answer for a failed checksum: `EBADMSG` and `EUCLEAN`.
 const BAD_MEDIUM: [i32; 3] = [5, 74, 117];
 /// FAT keeps times in steps of two seconds.
@@ -33,6 +41,8 @@ pub(super) struct Folder {
     root: PathBuf,
     clock: Arc<dyn Clock>,
     threads: Arc<Semaphore>,
+    /// Follows the calls that have a thread.
+    watch: Watch,
 }
 
 struct Writing {
@@ -51,7 +61,7 @@ struct Draft {
 
 impl Folder {
     pub(super) fn new(root: PathBuf, clock: Arc<dyn Clock>) -> Self {
-        Self { root, clock, threads: Arc::new(Semaphore::new(THREADS_MAX)) }
+        Self { root, clock, threads: Arc::new(Semaphore::new(THREADS_MAX)), watch: Watch::default() }
     }
 
     /// Does blocking work on the path of a name.
@@ -60,12 +70,35 @@ impl Folder {
         name: &str,
         work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
     ) -> Result<T, Refusal> {
+        self.with_progress(name, |path, _| work(path)).await
+    }
+
+    /// Waits for a thread. A queue behind reads that move is no standstill.
+    async fn thread(&self) -> io::Result<OwnedSemaphorePermit> {
+        let mut turn = std::pin::pin!(Arc::clone(&self.threads).acquire_owned());
+        loop {
+            let before = self.watch.moved_at();
+            match tokio::time::timeout(QUEUE_POLL, &mut turn).await {
+                Ok(thread) => return thread.map_err(io::Error::other),
+                Err(_) if self.watch.moved_at() != before => Progress::current().note(),
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// As [`Self::at`], for work that puts off the timeouts around it while it moves.
+    async fn with_progress<T: Send + 'static>(
+        &self,
+        name: &str,
+        work: impl FnOnce(&Path, &Progress) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, Refusal> {
         let path = self.root.join(name);
-        let done = tokio::time::timeout(SILENCE_MAX, async {
-            let thread = Arc::clone(&self.threads).acquire_owned().await.map_err(io::Error::other)?;
-            tokio::task::spawn_blocking(move || (work(&path), drop(thread)).0).await?
+        let done = unless_silent(SILENCE_MAX, async {
+            let thread = self.thread().await?;
+            let progress = self.watch.follow(async { Progress::current() }).await;
+            tokio::task::spawn_blocking(move || (work(&path, &progress), drop(thread)).0).await?
         });
-        done.await.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())).map_err(|error| match error.kind() {
+        done.await.unwrap_or_else(|| Err(ErrorKind::TimedOut.into())).map_err(|error| match error.kind() {
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
                 trouble(msg!("archive-full"), msg!("hint-archive-make-room"))
             }
@@ -109,9 +142,9 @@ impl Source for Folder {
     }
 
     async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal> {
-        let reading = self.at(&object.name, move |path| {
+        let reading = self.with_progress(&object.name, move |path, progress| {
             let mut bytes = BytesMut::zeroed(size_bytes);
-            let read = File::open(path).and_then(|file| file.read_exact_at(&mut bytes, offset_bytes));
+            let read = File::open(path).and_then(|file| read_in_pieces(&file, &mut bytes, offset_bytes, progress));
             Ok(unless_missing(read)?.map(|()| bytes))
         });
         let read = reading.await?;
@@ -229,6 +262,14 @@ impl Drop for Draft {
     }
 }
 
+fn read_in_pieces(file: &impl FileExt, bytes: &mut [u8], offset_bytes: u64, progress: &Progress) -> io::Result<()> {
+    for (piece, offset_bytes) in bytes.chunks_mut(PIECE_BYTES).zip((offset_bytes..).step_by(PIECE_BYTES)) {
+        file.read_exact_at(piece, offset_bytes)?;
+        progress.note();
+    }
+    Ok(())
+}
+
 fn lock(file: &File, until: UnixMillis) -> io::Result<()> {
     if lock_of(&file.metadata()?) < until {
         file.set_modified(UNIX_EPOCH + Duration::from_millis(until.plus_ms(TIME_STEP_MS).0.unsigned_abs()))?;
@@ -248,5 +289,43 @@ fn unless_missing<T>(outcome: io::Result<T>) -> io::Result<Option<T>> {
     match outcome {
         Err(error) if [ErrorKind::NotFound, ErrorKind::UnexpectedEof].contains(&error.kind()) => Ok(None),
         other => other.map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A share that takes this many microseconds of the paused clock for each byte.
+    struct Slow(u64);
+
+    impl FileExt for Slow {
+        fn read_at(&self, bytes: &mut [u8], _: u64) -> io::Result<usize> {
+            let taken = Duration::from_micros(self.0 * bytes.len() as u64);
+            let runtime = tokio::runtime::Handle::current();
+            // As a task, so that the timeouts run before the read returns.
+            runtime.block_on(runtime.spawn(async move {
+                tokio::time::advance(taken).await;
+                tokio::task::yield_now().await;
+            }))?;
+            Ok(bytes.len())
+        }
+
+        fn write_at(&self, _: &[u8], _: u64) -> io::Result<usize> {
+            Err(ErrorKind::ReadOnlyFilesystem.into())
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_chunk_from_a_slow_share_times_out_only_when_it_stands_still() {
+        // 0.5 Mbit/s takes 67 seconds for the chunk.
+        for (byte_us, arrives) in [(16, true), (16_000, false)] {
+            let reading = async {
+                let progress = Progress::current();
+                let read = move || read_in_pieces(&Slow(byte_us), &mut vec![0; 4 << 20], 0, &progress);
+                tokio::task::spawn_blocking(read).await.unwrap().unwrap();
+            };
+            assert_eq!(unless_silent(Duration::from_secs(30), reading).await.is_some(), arrives);
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! Timeouts that count from the last byte which moved, so that a slow line to a bucket is no fault.
+//! Timeouts that count from the last byte which moved, so that a slow line to an archive is no fault.
 
 use std::{
     sync::{Arc, Mutex, PoisonError},

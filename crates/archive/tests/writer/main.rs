@@ -4,12 +4,19 @@
 #[path = "../../../engine/tests/ingest_and_read/cluster.rs"]
 #[allow(dead_code, reason = "the engine's tests use the rest")]
 mod cluster;
+mod formats;
 mod memory;
 #[path = "../../../engine/tests/people/mod.rs"]
 #[allow(dead_code, reason = "the engine's tests use the rest")]
 mod people;
+mod read_back;
 
-use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    io,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use async_trait::async_trait;
 use cluster::{Cluster, client};
@@ -39,15 +46,16 @@ fn key() -> BackupKey {
     BackupKey::of(&KeyEncryptionKey::from_bytes([1; 32]))
 }
 
-struct InMemory(Arc<MemoryCatalog>);
+/// With the number of tables that never change.
+struct InMemory(Arc<MemoryCatalog>, u32);
 
-/// One table that all states share, and one that changes with the ledger. Each holds its own name.
-struct TwoTables(BackupKey, u64);
+/// Tables that all states share, and one that changes with the ledger. Each holds its own name.
+struct SomeTables(BackupKey, u64, u32);
 
 #[async_trait]
 impl Voter for InMemory {
     async fn tables(&self, records: u64) -> Result<Arc<dyn Tables>, Refusal> {
-        Ok(Arc::new(TwoTables(key(), records)))
+        Ok(Arc::new(SomeTables(key(), records, self.1)))
     }
     async fn compact(&self) -> bool {
         true
@@ -60,7 +68,7 @@ impl Voter for InMemory {
     }
 }
 
-impl Tables for TwoTables {
+impl Tables for SomeTables {
     fn key(&self) -> &BackupKey {
         &self.0
     }
@@ -68,7 +76,8 @@ impl Tables for TwoTables {
         Vec::new()
     }
     fn names(&self) -> Vec<[u8; 32]> {
-        vec![[0; 32], blake3::hash(&self.1.to_be_bytes()).into()]
+        let shared = (0..self.2).map(|number| number.to_be_bytes().repeat(8).try_into().unwrap());
+        shared.chain([blake3::hash(&self.1.to_be_bytes()).into()]).collect()
     }
     fn send(&self, name: [u8; 32], send: &mut dyn FnMut(Vec<u8>) -> io::Result<()>) -> io::Result<()> {
         send(name.to_vec())
@@ -80,15 +89,30 @@ struct World {
     target: Memory,
     item: ItemId,
     jobs: JoinSet<()>,
+    shared_tables: u32,
+    /// The nodes that answer. Only the first votes.
+    nodes: Arc<Mutex<Vec<u64>>>,
 }
 
 impl World {
     /// With one archived item.
     async fn new(every_ms: i64, fault: Option<Fault>) -> Self {
+        Self::under(strongroom_machine::rules::NEWEST, every_ms, fault).await
+    }
+
+    async fn under(rules: u32, every_ms: i64, fault: Option<Fault>) -> Self {
         let cluster = Cluster::new().await;
+        cluster.catalog.set_rules(rules);
         let (item, ..) = cluster.ingest(&cluster.engine(), b"footage").await.unwrap();
         cluster.engine().receipt(item, strongroom_types::RecordSeq(0)).await.unwrap();
-        let mut world = Self { target: Memory::new(cluster.clock.clone(), fault), cluster, item, jobs: JoinSet::new() };
+        let mut world = Self {
+            target: Memory::new(cluster.clock.clone(), fault),
+            cluster,
+            item,
+            jobs: JoinSet::new(),
+            shared_tables: 1,
+            nodes: Arc::new(Mutex::new(vec![1])),
+        };
         let settings =
             ArchiveSettings { place: "/memory".to_owned(), key_lock_ms: 8 * every_ms, every_ms, ..Default::default() };
         world
@@ -107,18 +131,23 @@ impl World {
     }
 
     fn restart(&mut self) {
-        let (cluster, target) = (&self.cluster, Arc::new(self.target.clone()) as Arc<dyn Target>);
         self.jobs.abort_all();
+        self.start(1);
+    }
+
+    fn start(&mut self, node: u64) {
+        let (cluster, target) = (&self.cluster, Arc::new(self.target.seen_by(node)) as Arc<dyn Target>);
+        let (nodes, member) = (Arc::clone(&self.nodes), |node: &u64| Member { node: NodeId(*node), votes: *node == 1 });
         self.jobs.spawn(strongroom_archive::run(Host {
-            node: NodeId(1),
+            node: NodeId(node),
             genesis: cluster.genesis.clone(),
             client_ca: String::new(),
             engine: cluster.engine(),
             catalog: cluster.catalog.clone(),
-            voter: Box::new(InMemory(Arc::clone(&cluster.catalog))),
+            voter: Box::new(InMemory(Arc::clone(&cluster.catalog), self.shared_tables)),
             open: Box::new(move |_| Box::pin(std::future::ready(Ok(Arc::clone(&target))))),
             system: cluster.system.clone(),
-            members: Box::new(|| vec![Member { node: NodeId(1), votes: true }]),
+            members: Box::new(move || nodes.lock().unwrap().iter().map(member).collect()),
         }));
     }
 
@@ -176,6 +205,30 @@ impl World {
         self.by(Role::Ops, VerifyArchive { name: "nas".to_owned() }).await;
         self.until("the read-back", |row| row.verification.unwrap().finished_at.is_some()).await;
         self.row().verification.map(|found| [found.damaged, found.unread]).unwrap()
+    }
+
+    /// Lets time pass without holding the rows against the target, which may be large or damaged.
+    async fn quietly_until(&self, what: &str, is_so: impl Fn(&ArchiveRow) -> bool) {
+        for _ in 0..600 {
+            if is_so(&self.row()) {
+                return;
+            }
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            self.cluster.clock.advance(1000);
+        }
+        panic!("{what} never came: {:#?}", self.row());
+    }
+
+    /// Archives further items.
+    async fn archive(&self, count: u64) {
+        let (engine, before) = (self.cluster.engine(), self.row().archived());
+        for number in before..before + count {
+            let (item, ..) = self.cluster.ingest(&engine, &number.to_be_bytes()).await.unwrap();
+            let seq = strongroom_custody::item::sealed(&self.cluster.catalog.state(), item).unwrap().seq;
+            engine.receipt(item, seq).await.unwrap();
+        }
+        self.by(Role::Ops, AdvanceClock { by_ms: 3600 * 1000, reason: "r".to_owned() }).await;
+        self.quietly_until("the copies", |row| row.archived() == before + count).await;
     }
 
     async fn restrict(&self) {

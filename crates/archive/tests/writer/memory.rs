@@ -27,12 +27,15 @@ pub(crate) struct State {
     pub(crate) objects: Objects,
     pub(crate) calls: BTreeMap<(&'static str, &'static str), usize>,
     pub(crate) fault: Option<Fault>,
+    /// Each read of a pack, with its node.
+    pub(crate) pack_reads: Vec<(u64, String)>,
 }
 
 #[derive(Clone)]
 pub(crate) struct Memory {
     state: Arc<Mutex<State>>,
     clock: Arc<dyn Clock>,
+    node: u64,
 }
 
 struct Writing(Memory, String, Vec<u8>, UnixMillis);
@@ -43,7 +46,11 @@ fn object(name: &str) -> Object {
 
 impl Memory {
     pub(crate) fn new(clock: Arc<dyn Clock>, fault: Option<Fault>) -> Self {
-        Self { state: Arc::new(Mutex::new(State { fault, ..State::default() })), clock }
+        Self { state: Arc::new(Mutex::new(State { fault, ..State::default() })), clock, node: 0 }
+    }
+
+    pub(crate) fn seen_by(&self, node: u64) -> Self {
+        Self { node, ..self.clone() }
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
@@ -84,6 +91,7 @@ impl Source for Memory {
     }
 
     async fn read(&self, Object { name, .. }: &Object, offset: u64, size: usize) -> Result<Option<BytesMut>, Refusal> {
+        self.state().pack_reads.extend(name.starts_with("packs/").then(|| (self.node, name.clone())));
         self.call("read", name, |objects| {
             Some(objects.get(name)?.0.get(usize::try_from(offset).unwrap()..)?.get(..size)?.into())
         })

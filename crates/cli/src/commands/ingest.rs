@@ -16,8 +16,8 @@ use futures::StreamExt as _;
 use indicatif::ProgressBar;
 use strongroom_card::{self as card, Found, FoundFile};
 use strongroom_client::{
-    Client, ClientSettings, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace,
-    VerifyReceipt,
+    Batches, Client, ClientSettings, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original,
+    ReceiptPlace, VerifyReceipt,
 };
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_files::file_name;
@@ -35,8 +35,6 @@ use summary::Outcome;
 
 pub(crate) use options::Ingest;
 
-/// Originals on their way at once. Photos mostly wait for the cluster; films share what the card and the link give.
-const AT_ONCE: usize = 8;
 /// Where no bar can be drawn, it is said this often how far it is.
 const TELL_PERIOD: Duration = Duration::from_secs(10);
 /// While the cluster is waited for, that is said this often.
@@ -47,6 +45,7 @@ struct Run<'a> {
     asked: &'a Ingest,
     client: Client,
     options: IngestOptions,
+    batches: Arc<Batches>,
     verify: &'a VerifyReceipt,
     bar: ProgressBar,
     output: Output,
@@ -70,7 +69,9 @@ impl Ingest {
         let found = card::look(&self.paths, proofs);
         summary::skipped(output, &found.skipped);
         let usual = IngestOptions::new(Arc::new(self.state.station()?));
+        let batches = Batches::new();
         let options = IngestOptions {
+            batches: Some(Arc::clone(&batches)),
             receipt: self.receipts.clone().map_or(ReceiptPlace::Beside, ReceiptPlace::In),
             reread: self.reread,
             sha256: self.announce_sha256,
@@ -86,7 +87,17 @@ impl Ingest {
         let bar = output.bar(&summary::title(output, &found.files), found.size_bytes);
         let waiting_told_at = Mutex::default();
         let waited_in_vain = AtomicBool::new(false);
-        let run = Run { asked: &self, client, options, verify: &verify, bar, output, waiting_told_at, waited_in_vain };
+        let run = Run {
+            asked: &self,
+            client,
+            options,
+            batches,
+            verify: &verify,
+            bar,
+            output,
+            waiting_told_at,
+            waited_in_vain,
+        };
         let outcomes = run.all(found, output).await;
         summary::outcomes(output, &self, &outcomes)?;
         summary::failure(outcomes)
@@ -152,7 +163,7 @@ impl Run<'_> {
             let items = &by_stem(outcomes.iter().map(|(_, outcome)| outcome));
             let mut ended = futures::stream::iter(files)
                 .map(|(position, file)| async move { (position, Box::pin(self.one(&file, items)).await, file.path) })
-                .buffer_unordered(AT_ONCE);
+                .buffer_unordered(Batches::AT_ONCE_MAX);
             loop {
                 tokio::select! {
                     next = ended.next() => {
@@ -174,12 +185,13 @@ impl Run<'_> {
     }
 
     async fn one(&self, found: &FoundFile, earlier: &Stems) -> Result<IngestedItem, Failure> {
+        let total = std::fs::metadata(&found.path).map_err(Failure::file("read", &found.path))?.len();
+        let _room = self.batches.room(total).await;
         if self.waited_in_vain.load(Ordering::Relaxed) {
             return Err(Failure::failed(msg!("ingest-skipped-after-timeout")));
         }
         let companion_of = if found.is_companion { recording_of(&found.path, earlier)? } else { None };
         let (file, original) = (found.path.as_path(), self.asked.original(found, companion_of).await?);
-        let total = std::fs::metadata(file).map_err(Failure::file("read", file))?.len();
         let mut seen = 0;
         let mut see = |through: u64| {
             self.bar.inc(through.saturating_sub(seen));

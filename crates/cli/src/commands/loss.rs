@@ -121,9 +121,16 @@ async fn write_off(
     }
     if named.is_empty()
         && !archived_too
-        && let count @ 1.. = losses.extract_if(.., |loss| !loss.archived_in.is_empty()).count()
+        && losses.iter().any(|loss| !loss.archived_in.is_empty() || !loss.damaged_in.is_empty())
     {
-        let told = Failure::failed(msg!("write-off-leaves-archived", count)).hint(msg!("hint-write-off-archived"));
+        let whole = losses.extract_if(.., |loss| !loss.archived_in.is_empty()).count();
+        let damaged = losses.extract_if(.., |loss| !loss.damaged_in.is_empty()).count();
+        let causes = [
+            (whole > 0).then(|| msg!("write-off-leaves-archived", count = whole)),
+            (damaged > 0).then(|| msg!("write-off-leaves-damaged", count = damaged)),
+        ];
+        let told = Failure::failed(strongroom_types::Joint::Semicolon.of(causes.into_iter().flatten()))
+            .hint(msg!("hint-write-off-archived"));
         if losses.is_empty() {
             return Err(told);
         }

@@ -222,6 +222,12 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
         cluster: verdict.cluster,
     ];
     page.fields(disposed.and(outside(&verdict.archives, &verdict.holders)).and(proof));
+    if verdict.placed_only {
+        page.print(msg!("verify-placed-disks-only"));
+    }
+    if let Some(batch) = verdict.attested_in {
+        page.print(msg!("verify-attested-in-other-batch", batch));
+    }
     print_steps(page, &verdict.steps);
 }
 
@@ -255,6 +261,9 @@ fn removal_facts(page: &mut Page, output: Output, verdict: &RemovalVerdict) {
         copies: execution.copies, checkpoint: verdict.checkpoint.head().size, cluster: execution.parts.cluster,
     ];
     page.fields(removed.and(outside(&verdict.archives, &verdict.holders)).and(proof));
+    if execution.parts.placed_only {
+        page.print(msg!("verify-placed-disks-only"));
+    }
     for (item, _, sha256, _) in &execution.items {
         page.line(format!("  {item} sha256 {sha256}"));
     }
@@ -281,7 +290,7 @@ fn removal_json(path: &str, Certified { verdict, trust, .. }: &Certified<Removal
     let removed = keys![verdict;
         removal, cluster: execution.parts.cluster, carrier: execution.carrier, organ: execution.organ,
         receiver: execution.receiver, copies: execution.copies, disks_erased, replicas_clean, lost,
-        steps: cell::list(&verdict.steps, step),
+        placed_only: execution.parts.placed_only, steps: cell::list(&verdict.steps, step),
     ];
     let item = |(item, size_bytes, sha256, blake3): &(ItemId, u64, Sha256Digest, ItemDigest)| {
         let mut json = keys![item, size_bytes, sha256, blake3].json();
@@ -309,7 +318,7 @@ fn json(checked: &Checked) -> Value {
         Ok(Found::Certificate(certified)) => {
             let verdict = &certified.verdict;
             let disposed = keys![verdict;
-                batch, cluster, disposed, dropped, disks_erased, replicas_clean, lost, backups,
+                batch, cluster, disposed, dropped, disks_erased, replicas_clean, lost, backups, placed_only, attested_in,
                 steps: cell::list(&verdict.steps, step),
             ];
             let proof = proofs::verified(&path, "certificate", certified.trust, &verdict.checkpoint);

@@ -99,6 +99,13 @@ pub(super) fn compare_file(path: &Path, wanted: &Wanted) -> io::Result<Option<Me
     Ok(Sums::of(&mut file, wanted.compared)?.difference(wanted))
 }
 
+/// The same for bytes in memory.
+pub(super) fn compare_bytes(bytes: &[u8], wanted: &Wanted) -> Option<Message> {
+    let mut sums = Sums::new(wanted.compared);
+    sums.update(bytes);
+    sums.difference(wanted)
+}
+
 struct Sums {
     bytes: u64,
     blake3: blake3::Hasher,
@@ -106,9 +113,13 @@ struct Sums {
 }
 
 impl Sums {
-    fn of(file: &mut File, compared: Compared) -> io::Result<Self> {
+    fn new(compared: Compared) -> Self {
         let sha256 = (compared == Compared::Both).then(|| digest::Context::new(&digest::SHA256));
-        let mut sums = Self { bytes: 0, blake3: blake3::Hasher::new(), sha256 };
+        Self { bytes: 0, blake3: blake3::Hasher::new(), sha256 }
+    }
+
+    fn of(file: &mut File, compared: Compared) -> io::Result<Self> {
+        let mut sums = Self::new(compared);
         if file.seek(SeekFrom::End(0))? == 0 {
             return Ok(sums);
         }

@@ -227,3 +227,19 @@ async fn a_folder_holds_one_copy_out() {
     assert!(matches!(&error, CopyOutError::FolderTaken { found, .. } if found.english() == "REQ-1"), "{error}");
     assert_eq!(error.exit_kind().code(), 2);
 }
+
+#[tokio::test]
+async fn small_items_get_their_names_in_groups_and_only_with_the_granted_bytes() {
+    let running = Running::start().await;
+    grant(&running, &(1000..1070).collect::<Vec<_>>());
+    let folder = running.folder.path().join("out");
+    running.fake.state().corrupt_reads = usize::MAX;
+    let error = copy_out(&running.client(), &folder).await.expect_err("wrong twice");
+    assert!(matches!(error, CopyOutError::WrongBytes { .. }), "{error}");
+    assert_eq!(names(&folder), [STATE_FILE]);
+    running.fake.state().corrupt_reads = 1;
+    let done = copy_out(&running.client(), &folder).await.expect("copied");
+    let copies: Vec<_> = done.items.iter().map(|item| fs::read(&item.path).expect("reads")).collect();
+    assert!(copies == (1000..1070).map(footage).collect::<Vec<_>>());
+    assert_eq!(fs::read(done.items[0].receipt.as_ref().expect("a receipt")).expect("reads"), b"a receipt");
+}

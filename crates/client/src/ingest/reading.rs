@@ -160,12 +160,9 @@ impl Reader {
 
     /// The whole file at once, for one that fits a message. Blocks.
     pub(super) fn read_all(&self) -> io::Result<Bytes> {
-        let mut whole = Vec::with_capacity(usize::try_from(self.look.size_bytes).unwrap_or_default());
-        self.core().read_pieces(0, self.look.size_bytes, |_, piece| {
-            whole.extend_from_slice(&piece);
-            Ok(())
-        })?;
-        Ok(whole.into())
+        let mut core = self.core();
+        core.file.rewind()?;
+        core.read_piece(0, self.look.size_bytes)
     }
 
     /// Sends the file from `offset` to its end, and asks for the seal of what was read when it got there with the file
@@ -243,18 +240,23 @@ impl Core {
         while offset < end {
             // Each piece is as long as all before it, up to a whole message: of what a short-lived stream carries, most arrives.
             let length = (offset - start).clamp(PIECE_BYTES_MIN, limits::MESSAGE_DATA_BYTES as u64).min(end - offset);
-            let mut piece = Vec::with_capacity(limits::MESSAGE_DATA_BYTES);
-            (&mut self.file).take(length).read_to_end(&mut piece)?;
-            if piece.len() as u64 != length {
-                return Err(changed());
-            }
-            self.key.iter().for_each(|key| key.apply(offset, &mut piece));
-            let piece = Bytes::from(piece);
-            self.hash(offset, &piece);
-            each(offset, piece)?;
+            each(offset, self.read_piece(offset, length)?)?;
             offset += length;
         }
         Ok(())
+    }
+
+    /// Reads, decrypts and hashes the piece at the file's position, which is `offset`.
+    fn read_piece(&mut self, offset: u64, length: u64) -> io::Result<Bytes> {
+        let mut piece = Vec::with_capacity(usize::try_from(length).unwrap_or_default());
+        (&mut self.file).take(length).read_to_end(&mut piece)?;
+        if piece.len() as u64 != length {
+            return Err(changed());
+        }
+        self.key.iter().for_each(|key| key.apply(offset, &mut piece));
+        let piece = Bytes::from(piece);
+        self.hash(offset, &piece);
+        Ok(piece)
     }
 
     /// Hashes what of the piece was not hashed before. Nothing is ever left out: reading begins at or before

@@ -113,6 +113,23 @@ impl Places {
         }
     }
 
+    /// Where [`Self::keep`] would put a receipt, for a caller that writes many at once. Fails if another receipt may be
+    /// in the way.
+    pub(super) fn vacant(&self, blake3: &ItemDigest) -> io::Result<Option<PathBuf>> {
+        let Some(folder) = self.folder() else { return Ok(None) };
+        let vacant = |path: PathBuf| {
+            if path.try_exists()? { Err(io::Error::from(io::ErrorKind::AlreadyExists)) } else { Ok(path) }
+        };
+        let apart = vacant(folder.join(self.name_in_folder(blake3)))?;
+        if self.wanted == ReceiptPlace::Beside && !self.on_card {
+            let beside = vacant(file::beside(&self.original, ENDING))?;
+            if rustix::fs::access(beside.with_file_name("."), rustix::fs::Access::WRITE_OK).is_ok() {
+                return Ok(Some(beside));
+            }
+        }
+        file::create_folder(&folder).map(|()| Some(apart))
+    }
+
     /// Renames the receipts of an item that the cluster has lost. They prove that it was taken in, so they stay in their folders.
     pub(super) fn set_aside(&self, item: ItemId, blake3: &ItemDigest) -> Result<(), IngestError> {
         if !self.on_card {

@@ -10,7 +10,7 @@
 //!    └─ the cluster has other bytes under this key, or none any more ──► begun anew, once
 //! ```
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -83,11 +83,17 @@ impl Station {
     }
 
     pub(super) fn remember(&self, name: &EntryName, entry: &Entry) -> Result<(), IngestError> {
-        if self.seed.is_some() {
-            return Ok(());
-        }
-        let path = self.path_of(name);
-        let bytes = serde_json::to_vec_pretty(entry).expect("strings and numbers have a JSON form");
+        self.write(self.note(name, entry))
+    }
+
+    /// The file that would hold an entry; none for a station that remembers nothing.
+    pub(super) fn note(&self, name: &EntryName, entry: &Entry) -> Option<Note> {
+        let bytes = || serde_json::to_vec_pretty(entry).expect("strings and numbers have a JSON form");
+        self.seed.is_none().then(|| (self.path_of(name), bytes()))
+    }
+
+    fn write(&self, note: Option<Note>) -> Result<(), IngestError> {
+        let Some((path, bytes)) = note else { return Ok(()) };
         file::create_folder(&self.originals())
             .and_then(|()| file::replace(&path, &bytes))
             .map_err(IngestError::file("write", &path))
@@ -95,25 +101,40 @@ impl Station {
 
     /// The upload of this original under this description: as it was begun, or new and durable.
     pub(super) fn begin(&self, name: &EntryName, description: String) -> Result<UploadState, IngestError> {
+        let (state, note) = self.plan(name, description)?;
+        self.write(note).map(|()| state)
+    }
+
+    /// Like [`Self::begin`], but the caller makes the note durable before it uses the key.
+    pub(super) fn plan(
+        &self,
+        name: &EntryName,
+        description: String,
+    ) -> Result<(UploadState, Option<Note>), IngestError> {
         if let Some(seed) = &self.seed {
             let key =
                 blake3::keyed_hash(seed, description.as_bytes()).to_hex()[..32].parse().expect("digits are a name");
-            return Ok(UploadState { key, item: None, continued: true });
+            return Ok((UploadState { key, item: None, continued: true }, None));
         }
         if let Some(Entry::Begun { key, description: begun, item }) = self.recall(name)?
             && begun == description
             && let Ok(key) = key.parse()
         {
-            return Ok(UploadState { key, item: item.and_then(|item| item.parse().ok()), continued: true });
+            return Ok((UploadState { key, item: item.and_then(|item| item.parse().ok()), continued: true }, None));
         }
-        self.begin_anew(name, description)
+        Ok(self.plan_anew(name, description))
     }
 
     /// A new upload, whatever was begun before.
     pub(super) fn begin_anew(&self, name: &EntryName, description: String) -> Result<UploadState, IngestError> {
+        let (state, note) = self.plan_anew(name, description);
+        self.write(note).map(|()| state)
+    }
+
+    fn plan_anew(&self, name: &EntryName, description: String) -> (UploadState, Option<Note>) {
         let key = new_key();
-        self.remember(name, &Entry::Begun { key: key.to_string(), description, item: None })?;
-        Ok(UploadState { key, item: None, continued: false })
+        let note = self.note(name, &Entry::Begun { key: key.to_string(), description, item: None });
+        (UploadState { key, item: None, continued: false }, note)
     }
 
     /// Notes as which item the cluster has an upload that was begun.
@@ -133,6 +154,17 @@ impl Station {
     fn path_of(&self, name: &EntryName) -> PathBuf {
         self.originals().join(format!("{}.json", name.0))
     }
+}
+
+/// An entry's file and bytes.
+pub(super) type Note = (PathBuf, Vec<u8>);
+
+/// Makes the entries of a batch durable. One that a crash tears does not parse. Its original is then known by its
+/// receipt, or is sent again, and the cluster answers with the item that it has.
+pub(super) fn write_all(notes: &[Note]) -> std::io::Result<()> {
+    let folders: BTreeSet<_> = notes.iter().filter_map(|(path, _)| path.parent()).collect();
+    folders.into_iter().try_for_each(file::create_folder)?;
+    strongroom_files::together::overwrite(notes)
 }
 
 /// Names what is remembered of one original in one cluster.

@@ -1,3 +1,5 @@
+mod batches;
+
 use std::fs;
 
 use tokio::{sync::mpsc, time::Instant};

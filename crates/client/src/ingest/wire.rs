@@ -8,16 +8,12 @@
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use http::uri::PathAndQuery;
-use prost::Message;
 use strongroom_proto::ingest::{UploadRequest, UploadResponse};
-use strongroom_types::limits;
+use strongroom_proto::rpc::footage;
 use tokio::sync::mpsc;
 use tokio_stream::Stream;
-use tonic::codec::{Codec, EncodeBuf, Encoder};
 use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
-use tonic_prost::ProstCodec;
 
 /// The sending side of the stream.
 #[derive(Debug)]
@@ -32,19 +28,7 @@ pub(super) async fn upload(
     channel: Channel,
     messages: Request<mpsc::Receiver<Outgoing>>,
 ) -> Result<Streaming<UploadResponse>, Status> {
-    let mut grpc = tonic::client::Grpc::new(channel)
-        .max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(limits::MESSAGE_BYTES_MAX);
-    grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
-    let path = PathAndQuery::from_static("/strongroom.ingest.v1.IngestService/Upload");
-    let body = messages.map(|messages| Body { messages, finished: false });
-    Ok(grpc.streaming(body, path, UploadCodec).await?.into_inner())
-}
-
-/// A message, or the word that there will be none although the end was not reached.
-enum Frame {
-    Message(UploadRequest),
-    Broken,
+    footage::upload(channel, messages.map(|messages| Body { messages, finished: false })).await
 }
 
 struct Body {
@@ -53,55 +37,22 @@ struct Body {
 }
 
 impl Stream for Body {
-    type Item = Frame;
+    type Item = Result<UploadRequest, Status>;
 
-    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Frame>> {
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         if self.finished {
             return Poll::Ready(None);
         }
         self.messages.poll_recv(cx).map(|outgoing| match outgoing {
-            Some(Outgoing::Message(message)) => Some(Frame::Message(message)),
+            Some(Outgoing::Message(message)) => Some(Ok(message)),
             Some(Outgoing::Finished) => {
                 self.finished = true;
                 None
             }
             None => {
                 self.finished = true;
-                Some(Frame::Broken)
+                Some(Err(Status::cancelled("the upload was broken off")))
             }
         })
-    }
-}
-
-struct UploadCodec;
-
-impl Codec for UploadCodec {
-    type Encode = Frame;
-    type Decode = UploadResponse;
-    type Encoder = FrameEncoder;
-    type Decoder = <ProstCodec<UploadRequest, UploadResponse> as Codec>::Decoder;
-
-    fn encoder(&mut self) -> FrameEncoder {
-        FrameEncoder
-    }
-
-    fn decoder(&mut self) -> Self::Decoder {
-        ProstCodec::<UploadRequest, UploadResponse>::default().decoder()
-    }
-}
-
-struct FrameEncoder;
-
-impl Encoder for FrameEncoder {
-    type Item = Frame;
-    type Error = Status;
-
-    fn encode(&mut self, frame: Frame, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        match frame {
-            Frame::Message(message) => {
-                message.encode(buffer).map_err(|error| Status::internal(format!("could not encode: {error}")))
-            }
-            Frame::Broken => Err(Status::cancelled("the upload was broken off")),
-        }
     }
 }

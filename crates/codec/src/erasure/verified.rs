@@ -71,23 +71,18 @@ struct Shard {
     tag: GcmTag,
 }
 
-/// The chunk of `sealed_bytes` (> 0) that exactly k shards (index, bytes, the tag in its header) say they are of, and its
-/// tag; none where they do not agree in length, tag or padding. Not verified: [`crate::seal::open`] with the item's key
-/// does that.
+/// The chunk of `sealed_bytes` (> 0) that exactly k shards (index, bytes, the tag in its header) say they are of, in k
+/// pieces, and its tag; none where they do not agree in length, tag or padding. No data shard is copied. Not verified:
+/// [`crate::seal::open_pieces`] with the item's key does that.
 #[must_use]
 pub fn decode_agreed(
     scheme: ErasureScheme,
     shards: &[(ShardIndex, Bytes, GcmTag)],
     sealed_bytes: usize,
-) -> Option<(BytesMut, GcmTag)> {
+) -> Option<(Vec<Bytes>, GcmTag)> {
     let (chosen, tag) = agreed(scheme, shards, sealed_bytes)?;
-    let mut sealed = BytesMut::new();
-    decode_into(&mut sealed, scheme, &chosen);
-    if sealed[sealed_bytes..].iter().any(|byte| *byte != 0) {
-        return None;
-    }
-    sealed.truncate(sealed_bytes);
-    Some((sealed, tag))
+    let data: Vec<Bytes> = (0..scheme.data()).map(|index| shard_from(scheme, &chosen, index)).collect();
+    Some((without_padding(&data, sealed_bytes)?, tag))
 }
 
 /// One shard of the chunk called `name`, and its tag, from exactly k others; none unless all of them are right. The quick way
@@ -102,29 +97,36 @@ pub fn remake_agreed(
 ) -> Option<(Bytes, GcmTag)> {
     let wanted = Some(usize::from(wanted.0)).filter(|wanted| *wanted < scheme.total())?;
     let (chosen, tag) = agreed(scheme, shards, sealed_bytes)?;
-    let (present, inputs): (Vec<usize>, Vec<&[u8]>) = chosen.into_iter().unzip();
-    let shard_bytes = scheme.shard_bytes(sealed_bytes);
-    let calculated = |index: usize| {
-        let mut shard = buffer::aligned(shard_bytes);
-        shard.resize(shard_bytes, 0);
-        code::combine(&Code::of(scheme).rows_from(&present, &[index]), &inputs, &mut [&mut shard]);
-        shard.freeze()
+    let data: Vec<Bytes> = (0..scheme.data()).map(|index| shard_from(scheme, &chosen, index)).collect();
+    let is_right =
+        Namer::of_pieces(without_padding(&data, sealed_bytes)?.iter().map(AsRef::as_ref)).with(&tag) == *name;
+    is_right.then(|| (data.get(wanted).cloned().unwrap_or_else(|| shard_from(scheme, &chosen, wanted)), tag))
+}
+
+/// A shard as it was given, or else calculated.
+fn shard_from(scheme: ErasureScheme, chosen: &Chosen<'_>, index: usize) -> Bytes {
+    if let Some((_, given)) = chosen.iter().find(|(at, _)| *at == index) {
+        return Bytes::clone(given);
+    }
+    let (present, inputs): (Vec<usize>, Vec<&[u8]>) = chosen.iter().map(|(at, bytes)| (*at, &bytes[..])).unzip();
+    let mut shard = buffer::aligned(inputs[0].len());
+    shard.resize(inputs[0].len(), 0);
+    code::combine(&Code::of(scheme).rows_from(&present, &[index]), &inputs, &mut [&mut shard]);
+    shard.freeze()
+}
+
+/// The chunk's part of each data shard. None unless the rest is zeros: neither name nor tag covers the padding, and
+/// parity is made of that too.
+fn without_padding(data: &[Bytes], sealed_bytes: usize) -> Option<Vec<Bytes>> {
+    let cut = |(index, shard): (usize, &Bytes)| {
+        let end = sealed_bytes.saturating_sub(index * shard.len()).min(shard.len());
+        shard[end..].iter().all(|byte| *byte == 0).then(|| shard.slice(..end))
     };
-    let given =
-        |index: usize| shards.iter().find(|(at, ..)| usize::from(at.0) == index).map(|(_, bytes, _)| bytes.clone());
-    let data: Vec<Bytes> = (0..scheme.data()).map(|index| given(index).unwrap_or_else(|| calculated(index))).collect();
-    let parts = data
-        .iter()
-        .enumerate()
-        .map(|(index, shard)| shard.split_at(sealed_bytes.saturating_sub(index * shard_bytes).min(shard_bytes)));
-    let (sealed, padding): (Vec<&[u8]>, Vec<&[u8]>) = parts.unzip();
-    // The name does not cover the padding, and parity is made of that too.
-    let is_right = padding.into_iter().flatten().all(|byte| *byte == 0) && Namer::of_pieces(sealed).with(&tag) == *name;
-    is_right.then(|| (data.get(wanted).cloned().unwrap_or_else(|| calculated(wanted)), tag))
+    data.iter().enumerate().map(cut).collect()
 }
 
 /// Shards in the order of their indexes.
-type Chosen<'a> = Vec<(usize, &'a [u8])>;
+type Chosen<'a> = Vec<(usize, &'a Bytes)>;
 
 /// The shards and their tag, where they are k different ones of the right length with one tag.
 fn agreed(
@@ -134,8 +136,7 @@ fn agreed(
 ) -> Option<(Chosen<'_>, GcmTag)> {
     let (_, _, tag) = *shards.first()?;
     let shard_bytes = scheme.shard_bytes(sealed_bytes);
-    let mut chosen: Vec<(usize, &[u8])> =
-        shards.iter().map(|(index, bytes, _)| (usize::from(index.0), bytes.as_ref())).collect();
+    let mut chosen: Chosen<'_> = shards.iter().map(|(index, bytes, _)| (usize::from(index.0), bytes)).collect();
     chosen.sort_unstable_by_key(|(index, _)| *index);
     chosen.dedup_by_key(|(index, _)| *index);
     let agreed = chosen.len() == scheme.data()

@@ -4,6 +4,7 @@
 mod lines;
 mod plot;
 mod trends;
+mod upgrade;
 
 use std::collections::BTreeSet;
 
@@ -64,6 +65,7 @@ async fn health(v: &Visit) -> Answer {
                 .box { (nodes(v, &status, &repair)) }
                 (lines::lines(v, &status.lines))
                 (work)
+                (upgrade::show(v, &status))
                 (moves(v, &repair))
                 (off_site(v, listed.as_ref().map(|listed| &listed.archives[..])))
             }
@@ -138,7 +140,7 @@ fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) ->
         let unknown = || v.t("health-unknown").to_owned();
         let offset = node.clock_offset_ms.map_or_else(unknown, length_text);
         let unreached = if node.view_known { v.join(node.unreached_nodes.clone()) } else { unknown() };
-        cells![node.district, node.name, v.value("raft role", &node.raft_role), full, good, offset, unreached, state]
+        cells![node.district, node.name, v.value("raft role", node.role()), full, good, offset, unreached, state]
     };
     matter::table(v, "health-node-heads").numbers(&[3, 4, 5]).rows(nodes.into_iter().map(row)).show("")
 }

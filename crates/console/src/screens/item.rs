@@ -307,6 +307,7 @@ fn facts(v: &Visit, item: &Item) -> Facts {
         .fact(v.t("item-sent-by"), &item.sent_by)
         .fact(v.t("item-off-site-copies"), html! { @for copy in &item.archives { div { (copy.archive) " · "
             @if copy.state == "archived" { (v.t("item-archived-locked-until")) (time::at(v, copy.locked_until_unix_ms)) }
+            @else if copy.state == "missing" { (v.t("item-archive-has-no-good-copy")) }
             @else { (v.t("item-not-archived-yet")) }
         } } })
 }

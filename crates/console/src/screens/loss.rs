@@ -67,7 +67,7 @@ async fn write_off(v: &Visit) -> Answer {
     // A held item is written off only where somebody ticks it, and the cluster refuses one that an archive has.
     let free = losses
         .iter()
-        .filter(|loss| loss.hold_ids.is_empty() && loss.archived_in.is_empty())
+        .filter(|loss| loss.hold_ids.is_empty() && loss.archived_in.is_empty() && loss.damaged_in.is_empty())
         .map(|loss| hex::encode(&loss.item_id));
     Form::new(title, "/losses")
         .about(about(&losses))

@@ -118,6 +118,12 @@ impl CopyRow {
         self.size_bytes.div_ceil(limits::CHUNK_BYTES as u64)
     }
 
+    /// Whether its copy was found missing or changed and is not replaced yet, or it was lost before it had one.
+    #[must_use]
+    pub fn is_missing(&self) -> bool {
+        self.state == CopyState::Lost || !self.suspect.is_empty()
+    }
+
     /// Whether a head holds its key.
     #[must_use]
     pub fn is_archived(&self, archive: &ArchiveRow) -> bool {
@@ -154,6 +160,16 @@ pub fn complete_in(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowErro
             copy.filter(|copy| copy.places(copy.chunks_needed().saturating_sub(1)).next().is_some())
                 .map(|_| archive.name),
         );
+    }
+    Ok(names)
+}
+
+/// The names of the archives in which the copy of an item was found missing or changed.
+pub fn damaged_in(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowError> {
+    let mut names = Vec::new();
+    for archive in Register::read(rows)?.archives {
+        let copy = COPIES.read(rows, &(archive.id, item))?;
+        names.extend(copy.filter(|copy| !copy.suspect.is_empty()).map(|_| archive.name));
     }
     Ok(names)
 }

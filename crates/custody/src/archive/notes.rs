@@ -11,6 +11,7 @@ use super::{
     ArchiveRow, Head, Register, Verification, Work,
     copies::{self, COPIES, CopyRow, Extent, PACKS, PackId, PackRow},
     forks::{self, FORKS_MAX, Tip},
+    lanes::{self, LANES_MAX, Lane, Stretch},
 };
 use crate::{
     base::{
@@ -54,7 +55,7 @@ pub enum Note {
     /// Chunks of these items are missing or changed in a pack. The items are queued again.
     #[n(6)]
     Damaged(#[n(0)] PackId, #[n(1)] Vec<ItemId>),
-    /// A part of the metadata is missing or changed. All parts are written again.
+    /// A part of the metadata is missing or changed. The writer replaces it, or all parts if it cannot tell which.
     #[n(7)]
     MetadataDamaged,
     /// How far a read-back is.
@@ -69,10 +70,18 @@ pub enum Note {
     /// So many copies are about to go into a head. States are told apart by their records, and a pack leaves none.
     #[n(11)]
     Copied(#[n(0)] u64),
+    /// The read-back is divided into so many lanes, unless it has some.
+    #[n(12)]
+    Divided(#[n(0)] u64),
+    #[n(13)]
+    Read(#[n(0)] Stretch),
 }
 
 impl Note {
     pub(crate) const fn first_rules(&self) -> Rules {
+        if matches!(self, Self::Divided(_) | Self::Read(_)) {
+            return Rules(6);
+        }
         let is_new = matches!(
             self,
             Self::Forks(_) | Self::ReadBackDue | Self::Copied(_) | Self::Verified(Verification { unread: 1.., .. })
@@ -91,6 +100,8 @@ impl Note {
             | Self::Head(_)
             | Self::Trouble(..)
             | Self::ReadBackDue
+            | Self::Divided(_)
+            | Self::Read(_)
             | Self::Verified(_) => Act::ArchiveNote,
             Self::Forks(_) => Act::ArchiveFork,
             Self::Copied(_) => Act::ArchiveCopy,
@@ -112,7 +123,9 @@ impl Note {
             | Self::MetadataDamaged
             | Self::ReadBackDue
             | Self::Copied(_)
+            | Self::Read(_)
             | Self::Verified(_) => 0,
+            Self::Divided(count) => return (1..=LANES_MAX).contains(count),
             Self::Forks(tips) => return tips.len() <= FORKS_MAX && encode(tips).len() <= TEXT_BYTES_MAX,
         };
         count <= limits::PAGE_ROWS_MAX
@@ -196,6 +209,9 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &Note) -> R
             archive.rewrites += 1;
             return Ok(Some((Vec::new(), Vec::new())));
         }
+        Note::Divided(count) => lanes::divide(archive, *count),
+        Note::Read(stretch) => lanes::advance(archive, stretch),
+        Note::Verified(_) if archive.lanes.iter().any(|lane| *lane != Lane::Done) => {}
         Note::Verified(now) => {
             let is_open = |known: &Verification| {
                 (known.seq, known.is_routine) == (now.seq, now.is_routine) && known.finished_at.is_none()
@@ -205,6 +221,7 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &Note) -> R
             let damaged = if decision.rules.knows_histories() { now.damaged.max(known.damaged) } else { now.damaged };
             let now = Verification { finished_at: now.finished_at.map(|_| decision.wall), damaged, ..*now };
             *known = now;
+            archive.lanes.clear();
             archive.damaged_at.take_if(|_| now.finished_at.is_some() && now.damaged == 0 && now.unread == 0);
             let mut facts = vec![(Fact::SizeBytes, now.bytes.into()), (Fact::Count, now.damaged.into())];
             facts.extend((now.unread > 0).then(|| (Fact::Dropped, now.unread.into())));

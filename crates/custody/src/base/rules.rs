@@ -55,11 +55,14 @@
 //! - A device moves to another unit, and two people refile footage.
 //! - A password at the OpenID provider opens one login. Two people can admit a provider without `auth_time`.
 //! - A month's report is issued and corrected.
+//! - Nodes share the read-back of an archive.
 //! - Items of one name are numbered in the order of recording. A package's receipt says when it was handed over.
 //! - Views are remembered, and an approver must have opened a masked copy.
 //! - A matter's officers are matched by card first, and a shared name is a doubt. A card is registered once.
 //! - What a person attaches to a matter is bound a day later. A merger binds what named the other unit's matter.
 //! - No label outlasts its matter's word. A wrong binding's notice names item and case. A damaged number is no case.
+//! - Indexes are filled between ticks too, and a removal does not wait for them. A gone film's restriction reaches its companions.
+//! - An erasure waits only for its items' disks. A series, and whatever has many parts, is attested in one record.
 //!
 //! Versions 1, 4 and 5 were released, and never change. The newest takes every change until the next release.
 
@@ -251,6 +254,18 @@ impl Rules {
     /// Whether a password at the OpenID provider opens only one login.
     #[must_use]
     pub const fn spends_sign_ons(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether archives are written in their second format, and several nodes share a read-back.
+    #[must_use]
+    pub const fn scales_archives(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether an erasure waits only for the disks on which its items were placed, and can be attested jointly.
+    #[must_use]
+    pub const fn erases_by_placement(self) -> bool {
         self.0 >= 6
     }
 

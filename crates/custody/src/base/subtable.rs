@@ -28,6 +28,7 @@ pub(crate) enum Number {
     CardsSaid = 14,
     BindingsDue = 15,
     MattersToReview = 16,
+    FillingSince = 40,
 }
 
 pub(crate) struct Subtable<K, V> {

@@ -11,8 +11,14 @@
 //! from streams that were superseded, from slots that went elsewhere, and from executed removals
 //! ([`crate::disposal::removal`]). Each record commits to
 //! its list in the same way ([`EraseList`]), and says of which kind it is.
+//!
+//! Every disk follows every order, but an execution waits only for the disks on which its items were placed. A series,
+//! and whatever has many parts, is attested jointly ([`joint`]).
 
+pub mod attestation;
+pub mod joint;
 mod permit;
+pub mod released;
 mod row;
 
 use std::collections::BTreeMap;
@@ -27,6 +33,7 @@ use crate::{
     base::{
         check::check_reason,
         record::{Fact, Facts, Value},
+        scan,
         step::{DisposalStepRow, Stop},
     },
     disposal::{
@@ -36,6 +43,8 @@ use crate::{
     item::{manifest, tombstone::UNSWEPT},
     registers::{access::different_person, decision::Decision},
 };
+
+use attestation::{Attestation, Counts, Scope};
 
 pub use row::{
     AttestKeys, CloseLost, EraseOrderRow, Keeper, LostRow, NoteErasedAgain, NoteErasure, PartRow, PartState,
@@ -65,10 +74,11 @@ const RECEIPT_DOMAIN: &[u8] = b"strongroom erasure receipt v1\n";
 /// Begins the text that a node signs for keys that are gone.
 const KEYS_DOMAIN: &[u8] = b"strongroom keys gone v1\n";
 
-/// How many disks and replicas a batch waits for.
-pub(crate) struct Pending {
-    pub(crate) disks: u32,
-    pub(crate) replicas: u32,
+/// The disks and replicas that an execution waits for.
+#[derive(Clone, Copy)]
+pub(crate) struct Awaited<'a> {
+    pub(crate) disks: &'a [DiskOfNode],
+    pub(crate) replicas: &'a [NodeId],
 }
 
 /// The bytes that a node signs when a disk of it has erased.
@@ -144,14 +154,36 @@ pub(crate) fn permit_facts(decision: &Decision<'_>, root: Fact, list: &EraseList
 }
 
 /// Orders every disk to erase what record `seq` commits to.
-pub(crate) fn order(rows: &mut dyn Rows, seq: RecordSeq, batch: Option<BatchId>, list: EraseList) {
-    ERASE_ORDERS.write(rows, &seq, &EraseOrderRow { batch, list, removal: None });
+pub(crate) fn order(
+    rows: &mut dyn Rows,
+    seq: RecordSeq,
+    batch: Option<BatchId>,
+    list: EraseList,
+) -> Result<(), RowError> {
+    write_order(rows, seq, &EraseOrderRow { batch, list, removal: None })
 }
 
 /// As [`order`], of a removal.
-pub(crate) fn order_removal(rows: &mut dyn Rows, seq: RecordSeq, removal: RemovalId, list: EraseList) {
-    let row = EraseOrderRow { batch: Some(removal::number(removal)), list, removal: Some(removal) };
-    ERASE_ORDERS.write(rows, &seq, &row);
+pub(crate) fn order_removal(
+    rows: &mut dyn Rows,
+    seq: RecordSeq,
+    removal: RemovalId,
+    list: EraseList,
+) -> Result<(), RowError> {
+    write_order(rows, seq, &EraseOrderRow { batch: Some(removal::number(removal)), list, removal: Some(removal) })
+}
+
+fn write_order(rows: &mut dyn Rows, seq: RecordSeq, row: &EraseOrderRow) -> Result<(), RowError> {
+    ERASE_ORDERS.write(rows, &seq, row);
+    released::ordered(rows, seq, &row.list)
+}
+
+/// The execution of the series, batch or removal that has a number.
+pub fn execution(rows: &dyn Rows, number: BatchId) -> Result<Option<Box<ExecutionRow>>, Stop> {
+    Ok(match removal::numbered(rows, number)? {
+        Some(row) => row.execution,
+        None => disposal::read(rows, number)?.execution,
+    })
 }
 
 /// The next number of the sequence that batches and removals share.
@@ -161,45 +193,81 @@ pub(crate) fn next_number(rows: &dyn Rows) -> Result<u64, RowError> {
     crate::base::cluster::number_after(rows, batch.max(removal))
 }
 
-/// Lists the disks and replicas that have a part in a batch, and counts those that it waits for. It does not wait for
-/// one that was closed as lost before.
-pub(crate) fn expect(
-    rows: &mut dyn Rows,
-    order: RecordSeq,
-    batch: BatchId,
-    disks: &[DiskOfNode],
-    replicas: &[NodeId],
-) -> Result<Pending, RowError> {
-    let disks = disks.iter().map(|of| (Keeper::Disk(of.disk), of.node));
-    let replicas = replicas.iter().map(|node| (Keeper::Replica(*node), *node));
-    let mut waits = Pending { disks: 0, replicas: 0 };
-    for (keeper, node) in disks.chain(replicas) {
-        let lost = LOST.read(rows, &keeper)?.and_then(|row| row.second);
-        let state = lost.map_or(PartState::Pending, |step| PartState::Lost { seq: step.seq });
-        if state == PartState::Pending {
-            match keeper {
-                Keeper::Disk(_) => waits.disks += 1,
-                Keeper::Replica(_) => waits.replicas += 1,
+impl Awaited<'_> {
+    /// Has an execution wait for them, or the execution of its series in its place.
+    pub(crate) fn expect(
+        self,
+        decision: &mut Decision<'_>,
+        (number, execution): (BatchId, &mut ExecutionRow),
+        series: Option<(BatchId, &mut ExecutionRow)>,
+    ) -> Result<(), RowError> {
+        let count = self.disks.len() + self.replicas.len();
+        let earlier = series.as_ref().map_or(0, |(_, all)| (all.disks_pending + all.replicas_pending) as usize);
+        let is_joint = decision.rules.erases_by_placement()
+            && (series.is_some() || count > joint::SINGLE_PARTS_MAX)
+            && earlier + count <= joint::PARTS_MAX;
+        execution.joint = is_joint.then_some(execution.step.seq);
+        match series.filter(|_| is_joint) {
+            Some((series, all)) => {
+                all.joint = execution.joint;
+                self.add_parts(decision.rows, series, all)
             }
-            PARTS_PENDING.write(rows, &(keeper, order), &batch);
+            None => self.add_parts(decision.rows, number, execution),
         }
-        PARTS.write(rows, &(batch, keeper), &PartRow { node, state });
     }
-    Ok(waits)
+
+    /// Says in the execution's record whom it waits for. The two counts are those of the records to come.
+    pub(crate) fn tell(self, decision: &Decision<'_>, execution: &ExecutionRow, facts: &mut Facts) {
+        let all = Counts { disks: self.disks.len() as u64, replicas: self.replicas.len() as u64 };
+        let (scope, records) = match execution.joint {
+            Some(_) => (Scope::Joint(all), Counts::default()),
+            None if decision.rules.erases_by_placement() => (Scope::Placed, all),
+            None => (Scope::Everybody, all),
+        };
+        facts.extend([(Fact::DiskCount, records.disks.into()), (Fact::ReplicaCount, records.replicas.into())]);
+        scope.add_to(facts);
+    }
+
+    /// Gives each a part under `number`. The execution does not wait for one that was closed as lost before.
+    fn add_parts(self, rows: &mut dyn Rows, number: BatchId, execution: &mut ExecutionRow) -> Result<(), RowError> {
+        let disks = self.disks.iter().map(|of| (Keeper::Disk(of.disk), of.node));
+        let replicas = self.replicas.iter().map(|node| (Keeper::Replica(*node), *node));
+        for (keeper, node) in disks.chain(replicas) {
+            if execution.joint.is_some() && PARTS.read(rows, &(number, keeper))?.is_some() {
+                continue;
+            }
+            let lost = LOST.read(rows, &keeper)?.and_then(|row| row.second);
+            let state = lost.map_or(PartState::Pending, |step| PartState::Lost { seq: step.seq });
+            if state == PartState::Pending {
+                match keeper {
+                    Keeper::Disk(_) => execution.disks_pending += 1,
+                    Keeper::Replica(_) => execution.replicas_pending += 1,
+                }
+                PARTS_PENDING.write(rows, &(keeper, execution.step.seq), &number);
+            }
+            PARTS.write(rows, &(number, keeper), &PartRow { node, state });
+        }
+        Ok(())
+    }
 }
 
-/// Notes how far a disk has followed its orders. What it did for a batch is a record; debris is not.
+/// Notes how far a disk has followed its orders. What it did for a batch is a record, or part of a joint attestation.
 pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result<RecordSeq, Stop> {
     let node = decision.node()?;
     let Some(order) = ERASE_ORDERS.read(&*decision.rows, &command.order)? else {
         return Err(Refusal::not_found(msg!("the-erase-order", order = command.order)).into());
     };
+    let keeper = Keeper::Disk(command.disk);
+    let joint = order.batch.map(|batch| joint::of(&*decision.rows, batch)).transpose()?.flatten();
+    // This comes first, because the disk may have gone past a series' last order before that was known to be the last.
+    if let Some(joint) = joint.filter(|joint| (joint.through, joint.waiting) == (command.order, 0)) {
+        let NoteErasure { shards: count, payload_bytes, signature, vkey, .. } = command.clone();
+        joint::attest(decision.rows, joint, keeper, &Attestation { node, count, payload_bytes, signature, vkey })?;
+    }
     if followed(&*decision.rows, command.disk)?.is_some_and(|done| done >= command.order) {
         return Ok(command.order);
     }
-    let keeper = Keeper::Disk(command.disk);
-    let first = pending(&*decision.rows, keeper, 1)?.first().map(|(order, _)| *order);
-    if let Some(skipped) = first.filter(|first| *first < command.order) {
+    if let Some(skipped) = first_owed_receipt(&*decision.rows, keeper)?.filter(|first| *first < command.order) {
         refuse!(
             OutOfOrder,
             "C4",
@@ -210,10 +278,22 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result
     DISK_PROGRESS.write(decision.rows, &command.disk, &command.order);
     // A disk that erases is not lost.
     LOST.remove(decision.rows, &keeper);
-    if let Some(batch) = order.batch {
+    released::followed(decision.rows, command.disk, command.order)?;
+    if let Some(batch) = order.batch.filter(|_| joint.is_none()) {
         note_batch(decision, node, command, batch)?;
     }
     Ok(command.order)
+}
+
+/// The first order that waits for a record of this disk.
+fn first_owed_receipt(rows: &dyn Rows, keeper: Keeper) -> Result<Option<RecordSeq>, RowError> {
+    for row in scan::keyed(&PARTS_PENDING, rows, &keeper) {
+        let (key, number) = row?;
+        if joint::of(rows, number)?.is_none() {
+            return Ok(Some(RecordSeq(last_number(PARTS_PENDING.name, &key)?)));
+        }
+    }
+    Ok(None)
 }
 
 /// Records that shards had outlived their erasure: a certificate may have said otherwise meanwhile.
@@ -236,7 +316,7 @@ fn note_batch(decision: &mut Decision<'_>, node: NodeId, command: &NoteErasure, 
     let state = PartState::Erased { seq, shards: command.shards, payload_bytes: command.payload_bytes };
     let keeper = Keeper::Disk(command.disk);
     if PARTS.read(&*decision.rows, &(batch, keeper))?.is_none() {
-        // A disk that came to the cluster after the batch was executed never held anything of it.
+        // Nothing of the batch was placed on this disk.
         return Ok(());
     }
     finish(decision.rows, batch, keeper, &PartRow { node, state })?;
@@ -263,7 +343,7 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseSlots) -> Re
     let list = list.ok_or_else(|| Refusal::not_found(msg!("the-vacated-slot-location")))?;
     let facts = permit_facts(decision, Fact::EraseRoot, &list)?;
     let seq = decision.next_seq();
-    order(decision.rows, seq, None, list);
+    order(decision.rows, seq, None, list)?;
     decision.record(Act::SlotRelease, "C4", Vec::new(), facts);
     Ok(seq)
 }
@@ -275,6 +355,12 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestKeys) -> Resul
     let Some(part) = PARTS.read(&*decision.rows, &(command.batch, keeper))? else {
         return Err(Refusal::not_found(msg!("the-replica-awaited-by-batch", node, batch = command.batch)).into());
     };
+    if let Some(joint) = joint::of(&*decision.rows, command.batch)? {
+        let AttestKeys { purged_to: count, signature, vkey, .. } = command.clone();
+        joint::attest(decision.rows, joint, keeper, &Attestation { node, count, payload_bytes: 0, signature, vkey })?;
+        LOST.remove(decision.rows, &keeper);
+        return Ok(joint.through);
+    }
     if let PartState::KeysGone { seq, .. } = part.state {
         return Ok(seq);
     }

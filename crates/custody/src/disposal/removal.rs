@@ -48,7 +48,7 @@ use crate::{
     },
     holders,
     item::{
-        ItemRow, bytes, derived,
+        ItemRow, bytes, companion, derived,
         recording::Recording,
         sealed,
         tombstone::{RemovedItem, Tombstone},
@@ -150,6 +150,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeRemoval) -> 
     let proposer = decision.authorize(Act::SecretPropose)?;
     check_form(command)?;
     check_executor(&*decision.rows, &proposer.id, &command.executor)?;
+    companion::tie_for_removal(decision, &command.items)?;
     let id = RemovalId(erasure::next_number(&*decision.rows)?);
     let mut units = BTreeSet::new();
     for item in &command.items {
@@ -323,7 +324,10 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     let named = about_items(decision, &row)?;
     within_units(&executor, &row)?;
     freeze::refuse_frozen(&*decision.rows)?;
-    bytes::refuse_behind(&*decision.rows)?;
+    if !decision.rules.protects_recordings() {
+        bytes::refuse_behind(&*decision.rows)?;
+    }
+    companion::tie_for_removal(decision, &named)?;
     let Some(signed) = row.signed.clone().filter(|_| row.state == RemovalState::Signed) else {
         return Err(too_early(&row, msg!("hint-removal-must-be-signed")).into());
     };
@@ -359,17 +363,10 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
         list_copy(decision.rows, &mut row, found.clone());
     }
     row.state = RemovalState::Executed;
-    let pending = erasure::expect(decision.rows, seq, number(row.id), &command.disks, &command.replicas)?;
-    row.execution = Some(Box::new(ExecutionRow {
-        step,
-        supervisors: command.supervisors.clone(),
-        disposed: row.items,
-        dropped: 0,
-        disks_pending: pending.disks,
-        replicas_pending: pending.replicas,
-        signatures: Vec::new(),
-        replaced: Vec::new(),
-    }));
+    let mut execution = ExecutionRow { disposed: row.items, ..ExecutionRow::new(step, &command.supervisors) };
+    let awaited = erasure::Awaited { disks: &command.disks, replicas: &command.replicas };
+    awaited.expect(decision, (number(row.id), &mut execution), None)?;
+    row.execution = Some(Box::new(execution.clone()));
     write(decision.rows, &row);
 
     let mut facts = facts(&row);
@@ -377,15 +374,14 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     facts.insert(Fact::Statement, text.as_slice().into());
     facts.insert(Fact::ReceiverKey, row.form.receiver_key.as_slice().into());
     facts.insert(Fact::Signature, signed.signature.as_slice().into());
-    facts.insert(Fact::DiskCount, (command.disks.len() as u64).into());
-    facts.insert(Fact::ReplicaCount, (command.replicas.len() as u64).into());
     facts.insert(Fact::Count, u64::from(row.copies).into());
     facts.insert(Fact::Supervisors, names(&command.supervisors).into());
     let bound = obligations_digest(listed.iter().map(|(id, of)| (*id, of.obligations.clone())));
     facts.insert(Fact::Obligations, bound.as_slice().into());
-    erasure::order_removal(decision.rows, seq, row.id, list);
+    erasure::order_removal(decision.rows, seq, row.id, list)?;
     let gone: Vec<_> = going.into_iter().map(|(id, _)| id).collect();
     facts.extend(disposal::staying::facts(decision, &gone)?);
+    awaited.tell(decision, &execution, &mut facts);
     decision.record(Act::SecretExecute, "B10", gone, facts);
     Ok(row)
 }
@@ -456,6 +452,7 @@ fn close(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &PrincipalRow) -
     facts.insert(Fact::Order, execution.step.seq.0.into());
     facts.extend(crate::archive::told(&*decision.rows, execution.step.seq)?);
     facts.extend(holders::parts::told(decision, execution.step.seq, &row.units)?);
+    facts.extend(erasure::joint::Signing::default().facts(decision, number(row.id), &execution)?);
     row.execution = Some(execution);
     write(decision.rows, row);
     decision.record(Act::DisposalSign, "B10", Vec::new(), facts);

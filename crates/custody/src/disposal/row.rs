@@ -48,7 +48,7 @@ pub struct ExecuteDisposal {
     /// The two who supervise it.
     #[n(1)]
     pub supervisors: Vec<PrincipalId>,
-    /// Every disk of the cluster. Filled in by `strongroom_machine`; a value from the proposer is ignored.
+    /// The disks to wait for. Filled in by `strongroom_machine`; a value from the proposer is ignored.
     #[n(2)]
     pub disks: Vec<DiskOfNode>,
     /// Every replica of the metadata. Filled in likewise.
@@ -177,6 +177,26 @@ pub struct ExecutionRow {
     #[n(7)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub replaced: Vec<RecordSeq>,
+    /// Its last order, if it is attested jointly. A batch of a series then has no parts: the series has them.
+    #[n(8)]
+    pub joint: Option<RecordSeq>,
+}
+
+impl ExecutionRow {
+    /// An execution that has taken no item and waits for nobody yet.
+    pub(super) fn new(step: DisposalStepRow, supervisors: &[PrincipalId]) -> Self {
+        Self {
+            step,
+            supervisors: supervisors.to_vec(),
+            disposed: 0,
+            dropped: 0,
+            disks_pending: 0,
+            replicas_pending: 0,
+            signatures: Vec::new(),
+            replaced: Vec::new(),
+            joint: None,
+        }
+    }
 }
 
 /// One item of a batch. Kept for good.

@@ -121,7 +121,7 @@ pub(crate) fn carry_out(decision: &mut Decision<'_>, command: &CarryOutSeries) -
     let mut row = disposal::read(&*decision.rows, command.series)?;
     let Some(mut list) = row.list.clone().filter(|_| waiting(&row) > 0) else { return Ok(0) };
     let mut batch = disposal::read(&*decision.rows, list.batches[list.taken as usize])?;
-    match (&list.stopped, &row.execution) {
+    match (&list.stopped, &mut row.execution) {
         // Somebody has withdrawn this batch alone.
         _ if !batch.is_open() => {}
         (Some((by, reason)), _) => {
@@ -148,7 +148,7 @@ pub(crate) fn carry_out(decision: &mut Decision<'_>, command: &CarryOutSeries) -
 fn execute(
     decision: &mut Decision<'_>,
     batch: &mut BatchRow,
-    order: &ExecutionRow,
+    order: &mut ExecutionRow,
     command: &CarryOutSeries,
 ) -> Result<(), Stop> {
     let executor = order.step.by.clone();
@@ -168,7 +168,7 @@ fn execute(
     let CarryOutSeries { disks, replicas, .. } = command.clone();
     let command = ExecuteDisposal { batch: batch.id, supervisors: order.supervisors.clone(), disks, replicas };
     decision.on_behalf_of(executor.clone());
-    disposal::execute_now(decision, batch, judged, executor, &command)
+    disposal::execute_now(decision, (batch, Some(order)), judged, executor, &command)
 }
 
 /// Records the execution of a series. The record commits to no list, so it lets no disk erase.
@@ -179,16 +179,7 @@ pub(super) fn order(
     supervisors: &[PrincipalId],
 ) {
     row.state = BatchState::Executed;
-    row.execution = Some(Box::new(ExecutionRow {
-        step: decision.disposal_step(&executor),
-        supervisors: supervisors.to_vec(),
-        disposed: 0,
-        dropped: 0,
-        disks_pending: 0,
-        replicas_pending: 0,
-        signatures: Vec::new(),
-        replaced: Vec::new(),
-    }));
+    row.execution = Some(Box::new(ExecutionRow::new(decision.disposal_step(&executor), supervisors)));
     disposal::write(decision.rows, row);
     BUSY_SERIES.write(decision.rows, &row.id, &row.id);
     let mut facts = disposal::facts(row);

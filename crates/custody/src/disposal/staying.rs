@@ -15,7 +15,7 @@ use crate::{
         step::Stop,
     },
     disposal::{self, erasure::last_item},
-    item::{ITEMS, recording::Recording, trace},
+    item::{ITEMS, bytes, recording::Recording, trace},
     keeping::{
         case::{self, CASE_ITEMS},
         correction,
@@ -91,7 +91,10 @@ pub(super) fn facts(decision: &Decision<'_>, gone: &[ItemId]) -> Result<Facts, R
         (format!("stays.{}", one.item), one.why.as_ref().map_or("not-proposed", |why| why.reason.name()).to_owned())
     };
     let cut = list.is_cut.then(|| ("stays.more".to_owned(), "yes".to_owned()));
-    Ok(Fact::Form.optional(check::form(&list.found.iter().map(line).chain(cut).collect())).into_iter().collect())
+    // Only a removal gets here while the indexes are being filled.
+    let behind = bytes::is_behind(&*decision.rows)?.then(|| ("indexes".to_owned(), "incomplete".to_owned()));
+    let lines = list.found.iter().map(line).chain(cut).chain(behind).collect();
+    Ok(Fact::Form.optional(check::form(&lines)).into_iter().collect())
 }
 
 struct List<'a> {

@@ -36,13 +36,16 @@ use crate::{
 };
 
 /// The tables that filling reads, in this order.
-const SOURCES: [(TableId, &[u8]); 5] = [
+pub(super) const SOURCES: [(TableId, &[u8]); 5] = [
     (KEEPING.id, &[]),
     (HOLDS_BY_ITEM.id, &[]),
     (TARGETS.id, &[]),
     (ACTIVITY_KEEPING.id, &[]),
     (SHARED.id, &[TRIGGERED_THROUGH.number as u8]),
 ];
+
+/// So many of them are ordered by item.
+pub(super) const SOURCES_BY_ITEM: usize = 2;
 
 /// A row of [`KEEPING`] takes all records of its item.
 const ROWS_PER_TICK: usize = 500;
@@ -89,6 +92,7 @@ pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
                 overwritten::restore(decision, ItemId::new(*item))?;
                 if bears_on_reading(&keeping::read(&*decision.rows, ItemId::new(*item))?) {
                     left = left.saturating_sub(ROWS_PER_RESTRICTED);
+                    companion::tie_gone(decision, ItemId::new(*item))?;
                 }
             }
             if table == ACTIVITY_KEEPING.id {

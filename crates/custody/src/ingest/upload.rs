@@ -106,7 +106,7 @@ pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeUpload) -> Res
     let mut facts = facts!(..stream_facts(&row), SizeBytes = row.committed_bytes);
     facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &debris)?);
     let seq = decision.next_seq();
-    erasure::order(decision.rows, seq, None, debris);
+    erasure::order(decision.rows, seq, None, debris)?;
     decision.record(Act::UploadResume, "C1", vec![command.item], facts);
     Ok(row.epoch)
 }
@@ -384,7 +384,7 @@ fn expire_upload(decision: &mut Decision<'_>, item: ItemId, row: &UploadRow) -> 
     }
     ITEM_KEYS.remove(decision.rows, &item);
     tombstone::bury(decision.rows, item, &Tombstone::Expired(row.description.unit.clone(), seq));
-    erasure::order(decision.rows, seq, None, debris);
+    erasure::order(decision.rows, seq, None, debris)?;
     decision.record(Act::UploadExpire, "C4", vec![item], facts);
     Ok(())
 }

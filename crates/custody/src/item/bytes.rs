@@ -99,15 +99,16 @@ pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, original: &super::UploadEnd
     }
 }
 
-/// Refuses an erasure while the cluster cannot tell yet what keeps an item, or where its copies are.
-pub(crate) fn refuse_behind(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
+/// Whether the cluster cannot tell yet all that keeps an item, or where its copies are.
+pub(crate) fn is_behind(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
     let rules = Rules::read(rows)?;
-    if (rules.knows_standings() && CAUGHT_UP.read(rows, &())? != Some(CaughtUp::All))
-        || (rules.protects_recordings() && FILLED.read(rows, ())? != Some(Filled::All))
-    {
-        return Err(behind().into());
-    }
-    Ok(())
+    Ok((rules.knows_standings() && CAUGHT_UP.read(rows, &())? != Some(CaughtUp::All))
+        || (rules.protects_recordings() && FILLED.read(rows, ())? != Some(Filled::All)))
+}
+
+/// Refuses an erasure meanwhile.
+pub(crate) fn refuse_behind(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
+    if is_behind(rows)? { Err(behind().into()) } else { Ok(()) }
 }
 
 pub(crate) fn behind() -> Refusal {

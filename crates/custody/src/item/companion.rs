@@ -14,22 +14,26 @@ use strongroom_types::{
 use crate::{
     base::{
         check::sha256,
+        record::Fact,
         scan,
         subtable::{Number, Subtable},
     },
     item::{
-        Description, ITEMS, ItemRow, derived,
+        Description, ITEMS, ItemRow,
+        bytes::{self, CAUGHT_UP, CaughtUp},
+        derived,
         index::{self, Indexed, Recorded},
         recording::{Recording, SAME_PARTS_MAX},
         trace,
     },
+    registers::decision::Decision,
 };
 
 /// Films, and companions that came without one, by [`name_of`] and their start. No row is removed: what is gone
 /// still passes its restrictions and holds on.
 const NAMESAKES: Subtable<(NameDigest, UnixMillis, ItemId), Recorded> = Subtable::new(Number::Namesakes, "namesakes");
 
-const FILED: Subtable<(), Indexed> = Subtable::new(Number::NamesakesFiled, "namesakes_filed");
+pub(crate) const FILED: Subtable<(), Indexed> = Subtable::new(Number::NamesakesFiled, "namesakes_filed");
 
 /// A companion often has only the time of its file, which may be in another zone.
 const APART_MS_MAX: i64 = DAY_MS;
@@ -93,29 +97,90 @@ pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
     page.iter().try_for_each(|(id, item)| tie_older(rows, *id, item))
 }
 
-/// Ties the namesakes of a recording that cannot wait for [`catch_up`], and returns it if it has grown.
+/// Files the members of a recording that cannot wait until the indexes are filled, and returns it if it has grown.
 ///
 /// It reads the whole list of each camera, so it is only for the few recordings with a restriction or a class.
 pub(crate) fn tie_ahead(rows: &mut dyn Rows, id: ItemId, known: &Recording) -> Result<Option<Recording>, RowError> {
-    if FILED.read(rows, ())? == Some(Indexed::All) {
+    if is_all_filed(rows)? {
         return Ok(None);
     }
     let mut tied = BTreeSet::new();
     for member in known.stored() {
-        let Some(own) = ITEMS.read(rows, &member)?.map(|row| row.description) else { continue };
-        if own.device.is_desk() || tied.contains(&member) {
-            continue;
-        }
-        let [first, last] = around(own.recorded_start);
-        let of_camera = scan::values(&index::ITEMS_BY_DEVICE, rows, &own.device)?;
-        for near in of_camera.iter().filter(|other| (first..last).contains(&other.start)) {
-            if let Some(row) = ITEMS.read(rows, &near.item)?.filter(|row| stem(&row.description) == stem(&own)) {
-                tie_older(rows, near.item, &row)?;
-                tied.insert(near.item);
-            }
+        let Some(own) = ITEMS.read(rows, &member)? else { continue };
+        bytes::add_sealed(rows, member, &own);
+        if !own.description.device.is_desk() && !tied.contains(&member) {
+            tied.extend(tie_around(rows, &own.description)?);
         }
     }
     Ok(Some(Recording::of(rows, id)?).filter(|now| now.members().ne(known.members())))
+}
+
+/// The same for the items of a removal, which waits for no index. Filling restricts the members that this misses.
+pub(crate) fn tie_for_removal(decision: &mut Decision<'_>, items: &[ItemId]) -> Result<(), RowError> {
+    if !decision.rules.protects_recordings() || is_all_filed(&*decision.rows)? {
+        return Ok(());
+    }
+    for id in items {
+        let mut recording = Recording::of(&*decision.rows, *id)?;
+        while let Some(grown) = tie_ahead(decision.rows, *id, &recording)? {
+            recording = grown;
+        }
+    }
+    Ok(())
+}
+
+/// Ties the members of a recording that went under earlier rules. Only the records of their seals still have their names.
+pub(crate) fn tie_gone(decision: &mut Decision<'_>, id: ItemId) -> Result<(), RowError> {
+    let rows = &mut *decision.rows;
+    let recording = Recording::of(rows, id)?;
+    for (member, _) in recording.iter().filter(|(_, member)| !member.is_stored) {
+        let Some(gone) = trace::read(rows, member)? else { continue };
+        if gone.item.description.device.is_desk() || !derived::wholes(rows, member, &gone)?.is_empty() {
+            continue;
+        }
+        let Some(seal) = (decision.ledger)(&*rows, gone.item.seq)? else { continue };
+        let (Some(name), Some(recorded_start), Some(recorded_end)) =
+            (seal.text(Fact::FileName), seal.time(Fact::RecordedStart), seal.time(Fact::RecordedEnd))
+        else {
+            continue;
+        };
+        let about = Description { file_name: name.to_owned(), recorded_start, recorded_end, ..gone.item.description };
+        tie(rows, member, &about, None)?;
+        tie_around(rows, &about)?;
+    }
+    Ok(())
+}
+
+fn is_all_filed(rows: &dyn Rows) -> Result<bool, RowError> {
+    Ok(FILED.read(rows, ())? == Some(Indexed::All) && CAUGHT_UP.read(rows, &())? == Some(CaughtUp::All))
+}
+
+/// Files what the same camera recorded at about that time, and returns the items that have the same name.
+fn tie_around(rows: &mut dyn Rows, own: &Description) -> Result<Vec<ItemId>, RowError> {
+    let ([first, last], mut tied) = (around(own.recorded_start), Vec::new());
+    let lacks_bytes = CAUGHT_UP.read(rows, &())? != Some(CaughtUp::All);
+    for device in spellings(&own.device) {
+        let of_camera = scan::values(&index::ITEMS_BY_DEVICE, rows, &device)?;
+        for near in of_camera.iter().filter(|other| (first..last).contains(&other.start)) {
+            let Some(row) = ITEMS.read(rows, &near.item)? else { continue };
+            if lacks_bytes {
+                bytes::add_sealed(rows, near.item, &row);
+            }
+            if stem(&row.description) == stem(own) {
+                tie_older(rows, near.item, &row)?;
+                tied.push(near.item);
+            }
+        }
+    }
+    Ok(tied)
+}
+
+/// The usual ones among the names that [`name_of`] takes for one camera.
+fn spellings(device: &DeviceId) -> BTreeSet<DeviceId> {
+    let number = device.as_str().trim_start_matches("usb-");
+    let numbers = [number.to_owned(), number.to_ascii_uppercase(), number.to_ascii_lowercase()];
+    let names = numbers.into_iter().flat_map(|number| [format!("usb-{number}"), number]);
+    names.filter_map(|name| name.parse().ok()).chain([device.clone()]).collect()
 }
 
 fn tie_older(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {

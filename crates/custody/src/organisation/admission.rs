@@ -101,6 +101,10 @@ pub struct Candidate {
     /// Why it cannot be a node, where it cannot.
     #[n(4)]
     pub refused: Option<Refusal>,
+    /// Whether it joins as a storage node.
+    #[n(5)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub storage: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -198,6 +202,8 @@ fn facts(candidate: &Candidate, renews: bool) -> Facts {
     }
     if renews {
         facts.insert(Fact::State, "new keys".into());
+    } else if candidate.storage {
+        facts.insert(Fact::State, "storage".into());
     }
     facts
 }

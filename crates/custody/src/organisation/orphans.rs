@@ -163,7 +163,7 @@ pub(crate) fn dispose(decision: &mut Decision<'_>, command: &DisposeOrphans) -> 
         let list = EraseList::new(command.items.iter().copied().map(EraseTarget::Item)).expect("they were counted");
         facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &list)?);
         let seq = decision.next_seq();
-        erasure::order(decision.rows, seq, None, list);
+        erasure::order(decision.rows, seq, None, list)?;
         command.items.iter().for_each(|item| ORPHAN_ITEMS.remove(decision.rows, item));
     }
     Ok(decision.record(Act::OrphanDispose, "C3", command.items.clone(), facts))

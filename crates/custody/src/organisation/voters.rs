@@ -126,6 +126,10 @@ pub struct VotersNow {
     /// SHA-256 of that text.
     #[cbor(n(4), with = "minicbor::bytes")]
     pub policy_digest: [u8; 32],
+    /// Nodes that do not keep the catalogue, sorted by id.
+    #[n(5)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub storage: Vec<NodeId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -208,6 +212,9 @@ pub fn refuse_impossible((old, new): (NodeId, NodeId), wanted: &[NodeId], now: &
     let is_new = |node: &&NodeId| !now.voters.contains(node);
     if let Some(new) = after.iter().filter(is_new).find(|node| !now.serving.contains(node)) {
         return wrong(msg!("voter-candidate-not-in-service", node = new), msg!("hint-admit-node-first"));
+    }
+    if let Some(node) = after.iter().find(|node| now.storage.contains(node)) {
+        return wrong(msg!("storage-node-cannot-vote", node), msg!("hint-give-catalogue-first", node));
     }
     // The topology accepts only voters in service, and would refuse this later.
     if let Some(other) = after.iter().find(|voter| !now.serving.contains(voter)) {

@@ -170,6 +170,8 @@ impl Name {
             | Self::SendToRepair | Self::CorrectEntry | Self::ClearPerson | Self::NameKeeper | Self::AnswerDelay
             | Self::AnswerRectification | Self::EnterConsequence | Self::ClearDevice | Self::FinishDocking
             | Self::IssueReport | Self::ReportStation | Self::NoteSm3 => return None,
+            // It fills a page that the next tick would fill.
+            Self::FillIndex => return None,
             // They only admit or stop uploads.
             Self::ResumeUpload | Self::SetQuota | Self::NoteRoom | Self::FinishTakeover => return None,
             // They account for what is already erased or handed out.
@@ -183,7 +185,7 @@ impl Name {
             | Self::ApproveKeys | Self::WithdrawKeys | Self::StepKeys | Self::ChangeMachine | Self::ApplyPlan
             | Self::ProposeNode | Self::ApproveNode | Self::WithdrawNode | Self::NoteCertificate | Self::NoteAuthorities
             | Self::SetWitness | Self::NoteWitness | Self::SetTimeAuthority | Self::StampCheckpoint
-            | Self::AnnounceMaintenance | Self::LimitLine | Self::SetSpan => return None,
+            | Self::AnnounceMaintenance | Self::LimitLine | Self::SetKind | Self::SetSpan => return None,
             // They need shards, backups or archives, which this world lacks.
             Self::ReleaseSlots | Self::RestoreCluster | Self::ReturnNode | Self::BeginBackup | Self::FinishBackup
             | Self::ForgetFolder | Self::NoteLoss | Self::RecoverChunks | Self::WriteOff | Self::ResumeDisposal

@@ -17,6 +17,7 @@ fn candidate(node: u64) -> Candidate {
         peer_key: Some(KeyHash::new([7; 32])),
         keys: "cosigner\nclock".to_owned(),
         refused: None,
+        storage: false,
     }
 }
 

@@ -7,6 +7,7 @@ use strongroom_custody::{
         copies::{COPIES, Extent, PACKS, PackRow, QUEUE},
         drills::RecordDrill,
         forks::{DiscardHistory, Tip},
+        lanes::{LANES_MAX, Lane, Stretch},
         notes::{Note, NoteArchive},
     },
     disposal::{
@@ -328,4 +329,34 @@ fn only_a_custodian_says_that_a_disc_was_made() {
     let label = Command::from(strongroom_custody::ingest::label::LabelItem { item: item(1), name, value });
     cluster.refused("recorder", label.clone(), Reason::RoleNotAllowed);
     cluster.done("custodian", label);
+}
+
+#[test]
+fn g1_a_shared_read_back_counts_each_stretch_once_and_ends_after_its_last_lane() {
+    let mut cluster = Cluster::with_archive();
+    cluster.tell(Note::ReadBackDue);
+    cluster.tell(Note::Divided(3));
+    cluster.done("ops", Command::VerifyArchive(VerifyArchive { name: "offsite".to_owned() }));
+    for count in [0, LANES_MAX + 1] {
+        cluster.by_node(note(cluster.archive().id, Note::Divided(count))).expect_err("no such division");
+    }
+    [2, 5].into_iter().for_each(|count| cluster.tell(Note::Divided(count)));
+    let (seq, half) = (cluster.archive().verification.expect("it is open").seq, Some((1, 2)));
+    let first =
+        Stretch { seq, is_routine: false, lane: 0, after: None, reached: Lane::After(half), bytes: 7, unread: 1 };
+    for (stretch, bytes, is_finished) in [
+        (Stretch { is_routine: true, ..first }, 0, false),
+        (Stretch { lane: 2, ..first }, 0, false),
+        (first, 7, false),
+        (first, 7, false),
+        (Stretch { after: half, reached: Lane::Done, ..first }, 14, false),
+        (Stretch { lane: 1, reached: Lane::Done, ..first }, 21, true),
+    ] {
+        cluster.tell(Note::Read(stretch));
+        let open = cluster.archive().verification.expect("it is open");
+        cluster.tell(Note::Verified(Verification { finished_at: Some(cluster.machine_wall()), ..open }));
+        let now = cluster.archive().verification.expect("it stays");
+        assert_eq!((now.bytes, now.unread, now.finished_at.is_some()), (bytes, bytes / 7, is_finished), "{stretch:?}");
+    }
+    assert_eq!(cluster.archive().lanes, []);
 }

@@ -580,7 +580,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         }
         // Most of what nodes do for an archive is housekeeping.
         (Command::NoteArchive(_), _) => records.len().min(1),
-        (Command::Tick(_), _) => records.len(),
+        (Command::Tick(_) | Command::FillIndex(_), _) => records.len(),
         (Command::ExpireUploads(_), Answer::Expired(count)) => usize::try_from(*count).expect("few"),
         // Besides the disposal, one refusal of each item that dropped out.
         (Command::ExecuteDisposal(_), Answer::Disposal(row)) => {
@@ -624,7 +624,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         assert!(first.items == [*item] && *seq < next_seq, "the record and the answer are of the earlier item");
         return;
     }
-    if !matches!(command, Command::Tick(_)) {
+    if !matches!(command, Command::Tick(_) | Command::FillIndex(_)) {
         assert_eq!(first.act, act_of(command));
     }
     // A restriction is lifted where it was set, which may be a copy of the item.
@@ -717,7 +717,7 @@ fn act_of(command: &Command) -> Act {
         Command::RevokePrincipal(_) => Act::PrincipalRevoke,
         Command::AddUnit(_) => Act::UnitAdd,
         Command::AddDevice(_) => Act::DeviceAdd,
-        Command::Tick(_) => Act::ClockTick,
+        Command::Tick(_) | Command::FillIndex(_) => Act::ClockTick,
         Command::NoteRefusal(note) => note.act,
         Command::ExpireUploads(_) => Act::UploadExpire,
         Command::ProposeDisposal(_) | Command::ProposeSeries(_) => Act::DisposalPropose,
@@ -770,6 +770,7 @@ fn act_of(command: &Command) -> Act {
         Command::SteerScrub(_) => Act::ScrubSteer,
         Command::AnnounceMaintenance(_) => Act::NodeMaintenance,
         Command::LimitLine(_) => Act::LineLimit,
+        Command::SetKind(_) => Act::NodeKind,
         Command::SetSpan(_) => Act::VolumeSpan,
         Command::BeginBackup(_) => Act::BackupBegin,
         Command::FinishBackup(_) => Act::BackupFinish,

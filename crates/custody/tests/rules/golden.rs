@@ -564,6 +564,7 @@ fn execution() -> Box<ExecutionRow> {
         replicas_pending: 3,
         signatures: vec![step_by("inspector")],
         replaced: Vec::new(),
+        joint: None,
     })
 }
 

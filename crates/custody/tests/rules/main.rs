@@ -79,6 +79,7 @@ mod admissions;
 mod lines;
 mod machines;
 mod names;
+mod node_kinds;
 mod orphans;
 mod scrubs;
 mod voters;

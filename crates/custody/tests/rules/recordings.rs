@@ -238,7 +238,10 @@ fn a_disposal_names_what_stays() {
     cluster.done("legal", on_items("H", &[2]));
     dispose(&mut cluster, &[1]);
     let executed = cluster.records.iter().rfind(|record| record.act == Act::DisposalExecute).expect("a record");
-    assert_eq!(executed.text(Fact::Form), Some(format!("stays.{}=not-proposed", item(3)).as_str()));
+    assert_eq!(
+        executed.text(Fact::Form),
+        Some(format!("stays.{}=not-proposed\nerasure.scope=placed", item(3)).as_str())
+    );
     let (stay, is_cut) = staying::of(&cluster.rows, &[item(1)]).expect("reads");
     let stay: Vec<_> = stay.into_iter().map(|it| (number(it.item), it.tie, it.why.map(|why| why.reason))).collect();
     assert_eq!(stay, [(3, Tie::Recording, None), (2, Tie::Activity, Some(Reason::HoldActive)), (4, Tie::Case, None)]);

@@ -746,6 +746,7 @@ fn rows_are_stored_as_they_always_were() {
         replicas_pending: 2,
         signatures: Vec::new(),
         replaced: Vec::new(),
+        joint: None,
     };
     let obligation = Obligation {
         by: "hold 专案一".to_owned(),

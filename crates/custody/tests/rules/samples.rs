@@ -315,6 +315,7 @@ pub(crate) fn written_out() -> Vec<Command> {
         }),
         crate::lines::limit("d1", Some(20_000_000)),
         crate::lines::span(None),
+        crate::node_kinds::order(None),
         Command::SteerScrub(SteerScrub { rest_ms: 1000, reason: "a move of racks".to_owned() }),
         Command::BeginBackup(BeginBackup { folder: id("f1"), place: "desk:/srv/backup".to_owned(), keep_ms: 1000 }),
         Command::FinishBackup(FinishBackup { holds_older: false, folder: id("f1"), begun: RecordSeq(3) }),
@@ -653,6 +654,7 @@ fn of_requests() -> Vec<Command> {
                 voters: vec![NodeId(1), NodeId(2), NodeId(3)],
                 serving: vec![NodeId(2), NodeId(3), NodeId(4)],
                 unsettled: true,
+                storage: Vec::new(),
                 policy: "log x".to_owned(),
                 policy_digest: [0xdd; 32],
             },
@@ -688,6 +690,7 @@ fn of_requests() -> Vec<Command> {
                 district: "d2".to_owned(),
                 peer_key: Some(key("n4")),
                 keys: "cosigner\nclock".to_owned(),
+                storage: false,
                 refused: None,
             },
             keys_of: None,
@@ -800,6 +803,7 @@ pub(crate) fn of_nodes() -> Vec<Command> {
     vec![
         Command::CommitProgress(commit),
         Command::Tick(Tick { readings: vec![reading], voters: 3 }),
+        strongroom_custody::indexes::FillIndex {}.into(),
         Command::NoteRefusal(NoteRefusal {
             key: Some(key("legal")),
             act: Act::NoSuchCall,

@@ -1,7 +1,8 @@
 //! A series: many batches under one set of decisions, each item judged when its batch is executed.
 
 use strongroom_custody::{
-    Answer, Command, Fact,
+    Actor, Answer, Command, Fact,
+    base::rules::VERSION,
     disposal::{
         self, ApproveDisposal, BatchRow, BatchState, WithdrawDisposal,
         erasure::AttestKeys,
@@ -38,6 +39,26 @@ fn carry_out(cluster: &mut Cluster) -> u32 {
     }
 }
 
+fn keys_gone(number: u64) -> Command {
+    let (batch, vkey) = (BatchId(number), "n1+key".to_owned());
+    Command::AttestKeys(Box::new(AttestKeys { batch, purged_to: 500, signature: vec![8; 64].into(), vkey }))
+}
+
+/// Every disk has followed the order of one batch, and every replica has lost the keys of a batch or the series.
+fn attest(cluster: &mut Cluster, followed: u64, purged: u64) {
+    let order = row(cluster, followed).execution.expect("is executed").step.seq;
+    for (disk, node) in (1..).zip(REPLICAS) {
+        for command in [erased(disk, order), keys_gone(purged)] {
+            cluster.apply(&Actor::Node(node), &command).expect("is noted");
+        }
+    }
+}
+
+fn pending(cluster: &Cluster, number: u64) -> (u32, u32) {
+    let execution = row(cluster, number).execution.expect("is executed");
+    (execution.disks_pending, execution.replicas_pending)
+}
+
 /// DSP-1, with item 1 in DSP-2 and item 2 in DSP-3.
 fn proposed() -> Cluster {
     let mut cluster = expired();
@@ -67,21 +88,12 @@ fn six_acts_close_every_batch_and_nobody_signs_before_all_is_erased() {
     assert!(record.facts.contains_key(&Fact::Series));
     cluster.refused("inspector", sign(), Reason::DisposalIncomplete);
     assert_eq!(carry_out(&mut cluster), 0);
-    for number in [2, 3] {
-        cluster.refused("inspector", sign(), Reason::DisposalIncomplete);
-        let order = row(&cluster, number).execution.expect("is executed").step.seq;
-        for (disk, node) in (1..).zip(REPLICAS) {
-            let word = AttestKeys {
-                batch: BatchId(number),
-                purged_to: 500,
-                signature: vec![8; 64].into(),
-                vkey: "n1+key".to_owned(),
-            };
-            for command in [erased(disk, order), Command::AttestKeys(Box::new(word))] {
-                cluster.apply(&strongroom_custody::Actor::Node(node), &command).expect("is noted");
-            }
-        }
-    }
+    let records = cluster.records.len();
+    attest(&mut cluster, 2, 1);
+    assert_eq!(pending(&cluster, 1), (2, 0), "a disk that has followed only the first batch is still awaited");
+    cluster.refused("inspector", sign(), Reason::DisposalIncomplete);
+    attest(&mut cluster, 3, 1);
+    assert_eq!(cluster.records.len(), records + 1, "only the refusal is a record");
     cluster.done("inspector", sign());
     cluster.done("unit-head", sign());
     assert!((1..=3).all(|number| row(&cluster, number).state == BatchState::Closed));
@@ -151,4 +163,37 @@ fn an_executor_who_disowns_the_execution_stops_the_series() {
     cluster.done("custodian", Command::DisownDecision(DisownDecision { assent, reason: "not I".to_owned() }));
     assert_eq!(carry_out(&mut cluster), 0);
     assert!(keeps(&cluster, 2));
+}
+
+#[test]
+fn nobody_attests_for_a_series_while_a_batch_may_follow_and_a_disk_that_was_ahead_attests_afterwards() {
+    let mut cluster = approved();
+    cluster.done("custodian", execute());
+    carry_out(&mut cluster);
+    let order = row(&cluster, 2).execution.expect("is executed").step.seq;
+    cluster.by_node(erased(1, order)).expect("its progress is noted");
+    assert_eq!(cluster.by_node(keys_gone(1)).expect_err("is too early").reason, Reason::ReceiptPending);
+    cluster.done("legal", withdraw("an appeal"));
+    carry_out(&mut cluster);
+    assert_eq!(pending(&cluster, 1), (2, 2));
+    attest(&mut cluster, 2, 1);
+    cluster.done("inspector", sign());
+}
+
+#[test]
+fn a_series_that_an_upgrade_interrupts_waits_for_the_records_of_its_earlier_batches_too() {
+    let mut cluster = approved();
+    cluster.done("custodian", execute());
+    for version in [5, 6] {
+        VERSION.write(&mut cluster.rows, &(), &version);
+        carry_out(&mut cluster);
+    }
+    assert_eq!([1, 2, 3].map(|number| pending(&cluster, number)), [(2, 2), (2, 2), (0, 0)]);
+    let last = row(&cluster, 3).execution.expect("is executed").step.seq;
+    assert_eq!(cluster.by_node(erased(1, last)).expect_err("skips a receipt").reason, Reason::OutOfOrder);
+    attest(&mut cluster, 2, 2);
+    assert_eq!(cluster.last_record().act, Act::DisposalAttest);
+    cluster.refused("inspector", sign(), Reason::DisposalIncomplete);
+    attest(&mut cluster, 3, 1);
+    cluster.done("inspector", sign());
 }

@@ -18,6 +18,7 @@ fn now() -> VotersNow {
         voters: vec![NodeId(1), OLD, NodeId(3)],
         serving: vec![NodeId(1), NodeId(3), NEW],
         unsettled: false,
+        storage: Vec::new(),
         policy: "the next policy".to_owned(),
         policy_digest: [0xdd; 32],
     }

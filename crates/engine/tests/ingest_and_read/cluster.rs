@@ -273,6 +273,7 @@ fn genesis(
         disks: disks(id),
         cosigner_vkey: cosigners[usize::try_from((id - 1) % 3).expect("few")].verifier().to_string(),
         clock_vkey: String::from("clock"),
+        kind: strongroom_topology::NodeKind::Catalogue,
     };
     Genesis {
         create: CreateCluster {

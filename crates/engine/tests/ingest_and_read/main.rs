@@ -1,5 +1,6 @@
 //! The data path end to end, in memory: what goes in comes out, whatever the shards do, or a clear error does.
 
+mod batches;
 mod cluster;
 mod leaderless;
 mod lines;

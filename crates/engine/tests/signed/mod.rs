@@ -174,6 +174,7 @@ fn of_nodes() -> Vec<String> {
         disks: vec![disk],
         cosigner_vkey: "cosigner".to_owned(),
         clock_vkey: "clock".to_owned(),
+        kind: strongroom_topology::NodeKind::Catalogue,
     };
     let mut registered = Vec::new();
     let update = registrations::signed(CLUSTER, 3, &registration, 5, |message| {
@@ -224,6 +225,7 @@ fn digests() -> Vec<String> {
         cosigner_key: [3; 32],
         clock_key: [4; 32],
         sealing_key: [5; 32],
+        storage: false,
         names: vec!["b".to_owned()],
     };
     let (kek, before) = (KeyEncryptionKey::from_bytes([1; 32]), KeyEncryptionKey::from_bytes([2; 32]));

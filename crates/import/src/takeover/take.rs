@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use strongroom_client::{Client, Failure, IngestError, IngestOptions, ReceiptPlace, Station, VerifyReceipt};
+use strongroom_client::{Batches, Client, Failure, IngestError, IngestOptions, ReceiptPlace, Station, VerifyReceipt};
 use strongroom_proto::{ingest::FetchReceiptRequest, takeover::ListTakeoversRequest};
 use strongroom_types::{Message, Reason, limits, msg, takeover, text::folded};
 use tokio::sync::{Mutex, Semaphore, oneshot};
@@ -15,10 +15,11 @@ use tokio::time::{Instant, sleep};
 use super::offer::{self, Depth, ENDS, Offer, Reader};
 use super::{Journal, Plan, Row, State, Taken, Tree};
 
-/// Small files on their way at once. They mostly wait for the cluster.
-const AT_ONCE: u32 = 8;
+/// Small files on their way at once, if [`Batches`] has room for them.
+const AT_ONCE: u32 = 128;
+const CHECKS_AT_ONCE: usize = 16;
 /// A film counts as so many small files: a takeover can slow down only between files.
-const FILM_WEIGHT: u32 = 4;
+const FILM_WEIGHT: u32 = AT_ONCE / 2;
 const LOOK_PERIOD: Duration = Duration::from_secs(2);
 /// Only an item that was sealed is refused so.
 const THERE_OR_GONE: [Reason; 4] = [Reason::Restricted, Reason::OutsideUnit, Reason::Disposed, Reason::Removed];
@@ -28,8 +29,9 @@ struct Run<'a> {
     verify: &'a VerifyReceipt,
     name: &'a str,
     room: Semaphore,
+    batches: Arc<Batches>,
     /// The rows of one file take turns, since an upload locks its file.
-    files: [Mutex<()>; 64],
+    files: Vec<Mutex<()>>,
     others_upload: AtomicBool,
     tree: &'a Tree,
     reader: Reader,
@@ -48,8 +50,11 @@ impl Plan {
         (mut done, mut waits): (impl FnMut(u64), impl FnMut()),
     ) -> Result<(), Failure> {
         let (room, others_upload) = (Semaphore::new(AT_ONCE as usize), AtomicBool::new(true));
-        let (files, reader) = (std::array::from_fn(|_| Mutex::default()), Reader::new(&self.name, Depth::Run));
-        let run = &Run { client, verify, name: &self.name, room, files, others_upload, tree: &self.tree, reader };
+        let (files, reader) =
+            ((0..8 * AT_ONCE).map(|_| Mutex::default()).collect(), Reader::new(&self.name, Depth::Run));
+        let batches = Batches::new();
+        let run =
+            &Run { client, verify, name: &self.name, room, batches, files, others_upload, tree: &self.tree, reader };
         run.look().await?;
         let mut cases = HashMap::new();
         let sent = self.rows.iter_mut().filter(|row| matches!(row.state, State::New)).map(|row| {
@@ -94,7 +99,7 @@ impl Plan {
                 (Box::pin(client.ask(FetchReceiptRequest { item_id: item.into(), check_stored: false })).await, row)
             })
         });
-        let (mut answers, mut unknown) = (stream::iter(asked).buffer_unordered(2 * AT_ONCE as usize), 0);
+        let (mut answers, mut unknown) = (stream::iter(asked).buffer_unordered(CHECKS_AT_ONCE), 0);
         while let Some((answer, row)) = answers.next().await {
             match answer {
                 Err(error) if error.is(Reason::NotFound) => {
@@ -156,6 +161,7 @@ impl Run<'_> {
     async fn in_turn(&self, row: &Row) -> Result<Taken, NotTaken> {
         let _alone = self.files[row.file.unwrap_or_default() % self.files.len()].lock().await;
         let size_bytes = self.tree.size_bytes(row.file);
+        let _room = self.batches.room(size_bytes).await;
         let yields = self.others_upload.load(Ordering::Relaxed);
         let weight = if size_bytes > limits::SMALL_ORIGINAL_BYTES_MAX as u64 { FILM_WEIGHT } else { 1 };
         let _turn = self.room.acquire_many(if yields { AT_ONCE } else { weight }).await.expect("it is never closed");
@@ -171,7 +177,9 @@ impl Run<'_> {
         let Offer { path, original, expected, is_different } =
             self.reader.offer(self.tree, row).await.map_err(|problem| NotTaken(problem, None))?;
         let station = Arc::new(Station::with_seed(blake3::hash(&row.key.0).into()));
-        let options = IngestOptions { receipt: ReceiptPlace::Nowhere, expected, ..IngestOptions::new(station) };
+        let batches = Some(Arc::clone(&self.batches));
+        let options =
+            IngestOptions { receipt: ReceiptPlace::Nowhere, expected, batches, ..IngestOptions::new(station) };
         match self.client.ingest_file(&path, &original, &options, self.verify, |_| {}).await {
             Ok(ingested) => Ok(Taken { item: ingested.item, is_different }),
             Err(error) => {

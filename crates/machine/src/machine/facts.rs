@@ -11,7 +11,7 @@ use strongroom_custody::{
         step::Stop,
     },
     disposal::{
-        DiskOfNode, ExecuteDisposal,
+        ExecuteDisposal,
         erasure::{self, AttestKeys, NoteErasure, ReleaseSlots},
         removal::ExecuteRemoval,
         series::CarryOutSeries,
@@ -22,6 +22,7 @@ use strongroom_custody::{
     organisation::disk_transfer::TransferDisk,
     organisation::{
         admission::{self, ApproveNode, Candidate, ProposeNode},
+        kinds::SetKind,
         lines::{LimitLine, SetSpan},
         machines::ChangeMachine,
         maintenance::AnnounceMaintenance,
@@ -40,9 +41,13 @@ use strongroom_types::{
     rows::{Overlay, RowError, Rows},
 };
 
-use super::{follow_up::change_machine, only_nodes, plans::apply_plan};
+use super::{
+    follow_up::{change_machine, set_kind},
+    only_nodes,
+    plans::apply_plan,
+};
 use crate::{
-    late,
+    keepers, late,
     node_request::{Hosts, NodeRequest},
     policies, removal, restore, rotation, witnesses,
 };
@@ -56,16 +61,16 @@ pub(super) fn filled_in(
 ) -> Result<Result<Option<strongroom_custody::Command>, Refusal>, RowError> {
     use strongroom_custody::Command as Of;
     if let Of::ExecuteDisposal(told) = command {
-        let (disks, replicas) = keepers(rows)?;
+        let (disks, replicas) = keepers::of_batch(rows, told.batch)?;
         let filled = ExecuteDisposal { disks, replicas, ..(**told).clone() };
         return Ok(Ok(Some(Of::ExecuteDisposal(Box::new(filled)))));
     }
     if let Of::CarryOutSeries(told) = command {
-        let (disks, replicas) = keepers(rows)?;
+        let (disks, replicas) = keepers::of_series(rows, told.series)?;
         return Ok(Ok(Some(Box::new(CarryOutSeries { series: told.series, disks, replicas }).into())));
     }
     if let Of::ExecuteRemoval(told) = command {
-        let (disks, replicas) = keepers(rows)?;
+        let (disks, replicas) = keepers::of_removal(rows, told.removal)?;
         let copies = removal::copies(rows, told.removal)?;
         let filled = ExecuteRemoval { disks, replicas, copies, ..(**told).clone() };
         return Ok(Ok(Some(Of::ExecuteRemoval(Box::new(filled)))));
@@ -76,6 +81,10 @@ pub(super) fn filled_in(
             None => change_machine(&mut Overlay::new(rows), told)?.err(),
         };
         return Ok(Ok(Some(Of::ChangeMachine(Box::new(ChangeMachine { impossible, ..(**told).clone() })))));
+    }
+    if let Of::SetKind(told) = command {
+        let impossible = set_kind(&mut Overlay::new(rows), told)?.err().or_else(|| told.impossible.clone());
+        return Ok(Ok(Some(Box::new(SetKind { impossible, ..(**told).clone() }).into())));
     }
     if let Of::AnnounceMaintenance(told) = command {
         let living = living(rows)?;
@@ -218,6 +227,7 @@ fn candidate(rows: &dyn Rows, node: NodeId, request: &[u8], renews: bool) -> Res
         peer_key: Some(registration.peer_key),
         keys: format!("{}\n{}", registration.cosigner_vkey, registration.clock_vkey),
         refused: taken.or_else(|| tried.err()),
+        storage: !registration.kind.serves(),
     })
 }
 
@@ -254,6 +264,8 @@ pub(super) fn registration_of(
 ) -> Result<Result<topology::Registration, Refusal>, RowError> {
     let Some(cluster) = CLUSTER.read(rows, &())? else { return Ok(Err(Refusal::not_found(Message::term("cluster")))) };
     let request = match NodeRequest::from_bytes(request) {
+        // Earlier releases do not see the field. The node that takes the call refuses such a request under their rules.
+        Ok(request) if Rules::read(rows)?.0 < topology::kinds::FIRST_RULES => NodeRequest { storage: false, ..request },
         Ok(request) => request,
         Err(error) => return Ok(Err(Refusal::invalid(error))),
     };
@@ -269,19 +281,10 @@ pub fn voters_now(rows: &dyn Rows, replaced: (NodeId, NodeId), wanted: &[NodeId]
         voters,
         serving: nodes.iter().filter(|node| node.state == NodeState::InService).map(|node| node.id).collect(),
         unsettled: policies::unsettled(rows)?.is_some(),
+        storage: nodes.iter().filter(|node| !node.kind.serves()).map(|node| node.id).collect(),
         policy_digest: policy.as_ref().map_or([0; 32], |policy| *policy.fingerprint().as_bytes()),
         policy: policy.map_or_else(String::new, |policy| policy.to_string()),
     })
-}
-
-/// The disks, which hold shards, and the metadata replicas, which hold keys.
-fn keepers(rows: &dyn Rows) -> Result<(Vec<DiskOfNode>, Vec<NodeId>), RowError> {
-    let nodes = living(rows)?;
-    let of = |node: &NodeRow| {
-        let keeps = node.id;
-        node.disks.iter().map(|disk| DiskOfNode { disk: disk.id, node: keeps }).collect::<Vec<_>>()
-    };
-    Ok((nodes.iter().flat_map(of).collect(), nodes.iter().map(|node| node.id).collect()))
 }
 
 /// Every node that is not removed.

@@ -12,6 +12,7 @@ use strongroom_custody::{
     item::manifest::ManifestStep,
     organisation::{
         admission::{self, ApproveNode},
+        kinds::SetKind,
         machines::{ChangeMachine, MachineChange},
         orphans,
         restore::RestorePlan,
@@ -21,12 +22,12 @@ use strongroom_custody::{
 };
 use strongroom_profile::act::Act;
 use strongroom_topology::{
-    self as topology, AbsentShards, DiskState, LeftPlace, NodeState, NodeUpdate, Part, Reachability, ReachabilityNote,
-    RebalanceStep,
+    self as topology, AbsentShards, DiskState, KindChange, LeftPlace, NodeState, NodeUpdate, Part, Reachability,
+    ReachabilityNote, RebalanceStep,
 };
 use strongroom_types::{ChunkIndex, VolumeId};
 use strongroom_types::{
-    EraseTarget, ItemId, Message, NodeId, RecordSeq, Refusal, UnixMillis, limits,
+    EraseTarget, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -71,6 +72,11 @@ pub(super) fn follow_up(
     }
     if let strongroom_custody::Command::ChangeMachine(change) = command
         && let Err(refusal) = change_machine(rows, change)?
+    {
+        return Err(RowError::Corrupt { table: "nodes", detail: refusal.to_string() });
+    }
+    if let strongroom_custody::Command::SetKind(told) = command
+        && let Err(refusal) = set_kind(rows, told)?
     {
         return Err(RowError::Corrupt { table: "nodes", detail: refusal.to_string() });
     }
@@ -192,6 +198,18 @@ pub fn change_machine(rows: &mut dyn Rows, told: &ChangeMachine) -> Result<Resul
         }
     }
     Ok(Ok(()))
+}
+
+/// Applies an order to change nodes' kinds. On an overlay it is a dry run. It writes no record, because the order has its own.
+pub fn set_kind(rows: &mut dyn Rows, told: &SetKind) -> Result<Result<(), Refusal>, RowError> {
+    // A replaced voter needs its replica until it has cosigned the replacement.
+    if told.storage && policies::unsettled(rows)?.is_some() {
+        let (message, remedy) = (msg!("voter-replacement-not-cosigned"), msg!("hint-retry-after-checkpoint"));
+        return Ok(Err(Refusal::new(Reason::WrongState, "C3", message, remedy)));
+    }
+    let change =
+        KindChange { nodes: told.nodes.clone(), storage: told.storage, last_in_district: told.last_in_district };
+    Ok(topology::apply(rows, &topology::Command::ChangeKind(change))?.map(drop))
 }
 
 /// Translates a decision into topology commands.

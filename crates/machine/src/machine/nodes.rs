@@ -92,7 +92,7 @@ pub(super) fn node_says(
     by: NodeId,
     signed: &[u8],
 ) -> Result<Outcome, RowError> {
-    let Said { turn, update, rules } = match registrations::read(rows, signed)? {
+    let Said { turn, update, rules, kind } = match registrations::read(rows, signed)? {
         Ok(said) => said,
         Err(refusal) => return refuse(rows, envelope, refusal),
     };
@@ -101,6 +101,9 @@ pub(super) fn node_says(
     if let Outcome::Done(_) = outcome {
         registrations::TURNS.write(rows, &node, &turn);
         rules::note(rows, node, rules)?;
+        if let Some(kind) = kind {
+            return change_topology(rows, envelope, by, &topology::Command::NoteKind(node, kind));
+        }
     }
     Ok(outcome)
 }
@@ -199,7 +202,10 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
         topology::Command::TransferDisk { .. } => refusal(msg!("disk-transfer-needs-two-people"), Message::none()),
         topology::Command::AdoptSlots(_) => refusal(msg!("orphan-decision-needs-two-people"), Message::none()),
         topology::Command::RestoreCluster => refusal(msg!("restore-decision-needs-two-people"), Message::none()),
-        topology::Command::UpdateNode(_) => refusal(msg!("node-update-needs-own-signature"), Message::none()),
+        topology::Command::ChangeKind(_) => refusal(msg!("kind-set-by-operators"), Message::none()),
+        topology::Command::UpdateNode(_) | topology::Command::NoteKind(..) => {
+            refusal(msg!("node-update-needs-own-signature"), Message::none())
+        }
         topology::Command::NoteAbsentShards(_) => refusal(msg!("absent-shards-from-manifest"), Message::none()),
         topology::Command::NoteShardFault(ShardFault { reporter, .. }) if *reporter != by => {
             Some(only_nodes(msg!("to-report-bad-shards")))
@@ -277,6 +283,8 @@ pub(super) const fn is_recorded(command: &topology::Command) -> bool {
         | topology::Command::SetNodeState { .. }
         | topology::Command::SetDiskState { .. }
         | topology::Command::SetVoters { .. }
+        | topology::Command::ChangeKind(_)
+        | topology::Command::NoteKind(..)
         | topology::Command::DefineClass(_) => true,
         topology::Command::EnsureVolume { .. }
         | topology::Command::CloseVolume { .. }
@@ -331,6 +339,10 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
             (Fact::Node, node.to_string().into()),
             (Fact::State, rules.fact(&msg!("state-changed", from = Message::term(from), to = Message::term(to)))),
         ]),
+        Event::KindChanged { node, from, to } => part_facts(
+            &Part { node: *node, disk: None },
+            rules.fact(&msg!("state-changed", from = Message::term(from.name()), to = Message::term(to.name()))),
+        ),
         Event::VoterSetChanged { from, to } => BTreeMap::from([
             (Fact::Node, text(to).into()),
             (Fact::State, rules.fact(&msg!("state-voters-changed", voters = text(from)))),
@@ -394,6 +406,7 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
         | Event::KeysReplaced { .. }
         | Event::NodeUpdated { .. }
         | Event::NodeStateChanged { .. }
+        | Event::KindChanged { .. }
         | Event::VoterSetChanged { .. }
         | Event::PartLost { .. }
         | Event::PartBack { .. }

@@ -210,7 +210,7 @@ impl RaftCatalog {
         let members = self.metastore.members();
         let (voters, majority) = {
             let view = self.metastore.view();
-            policies::cosigners(&*view.rows()).map_err(broken)?
+            policies::cosigners_expecting(&*view.rows(), members.voters.iter().copied()).map_err(broken)?
         };
         let mut asked: FuturesUnordered<_> =
             voters.iter().map(|voter| self.ask_cosignature(*voter, &members.addresses, signed)).collect();

@@ -25,17 +25,25 @@ use strongroom_proto::{
     },
 };
 use strongroom_types::{
-    ItemId, NodeId, Refusal, SessionId, UploadEpoch, msg,
+    ItemId, NodeId, Refusal, SessionId, UploadEpoch, limits, msg,
     rows::{Rows, encode},
 };
 
 use super::{RaftCatalog, VoterSecrets, no_leader};
 
 impl RaftCatalog {
-    /// Generates and wraps an item key.
+    /// Generates and wraps a key for each item.
     pub fn handle_new_item_key(&self, request: &NewItemKeyRequest) -> Result<NewItemKeyResponse, Refusal> {
-        let (key, wrapped) = self.new_key_here(convert::fixed("item_id", &request.item_id)?)?;
-        Ok(NewItemKeyResponse { key: Bytes::copy_from_slice(key.expose()), wrapped_key: encode(&wrapped).into() })
+        // The caller asks again for those beyond the limit.
+        let ids = std::iter::once(&request.item_id).chain(&request.more_item_ids).take(limits::ORIGINALS_PER_CALL_MAX);
+        let items = ids.map(|id| convert::fixed("item_id", id)).collect::<Result<Vec<_>, _>>()?;
+        let mut keys = self.new_keys_here(&items)?.into_iter().map(|(key, wrapped)| NewItemKeyResponse {
+            key: Bytes::copy_from_slice(key.expose()),
+            wrapped_key: encode(&wrapped).into(),
+            more: Vec::new(),
+        });
+        let first = keys.next().expect("there is a first item");
+        Ok(NewItemKeyResponse { more: keys.collect(), ..first })
     }
 
     /// Unwraps the key of an open upload for the node that serves its newest stream.
@@ -80,10 +88,14 @@ impl RaftCatalog {
         self.keys().and_then(|keys| keys.ring.in_force(&*self.read_here()?)).is_ok()
     }
 
-    pub(super) fn new_key_here(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
-        let key = ItemKey::generate(self.system.draw());
-        let wrapped = wrap::wrap(&self.keys()?.ring.in_force(&*self.read_here()?)?, item, &key, self.system.draw());
-        Ok((key, wrapped))
+    pub(super) fn new_keys_here(&self, items: &[ItemId]) -> Result<Vec<(ItemKey, WrappedKey)>, Refusal> {
+        let kek = self.keys()?.ring.in_force(&*self.read_here()?)?;
+        let new = |item: &ItemId| {
+            let key = ItemKey::generate(self.system.draw());
+            let wrapped = wrap::wrap(&kek, *item, &key, self.system.draw());
+            (key, wrapped)
+        };
+        Ok(items.iter().map(new).collect())
     }
 
     pub(super) async fn upload_key_here(

@@ -2,7 +2,7 @@
 //! sees it.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, btree_map::Entry},
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
@@ -14,14 +14,14 @@ use openraft::{
 };
 use strongroom_proto::{
     peer::{
-        AppendRequest, AppendResponse, InstallSnapshotRequest, InstallSnapshotResponse, ProposeRequest,
-        ProposeResponse, ReadIndexRequest, ReadIndexResponse, SignStateRequest, SignStateResponse, VoteRequest,
-        VoteResponse,
+        AppendRequest, AppendResponse, ArrivingSnapshot, InstallSnapshotRequest, InstallSnapshotResponse,
+        ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SignStateRequest, SignStateResponse,
+        VoteRequest, VoteResponse,
     },
     status,
 };
 use strongroom_types::{Message, NodeId, Reason, Refusal, limits};
-use tokio::time::Instant;
+use tokio::{sync::watch, time::Instant};
 use tonic::Status;
 
 use super::Metastore;
@@ -30,7 +30,7 @@ use crate::{
     encoding::{
         self, AppendAnswerRow, AppendRow, EncodingError, OpaquesRow, SnapshotAnswerRow, VoteAnswerRow, VoteAskRow,
     },
-    message_check::BadMessage,
+    message_check::{BadMessage, Offered},
     proposer::ProposeError,
     raft::{SnapshotData, TypeConfig, Vote},
     reader::ReadError,
@@ -156,9 +156,8 @@ impl Metastore {
     where
         S: Stream<Item = Result<InstallSnapshotRequest, Status>> + Send + Unpin,
     {
-        let _one_of_each_node = Receiving::begin(&self.inner.receiving, from)?;
-        let core = self.core();
-        let mut parts = Parts::new(parts);
+        let (core, mut parts) = (self.core(), Parts::new(parts));
+        let _one_of_each_node = Receiving::begin(&self.inner.receiving, from, parts.progress())?;
         let (vote, header) = parts.header().await?;
         speaks_for_itself(from, &vote)?;
         self.doubted(from, core.doubt_leader(&vote))?;
@@ -168,12 +167,16 @@ impl Metastore {
         }
         let reception = core.state.snapshots().receive(&header.manifest.0).map_err(ReceiveError::from)?;
         self.doubted(from, core.doubt_snapshot(&header, reception.manifest()))?;
+        let last = reception.manifest().meta().last_log_id;
         let reception = parts.files(reception, (core.free_bytes)()).await?;
         let _one_at_a_time = self.inner.installing.lock().await;
         // The signatures cover only the digest in the manifest, so check the rows against it.
         let received = blocking(move || reception.read()).await;
         let received = self.doubted(from, received.map_err(BadMessage::from))?;
-        self.doubted(from, core.doubt_rows(received.rows()))?;
+        if self.doubted(from, core.doubt_rows(last, received.rows()))? == Offered::Passed {
+            tracing::info!(peer_id = %from, "a snapshot is not needed: this node has applied later entries");
+            return Ok(snapshot_answer(core.vote()));
+        }
         let shared = Arc::clone(core);
         let adopted = blocking(move || shared.state.snapshots().adopt(&received, header.proof)).await;
         let folder = adopted.map_err(ReceiveError::from)?;
@@ -183,6 +186,13 @@ impl Metastore {
         };
         let answer = core.raft.install_full_snapshot(vote, snapshot).await;
         answer.map(|answer| snapshot_answer(answer.vote)).map_err(|fatal| HandleError::Stopped(fatal.to_string()))
+    }
+
+    /// The snapshot that this node is receiving or installing.
+    #[must_use]
+    pub fn arriving_snapshot(&self) -> Option<ArrivingSnapshot> {
+        let all = self.inner.receiving.lock().unwrap_or_else(PoisonError::into_inner);
+        all.values().map(|it| *it.borrow()).filter(|it| it.size_bytes > 0).max_by_key(|it| it.received_bytes)
     }
 
     /// `Propose`: proposes the batch if this node is the leader; never forwards it.
@@ -224,16 +234,25 @@ impl Metastore {
     }
 }
 
+/// The snapshots that are arriving, by their senders.
+pub(super) type Arrivals = Mutex<BTreeMap<NodeId, watch::Receiver<ArrivingSnapshot>>>;
+
 /// Marks a node as sending a snapshot, until the transfer completes or fails.
 struct Receiving<'a> {
-    all: &'a Mutex<BTreeSet<NodeId>>,
+    all: &'a Arrivals,
     from: NodeId,
 }
 
 impl<'a> Receiving<'a> {
-    fn begin(all: &'a Mutex<BTreeSet<NodeId>>, from: NodeId) -> Result<Self, HandleError> {
-        let is_first = all.lock().unwrap_or_else(PoisonError::into_inner).insert(from);
-        if is_first { Ok(Self { all, from }) } else { Err(HandleError::Receiving) }
+    fn begin(
+        all: &'a Arrivals,
+        from: NodeId,
+        progress: watch::Receiver<ArrivingSnapshot>,
+    ) -> Result<Self, HandleError> {
+        let mut arrivals = all.lock().unwrap_or_else(PoisonError::into_inner);
+        let Entry::Vacant(free) = arrivals.entry(from) else { return Err(HandleError::Receiving) };
+        free.insert(progress);
+        Ok(Self { all, from })
     }
 }
 

@@ -83,6 +83,26 @@ async fn a_snapshot_that_most_voters_did_not_sign_changes_nobodys_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_that_a_node_has_passed_is_no_fork_unless_its_ledger_differs() {
+    let cluster = Cluster::of(3, |_| {}).await;
+    let leader = cluster.leader().await;
+    let [receiver, _] = others(leader);
+    for (next, is_fork) in [("put first 1", false), ("put first 2", true)] {
+        cluster.store(leader).propose("put a 1").await.unwrap();
+        in_time("all sign", cluster.store(leader).snapshot_now(DEADLINE)).await.unwrap();
+        let signed = cluster.store(leader).core().state.snapshots().signed().unwrap();
+        cluster.store(leader).propose(next).await.unwrap();
+        cluster.agree().await;
+        let vote = Vote::new_committed(cluster.store(receiver).metrics().term + 1, leader.0);
+        let parts = messages_of(vote, signed.manifest(), signed.proof(), &signed, 1 << 20);
+        let refused = install(cluster.store(receiver), leader, parts).await.err().map(|error| error.to_string());
+        assert_eq!(refused.map(|error| error.contains("put back in time")), is_fork.then_some(true));
+        assert_eq!(row(cluster.store(receiver), "first").as_deref(), next.strip_prefix("put first "));
+    }
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_that_stands_still_keeps_no_other_out() {
     let cluster = Cluster::of(3, |_| {}).await;
     let leader = cluster.leader().await;
@@ -99,10 +119,13 @@ async fn a_snapshot_that_stands_still_keeps_no_other_out() {
     let begun = begun.map(|part| Ok(peer::InstallSnapshotRequest { part: Some(part) }));
     let mut standing = Box::pin(cluster.store(receiver).handle_install_snapshot(slow, begun));
     assert!(futures::poll!(&mut standing).is_pending());
+    let arriving = peer::ArrivingSnapshot { received_bytes: 0, size_bytes: signed.manifest().size_bytes() };
+    assert_eq!(cluster.store(receiver).arriving_snapshot(), Some(arriving));
     let again = install(cluster.store(receiver), slow, parts(slow)).await.unwrap_err();
     assert!(matches!(again, HandleError::Receiving), "{again}");
     install(cluster.store(receiver), leader, parts(leader)).await.unwrap();
     drop(standing);
+    assert_eq!(cluster.store(receiver).arriving_snapshot(), None);
     install(cluster.store(receiver), slow, parts(slow)).await.unwrap();
     cluster.end().await;
 }

@@ -265,6 +265,7 @@ pub(super) fn copies(rows: &dyn Rows, item: ItemId) -> Result<Vec<ArchivedCopy>,
         let state = match &copy {
             Some(copy) if copy.is_archived(&archive) => "archived",
             Some(copy) if copy.state == strongroom_custody::archive::copies::CopyState::Withheld => "withheld",
+            Some(copy) if copy.is_missing() => "missing",
             Some(_) | None => "not-archived",
         };
         let (copy, mut locks) = (copy.filter(|copy| copy.is_archived(&archive)), Vec::new());

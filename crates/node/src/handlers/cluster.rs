@@ -1,5 +1,7 @@
 //! The cluster service: status, voters, admissions, keys, scrubs and the clock, as this node sees them.
 
+pub(super) mod kinds;
+
 use std::sync::Arc;
 
 use futures::future::join_all;
@@ -31,7 +33,7 @@ use strongroom_topology::{
 };
 use strongroom_types::{VolumeId, argument};
 
-use super::{keys, lines, machines, prelude::*, quota, samples, stopping, work};
+use super::{keys, lines, machines, prelude::*, quota, samples, stopping, upgrade, work};
 use crate::{jobs, node::Node, views::Views};
 
 /// The most rows of each list in one answer, such as volumes or bad shards.
@@ -77,6 +79,8 @@ service! { cluster_service_server::ClusterService, caller, asked;
     show_repair(ShowRepairRequest) => {
         caller.look(Act::ClusterStatus, asked, |look, _| machines::repair(look.node, look.rows)).await?
     };
+    hold_rules(HoldRulesRequest) => upgrade::hold(&caller, asked).await?;
+    commit_rules(CommitRulesRequest) => upgrade::commit(&caller, asked).await?;
     list_work(ListWorkRequest) => caller.look(Act::ClusterStatus, asked, work::list).await?;
     limit_line(LimitLineRequest) records lines::asked(asked)?;
     plan_span(PlanSpanRequest) => caller.look(Act::ClusterStatus, asked, lines::plan_span).await?;
@@ -85,16 +89,21 @@ service! { cluster_service_server::ClusterService, caller, asked;
         reason: asked.reason,
         impossible: None,
     });
+    plan_kind(PlanKindRequest) => caller.look(Act::ClusterStatus, asked, kinds::plan).await?;
+    set_kind(SetKindRequest) records kinds::asked(&caller, asked).await?;
     list_samples(ListSamplesRequest) => caller.look(Act::ClusterStatus, asked, samples::list).await?;
     set_quota(SetQuotaRequest) records quota::asked(asked)?;
     list_quotas(ListQuotasRequest) => caller.look(Act::ClusterStatus, asked, quota::list).await?;
     list_voter_changes(ListVoterChangesRequest) => caller.look(Act::ClusterStatus, asked, voter_changes).await?;
     list_scrubs(ListScrubsRequest) => caller.look(Act::ClusterStatus, asked, shown_scrubs).await?;
-    propose_node(ProposeNodeRequest) records Box::new(ProposeNode {
-        request: asked.request.to_vec().into(),
-        candidate: Candidate::default(),
-        keys_of: (asked.keys_of_node_id != 0).then_some(NodeId(asked.keys_of_node_id)),
-    });
+    propose_node(ProposeNodeRequest) records {
+        kinds::refuse_early(&caller, &asked.request).await?;
+        Box::new(ProposeNode {
+            request: asked.request.to_vec().into(),
+            candidate: Candidate::default(),
+            keys_of: (asked.keys_of_node_id != 0).then_some(NodeId(asked.keys_of_node_id)),
+        })
+    };
     approve_node(ApproveNodeRequest) records Box::new(ApproveNode {
         admission: RecordSeq(asked.proposal_record_seq),
         candidate: Candidate::default(),
@@ -185,6 +194,7 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
     Ok(ShowStatusResponse {
         cluster_id: cluster.cluster.into(),
         rules_version: Some(rules_version),
+        upgrade: Some(upgrade::status(node, rows)?),
         lost_item_ids: strongroom_custody::item::loss::open(rows, LOST_NAMED_MAX)?
             .into_iter()
             .map(Into::into)
@@ -271,8 +281,13 @@ fn node_status(node: &Node, rows: &dyn Rows, row: &NodeRow, raft: &MetastoreMetr
     Ok(NodeStatus {
         name: row.id.to_string(),
         district: row.district.to_string(),
-        state: node_state(row.state, answer.is_some()).to_owned(),
+        state: match answer.as_ref().and_then(|answer| answer.snapshot) {
+            Some(_) if row.state == NodeState::InService => "catching-up".to_owned(),
+            Some(_) | None => node_state(row.state, answer.is_some()).to_owned(),
+        },
         raft_role: raft_role(row.id, raft).to_owned(),
+        kind: row.kind.name().to_owned(),
+        steward: text(answer.as_ref().map(|answer| answer.steward_node_id).filter(|id| *id != 0).map(NodeId)),
         address: row.client_address.clone(),
         disks: disks.collect(),
         applied_index: answer.as_ref().map_or(0, |answer| answer.applied_index),
@@ -280,7 +295,7 @@ fn node_status(node: &Node, rows: &dyn Rows, row: &NodeRow, raft: &MetastoreMetr
         certificates_end_unix_ms: answer.as_ref().map_or(0, |answer| answer.certificates_end_unix_ms),
         commit: text(answer.as_ref().map(|answer| &answer.commit)),
         data_version: answer.as_ref().and_then(|answer| answer.data_version),
-        rules_version: Some(rules::known(rows, row.id)?),
+        rules_version: Some(rules::hold::supported(rows, row)?),
         clock_offset_ms: answer.as_ref().and_then(|answer| answer.clock_offset_ms),
         view_known: answer.as_ref().is_some_and(|answer| answer.wall_unix_ms.is_some()),
         unreached_nodes: texts(answer.iter().flat_map(|answer| &answer.unreached_node_ids).map(|id| NodeId(*id))),
@@ -367,8 +382,8 @@ fn admission(row: AdmissionRow) -> Admission {
         Some(_) => "approved",
     };
     // The request always decodes: custody accepted no other.
-    let of = |request: NodeRequest| (request.district.to_string(), request.hosts().0, request.client_address);
-    let (district, hosts, address) = NodeRequest::from_bytes(&row.request).map(of).unwrap_or_default();
+    let of = |it: NodeRequest| (it.kind(), it.district.to_string(), it.hosts().0, it.client_address);
+    let (kind, district, hosts, address) = NodeRequest::from_bytes(&row.request).map(of).unwrap_or_default();
     Admission {
         record_seq: row.seq.0,
         node: row.node.to_string(),
@@ -381,6 +396,7 @@ fn admission(row: AdmissionRow) -> Admission {
         ended_by: text(row.end.as_ref().map(|end| &end.by)),
         ended_record_seq: row.end.as_ref().map(|end| end.seq.0),
         hosts,
+        kind: kind.name().to_owned(),
     }
 }
 

@@ -162,9 +162,11 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     visible(&look.principal, &row.units)?;
     let items = disposal::items(rows, id)?;
     let members = series::members(rows, &row)?;
-    let mut parts = if members.is_empty() { erasure::all_parts(rows, id)? } else { Vec::new() };
-    // Erasures belong to single batches. A series lists each disk or replica that is pending or lost in any of its
-    // batches.
+    let number = erasure::joint::parts_number(rows, id)?;
+    let mut parts = erasure::all_parts(rows, number)?;
+    // A batch that is attested with its series waits as long as the series does.
+    let series = (number != id).then(|| disposal::read(rows, number)).transpose()?;
+    // A series also lists each disk or replica that is pending or lost in a batch with parts of its own.
     for member in &members {
         for (keeper, part) in erasure::all_parts(rows, member.id)? {
             let is_unerased = matches!(part.state, PartState::Pending | PartState::Lost { .. });
@@ -178,8 +180,8 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     let keepers = Keepers::load(rows)?;
     Ok(ShowDisposalResponse {
         staying: Some(staying(look, &row, &members)?),
-        disposal: Some(with_members(&row, &members)),
-        batches: members.iter().map(message).collect(),
+        disposal: Some(with_members(&row, if series.is_some() { series.as_slice() } else { &members })),
+        batches: members.iter().map(|member| with_members(member, std::slice::from_ref(&row))).collect(),
         items: items
             .iter()
             .map(|(id, row)| item_message(look, &keepers, *id, row, judged_at))
@@ -253,7 +255,7 @@ fn list(look: &ReadContext<'_>, asked: ListDisposalsRequest) -> Result<ListDispo
     Ok(ListDisposalsResponse { disposals, next_page_token })
 }
 
-/// A series waits for as many disks and replicas as its slowest batch.
+/// A series waits for as many disks and replicas as its slowest batch, and a batch for as many as its series.
 fn with_members(row: &BatchRow, members: &[BatchRow]) -> Disposal {
     let mut told = message(row);
     if let Some(all) = &mut told.execution {

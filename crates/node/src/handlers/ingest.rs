@@ -1,6 +1,8 @@
 //! Ingests originals. A stream reads its next message only when the engine has capacity, which gives clients
 //! backpressure.
 
+mod small;
+
 use std::{pin::pin, time::Duration};
 
 use minicbor::bytes::ByteVec;
@@ -30,6 +32,8 @@ use crate::{
     streams::Answers,
 };
 
+pub(super) use small::all_know_batches;
+
 /// The capacity of an upload's response queue. Progress messages are dropped when it is full: more will come.
 const ANSWERS: usize = 8;
 /// The idle timeout of an upload. It is long because one message takes minutes if several uploads share a slow link.
@@ -41,10 +45,18 @@ type Sender = mpsc::Sender<Result<UploadResponse, Status>>;
 service! { ingest_service_server::IngestService, caller, asked;
     open_upload(OpenUploadRequest) => open(caller, asked).await?;
     seal(SealRequest) => seal(caller, asked).await?;
-    ingest_original(IngestOriginalRequest) => ingest(caller, asked).await?;
+    ingest_originals(IngestOriginalsRequest) => small::batch(caller, asked).await?;
     fetch_receipt(FetchReceiptRequest) => fetch_receipt(caller, asked).await?;
     {
         type UploadStream = Answers<UploadResponse>;
+
+        async fn ingest_original(
+            &self,
+            request: Request<IngestOriginalRequest>,
+        ) -> Result<Response<IngestOriginalResponse>, Status> {
+            let batch = request.map(|only| IngestOriginalsRequest { originals: vec![only] });
+            self.answer(batch, small::only).await
+        }
 
         async fn upload(
             &self,
@@ -112,40 +124,6 @@ async fn seal_response(caller: &Caller, sealed: &Sealed) -> Result<SealResponse,
         record_seq: sealed.seq.0,
         sealed_at_unix_ms: sealed.sealed_at.0,
         item_id: sealed.item.into(),
-    })
-}
-
-async fn ingest(caller: Caller, asked: IngestOriginalRequest) -> Result<IngestOriginalResponse, Stop> {
-    let description = offered(&caller, asked.original).await?;
-    let announced = announced(&asked.blake3, &asked.sha256)?;
-    metrics::bytes_in(asked.data.len());
-    let idempotency = caller.idempotency()?;
-    let ingested =
-        caller.engine().ingest_original(caller.actor(), description, asked.data, announced, idempotency).await;
-    let (sealed, end) = match ingested {
-        Ok(ingested) => ingested,
-        // A caller who may not ingest at all is refused before any byte is stored, so there is no record of it yet.
-        // `apply` gives the same reasons only if a right is revoked in the same moment. The refusal is then recorded
-        // twice, which does no harm.
-        Err(refusal)
-            if matches!(
-                refusal.reason,
-                Reason::UnknownPrincipal | Reason::PrincipalRevoked | Reason::RoleNotAllowed
-            ) =>
-        {
-            return Err(caller.refuse(Act::ItemSeal, refusal).await);
-        }
-        Err(refusal) => return Err(refusal.into()),
-    };
-    metrics::sealed();
-    Ok(IngestOriginalResponse {
-        item_id: sealed.item.into(),
-        blake3: end.blake3.into(),
-        sha256: end.sha256.into(),
-        receipt: receipt(&caller, &sealed).await?,
-        record_seq: sealed.seq.0,
-        sealed_at_unix_ms: sealed.sealed_at.0,
-        was_there: sealed.was_there,
     })
 }
 

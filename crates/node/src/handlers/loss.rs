@@ -73,7 +73,9 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
             return Ok(None);
         }
         let mut loss = message(&row, &item);
-        loss.archived_in = copies::complete_in(look.rows, row.item)?;
+        let damaged = copies::damaged_in(look.rows, row.item)?;
+        (loss.damaged_in, loss.archived_in) =
+            copies::complete_in(look.rows, row.item)?.into_iter().partition(|archive| damaged.contains(archive));
         if sees_items {
             let is_hidden =
                 keeping::in_effect(look.rows, row.item)?.is_guarded() && !keeping::sees_restricted(&look.principal);

@@ -189,6 +189,7 @@ fn join(rows: &mut dyn Rows, seen: &mut PlanMoves, joining: &[PlannedNodes]) -> 
                 disks: vec![disk],
                 cosigner_vkey: "planned".to_owned(),
                 clock_vkey: "planned".to_owned(),
+                kind: strongroom_topology::NodeKind::Catalogue,
             };
             strongroom_topology::apply(rows, &strongroom_topology::Command::RegisterNode(registration))??;
             let (free_bytes, total_bytes) = (planned.disk_bytes, planned.disk_bytes);
@@ -431,6 +432,7 @@ pub(super) fn concerns(
             None => msg!("health-node-unreachable", node = id),
         });
     }
+    concerns.extend(super::cluster::kinds::concerns(node, nodes));
     let views = Views::lately(node);
     concerns.extend(receipts_pending(node, rows)?);
     concerns.extend(views.cut_concerns(|id| nodes.iter().any(|row| row.id == id && row.state != NodeState::Removed)));
@@ -450,6 +452,7 @@ pub(super) fn concerns(
                 false => msg!("health-key-device-away", node = row.id),
             });
         }
+        concerns.extend(answer.snapshot.map(|snapshot| super::upgrade::catching_up(row.id, snapshot)));
         concerns.extend(running_out(row.id, &answer, node.known_wall(rows)?));
         if !answer.old_metadata.is_empty() && !erasure::pending(rows, Keeper::Replica(row.id), 1)?.is_empty() {
             concerns.push(msg!("old-metadata-keeps-keys", node = row.id, folders = answer.old_metadata.join(", ")));

@@ -74,9 +74,11 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
         concerns.extend(announced);
         concerns.extend(silent.iter().map(|id| msg!("health-node-unreachable", node = id)));
     }
+    // A storage node pings nobody, so no view of its own is missing.
+    let has_view = |id: &&NodeId| living.iter().any(|row| row.id == **id && row.kind.serves());
     Ok(PlanStopResponse {
         possible,
-        unknown_nodes: texts(others.iter().filter(|id| views.known().all(|(known, _)| known != **id))),
+        unknown_nodes: texts(others.iter().filter(has_view).filter(|id| views.known().all(|(known, _)| known != **id))),
         nodes: texts(&stopped),
         concerns: typed::english(&concerns),
         concerns_typed: typed::all(&concerns),

@@ -26,10 +26,10 @@ pub(super) async fn run(node: Arc<Node>) {
     strongroom_archive::run(host).await;
 }
 
-/// The reachable nodes, this one included.
+/// The reachable nodes that keep the catalogue, this one included.
 pub(crate) fn members(node: &Node) -> Vec<Member> {
     let answers = |id| id == node.id || node.beats.fresh(id, node.boottime_ms()).is_some();
     let nodes = node.directory.nodes();
-    let there = nodes.iter().filter(|row| row.state != NodeState::Removed && answers(row.id));
+    let there = nodes.iter().filter(|row| row.state != NodeState::Removed && row.kind.serves() && answers(row.id));
     there.map(|row| Member { node: row.id, votes: row.voter }).collect()
 }

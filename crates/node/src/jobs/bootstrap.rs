@@ -84,7 +84,7 @@ async fn find_past(node: &Node) -> Past {
         }
         let others = node.directory.others(node.id);
         history.believe(others.iter().filter(|other| other.voter).map(|other| other.id));
-        let others = others.into_iter().map(|other| (other.id, other.peer_address));
+        let others = others.into_iter().filter(|other| other.kind.serves()).map(|other| (other.id, other.peer_address));
         // Ask at both addresses: a reported one may be false, and a known one may be stale.
         let asked: BTreeSet<_> = others.chain(history.addresses().cloned()).collect();
         let answers = asked.iter().map(|(other, address)| ask(node, *other, address));

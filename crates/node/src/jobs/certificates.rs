@@ -13,14 +13,15 @@ use strongroom_custody::{
     organisation::certificates::{AUTHORITIES_MAX, NoteAuthorities, PEER_AUTHORITIES},
 };
 use strongroom_engine::Catalog;
+use strongroom_machine::error::broken;
 use strongroom_net::{
     pki::{self, OwnKey},
     tls::{CertificateFiles, Reloaded},
 };
 use strongroom_proto::{peer::RenewCertificateRequest, status};
-use strongroom_types::UnixMillis;
+use strongroom_types::{NodeId, Refusal, UnixMillis};
 
-use crate::node::Node;
+use crate::{member::Member, node::Node};
 
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The delay before retrying a failed renewal, and between checks of the peer CAs.
@@ -30,44 +31,58 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const DOUBTED_FOR: Duration = Duration::from_secs(3600);
 const DEADLINE: Duration = Duration::from_secs(10);
 
+/// The time for certificates and the cluster's clock, if they are known.
+type Time<'a> = &'a (dyn Fn() -> Option<(UnixMillis, clock::ClockRow)> + Sync);
+
 pub(super) async fn run(node: Arc<Node>) {
+    let time = || node.real_time().ok().zip(node.clock_row().ok());
+    tokio::join!(keep_valid(&node, node.renewing.is_able().then_some(&*node), &time), tell_of_authorities(&node));
+}
+
+/// `issuer` is this node, if it can issue certificates.
+pub(crate) async fn keep_valid(node: &Member, issuer: Option<&Node>, time: Time<'_>) {
     let watched = join_all(node.certificates.iter().map(|files| Arc::clone(files).watch(node.timing.of(INTERVAL))));
-    tokio::join!(watched, renew_in_time(&node), tell_of_authorities(&node));
+    tokio::join!(watched, renew_in_time(node, issuer, time));
 }
 
 async fn tell_of_authorities(node: &Node) {
     loop {
-        if let Err(error) = note_authorities(node).await {
+        let told = async { anyhow::Ok(note_authorities(&*node.catalog, node.id, authorities(node)?).await?) };
+        if let Err(error) = told.await {
             tracing::debug!(%error, "the cluster was not told of this node's authorities");
         }
         tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
-/// Reports nothing until some node trusts two peer CAs, and from then on every change.
-async fn note_authorities(node: &Node) -> anyhow::Result<()> {
+pub(crate) fn authorities(node: &Member) -> anyhow::Result<NoteAuthorities> {
     let [_, own] = &node.certificates;
     let all = pki::issuers_among(&node.peers_pem, &own.certificate_pem())?;
-    let now = NoteAuthorities {
+    Ok(NoteAuthorities {
         trusted: all.iter().map(|(key, _)| *key).take(AUTHORITIES_MAX).collect(),
         issuer: all.iter().find(|(_, issued)| *issued).map(|(key, _)| *key),
-    };
+    })
+}
+
+/// Reports nothing until some node trusts two peer CAs, and from then on every change.
+pub(super) async fn note_authorities(catalog: &dyn Catalog, node: NodeId, now: NoteAuthorities) -> Result<(), Refusal> {
     let is_news = {
-        let rows = node.catalog.read_here()?;
-        let has_begun = all.len() > 1 || !PEER_AUTHORITIES.scan(&*rows, &(), None, 1)?.is_empty();
-        has_begun && PEER_AUTHORITIES.read(&*rows, &node.id)?.as_ref() != Some(&now)
+        let rows = catalog.read_here()?;
+        let has_begun =
+            now.trusted.len() > 1 || !PEER_AUTHORITIES.scan(&*rows, &(), None, 1).map_err(broken)?.is_empty();
+        has_begun && PEER_AUTHORITIES.read(&*rows, &node).map_err(broken)?.as_ref() != Some(&now)
     };
     if is_news {
-        node.catalog.submit(Actor::Node(node.id), Command::from(now).into(), None).await?;
+        catalog.submit(Actor::Node(node), Command::from(now).into(), None).await?;
     }
     Ok(())
 }
 
-async fn renew_in_time(node: &Node) {
+async fn renew_in_time(node: &Member, issuer: Option<&Node>, time: Time<'_>) {
     let [shown, _] = &node.certificates;
     let (mut told, mut trusted_at) = (String::new(), Instant::now());
     loop {
-        let Ok((now, clock)) = node.real_time().and_then(|now| Ok((now, node.clock_row()?))) else {
+        let Some((now, clock)) = time() else {
             tokio::time::sleep(node.timing.of(RETRY_INTERVAL)).await;
             continue;
         };
@@ -78,11 +93,11 @@ async fn renew_in_time(node: &Node) {
         let ends_soon = |now| shown.facts().not_after.since_ms(now) <= pki::RENEWED_BEFORE_MS;
         // Clocks that are behind compliance time are certainly wrong.
         let outcome = if clock.wall >= clock.t && pki::is_misdated(&shown.certificate_pem(), now) {
-            renew(node, shown, now).await
+            renew(node, issuer, shown, now).await
         } else if !ends_soon(now) {
             Ok(())
         } else if is_trusted || ends_soon(clock.t.plus_ms(-clock.trial_ms)) || trusted_at.elapsed() >= DOUBTED_FOR {
-            renew(node, shown, now).await
+            renew(node, issuer, shown, now).await
         } else {
             Err("the voters' clocks have jumped, and may be wrong".to_owned())
         };
@@ -104,10 +119,15 @@ async fn renew_in_time(node: &Node) {
 }
 
 /// Obtains and installs a new certificate with a new key.
-async fn renew(node: &Node, files: &Arc<CertificateFiles>, now: UnixMillis) -> Result<(), String> {
+async fn renew(
+    node: &Member,
+    issuer: Option<&Node>,
+    files: &Arc<CertificateFiles>,
+    now: UnixMillis,
+) -> Result<(), String> {
     let said = |error: &dyn std::error::Error| error.to_string();
     let (shown, key) = (files.certificate_pem(), OwnKey::create().map_err(|error| said(&error))?);
-    let renewed = ask(node, &shown, &key.public()).await?;
+    let renewed = ask(node, issuer, &shown, &key.public()).await?;
     pki::check_renewed(&shown, &renewed, &key.public(), &node.renewing.clients_pem, now)
         .map_err(|error| said(&error))?;
     let files = Arc::clone(files);
@@ -119,9 +139,9 @@ async fn renew(node: &Node, files: &Arc<CertificateFiles>, now: UnixMillis) -> R
 }
 
 /// Issues the certificate locally if this node can, and otherwise asks each voter in turn.
-async fn ask(node: &Node, shown: &str, key: &[u8]) -> Result<String, String> {
-    if node.renewing.is_able() {
-        return node.renew(node.id, shown, key).await.map_err(|refusal| refusal.to_string());
+async fn ask(node: &Member, issuer: Option<&Node>, shown: &str, key: &[u8]) -> Result<String, String> {
+    if let Some(issuer) = issuer {
+        return issuer.renew(node.id, shown, key).await.map_err(|refusal| refusal.to_string());
     }
     let mut why = "no voter is known".to_owned();
     for voter in node.directory.others(node.id).iter().filter(|other| other.voter) {

@@ -21,7 +21,13 @@ use strongroom_types::{DiskId, ErrorKind, Refusal};
 use tokio::task::JoinHandle;
 
 use super::join;
-use crate::{Config, metrics, node::Node, run::expected_marker};
+use crate::{
+    Config,
+    member::{IsRemoved, Member},
+    metrics,
+    node::Node,
+    run::expected_marker,
+};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The backoff after the cluster refused a disk: each refusal is a record.
@@ -33,10 +39,11 @@ type Entry = (PathBuf, Option<DiskId>);
 
 pub(super) async fn run(node: Arc<Node>, config: Config) {
     // Two separate loops, so that disks are opened and closed even while the cluster is unreachable.
-    tokio::join!(follow_file(&node, config), tell_of_new(&node));
+    let is_removed = |disk| node.is_removed(disk);
+    tokio::join!(follow_file(&node, config, &is_removed), tell_of_new(&node));
 }
 
-async fn follow_file(node: &Node, config: Config) {
+pub(crate) async fn follow_file(node: &Member, config: Config, is_removed: IsRemoved<'_>) {
     let taken = entries(&config).into_keys().collect();
     let mut disks = Disks { last_read: entries(&config), config, taken, unnamed: BTreeSet::new(), closing: Vec::new() };
     let mut told = None;
@@ -47,7 +54,7 @@ async fn follow_file(node: &Node, config: Config) {
             tracing::warn!(error, "the disks are not yet as node.toml says");
         }
         told = trouble;
-        disks.follow_cluster(node);
+        disks.follow_cluster(node, is_removed);
     }
 }
 
@@ -64,7 +71,7 @@ struct Disks {
 }
 
 impl Disks {
-    async fn follow(&mut self, node: &Node) -> anyhow::Result<()> {
+    async fn follow(&mut self, node: &Member) -> anyhow::Result<()> {
         self.closing.retain(|(_, task)| !task.is_finished());
         let file = self.config.file.clone();
         let named = entries(&tokio::task::spawn_blocking(move || Config::load(&file)).await??);
@@ -88,7 +95,7 @@ impl Disks {
         outcome
     }
 
-    async fn open(&mut self, node: &Node, entry: Entry, disk: DiskConfig) -> anyhow::Result<()> {
+    async fn open(&mut self, node: &Member, entry: Entry, disk: DiskConfig) -> anyhow::Result<()> {
         // RocksDB locks an index by its path, so the new disk would fail permanently.
         if self.closing.iter().any(|(folder, _)| *folder == entry.0) {
             tracing::info!(path = %entry.0.display(), "a disk waits until the one before it in its folder is closed");
@@ -104,9 +111,9 @@ impl Disks {
         Ok(())
     }
 
-    fn follow_cluster(&mut self, node: &Node) {
+    fn follow_cluster(&mut self, node: &Member, is_removed: IsRemoved<'_>) {
         let here = node.local.0.folders();
-        for disk in here.keys().copied().filter(|disk| node.is_removed(*disk)) {
+        for disk in here.keys().copied().filter(|disk| is_removed(*disk)) {
             self.closing.extend(close(node, disk, "it was removed from the cluster"));
             metrics::disk_removed(disk);
             if self.unnamed.remove(&disk) {
@@ -114,7 +121,7 @@ impl Disks {
             }
         }
         for disk in node.directory.node(node.id).into_iter().flat_map(|own| own.disks) {
-            if !here.contains_key(&disk.id) && !node.is_removed(disk.id) {
+            if !here.contains_key(&disk.id) && !is_removed(disk.id) {
                 self.unnamed.insert(disk.id);
                 self.closing.extend(close(node, disk.id, NOT_NAMED));
             }
@@ -127,7 +134,7 @@ fn entries(config: &Config) -> BTreeMap<Entry, DiskConfig> {
     config.disks.iter().map(|disk| ((disk.path.clone(), id(disk)), disk.clone())).collect()
 }
 
-fn close(node: &Node, disk: DiskId, why: &'static str) -> Option<(PathBuf, JoinHandle<()>)> {
+fn close(node: &Member, disk: DiskId, why: &'static str) -> Option<(PathBuf, JoinHandle<()>)> {
     let open = node.local.0.take_out(disk, why)?;
     // Not awaited: a disk that hangs must not block opening a disk in another folder.
     let task = tokio::spawn(async move {

@@ -4,18 +4,19 @@ use std::{collections::BTreeSet, future::Future, time::Duration};
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use strongroom_shardstore::{DiskStat, DiskState};
+use strongroom_topology::read;
 use strongroom_types::DiskId;
 
-use crate::node::Node;
+use crate::site::Site;
 
 /// How often to check for new disks.
 const POLL_EVERY: Duration = Duration::from_secs(10);
 
 /// Runs `work`, which never returns, for each disk, including disks that are added later.
-pub(super) async fn each<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskId) -> W) {
+pub(super) async fn each<W: Future<Output = ()>>(site: &Site, work: impl Fn(DiskId) -> W) {
     let (mut known, mut running) = (BTreeSet::new(), FuturesUnordered::new());
     loop {
-        let new = node.local.stat().into_iter().filter(|stat| known.insert(stat.disk));
+        let new = site.disks.stat().into_iter().filter(|stat| known.insert(stat.disk));
         running.extend(new.map(|stat| work(stat.disk)));
         tokio::select! {
             Some(()) = running.next(), if !running.is_empty() => {}
@@ -25,15 +26,12 @@ pub(super) async fn each<W: Future<Output = ()>>(node: &Node, work: impl Fn(Disk
 }
 
 /// A disk's statistics, if it is in service or full, and not removed.
-pub(super) fn in_service(node: &Node, disk: DiskId) -> Option<DiskStat> {
-    let stat = node.local.stat().into_iter().find(|stat| stat.disk == disk).filter(|_| !node.is_removed(disk))?;
+pub(super) fn in_service(site: &Site, disk: DiskId) -> Option<DiskStat> {
+    let removed = read::is_removed_disk(&*site.node.metastore.view().rows(), site.id, disk);
+    let is_removed = removed.inspect_err(|error| tracing::error!(%error, "rows could not be read")).ok()?;
+    let stat = site.disks.stat().into_iter().find(|stat| stat.disk == disk).filter(|_| !is_removed)?;
     match stat.state {
         DiskState::InService | DiskState::Full => Some(stat),
         DiskState::Rebuilding | DiskState::Failed { .. } => None,
     }
-}
-
-/// Whether uploads or reads are using this node now, so that background work must yield.
-pub(super) fn are_needed(node: &Node) -> bool {
-    node.engine.is_busy() || node.local.is_written()
 }

@@ -10,17 +10,17 @@ use futures::{StreamExt, stream::FuturesUnordered};
 use strongroom_types::DiskId;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
-use crate::node::Node;
+use crate::site::Site;
 
 /// How often to check for new disks.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts `work` once for every disk that the node has or gets. The work keeps running while its disk is taken out,
 /// because the disk may come back.
-pub(super) async fn run<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskId) -> W) {
+pub(super) async fn run<W: Future<Output = ()>>(site: &Site, work: impl Fn(DiskId) -> W) {
     let (mut begun, mut running) = (BTreeSet::new(), FuturesUnordered::new());
     loop {
-        for stat in node.local.stat() {
+        for stat in site.disks.stat() {
             if begun.insert(stat.disk) {
                 running.push(work(stat.disk));
             }

@@ -1,4 +1,4 @@
-//! Runs the moves of slots to this node, several at once, resuming each where it stopped. Uploads and reads have
+//! Runs the moves of slots to a site, several at once, resuming each where it stopped. Uploads and reads have
 //! priority.
 
 use std::{
@@ -10,7 +10,7 @@ use std::{
 use strongroom_engine::moves::{MoveError, Progress, Workplace};
 use strongroom_machine::machine::machine_time;
 use strongroom_proto::peer::PingMove;
-use strongroom_shardstore::DiskKeeper;
+use strongroom_shardstore::{ListError, PutError};
 use strongroom_topology::{MoveCause, moves, rebalance};
 use strongroom_types::{
     ErrorKind, NodeId, VolumeId,
@@ -18,7 +18,7 @@ use strongroom_types::{
 };
 use tokio::task::JoinSet;
 
-use crate::node::Node;
+use crate::site::Site;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const VOLUMES_AT_ONCE: usize = 4;
@@ -104,11 +104,9 @@ impl Transfers {
     }
 }
 
-pub(super) async fn run(node: Arc<Node>) {
-    let busy = Arc::clone(&node);
-    // Bypass `MeasuredShards`, which counts every write as an upload.
-    let disks = Arc::clone(&node.local.0) as Arc<dyn DiskKeeper>;
-    let place = Arc::new(Workplace::new(disks, move || busy.engine.is_busy() || busy.local.is_written()));
+pub(super) async fn run(site: Arc<Site>) {
+    let busy = Arc::clone(&site);
+    let place = Arc::new(Workplace::new(site.keeper(), move || busy.is_busy()));
     let mut working = JoinSet::new();
     let mut worked_at = BTreeSet::new();
     let mut stalled = Vec::new();
@@ -123,21 +121,21 @@ pub(super) async fn run(node: Arc<Node>) {
             let (volume, outcome): (VolumeId, Result<bool, MoveError>) = ended.expect("moves do not panic");
             worked_at.remove(&volume);
             stalled.retain(|other| *other != volume);
-            stalled.extend(node.arrivals.is_stalled(volume).then_some(volume));
-            let pause = tell(&node, volume, outcome).await;
+            stalled.extend(site.arrivals.is_stalled(volume).then_some(volume));
+            let pause = tell(&site, volume, outcome).await;
             resting.insert(volume, Instant::now() + pause);
         }
         resting.retain(|_, until| *until > Instant::now());
-        let Coming { volumes: coming, urgent } = coming(&node);
-        stalled.retain(|volume| coming.contains(volume) && node.arrivals.is_stalled(*volume));
-        node.arrivals.keep(|volume| worked_at.contains(volume) || coming.contains(volume));
+        let Coming { volumes: coming, urgent } = coming(&site);
+        stalled.retain(|volume| coming.contains(volume) && site.arrivals.is_stalled(*volume));
+        site.arrivals.keep(|volume| worked_at.contains(volume) || coming.contains(volume));
         for volume in in_turn(coming, &stalled) {
             if has_worker(volume, &worked_at, &urgent) && !resting.contains_key(&volume) && worked_at.insert(volume) {
-                let (engine, place, progress) = (node.engine.clone(), Arc::clone(&place), node.arrivals.begin(volume));
+                let (engine, place, progress) = (site.engine.clone(), Arc::clone(&place), site.arrivals.begin(volume));
                 working.spawn(async move { (volume, engine.work_off(&place, volume, &progress).await) });
             }
         }
-        node.arrivals.sample();
+        site.arrivals.sample();
     }
 }
 
@@ -164,9 +162,9 @@ fn in_turn(mut coming: Vec<VolumeId>, stalled: &[VolumeId]) -> Vec<VolumeId> {
 
 /// Volumes with a slot moving to this node, the least remaining redundancy first. Among equals, rebalancing comes last,
 /// and its copying is left out while rebalancing is paused or other moves are pending.
-fn coming(node: &Node) -> Coming {
-    let view = node.metastore.view();
-    match volumes_to(&*view.rows(), node.id) {
+fn coming(site: &Site) -> Coming {
+    let view = site.node.metastore.view();
+    match volumes_to(&*view.rows(), site.id) {
         Ok(volumes) => volumes,
         Err(error) => {
             tracing::error!(%error, "rows could not be read");
@@ -193,7 +191,7 @@ fn volumes_to(rows: &dyn Rows, node: NodeId) -> Result<Coming, RowError> {
 }
 
 /// Logs the outcome of a move, gives it up if the target disk failed, and returns the backoff.
-async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -> Duration {
+async fn tell(site: &Site, volume: VolumeId, outcome: Result<bool, MoveError>) -> Duration {
     match outcome {
         Ok(true) => {
             tracing::info!(%volume, "a slot of a volume has come to this node");
@@ -202,11 +200,11 @@ async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -
         }
         Ok(false) => {
             tracing::warn!(%volume, "shards are missing at the new place of a slot, and nobody can make them now");
-            node.timing.of(LATER)
+            site.node.timing.of(LATER)
         }
         Err(error @ MoveError::Hangs(_)) => {
             tracing::warn!(%volume, %error, "a slot does not come to this node");
-            node.timing.of(LATER)
+            site.node.timing.of(LATER)
         }
         Err(MoveError::Over) => INTERVAL,
         Err(MoveError::Later(refusal)) if refusal.reason.kind() == ErrorKind::TryAgain => {
@@ -217,9 +215,14 @@ async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -
             tracing::warn!(%volume, error = %refusal, "a slot does not come to this node");
             AGAIN
         }
+        // That is no fault of the disk, and a new plan would throw away what has come.
+        Err(MoveError::Put(PutError::Unavailable { why }) | MoveError::List(ListError::Unavailable { why })) => {
+            tracing::info!(%volume, error = why, "a slot comes to this node later");
+            AGAIN
+        }
         Err(error @ (MoveError::Put(_) | MoveError::List(_))) => {
             tracing::warn!(%volume, %error, "a slot cannot come to this disk: it is planned anew");
-            if let Err(refusal) = node.engine.give_up(volume).await {
+            if let Err(refusal) = site.engine.give_up(volume).await {
                 tracing::warn!(%volume, error = %refusal, "the move is not given up yet");
             }
             AGAIN

@@ -11,7 +11,7 @@ use strongroom_types::{
     rows::{RowError, encode},
 };
 
-use crate::node::Node;
+use crate::{member::Member, node::Node};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The backoff after the cluster found that a disk or key belongs to another node: each refusal is a record.
@@ -21,28 +21,11 @@ const DEADLINE: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(node: Arc<Node>) {
     let Some(registration) = &node.registration else { return };
-    let mut heard = String::new();
+    let mut joining = Joining::default();
     loop {
         match request(&node, registration) {
-            Ok(Some(request)) => match tell(&node, &request).await {
-                Answer::TakenIn => {
-                    node.ready.turned_away(None);
-                    return;
-                }
-                Answer::Refused(said) => {
-                    if heard != said {
-                        tracing::warn!(node_id = %node.id, error = said, "not taken in yet");
-                    }
-                    node.ready.turned_away(Some(said.clone()));
-                    heard = said;
-                }
-                Answer::Conflict(said) => {
-                    tracing::warn!(node_id = %node.id, error = said, "the cluster does not take this node's registration");
-                    tokio::time::sleep(AFTER_CONFLICT).await;
-                }
-                Answer::Silence => {}
-            },
-            Ok(None) => {}
+            Ok(Some(request)) if joining.attempt(&node, &request).await => return,
+            Ok(_) => {}
             Err(error) => tracing::error!(%error, "rows could not be read"),
         }
         tokio::time::sleep(INTERVAL).await;
@@ -57,16 +40,49 @@ pub(super) fn request(node: &Node, registration: &Registration) -> Result<Option
     if is_first && !node.begins_anew && read::node(&*rows, node.id)?.is_none() {
         return Ok(None);
     }
+    let (registration, version) = rules::hold::report(&*rows, registration)?;
+    let request = signed(node, &registration, registrations::turn(&*rows, node.id)?, version);
+    Ok(Some(JoinRequest { begins_anew: node.begins_anew, ..request }))
+}
+
+/// The request of a node that supports rules `version`. `last_turn` is the number of its newest known registration.
+pub(crate) fn signed(node: &Member, registration: &Registration, last_turn: u64, version: u32) -> JoinRequest {
     // Later than this node's previous request, even if its rows are stale or its clock was set back.
-    let wall = u64::try_from(node.system.clock.wall().0).unwrap_or(0);
-    let turn = wall.max(registrations::turn(&*rows, node.id)? + 1);
+    let turn = u64::try_from(node.system.clock.wall().0).unwrap_or(0).max(last_turn.saturating_add(1));
     let cluster = node.genesis.create.cluster.cluster;
-    let signed = registrations::signed(cluster, turn, registration, rules::NEWEST, |word| node.clock_key.sign(word));
-    Ok(Some(JoinRequest {
-        node_row_cbor: encode(registration).into(),
-        signed_registration: signed.into(),
-        begins_anew: node.begins_anew,
-    }))
+    let signed = registrations::signed(cluster, turn, registration, version, |word| node.clock_key.sign(word));
+    JoinRequest { node_row_cbor: encode(registration).into(), signed_registration: signed.into(), begins_anew: false }
+}
+
+/// Attempts to join. The same refusal is logged once.
+#[derive(Default)]
+pub(crate) struct Joining {
+    heard: String,
+}
+
+impl Joining {
+    /// Returns whether the cluster has taken the request.
+    pub(crate) async fn attempt(&mut self, node: &Member, request: &JoinRequest) -> bool {
+        match tell(node, request).await {
+            Answer::TakenIn => {
+                node.ready.turned_away(None);
+                return true;
+            }
+            Answer::Refused(said) => {
+                if self.heard != said {
+                    tracing::warn!(node_id = %node.id, error = said, "not taken in yet");
+                }
+                node.ready.turned_away(Some(said.clone()));
+                self.heard = said;
+            }
+            Answer::Conflict(said) => {
+                tracing::warn!(node_id = %node.id, error = said, "the cluster does not take this node's registration");
+                tokio::time::sleep(AFTER_CONFLICT).await;
+            }
+            Answer::Silence => {}
+        }
+        false
+    }
 }
 
 /// The cluster's answer to a request to join.
@@ -79,9 +95,9 @@ enum Answer {
     Silence,
 }
 
-/// Asks each node in turn, until one gives a definite answer.
-async fn tell(node: &Node, request: &JoinRequest) -> Answer {
-    for other in node.directory.others(node.id) {
+/// Asks each catalogue node in turn, until one gives a definite answer.
+async fn tell(node: &Member, request: &JoinRequest) -> Answer {
+    for other in node.directory.others(node.id).into_iter().filter(|other| other.kind.serves()) {
         let Some(mut client) = node.meta_client(&other) else { continue };
         match tokio::time::timeout(DEADLINE, client.join(request.clone())).await {
             Ok(Ok(_)) => {

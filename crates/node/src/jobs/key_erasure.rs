@@ -3,8 +3,8 @@
 //! The attestation is signed only after the log is purged past the execution, older snapshots are deleted and the
 //! column of keys is compacted to its bottom level (`Metastore::forget_through`). One round covers all batches that are
 //! pending by then. A purge rewrites all keys, so a series waits for its last batch. It also forces a snapshot on
-//! unreachable nodes, so a series waits up to a day for those. After a key rotation, the old wrappings of item keys are
-//! purged in the same way.
+//! unreachable replicas, so a series waits for those too. Both waits end a day after the series' latest batch. After a
+//! key rotation, the old wrappings of item keys are purged in the same way.
 
 use std::{
     path::{Path, PathBuf},
@@ -17,7 +17,7 @@ use strongroom_custody::{
     base::{clock, step::Stop},
     disposal::{
         self,
-        erasure::{self, AttestKeys, Keeper},
+        erasure::{self, AttestKeys, Keeper, joint},
         series,
     },
     organisation::{
@@ -28,7 +28,7 @@ use strongroom_custody::{
 use strongroom_engine::Catalog;
 use strongroom_machine::error::refusal_of;
 use strongroom_net::pki;
-use strongroom_types::{BatchId, limits, rows::Rows};
+use strongroom_types::{BatchId, RecordSeq, limits, rows::Rows};
 
 use crate::node::Node;
 
@@ -43,9 +43,10 @@ const ABSENT_MS: i64 = 24 * 3600 * 1000;
 
 /// The file `rotated` names the key in force, once this replica holds nothing that an earlier key unwraps.
 pub(super) async fn run(node: Arc<Node>, rotated: PathBuf) {
+    let mut purged = None;
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if let Err(error) = forget(&node).await {
+        if let Err(error) = forget(&node, &mut purged).await {
             tracing::warn!(error, "keys of disposed items are not forgotten yet");
             tokio::time::sleep(TIMEOUT).await;
         }
@@ -75,16 +76,16 @@ async fn forget_old_wrapping(node: &Node, rotated: &Path) -> anyhow::Result<()> 
     Ok(tokio::task::spawn_blocking(move || pki::write_public(&rotated, &name)).await??)
 }
 
-async fn forget(node: &Node) -> Result<(), String> {
-    let (batches, applied) = waiting(node).map_err(|stop| refusal_of(stop).to_string())?;
-    if batches.is_empty() {
-        return Ok(());
-    }
+/// `purged` is the last order of an unfinished series whose keys are purged.
+async fn forget(node: &Node, purged: &mut Option<RecordSeq>) -> Result<(), String> {
+    let due = due(node, *purged).map_err(|stop| refusal_of(stop).to_string())?;
+    let Some(Purge { batches, unfinished, applied }) = due else { return Ok(()) };
     if let Some(folder) = node.room.old_folders().map_err(|error| error.to_string())?.first() {
         return Err(format!("{folder} holds the same keys: delete it"));
     }
     // The rows show the batches as executed, so a purge through this entry covers their keys.
     let forgotten = node.metastore.forget_through(applied, WITHIN).await.map_err(|error| error.to_string())?;
+    *purged = unfinished;
     let cluster = node.genesis.create.cluster.cluster;
     for batch in batches {
         let mut word =
@@ -98,23 +99,38 @@ async fn forget(node: &Node) -> Result<(), String> {
     Ok(())
 }
 
-/// The batches whose keys this replica may still hold, or none if all of them can wait; and the applied index of the
-/// rows that say so.
-fn waiting(node: &Node) -> Result<(Vec<BatchId>, u64), Stop> {
+/// What a purge covers.
+struct Purge {
+    /// The series, batches and removals to attest afterwards.
+    batches: Vec<BatchId>,
+    /// The last order of a series that has more batches to come, and so cannot be attested yet.
+    unfinished: Option<RecordSeq>,
+    /// The applied index of the rows that say so.
+    applied: u64,
+}
+
+/// The purge that is due; none if all keys that this replica may still hold can wait.
+fn due(node: &Node, purged: Option<RecordSeq>) -> Result<Option<Purge>, Stop> {
     let view = node.metastore.view();
     let rows = view.rows();
-    let waiting = erasure::pending(&*rows, Keeper::Replica(node.id), 2 * limits::SERIES_BATCHES_MAX)?;
-    let batches: Vec<_> = waiting.into_iter().map(|(_, batch)| batch).collect();
-    let mut patient = None;
-    for batch in &batches {
+    let mut purge = Purge { batches: Vec::new(), unfinished: None, applied: rows.applied_index()? };
+    let (mut is_due, mut patient) = (false, None);
+    for (_, number) in erasure::pending(&*rows, Keeper::Replica(node.id), 2 * limits::SERIES_BATCHES_MAX)? {
+        let unfinished = joint::of(&*rows, number)?.filter(|joint| joint.waiting > 0).map(|joint| joint.through);
+        purge.unfinished = purge.unfinished.max(unfinished);
+        match unfinished {
+            None => purge.batches.push(number),
+            Some(_) if unfinished <= purged => continue,
+            Some(_) => {}
+        }
         // A removal has no disposal row, so it belongs to no series.
-        let of = disposal::read(&*rows, *batch).ok().and_then(|row| row.series);
+        let of = disposal::read(&*rows, number).ok().and_then(|row| row.series.or_else(|| row.list.map(|_| number)));
         match of {
-            Some(series) if patient == of || can_wait(node, &*rows, series)? => patient = of,
-            Some(_) | None => return Ok((batches, rows.applied_index()?)),
+            Some(series) if is_due || patient == of || can_wait(node, &*rows, series)? => patient = of,
+            Some(_) | None => is_due = true,
         }
     }
-    Ok((Vec::new(), 0))
+    Ok(is_due.then_some(purge))
 }
 
 fn can_wait(node: &Node, rows: &dyn Rows, series: BatchId) -> Result<bool, Stop> {
@@ -124,5 +140,7 @@ fn can_wait(node: &Node, rows: &dyn Rows, series: BatchId) -> Result<bool, Stop>
         is_awaited |= !node.beats.answers(other.id, node.boottime_ms())
             && !erasure::pending(rows, Keeper::Replica(other.id), 1)?.is_empty();
     }
-    Ok(is_awaited && row.execution.is_some_and(|execution| now.since_ms(execution.step.at) < ABSENT_MS))
+    let order = joint::of(rows, series)?.map(|joint| erasure::ERASE_ORDERS.read(rows, &joint.through)).transpose()?;
+    let latest = erasure::execution(rows, order.flatten().and_then(|order| order.batch).unwrap_or(series))?;
+    Ok(is_awaited && latest.is_some_and(|execution| now.since_ms(execution.step.at) < ABSENT_MS))
 }

@@ -1,6 +1,6 @@
-//! The leader keeps the Raft membership in line with the rows: every registered node is a member at its row's address,
-//! and the rows' voters have the votes. When a voter is replaced, the record comes first, and the previous voters
-//! cosign it. The group changes only after that, and only when the new voter has caught up.
+//! The leader keeps the Raft membership in line with the rows: every node with a replica is a member at its row's
+//! address, and the rows' voters have the votes. When a voter is replaced, the record comes first, and the previous
+//! voters cosign it. The group changes only after that, and only when the new voter has caught up.
 //!
 //! ```text
 //!  rows name others ─▶ this leader loses its vote? ─▶ another one leads ─┐
@@ -49,21 +49,27 @@ async fn take_care(node: &Node) {
         Ok(nodes) => nodes,
         Err(error) => return tracing::error!(%error, "rows could not be read"),
     };
-    let is_wanted = |row: &&NodeRow| row.state != NodeState::Removed && !node.directory.is_aside(row.id);
+    // A node that is told to give up the catalogue stays a member until it confirms: the log brings it that order.
+    let has_replica = |row: &NodeRow| row.state != NodeState::Removed && row.kind.holds_keys();
+    let is_wanted = |row: &&NodeRow| has_replica(row) && !node.directory.is_aside(row.id);
     for row in nodes.iter().filter(is_wanted) {
         let outcome = match members.addresses.get(&row.id) {
             Some(address) if *address == row.peer_address => continue,
             Some(_) => node.metastore.move_member(row.id, &row.peer_address).await,
+            // A storage node can report itself back to shedding, and must not get the catalogue by that.
+            None if !row.kind.serves() => continue,
             None => node.metastore.add_learner(row.id, &row.peer_address).await,
         };
         report(row, outcome);
     }
-    // A removed node must stop receiving metadata.
-    let is_gone = |row: &&NodeRow| row.state == NodeState::Removed && members.addresses.contains_key(&row.id);
+    // A removed node, or a storage node, must stop receiving metadata.
+    let is_gone = |row: &&NodeRow| !has_replica(row) && members.addresses.contains_key(&row.id);
     for row in nodes.iter().filter(is_gone).filter(|row| !members.voters.contains(&row.id)) {
         match node.metastore.remove_learner(row.id).await {
-            Ok(log_index) => tracing::info!(peer_id = %row.id, log_index, "a removed node is no member any more"),
-            Err(error) => tracing::warn!(peer_id = %row.id, %error, "a removed node is still a member"),
+            Ok(log_index) => {
+                tracing::info!(peer_id = %row.id, log_index, "a removed or storage node is no member any more")
+            }
+            Err(error) => tracing::warn!(peer_id = %row.id, %error, "a removed or storage node is still a member"),
         }
     }
     give_votes(node, nodes.iter().filter(|row| row.voter).map(|row| row.id).collect()).await;

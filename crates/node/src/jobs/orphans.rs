@@ -1,20 +1,20 @@
-//! After a restore, searches each disk of this node once for shards that the metadata does not know.
+//! After a restore, searches each disk of a site once for shards that the metadata does not know.
 
 use std::{sync::Arc, time::Duration};
 
 use super::disks;
-use crate::node::Node;
+use crate::site::Site;
 
 const INTERVAL: Duration = Duration::from_secs(3);
 
-pub(super) async fn run(node: Arc<Node>) {
-    let node = &*node;
-    disks::each(node, |disk| async move {
+pub(super) async fn run(site: Arc<Site>) {
+    let site = &*site;
+    disks::each(site, |disk| async move {
         loop {
             tokio::time::sleep(INTERVAL).await;
-            if node.settled.is_known()
-                && disks::in_service(node, disk).is_some()
-                && let Err(refusal) = node.engine.search_orphans(&*node.local.0, disk).await
+            if site.settled.is_known()
+                && disks::in_service(site, disk).is_some()
+                && let Err(refusal) = site.engine.search_orphans(&*site.disks, disk).await
             {
                 tracing::info!(%disk, error = %refusal, "the search for strays waits");
             }

@@ -1,10 +1,15 @@
-//! Pings every node once a second. The answers feed the choice of nodes for new chunks, the clock and the status.
+//! Pings the other nodes. The answers feed the choice of nodes for new chunks, the clock and the status.
+//!
+//! A round takes a second. It asks the voters, every node that is in doubt here or elsewhere, and those whose [turn](turns)
+//! it is. So a healthy cluster costs each node as many calls at any size, and no node is called down by hearsay.
 
-use std::{sync::Arc, time::Duration};
+mod turns;
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use strongroom_proto::peer::{PingRequest, PingResponse, meta_service_client::MetaServiceClient};
-use strongroom_topology::NodeRow;
+use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::NodeId;
 use tokio::time::Instant;
 use tonic::Code;
@@ -22,8 +27,8 @@ const ATTEMPTS: usize = 2;
 pub(super) async fn run(node: Arc<Node>) {
     let mut pace = tokio::time::interval(INTERVAL);
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut was_out = false;
-    loop {
+    let (mut was_out, mut doubted) = (false, BTreeSet::new());
+    for round in 0_u64.. {
         pace.tick().await;
         match node.directory.node(node.id) {
             Some(own) => note(&node, &own, Some(node.ping())),
@@ -31,7 +36,7 @@ pub(super) async fn run(node: Arc<Node>) {
             None if node.ready.is_turned_away() => continue,
             None => {}
         }
-        join_all(node.directory.others(node.id).iter().map(|other| ask(&node, other))).await;
+        doubted = ask_round(&node, round, doubted).await;
         node.follow_clocks();
         crate::lines::follow(&node);
         match (std::mem::replace(&mut was_out, node.clock.is_out()), was_out) {
@@ -51,6 +56,27 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
+/// Returns the nodes that missed this round's ping, or that an answer calls unreachable.
+async fn ask_round(node: &Node, round: u64, mut due: BTreeSet<NodeId>) -> BTreeSet<NodeId> {
+    let (nodes, now_ms) = (node.directory.nodes(), node.boottime_ms());
+    let others = || nodes.iter().filter(|row| row.id != node.id && row.state != NodeState::Removed);
+    let in_turn: Vec<_> = others().filter(|row| !row.voter).map(|row| row.id).collect();
+    let avoided = node.engine.health().avoided(now_ms);
+    due.extend(turns::due(&in_turn, node.id, round).chain(avoided.unable));
+    let (asked, passed_over): (Vec<_>, Vec<_>) = others().partition(|row| {
+        // The doubt about a disk expires unless its node's answers renew it.
+        let has_bad_disk = row.disks.iter().any(|disk| avoided.disks.contains(&disk.id));
+        row.voter || due.contains(&row.id) || has_bad_disk || !node.beats.answers(row.id, now_ms)
+    });
+    let pass_over = || passed_over.iter().for_each(|row| node.beats.pass_over(row.id, now_ms, node.boottime_ms()));
+    pass_over();
+    let answers = join_all(asked.iter().map(|other| ask(node, other))).await;
+    // A slow round says nothing about those that it did not ask.
+    pass_over();
+    let silent = asked.iter().zip(answers).filter(|(_, answered)| !answered).map(|(row, _)| row.id);
+    silent.chain(node.beats.missed_since(now_ms)).collect()
+}
+
 /// Pings every node now, and returns those that do not answer. The cached pings would miss a node that has just
 /// stopped.
 pub(crate) async fn unanswered(node: &Node) -> Vec<NodeId> {
@@ -66,6 +92,7 @@ pub(crate) async fn unanswered(node: &Node) -> Vec<NodeId> {
 async fn ask(node: &Node, other: &NodeRow) -> bool {
     let Some(mut client) = node.meta_client(other) else { return false };
     let Ok(links) = node.channels.shards(other.id, &other.peer_address) else { return false };
+    links.close_idle();
     let (line, asked_at, asked_at_ms) = (links.line(), Instant::now(), node.boottime_ms());
     let deadline = DEADLINE + line.usual_silence().min(DEADLINE);
     let (answer, follows) = match tokio::time::timeout(deadline, client.ping(PingRequest::default())).await {

@@ -1,4 +1,4 @@
-//! Asks all nodes to give way while somebody waits here for the first chunk of a read, and its line has a queue.
+//! Asks all catalogue nodes to give way while somebody waits here for the first chunk of a read, and its line has a queue.
 //!
 //! Delay alone cannot tell them in time. A queue long enough to push uploads aside overflows a router, and TCP then
 //! slows the reader too.
@@ -30,7 +30,8 @@ pub(super) async fn run(node: Arc<Node>) {
         let awaited_node_ids = awaited.iter().chain([&node.id]).map(|id| id.0).collect();
         let request = &PingRequest { awaited_node_ids, ..PingRequest::default() };
         give_way(&node, &request.awaited_node_ids);
-        let clients: Vec<_> = peers.iter().filter_map(|peer| node.meta_client(peer)).collect();
+        let callers = peers.iter().filter(|peer| peer.kind.serves());
+        let clients: Vec<_> = callers.filter_map(|peer| node.meta_client(peer)).collect();
         let asking = join_all(clients.into_iter().map(|mut client| async move { client.ping(request.clone()).await }));
         let _ = tokio::join!(timeout(ASK_EVERY, asking), sleep(ASK_EVERY));
     }

@@ -15,58 +15,86 @@
 
 use std::{sync::Arc, time::Duration};
 
-use strongroom_engine::{Catalog, disposal::checkpoint_proof, succession};
+use strongroom_engine::{disposal::checkpoint_proof, succession};
 use strongroom_ledger::{Policy, TreeHead, tree};
 use strongroom_machine::{error::broken, policies};
 use strongroom_metastore::FatalHook;
-use strongroom_shardstore::PermitError;
+use strongroom_shardstore::{DiskState, PermitError};
 use strongroom_types::{
     DiskId, Message, Reason, Refusal, msg,
     rows::{RowError, Rows},
 };
 
 use super::each_disk;
-use crate::node::Node;
+use crate::site::{Site, Trust};
 
 /// The retry interval until the first comparison succeeds: clients wait for it.
 const FIRST_INTERVAL: Duration = Duration::from_millis(100);
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Each checkpoint that a disk is shown costs an fsync.
 const SHOWN_EVERY: Duration = Duration::from_secs(5);
+/// The same for a storage node's disks, where it costs calls as well.
+const SHOWN_TO_WARD_EVERY: Duration = Duration::from_secs(60);
 /// The backoff after a disk did not accept a checkpoint: the cause is not fixed in seconds.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
+pub(super) async fn run(site: Arc<Site>, on_fatal: FatalHook) {
     loop {
-        match compare(&node).await {
-            Ok(None) => node.settled.becomes_known(),
+        match compare(&site).await {
+            Ok(None) => site.settled.becomes_known(),
             Ok(Some(suspicion)) => return on_fatal(&suspicion),
             Err(refusal) => tracing::debug!(error = %refusal, "disks and ledger are not compared yet"),
         }
-        tokio::time::sleep(if node.settled.is_known() { INTERVAL } else { FIRST_INTERVAL }).await;
+        tokio::time::sleep(if site.settled.is_known() { INTERVAL } else { FIRST_INTERVAL }).await;
+    }
+}
+
+/// Waits until the ledger is known to extend what a storage node's disks have verified. A suspicion keeps the jobs off
+/// those disks, but ends no process: one storage node could otherwise stop every catalogue node in turn.
+pub(super) async fn settle(site: &Site) {
+    loop {
+        match compare(site).await {
+            Ok(None) => return site.settled.becomes_known(),
+            Ok(Some(suspicion)) => {
+                tracing::error!(error = suspicion, "a storage node's disks are left alone");
+                tokio::time::sleep(TIMEOUT).await;
+            }
+            Err(refusal) => tracing::debug!(error = %refusal, "disks and ledger are not compared yet"),
+        }
+        tokio::time::sleep(INTERVAL).await;
     }
 }
 
 /// The newest checkpoint that each disk has verified. A disk without pinned voters has none; it reports this when it is
 /// asked to erase.
-fn verified(node: &Node) -> Vec<(DiskId, TreeHead)> {
-    let disks = node.local.0.as_ref();
-    node.local.stat().iter().filter_map(|stat| Some((stat.disk, disks.trusted(stat.disk).ok()?))).collect()
+async fn verified(site: &Site) -> Result<Vec<(DiskId, TreeHead)>, Refusal> {
+    let mut verified = Vec::new();
+    for stat in site.disks.stat() {
+        match site.disks.trust(stat.disk).await {
+            Ok(trust) => verified.push((stat.disk, trust.newest)),
+            // A lost answer must not pass for a disk that has verified nothing.
+            Err(error @ PermitError::Unavailable { .. }) if !matches!(stat.state, DiskState::Failed { .. }) => {
+                return Err(Refusal::new(error.reason(), "", Message::prose(error), Message::none()));
+            }
+            Err(_) => {}
+        }
+    }
+    Ok(verified)
 }
 
 /// Describes the suspected rollback or fork; `None` if the ledger extends every disk's checkpoint.
-async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
-    let applied = tree::size(&*node.catalog.read_here()?).map_err(broken)?;
-    if verified(node).iter().any(|(_, newest)| newest.size > applied) {
+async fn compare(site: &Site) -> Result<Option<String>, Refusal> {
+    let applied = tree::size(&*site.catalog.read_here()?).map_err(broken)?;
+    if verified(site).await?.iter().any(|(_, newest)| newest.size > applied) {
         // This replica may only be behind, so catch up with the leader. The missing entries may include a restore.
-        node.catalog.read().await?;
+        site.catalog.read().await?;
     }
-    if lead_past_restore(node).await? {
+    if lead_past_restore(site).await? {
         let what = msg!("restore-not-cosigned");
         return Err(Refusal::new(Reason::NoLeader, "C3", what, Message::none()));
     }
-    for (disk, newest) in verified(node) {
-        let what = match standing(&*node.catalog.read_here()?, newest).map_err(broken)? {
+    for (disk, newest) in verified(site).await? {
+        let what = match standing(&*site.catalog.read_here()?, newest).map_err(broken)? {
             Standing::Continues => continue,
             Standing::Shorter(size) => format!("this metadata knows {size}"),
             Standing::Other => "this metadata has others in their place".to_owned(),
@@ -74,7 +102,7 @@ async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
         return Ok(Some(format!(
             "rollback suspected on node {}: its disk {disk} has verified a ledger of {} records, and {what}; the metadata of \
              the voters was put back, or is another's: find out who did it, and put back what is newer",
-            node.id, newest.size
+            site.id, newest.size
         )));
     }
     Ok(None)
@@ -82,19 +110,19 @@ async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
 
 /// A restore, which two people approved, may drop records that disks have verified. So disks are shown its proof before
 /// the comparison. Returns whether some disk must wait because the restore is not cosigned yet.
-async fn lead_past_restore(node: &Node) -> Result<bool, Refusal> {
-    let steps = policies::changes(&*node.catalog.read_here()?).map_err(broken)?;
+async fn lead_past_restore(site: &Site) -> Result<bool, Refusal> {
+    let steps = policies::changes(&*site.catalog.read_here()?).map_err(broken)?;
     let Some(restored) = steps.into_iter().rfind(|step| step.restored == Some(true)) else { return Ok(false) };
     let before = Policy::parse_canonical(&restored.before).map_err(broken)?.fingerprint();
     let mut waits = false;
-    for (disk, _) in verified(node).into_iter().filter(|(_, newest)| newest.size > restored.seq.0) {
-        if node.local.0.policy(disk).map_err(broken)? != before {
+    for (disk, _) in verified(site).await?.into_iter().filter(|(_, newest)| newest.size > restored.seq.0) {
+        if site.disks.trust(disk).await.map_err(broken)?.policy != before {
             continue;
         }
         waits |= restored.settled.is_none();
-        let _turn = node.proving.wait(disk).await;
-        let newest = node.local.0.trusted(disk).map_err(broken)?;
-        if let Err(error) = lead(node, disk, newest).await {
+        let _turn = site.proving.wait(disk).await;
+        let newest = site.disks.trust(disk).await.map_err(broken)?.newest;
+        if let Err(error) = lead(site, disk, newest).await {
             tracing::error!(%disk, %error, "a disk does not take it that the cluster began anew");
         }
     }
@@ -124,12 +152,13 @@ fn standing(rows: &dyn Rows, newest: TreeHead) -> Result<Standing, RowError> {
 }
 
 /// Periodically shows each disk the newest checkpoint that the voters cosigned.
-pub(super) async fn show_checkpoints(node: Arc<Node>) {
-    let node = &*node;
-    each_disk::run(node, |disk| async move {
+pub(super) async fn show_checkpoints(site: Arc<Site>) {
+    let site = &*site;
+    let every = if site.id == site.node.id { SHOWN_EVERY } else { site.node.timing.of(SHOWN_TO_WARD_EVERY) };
+    each_disk::run(site, |disk| async move {
         loop {
-            tokio::time::sleep(SHOWN_EVERY).await;
-            if node.settled.is_known() && !show(node, disk).await {
+            tokio::time::sleep(every).await;
+            if site.settled.is_known() && !show(site, disk).await {
                 tokio::time::sleep(TIMEOUT - SHOWN_EVERY).await;
             }
         }
@@ -138,18 +167,19 @@ pub(super) async fn show_checkpoints(node: Arc<Node>) {
 }
 
 /// Returns false if the disk should have accepted a checkpoint and did not.
-async fn show(node: &Node, disk: DiskId) -> bool {
-    let _turn = node.proving.wait(disk).await;
-    let Ok(newest) = node.local.0.trusted(disk) else { return true };
-    let newest = match lead(node, disk, newest).await {
+async fn show(site: &Site, disk: DiskId) -> bool {
+    let _turn = site.proving.wait(disk).await;
+    let Ok(Trust { newest, .. }) = site.disks.trust(disk).await else { return true };
+    let newest = match lead(site, disk, newest).await {
         Ok(newest) => newest,
+        Err(LeadError::Permit(PermitError::Unavailable { .. })) => return true,
         Err(error) => {
             tracing::error!(%disk, %error, "a disk does not follow the voters to those after them");
             return false;
         }
     };
-    let Ok(pinned) = node.local.0.policy(disk) else { return true };
-    let proof = node.catalog.read_here().and_then(|rows| {
+    let Ok(Trust { policy: pinned, .. }) = site.disks.trust(disk).await else { return true };
+    let proof = site.catalog.read_here().and_then(|rows| {
         let waits = policies::is_of_other_voters(&*rows, pinned).map_err(broken)?;
         if waits { Ok(None) } else { checkpoint_proof(&*rows, newest) }
     });
@@ -161,13 +191,9 @@ async fn show(node: &Node, disk: DiskId) -> bool {
             return false;
         }
     };
-    let disks = Arc::clone(&node.local.0);
-    let followed = tokio::task::spawn_blocking(move || disks.follow(disk, &proof)).await;
+    let followed = site.disks.follow(disk, proof).await;
     // A full disk, for example, keeps its previous checkpoint.
-    followed
-        .unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
-        .inspect_err(|error| tracing::warn!(%disk, %error, "a disk does not follow the ledger"))
-        .is_ok()
+    followed.inspect_err(|error| tracing::warn!(%disk, %error, "a disk does not follow the ledger")).is_ok()
 }
 
 /// Why a disk could not be advanced to the current voters.
@@ -183,18 +209,16 @@ pub(super) enum LeadError {
 
 /// Advances a disk from the voters that it trusts to their successors, one change at a time. Returns the tree head that
 /// it has verified afterwards.
-pub(super) async fn lead(node: &Node, disk: DiskId, mut newest: TreeHead) -> Result<TreeHead, LeadError> {
+pub(super) async fn lead(site: &Site, disk: DiskId, mut newest: TreeHead) -> Result<TreeHead, LeadError> {
     loop {
-        let disks = Arc::clone(&node.local.0);
-        let pinned = disks.policy(disk)?;
-        let Some(change) = succession::next_for_disk(&*node.catalog.read_here()?, pinned, newest.size)? else {
+        let pinned = site.disks.trust(disk).await?.policy;
+        let Some(change) = succession::next_for_disk(&*site.catalog.read_here()?, pinned, newest.size)? else {
             return Ok(newest);
         };
         let seq = change.leaf.seq;
-        let succeeded = tokio::task::spawn_blocking(move || disks.succeed(disk, &change).map(|()| disks)).await;
-        let disks = succeeded.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
+        site.disks.succeed(disk, change).await?;
         tracing::info!(%disk, record = %seq, "a disk believes the voters after a replacement");
-        newest = disks.trusted(disk)?;
+        newest = site.disks.trust(disk).await?.newest;
     }
 }
 

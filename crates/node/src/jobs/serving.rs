@@ -55,6 +55,9 @@ pub(crate) const fn status(serving: bool) -> ServingStatus {
 
 /// Why this node does not serve yet; `None` if it can.
 fn waits_for(node: &Node) -> Option<Message> {
+    if let Some(snapshot) = node.metastore.arriving_snapshot() {
+        return Some(crate::handlers::upgrade::catching_up(node.id, snapshot));
+    }
     let view = node.metastore.view();
     if node.metastore.metrics().leader.is_none() {
         let nodes = node.directory.nodes();

@@ -18,6 +18,7 @@ pub(crate) fn registration(node: u8) -> Registration {
         disks: vec![DiskId::new([node; 16])],
         cosigner_vkey: format!("cosigner{node}"),
         clock_vkey: format!("clock{node}"),
+        kind: strongroom_topology::NodeKind::Catalogue,
     }
 }
 

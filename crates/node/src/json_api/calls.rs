@@ -1,7 +1,7 @@
 //! Any call as `POST /package.Service/Method`. A unary call has its message as the body. A stream has Connect's envelopes:
 //! a byte of flags and four of length before each message, and a last envelope with the outcome.
 
-use std::convert::Infallible;
+use std::{convert::Infallible, sync::Arc};
 
 use axum::{
     body::Body,
@@ -17,7 +17,11 @@ use strongroom_types::{Message, Refusal, limits, msg};
 use tonic::Status;
 
 use super::{Error, JSON, JsonApi, Pieces, services, text};
-use crate::{bodies, edge::status_of};
+use crate::{
+    bodies::{self, weight},
+    budget::Claim,
+    edge::status_of,
+};
 
 /// Base64 makes the largest message a third longer.
 const JSON_BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX / 3 * 4;
@@ -73,7 +77,8 @@ impl JsonApi {
             Inner::RequestProto(message) => message,
             Inner::RequestJson(text) => {
                 let method = path.trim_start_matches('/').split_once('/').and_then(method);
-                Codec::Json.decode(method.ok_or_else(|| Status::unimplemented(path))?.input(), text.into())?
+                let input = method.ok_or_else(|| Status::unimplemented(path))?.input();
+                Codec::Json.decode(input, text.into(), &*self.admit(&head).await?)?
             }
         };
         self.call(&head, path, stream::iter([Ok(message)])).await?.message().await.map(drop)
@@ -91,7 +96,7 @@ async fn unary(
     body: Pieces,
 ) -> Result<Bytes, Error> {
     let (claim, mut sent) = (api.admit(head).await?, Vec::new());
-    let mut received = Box::pin(bodies::received(claim, body));
+    let mut received = Box::pin(bodies::received(Arc::clone(&claim), body));
     while let Some(piece) = received.try_next().await? {
         if sent.len() + piece.len() > JSON_BYTES_MAX {
             return Err(Error::invalid(StatusCode::PAYLOAD_TOO_LARGE, too_large()));
@@ -99,8 +104,8 @@ async fn unary(
         sent.extend_from_slice(&piece);
     }
     // From here on the guard counts the message against the budget.
-    let message = codec.decode(method.input(), sent.into())?;
-    drop(received);
+    let message = codec.decode(method.input(), sent.into(), &claim)?;
+    drop((received, claim));
     let mut answers = api.call(head, head.uri.path(), stream::iter([Ok(message)])).await?;
     let answer = answers.message().await?.ok_or_else(|| Status::internal("a call had no answer"))?;
     Ok(codec.encode(method.output(), answer)?)
@@ -114,9 +119,9 @@ async fn streamed(
 ) -> Result<Body, Error> {
     let claim = api.admit(head).await?;
     // An upload counts its own bytes against the budget.
-    let body = if method.is_client_streaming() { body } else { bodies::received(claim, body).boxed() };
+    let body = if method.is_client_streaming() { body } else { bodies::received(Arc::clone(&claim), body).boxed() };
     let (input, output, lang) = (method.input(), method.output(), super::error::lang(&head.headers));
-    let messages = envelopes(body).map(move |sent| codec.decode(input.clone(), sent?));
+    let messages = envelopes(body).map(move |sent| codec.decode(input.clone(), sent?, &claim));
     let call = async {
         if method.is_client_streaming() {
             return api.call(head, head.uri.path(), messages).await;
@@ -180,7 +185,14 @@ fn too_large() -> Message {
 
 impl Codec {
     /// A request as protobuf. An unknown field is refused, since it is most often a misspelt one.
-    fn decode(self, of: MessageDescriptor, sent: Bytes) -> Result<Bytes, Status> {
+    fn decode(self, of: MessageDescriptor, sent: Bytes, claim: &Claim) -> Result<Bytes, Status> {
+        let weight = match self {
+            Self::Proto => weight::of_message(&of, &sent),
+            Self::Json => weight::of_json(&sent),
+        };
+        // A dynamic message keeps its fields in a map, which takes about twice as much as a struct.
+        let decoding = claim.another();
+        weight.and_then(|weight| decoding.decodes(2 * weight)).map_err(|refusal| status_of(&refusal))?;
         let invalid = |message| status_of(&Refusal { remedy: msg!("hint-see-openapi"), ..Refusal::invalid(message) });
         let unread = |field: String, error: &dyn std::fmt::Display| {
             invalid(msg!("field-invalid", field, error = Message::text(error)))

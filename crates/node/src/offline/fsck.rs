@@ -91,7 +91,7 @@ pub fn check(
     let mut check =
         Check { disks: BTreeMap::new(), absent: BTreeSet::new(), report: Report::default(), progress, done: (0, 0) };
     let mut newest = None::<Replica>;
-    for node in nodes {
+    for node in nodes.iter().filter(|node| !crate::is_storage_node(node).unwrap_or(false)) {
         let checked = match super::open_own(node) {
             Err(OpenError::Store(StoreError::InUse)) => {
                 bail!(msg!("node-must-be-stopped", node = node.node).into_error())

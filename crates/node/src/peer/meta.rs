@@ -33,6 +33,7 @@ use crate::{
     introduction,
     node::Node,
     refusals::{PeerFault, Refusals},
+    roster::Roster,
 };
 
 pub(super) struct Meta {
@@ -165,7 +166,8 @@ impl MetaService for Meta {
         let key = identity_of(request.extensions())?.key;
         let view = self.node.metastore.view();
         let rows = view.rows();
-        let shown = introduction::verify(&self.node.genesis, &*rows, &key, request.into_inner());
+        let roster = Roster::read(&*rows).map_err(|error| status_of(&broken(error)))?;
+        let shown = introduction::verify(&self.node.genesis, &roster, &key, request.into_inner());
         let voter = shown.map_err(|refusal| status::from_refusal(&refusal))?;
         if let Some(plan) = &voter.restored {
             let known = restore::last(&*rows).map_err(|error| status_of(&broken(error)))?;
@@ -175,7 +177,7 @@ impl MetaService for Meta {
         }
         tracing::info!(peer_id = %voter.row.id, changes = voter.changes, "a voter proved itself that this node did not know");
         self.node.directory.introduce(voter);
-        self.node.directory.refresh(&*rows).map_err(|error| status_of(&broken(error)))?;
+        self.node.directory.follow(roster);
         Ok(Response::new(IntroduceResponse {}))
     }
 }
@@ -259,19 +261,26 @@ impl Meta {
     /// its claims to have stored shards are not trusted. The leader adds a node to the Raft group when it sees its row.
     async fn take_in(&self, registration: Registration, signed: Bytes) -> Result<JoinResponse, Refusal> {
         let says = registrations::rules_in(&signed);
-        let (nodes, has_said) = {
+        let (nodes, has_said, new_kind) = {
             let rows = self.node.catalog.read().await?;
             let version = rules::version(&*rows).map_err(broken)?;
             // Refuse here, before the refusal becomes a record: the node retries every second.
             says.map_or(Ok(()), |says| rules::refuse_older(version, says))?;
+            if let Some(row) = read::node(&*rows, registration.id).map_err(broken)? {
+                rules::hold::refuse_stale(version, &row, &registration, says)?;
+            }
             let has_said = rules::known(&*rows, registration.id).map_err(broken)?;
-            (read::nodes(&*rows).map_err(broken)?, has_said)
+            let row = read::node(&*rows, registration.id).map_err(broken)?;
+            let new_kind = row.map_or(Ok(None), |row| registrations::new_kind(&*rows, &row, registration.kind));
+            (read::nodes(&*rows).map_err(broken)?, has_said, new_kind.map_err(broken)?)
         };
         let is_a_node = nodes.iter().any(|row| row.peer_key == registration.peer_key);
         let known = nodes.into_iter().find(|row| row.id == registration.id);
         let command = match known {
             // The registration of a restarted node is usually unchanged.
-            Some(row) if says == Some(has_said) && is_as(&row, &registration) => return Ok(self.taken_in()),
+            Some(row) if says == Some(has_said) && new_kind.is_none() && is_as(&row, &registration) => {
+                return Ok(self.taken_in());
+            }
             Some(row) if row.peer_key == registration.peer_key => Command::NodeSays(signed.to_vec().into()),
             // The topology refuses and records a node that claims another's id. Only registered nodes get that far: an
             // unknown one could fill the ledger this way.

@@ -334,6 +334,7 @@ impl Cluster {
             disks: vec![DiskId::new([number; 16]), DiskId::new([0x10 + number; 16])],
             cosigner_vkey: vkey(0x20 + number),
             clock_vkey: vkey(0x30 + number),
+            kind: strongroom_topology::NodeKind::Catalogue,
         }
     }
 

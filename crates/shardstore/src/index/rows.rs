@@ -8,6 +8,12 @@ use crate::{
     layout::{self, ADDRESS_BYTES, take},
 };
 
+/// The same key in another kind of row.
+pub(super) fn of_kind(kind: u8, mut key: Vec<u8>) -> Vec<u8> {
+    key[0] = kind;
+    key
+}
+
 pub(super) fn segment_key(number: u64) -> Vec<u8> {
     [&[SEGMENT], number.to_be_bytes().as_slice()].concat()
 }

@@ -7,6 +7,7 @@ mod model;
 mod permit;
 mod recovery;
 mod round_trip;
+mod tending;
 pub(crate) mod voters;
 
 use std::{

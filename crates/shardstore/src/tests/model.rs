@@ -3,10 +3,11 @@
 use std::collections::HashMap;
 
 use proptest::prelude::*;
+use strongroom_types::UnixMillis;
 use tokio::runtime;
 
 use super::*;
-use crate::PutError;
+use crate::{Chore, PutError};
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -28,6 +29,7 @@ enum Step {
         n: u8,
         index: u64,
     },
+    Free,
     Restart,
     Kill,
     LoseIndex,
@@ -42,6 +44,7 @@ fn step() -> impl Strategy<Value = Step> {
         6 => (0..6_u8, 0..4_u64).prop_map(|(n, index)| Step::Get { n, index }),
         1 => (0..6_u8).prop_map(|n| Step::EraseItem { n }),
         1 => (0..6_u8, 0..4_u64).prop_map(|(n, index)| Step::EraseFrom { n, index }),
+        2 => Just(Step::Free),
         1 => Just(Step::Restart),
         1 => Just(Step::Kill),
         1 => Just(Step::LoseIndex),
@@ -112,6 +115,7 @@ async fn run(steps: Vec<Step>) {
                 let scope = EraseScope::Upload { item, upload_epoch, chunks_from: ChunkIndex(index) };
                 assert_eq!(disk.erase(&permit(&[scope])).await.expect("erases").shards, model.erase(scope));
             }
+            Step::Free => _ = disk.tend(Chore::Free(UnixMillis(0))).await.expect("frees"),
             Step::Restart => {
                 disk.shutdown().await;
                 drop(disk);
@@ -132,6 +136,7 @@ async fn run(steps: Vec<Step>) {
             }
         }
         assert_eq!(disk.recovery().damaged, []);
+        assert!(disk.recovery().segments_missing.is_empty());
         assert_eq!(disk.stat().shards, u64::try_from(model.shards.len()).expect("small"));
     }
     let mut listed: Vec<_> = disk.list(None, 1000).await.expect("lists").iter().map(|shard| shard.address).collect();

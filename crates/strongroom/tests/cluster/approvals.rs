@@ -45,6 +45,7 @@ impl Office {
     fn open() -> Self {
         let shape = Shape {
             nodes: 3,
+            storage_nodes: 0,
             districts: 3,
             scheme: "1+2",
             further_profiles: Vec::new(),

@@ -52,6 +52,7 @@ impl<'a> Machines<'a> {
     pub(crate) fn of(cluster: &'a Cluster) -> Self {
         let (stick, programs) = (cluster.path("stick"), cluster.path("programs"));
         fs::create_dir_all(&stick).expect("a folder");
+        fs::create_dir_all(cluster.path("safe")).expect("a folder");
         fs::create_dir_all(&programs).expect("a folder");
         let program = |name: &str, text: &str| {
             let path = programs.join(name);
@@ -80,6 +81,7 @@ impl<'a> Machines<'a> {
         let mut shell = Command::new("sh");
         shell.args(["-eu", "-c", commands]).env("PATH", path).env("LANG", "C");
         shell.env("STICK", &self.stick).env("MACHINE", machine).env("CLUSTER", self.cluster.dir());
+        shell.env("SAFE", self.cluster.path("safe"));
         shell.env("STRONGROOM_HOME", self.cluster.file(&format!("nodes/{machine}")));
         shell.env("STRONGROOM_CONTEXT", self.cluster.file("context.toml"));
         shell
@@ -263,7 +265,7 @@ fn c3_all_voters_are_gone() {
     let before = cluster.ingest_bytes("before", &content);
     let machines = Machines::of(&cluster);
     // The key from the safe; everything else of these machines has burnt.
-    fs::copy(cluster.file("nodes/n1/keys/kek"), machines.stick.join("kek")).expect("copies");
+    fs::copy(cluster.file("nodes/n1/keys/kek"), machines.cluster.path("safe/kek")).expect("copies");
     cluster.on("kill", &["n1", "n2", "n3"]);
     for lost in ["n1", "n2", "n3"] {
         remove(&cluster.file(&format!("nodes/{lost}")));
@@ -272,6 +274,34 @@ fn c3_all_voters_are_gone() {
     play(&machines, "All voters are gone", &left);
     wait_for("three new voters", || voters(&cluster).len() == 3);
     assert!(voters(&cluster).iter().all(|voter| left.contains(&voter.as_str())));
+    check_whole(&cluster, &before, &content);
+}
+
+#[test]
+fn c3_only_storage_nodes_are_left_and_three_of_them_take_the_backup() {
+    let cluster = Cluster::up(BINARY, Shape { nodes: 7, storage_nodes: 4, scheme: "2+3", ..Shape::default() });
+    let (content, machines) = (bytes(5_000_000, 1), Machines::of(&cluster));
+    let before = cluster.ingest_bytes("before", &content);
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    let nodes = cluster.status()["nodes"].clone();
+    let mut context = fs::read_to_string(cluster.file("context.toml")).expect("reads");
+    for lost in 0..3 {
+        let [old, new] = [lost, lost + 3].map(|at| nodes[at]["address"].to_string());
+        assert!(!context.contains(&new), "no client is told of a storage node");
+        context = context.replace(&old, &new);
+    }
+    fs::write(cluster.file("context.toml"), context).expect("writes");
+    lose_metadata(&machines, &["n1", "n2", "n3"]);
+
+    let (left, mut steps) = (["n4", "n5", "n6", "n7"], steps("All metadata is gone"));
+    play_steps(&machines, steps.drain(..3), &left);
+    let said = text(&machines.run("n4", &steps[0].commands).stderr);
+    assert!(said.contains("--genesis"), "{said}");
+    steps[0].commands = steps[0].commands.replace("node restore", "node restore --genesis \"$CLUSTER/genesis.cbor\"");
+    play_steps(&machines, steps.drain(..2), &left);
+    wait_for("three new voters", || voters(&cluster) == left[..3]);
+    wait_for("a steward for n7", || status(&cluster).is_some_and(|status| status["nodes"][6]["steward"] == "n4"));
+    assert!(["meta", "meta-from-backup"].iter().all(|name| !cluster.file(&format!("nodes/n7/data/{name}")).exists()));
     check_whole(&cluster, &before, &content);
 }
 
@@ -371,7 +401,7 @@ fn holders(cluster: &Cluster, item: &str) -> Vec<String> {
 
 /// Keys and disks stay, and the key-encryption key is fetched from the safe.
 pub(crate) fn lose_metadata(machines: &Machines<'_>, nodes: &[&str]) {
-    fs::copy(machines.cluster.file("nodes/n1/keys/kek"), machines.stick.join("kek")).expect("copies");
+    fs::copy(machines.cluster.file("nodes/n1/keys/kek"), machines.cluster.path("safe/kek")).expect("copies");
     machines.cluster.on("kill", nodes);
     for node in nodes {
         fs::remove_dir_all(machines.cluster.file(&format!("nodes/{node}/data"))).expect("removes");

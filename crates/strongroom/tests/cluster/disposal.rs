@@ -8,7 +8,7 @@ use std::fs;
 use serde_json::Value;
 use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
-use crate::BINARY;
+use crate::{BINARY, losses::logs};
 
 /// The development profile with the shortest floor that there can be.
 fn profile() -> tempfile::NamedTempFile {
@@ -131,6 +131,9 @@ fn a_disk_that_hangs_keeps_no_other_disk_of_its_node_from_erasing() {
     say("--as head disposal approve DSP-1");
     say("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
     wait_for("the erasure everywhere else", || pending(&cluster) == 1);
+    wait_for("the second disk, which is not awaited", || {
+        logs(&cluster, "n2").contains("an order to erase was followed")
+    });
     cluster.on("kill", &["n2"]);
     fs::remove_file(&pipe).expect("is there");
     cluster.on("start", &["n2"]);
@@ -167,7 +170,12 @@ fn a_series_of_more_than_a_batch_takes_six_acts_and_spares_what_is_held_meanwhil
     wait_for("the erasure", || cluster.run(&["--as", "inspector", "disposal", "sign", "DSP-1"]).status.success());
     let closed = say("--as unit-head disposal sign DSP-1");
     assert_eq!((text(&closed, "state"), closed["execution"]["disposed"].as_u64()), ("closed", Some(1000)));
-    assert_eq!(say("disposal show DSP-1")["parts"], serde_json::json!([]), "one batch's shards are not the series'");
+    let parts = say("disposal show DSP-1")["parts"].as_array().expect("parts").clone();
+    let shards: u64 = parts.iter().filter_map(|part| part["shards"].as_u64()).sum();
+    assert!(shards >= 2000, "the disks count the two copies of every batch's items: {parts:?}");
+    for node in cluster.names() {
+        assert_eq!(logs(&cluster, &node).matches("keys of a disposed batch are forgotten").count(), 1, "{node}");
+    }
     wait_for("the certificates", || {
         cluster.run(&["disposal", "certificate", "DSP-1", "--to", &certificates]).status.success()
     });

@@ -142,8 +142,7 @@ fn a_month_counts_late_unlabelled_and_unassigned_footage_under_every_profile() {
     let mut files = profiles
         .iter()
         .map(|(name, ..)| Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../profiles/{name}.toml")));
-    let shape =
-        Shape { nodes: 3, districts: 3, scheme: "1+2", profile: files.next(), further_profiles: files.collect() };
+    let shape = Shape { profile: files.next(), further_profiles: files.collect(), ..Shape::three() };
     let cluster = Cluster::up(BINARY, shape);
     let now: UnixMillis = text(&cluster.status()["wall"]).parse().expect("a time");
     let old = now.plus_ms(-4 * 24 * HOUR_MS);

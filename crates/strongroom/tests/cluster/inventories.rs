@@ -169,6 +169,20 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
     let chinese = String::from_utf8(town.upgrade(&later, "--dry-run --lang zh").stderr).expect("text");
     assert!([&*sibling, &*later, "现有版本"].iter().all(|words| chinese.contains(words)), "{chinese}");
 
+    // The cluster has no node at the addresses of these two districts.
+    let done = town.upgrade(&later, "--district d2 --district d3 --yes --output json");
+    let said = String::from_utf8_lossy(&done.stderr);
+    assert!(done.status.success() && said.matches("has not joined").count() == 2, "{said}");
+    assert_eq!(serde_json::from_slice::<Value>(&done.stdout).expect("JSON")["machines"], json!(MACHINES[1..]));
+    fs::remove_file(town.0.path("installed")).expect("they got the package");
+    assert_eq!(town.upgrade(&later, "--district d9").status.code(), Some(2));
+    let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::NEWEST + 1);
+    for (flags, is_held) in [("--district d2 --dry-run", false), ("--district d2 --yes", true)] {
+        assert!(town.upgrade(&newer, flags).status.success());
+        assert_eq!(town.0.json(&["cluster", "rules"])["held"], is_held, "{flags}");
+    }
+    fs::remove_file(town.0.path("installed")).expect("it got the package");
+
     put(&town.0.path("127.0.0.2/off"), b"");
     let planned = town.upgrade(&later, "--dry-run --output json");
     fails(&planned, "left out");

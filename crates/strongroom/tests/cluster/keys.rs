@@ -143,6 +143,13 @@ fn whoever_signs_compares_too(town: &Town, cluster: &str) {
     let taken = town.machine("n3", "127.0.1.3", &["files.example.org", "127.0.1.1"]);
     let told = String::from_utf8_lossy(&run(&write(&taken), &[]).stderr).into_owned();
     assert!(told.contains("clients reach n1 by the name 127.0.1.1, which this machine asks for"), "{told}");
+    // A lost node's name passes to its replacement: one that is named so, or one at the same address.
+    let inherits = |request: &str, more: &[&str]| {
+        let told = String::from_utf8_lossy(&run(&write(request), more).stderr).into_owned();
+        told.contains("127.0.1.1 was a name of n1") && told.contains("nobody has compared")
+    };
+    assert!(inherits(&taken, &["--replaces", "n1"]) && !inherits(&taken, &["--replaces", "n2"]));
+    assert!(inherits(&town.machine("n3", "127.0.1.1", &[]), &[]));
     let good = town.machine("n3", "127.0.1.3", &["files.example.org"]);
     let told = String::from_utf8_lossy(&run(&write(&good), &[]).stderr).into_owned();
     assert!(told.contains("127.0.1.3 files.example.org") && told.contains("nobody has compared"), "{told}");

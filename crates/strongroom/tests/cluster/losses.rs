@@ -81,8 +81,9 @@ pub(crate) fn images(cluster: &Cluster, nodes: &[&str], back: bool) {
     wait_for("all nodes", || !concerns(cluster).contains("does not answer"));
     // Until then a chunk goes to a narrower volume, which these disks have no part in.
     // Each gateway judges that by itself.
-    for node in cluster.names().iter().filter(|_| !back) {
-        let context = cluster.context_of(&[node]);
+    let status = cluster.status();
+    for node in status["nodes"].as_array().expect("nodes").iter().filter(|node| !back && node["kind"] == "catalogue") {
+        let context = cluster.context_of(&[node["name"].as_str().expect("a name")]);
         wait_for("the widest scheme", || {
             let status = cluster.run_in(&context, &["cluster", "status", "--output", "json"]).stdout;
             serde_json::from_slice::<Value>(&status).is_ok_and(|status| status["risks"][0]["new_scheme"] == "4+2")
@@ -150,7 +151,7 @@ pub(crate) fn shards(cluster: &Cluster) -> u64 {
     disks.filter_map(|disk| disk["shards"].as_u64()).sum()
 }
 
-fn logs(cluster: &Cluster, node: &str) -> String {
+pub(crate) fn logs(cluster: &Cluster, node: &str) -> String {
     fs::read_to_string(cluster.file(&format!("nodes/{node}/node.log"))).expect("a log")
 }
 

@@ -52,6 +52,7 @@ mod repairing;
 mod rotation;
 mod sharing;
 mod station;
+mod storage_nodes;
 mod takeovers;
 mod upgrades;
 mod versions;

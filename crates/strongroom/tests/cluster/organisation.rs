@@ -59,6 +59,7 @@ fn label<'a>(who: &'a str, item: &'a str) -> Vec<&'a str> {
 fn b10_units_cases_and_people_change_and_what_was_made_stays() {
     let shape = Shape {
         nodes: 3,
+        storage_nodes: 0,
         districts: 3,
         scheme: "1+2",
         further_profiles: vec![profile("qidong-chengguan.toml"), profile("renfang.toml")],

@@ -63,6 +63,7 @@ fn text<'a>(value: &'a Value, name: &str) -> &'a str {
 fn agencies_with_their_own_regulations_live_in_one_cluster() {
     let shape = Shape {
         nodes: 3,
+        storage_nodes: 0,
         districts: 3,
         scheme: "1+2",
         further_profiles: vec![profile("qidong-chengguan.toml"), profile("renfang.toml")],

@@ -229,7 +229,8 @@ fn whole_stripe(shards: &[&Shard], status: &Value) -> Result<Vec<Shard>, String>
 
 impl Segment {
     fn read(node: &str, path: &Path) -> Self {
-        let (file, mut segment) = (File::open(path).expect("opens"), Self::default());
+        let mut segment = Self::default();
+        let Some(file) = crate::damage::open_segment(path) else { return segment };
         let (mut at, mut header) = (BLOCK_BYTES as u64, [0; HEADER_BYTES]);
         while file.read_exact_at(&mut header, at).is_ok() {
             let word = |at| u32::from_be_bytes(field(&header, at));

@@ -4,6 +4,7 @@ use strongroom_types::{DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, Nod
 
 use crate::{
     durability::DurabilityPolicy,
+    kinds::NodeKind,
     name::ClassName,
     row::{DiskRow, DiskState, NodeState, Part, RepairRow, ScrubRow},
 };
@@ -52,6 +53,16 @@ pub enum Event {
         from: NodeState,
         #[n(2)]
         to: NodeState,
+    },
+    /// A node took a step between keeping the catalogue and holding only shards.
+    #[n(60)]
+    KindChanged {
+        #[n(0)]
+        node: NodeId,
+        #[n(1)]
+        from: NodeKind,
+        #[n(2)]
+        to: NodeKind,
     },
     /// The voter set changed; a majority of `from` must cosign this record.
     #[n(3)]

@@ -59,6 +59,7 @@ fn rows_have_these_bytes() {
         labels: labels(),
         disks: vec![DiskRow { id: DiskId::new([0xd1; 16]), state: DiskState::Failed }],
         voter: true,
+        kind: crate::NodeKind::Catalogue,
         cosigner_vkey: "c".to_owned(),
         clock_vkey: "k".to_owned(),
     };

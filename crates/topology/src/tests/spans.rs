@@ -100,3 +100,20 @@ proptest! {
         prop_assert_eq!(ensure(&mut rows, &[]), volumes);
     }
 }
+
+#[test]
+fn the_writes_of_a_hundred_nodes_with_many_disks_go_to_nearly_all_of_them() {
+    for span in [None, Some(3)] {
+        let mut rows = cluster(&[], DurabilityPolicy::SurviveDistrict, "4+2");
+        // The checks of `accept` would copy the rows for every node.
+        let mut done = |command| apply(&mut rows, &command).expect("reads").expect("is accepted");
+        for (node, place) in (1..=100).zip((1..=10).cycle()) {
+            let kind = if node > 20 { crate::NodeKind::Storage } else { crate::NodeKind::Catalogue };
+            done(Command::RegisterNode(Registration { kind, ..registration(node, place, 12) }));
+        }
+        done(Command::SetSpan(span));
+        let Answer::Volumes(volumes) = done(ensure_command(&[])).answer else { panic!("no volumes") };
+        let busy: BTreeSet<_> = volumes.iter().flat_map(nodes_of).collect();
+        assert!(busy.len() >= 90, "only {} nodes take writes with the span {span:?}", busy.len());
+    }
+}

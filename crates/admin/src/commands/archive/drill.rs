@@ -88,6 +88,7 @@ impl Drill {
         }
         // A drill can take days, so the report's folder is tried first.
         tempfile::tempfile_in(to.with_file_name(".")).map_err(Failure::file("write", to))?;
+        super::kit::warn_of_secrets(output, &self.shares, to);
         let scratch = tempfile::tempdir().map_err(Failure::file("write", &std::env::temp_dir()))?;
         let states = States::find(vec![self.place.settings()?], self.head, &kek, output).await?;
         let check = Check { kek, sample: self.sample, output, runtime: Handle::current() };

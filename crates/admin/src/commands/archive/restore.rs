@@ -1,16 +1,16 @@
-//! `strongroom archive restore`: everything that new machines need to become the cluster, written into one folder.
+//! `strongroom archive restore`: everything that new machines need to become the cluster, written as a [`kit`].
 //!
 //! It reads the archive and changes nothing there. The authorities are new, because their keys are in no archive. The old
 //! authority of people stays trusted, so that their certificates go on working.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
 use strongroom_archive::{drill, layout::Head};
 use strongroom_bootstrap::admission::{Admission, Admitting, Sealed as _, VoterKeys};
-use strongroom_bootstrap::home::of_node;
+use strongroom_bootstrap::home::{of_node, write_over};
 use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_bootstrap::shares::key_of;
 use strongroom_bootstrap::{clock, plan, welcome};
@@ -31,8 +31,9 @@ use strongroom_types::rows::Rows;
 use strongroom_types::{ArchiveSettings, Message, NodeId, UnixMillis, msg};
 
 use super::Place;
+use super::kit::{self, Kit, Parts};
 use super::states::{Chosen, State, States};
-use crate::commands::cluster::create::{draft_in, read_requests, write_authorities};
+use crate::commands::cluster::create::{read_requests, write_authorities};
 use crate::passphrase::Passphrase;
 
 /// Beside the order: `strongroom node restore` looks for it there.
@@ -58,11 +59,13 @@ pub(crate) struct Restore {
     reason: String,
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
+    #[arg(long, value_name = "DIR")]
+    safe: Option<PathBuf>,
     #[command(flatten)]
     passphrase: Passphrase,
 }
 
-/// The contents of the folder for the new machines.
+/// The contents of the kit.
 struct Made<'a> {
     head: &'a Head,
     genesis: &'a Genesis,
@@ -75,9 +78,8 @@ impl Restore {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (output, system, kek) = (globals.output(), clock::system()?, key_of(&self.shares)?);
         let to = std::path::absolute(&self.to).map_err(Failure::file("find", &self.to))?;
-        if to.exists() {
-            return Err(Failure::failed(msg!("path-already-exists", path = to)));
-        }
+        let kit = Kit::begin(&to, self.safe.as_deref())?;
+        kit::warn_of_secrets(output, self.shares.iter().chain(&self.safe), &to);
         if self.reason.trim().is_empty() {
             return Err(Failure::usage(msg!("archive-restore-needs-reason")));
         }
@@ -87,9 +89,9 @@ impl Restore {
         let genesis = states.genesis.clone();
         let (voters, passphrase) = (voters(&genesis, &requests)?, self.passphrase.choose(output)?);
 
-        let draft = draft_in(to.parent().unwrap_or(&to))?;
+        let drafts = kit.drafts();
         for backup in &self.backups {
-            signals::unless_ended(states.add_backup(backup, draft.path())).await?;
+            signals::unless_ended(states.add_backup(backup, &drafts.machines)).await?;
         }
         let (asked, key, reason, mut all) = (requests.clone(), kek.clone(), self.reason, states.all.clone());
         // Anybody with the credentials can write a name.
@@ -108,18 +110,22 @@ impl Restore {
             }
             Ok((offline::plan(rows, held, &wanted).map_err(of_node)?, absent))
         };
-        let Chosen { state, metadata, leaves_behind, made } = states.choose(draft.path(), planning).await?;
-        std::fs::rename(metadata.path(), draft.path().join(METADATA)).map_err(Failure::file("write", &to))?;
+        let Chosen { state, metadata, leaves_behind, made } = states.choose(&drafts.machines, planning).await?;
+        std::fs::rename(metadata.path(), drafts.machines.join(METADATA)).map_err(Failure::file("write", &to))?;
         let ((Planned { order, items, archives }, absent), head) =
             (made, state.head.as_ref().unwrap_or(&states.newest));
         let is_given =
             |id| states.all.iter().any(|state| state.archive.as_ref().is_some_and(|(given, _)| *given == id));
         let plan = order.plan.clone();
         let made = Made { head, genesis: &genesis, plan: &plan, requests: &requests, kek: &kek };
-        let fingerprint = made.write(draft.path(), passphrase, &system)?;
+        let fingerprint = made.write(&drafts, passphrase, &system)?;
         RestoreFile::new(genesis.create.cluster.cluster, order, &kek, &[])?
-            .write(&draft.path().join("restore.order"))?;
-        std::fs::rename(draft.path(), &to).map_err(Failure::file("write", &to))?;
+            .write(&drafts.machines.join("restore.order"))?;
+        let Parts { public, machines, safe } = kit.finish()?;
+        let parts = fields![for_everybody: public, for_machines: machines, for_the_safe: safe];
+        if self.safe.is_none() {
+            output.warn(msg!("kit-in-one-folder", path = to.join("authorities")));
+        }
 
         let nodes: Vec<_> = plan.machines.iter().map(|(node, _)| *node).zip(&requests).collect();
         let node_columns = columns![it: (NodeId, &NodeRequest);
@@ -134,12 +140,14 @@ impl Restore {
             archives: archives.iter().map(archive).collect::<Vec<_>>(),
             nodes: cell::list(&nodes, |node| Cell::Named(node_columns.of(node))), fingerprint, folder: to,
         ]
+        .and(parts.clone())
         .json();
         json["absent_items"] = json!(absent);
         output.show(&json, |page| {
             states.list(page);
             page.sublist(&nodes, &node_columns);
-            page.fields(fields![history, metadata_of: taken_at, items, cluster_fingerprint: fingerprint, folder: to]);
+            let folders = if self.safe.is_some() { parts } else { fields![folder: to] };
+            page.fields(fields![history, metadata_of: taken_at, items, cluster_fingerprint: fingerprint].and(folders));
             page.sublist(&archives, &columns![it: ArchiveRow; off_site_archive: it.name, items: it.counts.copied]);
             for row in archives.iter().filter(|row| !is_given(row.id)) {
                 page.print(msg!("archive-not-compared", archive = row.name, place = row.settings.place));
@@ -183,7 +191,7 @@ fn voters(genesis: &Genesis, requests: &[NodeRequest]) -> Result<Vec<usize>, Fai
         (requests.iter().map(|request| request.district.clone()).collect(), &genesis.class);
     match plan::promise(&districts, class.widest) {
         Some(kept) if kept == class.promise || kept == DurabilityPolicy::SurviveDistrict => {
-            Ok(plan::voters(&districts, plan::usual_voters(requests.len()).min(3)))
+            plan::first_voters(&districts, &requests.iter().map(NodeRequest::kind).collect::<Vec<_>>(), None)
         }
         Some(_) | None => {
             let (policy, scheme) = (Message::term(class.promise), class.widest);
@@ -194,15 +202,16 @@ fn voters(genesis: &Genesis, requests: &[NodeRequest]) -> Result<Vec<usize>, Fai
 
 impl Made<'_> {
     /// Writes authorities, admissions and a context, and answers the cluster's new fingerprint.
-    fn write(&self, folder: &Path, passphrase: &str, system: &System) -> Result<String, Failure> {
+    fn write(&self, parts: &Parts, passphrase: &str, system: &System) -> Result<String, Failure> {
         let Self { head, genesis, plan, requests, kek } = *self;
         let (cluster, now) = (genesis.create.cluster.cluster, system.clock.wall());
         let clients = Authority::create(AuthorityKind::Client, cluster, now)?;
         let peers = Authority::create(AuthorityKind::Peer, cluster, now)?;
-        write_authorities(folder, [&clients, &peers], passphrase, system)?;
+        write_authorities(&parts.safe, [&clients, &peers], passphrase, system)?;
         let client_ca = format!("{}{}", clients.certificate_pem(), head.client_ca);
         // The CA administrator admits later machines from this folder, and they must trust both too.
-        pki::write_public(&folder.join("authorities/client-ca.pem"), &client_ca)?;
+        pki::write_public(&parts.safe.join("authorities/client-ca.pem"), &client_ca)?;
+        write_over(&parts.safe.join("genesis.cbor"), &genesis.to_bytes())?;
         let keys = VoterKeys {
             key_encryption_key: *kek.expose(),
             log_seed: *restore::log_seed(kek, plan.key.as_str()),
@@ -214,17 +223,18 @@ impl Made<'_> {
             let admitted = admitting.admit(request, *node, plan.voters.contains(node).then(|| keys.clone()))?;
             let told = format!("{node} {}", request.client_address);
             let admission = Admission { client_ca: client_ca.clone(), ..admitted };
-            admission.write(&folder.join(format!("{node}.admission")), request, &[told])?;
+            admission.write(&parts.machines.join(format!("{node}.admission")), request, &[told])?;
         }
         let place = welcome::Cluster {
             cluster,
-            endpoints: requests.iter().map(|request| request.client_address.clone()).collect(),
+            endpoints: plan::endpoints(requests),
             client_ca,
             policy: genesis.create.cluster.policy.clone(),
             genesis: genesis.digest(),
             peers: Some(pki::keys_of_authorities(peers.certificate_pem().as_bytes())?),
         };
-        place.write_context(folder, None)?;
+        place.write_context(&parts.public, None)?;
+        place.write_context(&parts.safe, None)?;
         place.fingerprint()
     }
 }

@@ -26,7 +26,7 @@ use strongroom_node::offline::{Held, archive as offline};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::signals;
 use strongroom_types::rows::{RowError, Rows};
-use strongroom_types::{ArchiveSettings, Message, RecordSeq, UnixMillis, msg};
+use strongroom_types::{ArchiveSettings, Joint, Message, Reason, RecordSeq, UnixMillis, msg};
 use tempfile::TempDir;
 
 use crate::backups;
@@ -101,7 +101,8 @@ impl States {
                     (named.as_ref().is_some_and(is_meant), (&name.cluster, name.archive, &name.position.history));
                 let is_newest = seen.insert((of, false));
                 if (is_named && seen.insert((of, true))) || (is_newest && seen.len() <= STATES_MAX) {
-                    let head = first_open(&*source, &key, heads.iter().filter(|(other, _)| other == name)).await?;
+                    let head =
+                        first_open(&*source, &key, output, heads.iter().filter(|(other, _)| other == name)).await?;
                     all.push(State {
                         place: settings.place.clone(),
                         name: head.as_ref().map_or(&object.name, |head| &head.name).clone(),
@@ -117,7 +118,7 @@ impl States {
                 return Err(forked());
             }
             if all.iter().all(|state| state.head.is_none())
-                && let Some(older) = first_open(&*source, &key, heads.iter()).await?
+                && let Some(older) = first_open(&*source, &key, output, heads.iter()).await?
             {
                 let passed = msg!("archive-newer-head-unopened", newer = heads[0].1.0.name, head = older.name);
                 unopened = Some(Failure::failed(passed).hint(msg!("hint-archive-newer-shares")));
@@ -255,10 +256,11 @@ fn forked() -> Failure {
     Failure::failed(msg!("archive-states-fork")).hint(msg!("hint-archive-choose-state"))
 }
 
-/// The first of these heads that opens. One that cannot be read is an error only if none does.
+/// The first of these heads that opens. One in cold storage is an error only if none does.
 async fn first_open(
     source: &dyn Source,
     key: &BackupKey,
+    output: Output,
     heads: impl Iterator<Item = &(HeadName, (Object, u64))>,
 ) -> Result<Option<Head>, Failure> {
     let mut failed = None;
@@ -266,21 +268,21 @@ async fn first_open(
         match layout::open_head(source, key, listed).await {
             Ok(Some(head)) => return Ok(Some(head)),
             Err(refusal) if !targets::is_lasting(&refusal) => return Err(refusal.into()),
+            Err(refusal) if refusal.reason == Reason::Corrupt => {
+                output.warn(Joint::Semicolon.of([refusal.message, refusal.remedy]));
+            }
             other => failed = failed.or_else(|| other.err()),
         }
     }
-    failed
-        .filter(|refusal| refusal.reason != strongroom_types::Reason::Corrupt)
-        .map_or(Ok(None), |refusal| Err(refusal.into()))
+    failed.map_or(Ok(None), |refusal| Err(refusal.into()))
 }
 
 /// A history that legal and the head have given up does not count.
 fn descends_from_all(rows: &dyn Rows, states: &[State]) -> Result<bool, RowError> {
     let (lineage, register) = (Lineage::read(rows)?, Register::read(rows)?);
     Ok(states.iter().all(|State { position, head, .. }| {
-        let mut forks = register.archives.iter().filter_map(|row| row.forks.get(&position.history.to_string()));
         (lineage.descends_from(position) && head.as_ref().is_none_or(|head| head.is_continued_by(rows)))
-            || forks.any(|fork| fork.is_discarded() && fork.covers(position.records, position.at))
+            || register.archives.iter().any(|row| position.is_given_up_in(row))
     }))
 }
 

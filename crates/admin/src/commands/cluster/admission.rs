@@ -1,6 +1,7 @@
 //! `strongroom cluster admit` and `admission`: one more machine becomes a node of a running cluster. Ops propose it, security
 //! approves it, and whoever keeps the authorities' keys writes the file that it joins with.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
@@ -18,7 +19,7 @@ use strongroom_proto::cluster::{Admission as Listed, ListAdmissionsRequest, Prop
 use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{NodeId, RecordSeq, msg, spoken};
+use strongroom_types::{Message, NodeId, RecordSeq, msg, spoken};
 
 use super::arguments::Withdrawal;
 use crate::compared::Compared;
@@ -42,6 +43,8 @@ pub(crate) struct Write {
     from: PathBuf,
     #[arg(long, value_name = "FILE")]
     to: Option<PathBuf>,
+    #[arg(long, value_name = "NODE")]
+    replaces: Vec<NodeId>,
     #[command(flatten)]
     compared: Compared,
     #[command(flatten)]
@@ -62,8 +65,10 @@ pub(super) async fn propose(
     let listed = client.ask(ListAdmissionsRequest {}).await?.admissions;
     let node = listed.into_iter().find(|admission| admission.record_seq == record).map(|admission| admission.node);
     let (hosts, district, fingerprint) = (request.hosts().0, &request.district, request.fingerprint());
-    let json = keys![proposal: record, node, address: request.client_address, hosts, district, fingerprint].json();
-    let fields = fields![proposal: record, node, names_for_clients: hosts, district, fingerprint];
+    let json = keys![proposal: record, node, address: request.client_address, hosts, district, fingerprint];
+    let json = json.and(show::kind(&request)).json();
+    let fields =
+        fields![proposal: record, node, names_for_clients: hosts, district, fingerprint].and(show::kind(&request));
     show::with_steps(globals.output(), &json, fields, [msg!("hint-approve-and-write-admission")])
 }
 
@@ -98,13 +103,14 @@ async fn list(globals: &Globals) -> Result<(), Failure> {
         &columns![it: Listed;
             proposal: cell::record(it.record_seq), node, district, names_for_clients: it.hosts,
             state: cell::code("state", &it.state), fingerprint: fingerprint(it), proposed_by, ended_by,
+            kind: cell::code("node_kind", &it.kind),
         ],
     )
 }
 
 impl Write {
     fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (Self { request, node, from, to, compared, passphrase }, output) = (self, globals.output());
+        let (Self { request, node, from, to, replaces, compared, passphrase }, output) = (self, globals.output());
         let asked = read_request(&request)?;
         let genesis = read_genesis(&from.join("genesis.cbor"))?;
         // The same disks are the same machine, with new keys.
@@ -113,8 +119,11 @@ impl Write {
                 Failure::usage(msg!("admission-node-is-original", node)).hint(msg!("hint-use-admitted-node-number"))
             );
         }
-        refuse_taken(&genesis, node, &asked)?;
-        output.warn_page(|page| page.fields(fields![node, names_for_clients: asked.hosts().0]));
+        let inherited = inherited_names(&genesis, node, &asked, &replaces)?;
+        output.warn_page(|page| {
+            page.fields(fields![node, names_for_clients: asked.hosts().0].and(show::kind(&asked)));
+            inherited.into_iter().for_each(|warning| page.print(msg!("cluster-create-warning", warning)));
+        });
         compared.check(globals, "fingerprint", &asked.fingerprint(), &msg!("confirm-node-names-and-fingerprint"))?;
         let authority = |kind| load_authority(&from.join("authorities"), kind, &passphrase.on_demand(output));
         let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
@@ -128,14 +137,25 @@ impl Write {
     }
 }
 
-/// Refuses names of the nodes that the cluster began with. Those of later ones the cluster itself refuses, before anybody approves.
-fn refuse_taken(genesis: &Genesis, own: NodeId, asked: &NodeRequest) -> Result<(), Failure> {
-    let hosts = asked.hosts();
-    for node in genesis.nodes.iter().filter(|node| node.id != own && !genesis.create.cluster.trial) {
-        if let Some(name) = hosts.shared(&Hosts::of(&node.client_address, &node.labels)) {
-            return Err(Failure::failed(msg!("admission-name-taken", node = node.id, name))
-                .hint(msg!("hint-reinit-with-own-names")));
+/// Warnings about the names that a machine takes over from founding nodes. Only the cluster knows whether such a node is
+/// lost, and it has judged the names when the machine was proposed. Here a machine counts as the replacement of the node
+/// at its own address, and of those in `replaces`; a name of any other founding node is refused.
+fn inherited_names(
+    genesis: &Genesis,
+    own: NodeId,
+    asked: &NodeRequest,
+    replaces: &[NodeId],
+) -> Result<Vec<Message>, Failure> {
+    let (hosts, mut warnings) = (asked.hosts(), Vec::new());
+    let host_of = |address| Hosts::of(address, &BTreeMap::new());
+    for first in genesis.nodes.iter().filter(|first| first.id != own && !genesis.create.cluster.trial) {
+        let Some(name) = hosts.shared(&Hosts::of(&first.client_address, &first.labels)) else { continue };
+        let is_reinstalled = host_of(&asked.client_address).shared(&host_of(&first.client_address)).is_some();
+        if !is_reinstalled && !replaces.contains(&first.id) {
+            return Err(Failure::failed(msg!("admission-name-taken", node = first.id, name))
+                .hint(msg!("hint-name-replaced-node", node = first.id)));
         }
+        warnings.push(msg!("admission-inherits-name", name, old = first.id, new = own));
     }
-    Ok(())
+    Ok(warnings)
 }

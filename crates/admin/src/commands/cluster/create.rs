@@ -24,7 +24,7 @@ use strongroom_profile::Profile;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
-use strongroom_topology::DurabilityPolicy;
+use strongroom_topology::{DurabilityPolicy, NodeKind};
 use strongroom_types::{
     DistrictName, ErasureScheme, Joint, Message, NodeId, PrincipalId, Role, UnitId, argument, msg, with_causes,
 };
@@ -119,8 +119,8 @@ impl Founding<'_> {
     }
 
     /// Refuses what `make` would refuse of nodes in these districts, whatever their keys, and answers with its warnings.
-    pub(super) fn rehearse(&self, districts: &[DistrictName]) -> Result<Vec<Message>, Failure> {
-        let plan = self.plan_for(districts, Vec::new())?;
+    pub(super) fn rehearse(&self, districts: &[DistrictName], kinds: &[NodeKind]) -> Result<Vec<Message>, Failure> {
+        let plan = self.plan_for(districts, kinds, Vec::new())?;
         FirstNode::draw(self.name, &clock::system()?)?.rehearse(self.terms(&plan))?;
         Ok(plan.warnings)
     }
@@ -140,15 +140,18 @@ impl Founding<'_> {
     fn plan(&self) -> Result<Plan<'_>, Failure> {
         let requests = read_requests(&self.requests)?;
         let districts: Vec<_> = requests.iter().map(|request| request.district.clone()).collect();
-        self.plan_for(&districts, requests)
+        let kinds: Vec<_> = requests.iter().map(NodeRequest::kind).collect();
+        self.plan_for(&districts, &kinds, requests)
     }
 
-    fn plan_for(&self, districts: &[DistrictName], requests: Vec<NodeRequest>) -> Result<Plan<'_>, Failure> {
+    fn plan_for(
+        &self,
+        districts: &[DistrictName],
+        kinds: &[NodeKind],
+        requests: Vec<NodeRequest>,
+    ) -> Result<Plan<'_>, Failure> {
         let promise = plan::promise_or_refuse(districts, self.scheme)?;
-        let count = self.voters.unwrap_or_else(|| plan::usual_voters(districts.len()));
-        if ![1, 3, 5].contains(&count) || count > districts.len() {
-            return Err(Failure::usage(msg!("cluster-voter-count-invalid", voters = count, nodes = districts.len())));
-        }
+        let voters = plan::first_voters(districts, kinds, self.voters)?;
         let mut profiles = Vec::<(Profile, String)>::new();
         for file in self.profiles {
             let (text, profile) = profile_file::checked(file)?;
@@ -157,12 +160,14 @@ impl Founding<'_> {
             }
             profiles.push((profile, text));
         }
-        let voters = plan::voters(districts, count);
         let mut warnings = unresolved(&requests);
         if let Some(district) = plan::decisive_district(districts, &voters) {
             warnings.push(msg!("voters-concentrated-in-district", district));
         }
-        if count == 1 {
+        for district in plan::without_catalogue(districts, kinds) {
+            warnings.push(msg!("district-without-catalogue", district));
+        }
+        if voters.len() == 1 {
             warnings.push(msg!("cluster-single-voter"));
         }
         if self.people.iter().filter(|person| person.roles.contains(&Role::Security)).count() == 1 {
@@ -291,6 +296,11 @@ impl Plan<'_> {
             page.sublist(self.people, &people);
             page.line("");
             page.fields(fields![survives: cell::code("survives", survives), profile]);
+            let storage_nodes: Vec<_> =
+                nodes.iter().filter(|it| it.1.storage).map(|it| NodeId(it.0 as u64 + 1)).collect();
+            if !storage_nodes.is_empty() {
+                page.fields(fields![storage_nodes]);
+            }
             for warning in &self.warnings {
                 page.print(msg!("cluster-create-warning", warning));
             }
@@ -322,7 +332,7 @@ impl Made<'_> {
         write_over(&folder.join("genesis.cbor"), &founded.genesis.to_bytes())?;
         let place = welcome::Cluster {
             cluster: founder.cluster,
-            endpoints: self.requests.iter().map(|request| request.client_address.clone()).collect(),
+            endpoints: plan::endpoints(self.requests),
             client_ca: founder.clients.certificate_pem().to_owned(),
             policy: founded.policy.to_string(),
             genesis: founded.genesis.digest(),

@@ -43,12 +43,13 @@ use restart::{Restarts, await_node};
 use steps::Steps;
 use survey::{Found, Part};
 
-/// With district, address and disks. Prints the request. A folder that exists is left to `node init`, which checks it.
-const INIT: &str = r#"district=$1 address=$2; shift 2
+/// With district, address, kind and disks. Prints the request. A folder that exists is left to `node init`, which checks it.
+const INIT: &str = r#"district=$1 address=$2 kind=$3; shift 3
 for disk; do
     sudo -n test -e "$disk" || sudo -n install -d -o strongroom -g strongroom -m 700 "$disk"
     set -- "$@" --disk "$disk"; shift
 done
+if [ "$kind" = storage ]; then set -- "$@" --storage; fi
 cd / && sudo -n -u strongroom "$0" node init --district="$district" --address="$address" "$@" > /dev/null
 sudo -n cat /var/lib/strongroom/node.request"#;
 /// With the cluster's fingerprint, and the admission as its input.
@@ -372,6 +373,7 @@ fn difference_columns() -> Columns<'static, Difference> {
 
 fn next_step(one: &Found<'_>) -> Message {
     match (one.part, &one.host) {
+        (Part::Node(node), _) if !node.kind().serves() => msg!("deploy-step-storage-node"),
         (Part::Node(_), _) => msg!("deploy-step-node"),
         (Part::Console(_), _) => msg!("deploy-step-console"),
         (Part::Person(_), Some(_)) => msg!("deploy-step-person"),
@@ -424,7 +426,7 @@ fn request_of(one: &Found<'_>, cluster: Option<ClusterId>, folder: &Path) -> Res
             // Disks of the node that this machine was before come back by a transfer, with their shards.
             let is_free =
                 |disk: &&String| !one.markers.iter().any(|(at, marker)| at == *disk && Some(marker.cluster) == cluster);
-            let words = [node.district.0.as_str(), name]
+            let words = [node.district.0.as_str(), name, node.kind().name()]
                 .into_iter()
                 .chain(node.disks.iter().filter(is_free).map(String::as_str));
             node.host().run(INIT, &words.collect::<Vec<_>>(), None)?

@@ -13,7 +13,7 @@ use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::context::Signature;
 use strongroom_i18n::cell;
 use strongroom_i18n::signing;
-use strongroom_i18n::{fields, text_file};
+use strongroom_i18n::{fields, keys, text_file};
 use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_net::tls::CertificateFiles;
 use strongroom_node::Config;
@@ -22,6 +22,7 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{NodeId, msg, with_causes};
 use zeroize::Zeroizing;
 
+use crate::commands::archive::{kit, survivors};
 use crate::show;
 use crate::survey;
 
@@ -50,16 +51,16 @@ pub(crate) struct Plan {
 }
 
 impl Restore {
-    pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
+    pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
-            Self::Plan(plan) => plan.run(globals),
+            Self::Plan(plan) => plan.run(globals).await,
             Self::Sign { order } => sign(globals, &order),
         }
     }
 }
 
 impl Plan {
-    fn run(self, globals: &Globals) -> Result<(), Failure> {
+    async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let home = Home::at(&self.home);
         let config = home.load()?;
         let read = |path: &PathBuf| {
@@ -71,6 +72,7 @@ impl Plan {
         let key = hex::encode(clock::system()?.draw::<16>());
         let receiver = home.receiver_key()?;
         let kek = self.key(&config, &receiver)?;
+        kit::warn_of_secrets(globals.output(), &self.key_encryption_key, &self.to);
         let wanted = Wanted {
             surveys: self.surveys.iter().map(|path| Letter::Survey.read(path)).collect::<Result<_, _>>()?,
             voters: self.voters.clone(),
@@ -79,7 +81,7 @@ impl Plan {
             reason: self.reason.clone(),
             key: key.parse().expect("digits are a name"),
         };
-        let planned = match offline::plan(&config, *receiver.public(), wanted).map_err(of_node)? {
+        let mut planned = match offline::plan(&config, *receiver.public(), wanted).map_err(of_node)? {
             Planning::Here(planned) => *planned,
             Planning::There(node, key) => {
                 write_key(&self.to, &kek, &key)?;
@@ -88,6 +90,7 @@ impl Plan {
             }
         };
         let kek = KeyEncryptionKey::from_bytes(*kek);
+        let compared = survivors::compare(&mut planned, &kek).await?;
         let file = RestoreFile::new(planned.cluster, planned.order, &kek, &planned.voters)?;
         file.write(&self.to)?;
         let (plan, output) = (&file.order.plan, globals.output());
@@ -96,7 +99,7 @@ impl Plan {
         let json = fields![
             from: plan.node, records: plan.size, missing: plan.missing(), voters, reason: plan.reason, file, nodes,
         ];
-        output.show(&json.json(), |page| {
+        output.show(&json.and(keys![archives: cell::list(&compared.keys, Clone::clone)]).json(), |page| {
             page.sublist(&planned.surveys, &survey::columns());
             page.fields(fields![
                 restored_from: plan.node, records: plan.size, records_missing: plan.missing(), voters,
@@ -105,6 +108,7 @@ impl Plan {
             if let Some(by) = &planned.missed_by {
                 page.print(msg!("restore-loses-known-records", source = by));
             }
+            compared.told.into_iter().for_each(|told| page.print(told));
             page.print(msg!("restore-voids-approvals"));
             page.print(msg!("hint-sign-restore-next"));
         })

@@ -49,6 +49,8 @@ impl Size {
         let (daily_bytes, stored_bytes) = (whole(city.daily_bytes), whole(city.stored_bytes()));
         let disks_per_node = whole(city.disks_per_node());
         let disks = disks_per_node * nodes as u64;
+        let (metadata_bytes, metadata_yearly_bytes) =
+            (whole(city.metadata_bytes()), whole(city.metadata_yearly_bytes()));
         let time = |hours: f64| cell::span(i64::try_from(whole(hours.ceil() * 3_600_000.0)).unwrap_or(i64::MAX));
         let disk_rebuild = rebuild.map(|it| time(it.disk_hours));
         let node_rebuild = rebuild.map(|it| time(it.node_hours));
@@ -57,13 +59,14 @@ impl Size {
             in_bits_per_s: whole(load.inward), out_bits_per_s: whole(load.outward), peak_bits_per_s: whole(load.peak),
             line_suffices: rebuild.is_some(), line_suffices_at_peak: city.line > load.peak,
             disk_rebuild_ms: disk_rebuild, node_rebuild_ms: node_rebuild, has_spare_node: city.has_spare_node(),
-            survives_a_district: city.survives_a_district(),
+            survives_a_district: city.survives_a_district(), metadata_bytes, metadata_yearly_bytes,
         ]
         .json();
         json["nines"] = nines.map(|nines| (nines * 10.0).round() / 10.0).into();
         let fields = fields![
             footage_a_day: cell::size(daily_bytes), stored_with_parity: cell::size(stored_bytes), nodes, disks_per_node,
-            disks, districts_per_volume: span, each_line_in: rate_text(load.inward),
+            disks, metadata_per_replica: cell::size(metadata_bytes), metadata_added_a_year: cell::size(metadata_yearly_bytes),
+            districts_per_volume: span, each_line_in: rate_text(load.inward),
             each_line_out: rate_text(load.outward), evening_peak: rate_text(load.peak), disk_rebuild, node_rebuild,
             nines: nines.map(|nines| format!("{nines:.1}")),
         ];
@@ -112,6 +115,11 @@ fn notes(city: &City, load: Load) -> Vec<Message> {
     }];
     notes.extend((!city.has_spare_node()).then(|| msg!("sizing-no-spare-node")));
     notes.extend((!city.survives_a_district()).then(|| msg!("sizing-district-not-survived")));
+    // Two in each district, so that one can be down, and enough for five voters.
+    let catalogue = (2 * city.districts).max(5);
+    if city.nodes >= 2 * catalogue {
+        notes.push(msg!("sizing-storage-nodes", catalogue, storage = city.nodes - catalogue));
+    }
     notes.push(match city.archive {
         Archive::None => msg!("sizing-counts-uploads"),
         Archive::OwnLine => msg!("sizing-counts-gathering"),

@@ -58,6 +58,9 @@ fn disks(report: &mut Report, config: &Config) {
     }
     let data = config.meta_dir.parent().unwrap_or(&config.meta_dir);
     match strongroom_host::volume::is_encrypted(data) {
+        _ if strongroom_node::is_storage_node(config).unwrap_or(false) => {
+            report.note("encryption", Good, msg!("doctor-storage-node"))
+        }
         Some(true) => report.note("encryption", Good, msg!("doctor-volume-encrypted", path = data)),
         Some(false) => report.note("encryption", Warning, msg!("doctor-volume-not-encrypted", path = data)),
         None => report.note("encryption", Unknown, msg!("doctor-volume-unknown", path = data)),

@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<NodeId>) -> Result<(), Failure> {
     let (mut raw, config) = load(file)?;
     let genesis = text_file::read_bytes(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
-    let genesis = Genesis::from_bytes(&genesis)
+    let genesis = Genesis::from_own_bytes(&genesis)
         .map_err(|error| Failure::failed(msg!("file-unusable-with-error", path = config.genesis.display(), error)))?;
     let marker = |disk| home::disk_marker(&genesis, config.node, disk);
     let unusable = |error: MarkerError| {

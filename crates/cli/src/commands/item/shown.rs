@@ -116,6 +116,7 @@ fn archived(copy: &ArchivedCopy) -> Cell {
     let archive = &copy.archive;
     Cell::Message(match copy.locked_until_unix_ms {
         0 if copy.state == "withheld" => msg!("archive-withheld-item", archive),
+        0 if copy.state == "missing" => msg!("archive-has-no-good-copy", archive),
         0 => msg!("archive-lacks-item", archive),
         until => msg!("archive-has-item", archive, time = shown::time(until)),
     })

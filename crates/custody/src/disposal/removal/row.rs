@@ -94,7 +94,7 @@ pub struct ExecuteRemoval {
     /// The two who supervise it.
     #[n(1)]
     pub supervisors: Vec<PrincipalId>,
-    /// Every disk of the cluster. Filled in by `strongroom_machine`; a value from the proposer is ignored.
+    /// The disks to wait for. Filled in by `strongroom_machine`; a value from the proposer is ignored.
     #[n(2)]
     pub disks: Vec<DiskOfNode>,
     /// Every replica of the metadata; filled in likewise.

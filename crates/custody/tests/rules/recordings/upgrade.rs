@@ -1,8 +1,9 @@
 //! The upgrade to rules version 6 only adds protection.
 
 use strongroom_custody::{
+    Answer, Fact,
     base::rules::VERSION,
-    indexes,
+    indexes::{self, FillIndex},
     item::{ITEMS, query::HoldQuery},
     keeping::{
         self, RestrictItem,
@@ -25,7 +26,7 @@ use crate::{
     fixture::{Cluster, DAY, fields, item},
     holds::{on_items, on_query},
     inboxes::told,
-    refill, searches,
+    refill, removals, searches,
 };
 
 fn of_version_5(mut cluster: Cluster) -> Cluster {
@@ -258,4 +259,80 @@ fn under_earlier_rules_a_paper_names_the_first_of_the_films_that_keep_it_longest
     send(&mut cluster, [10, 11].map(|number| crate::fixture::small(number, "U1").into()));
     cluster.done("legal", on_items("H", &[10, 11]));
     assert!(cluster.kept(9).iter().any(|one| matches!(one.by, Keeper::Footage(film, _) if film == item(10))));
+}
+
+#[test]
+fn the_restriction_of_a_film_that_went_under_earlier_rules_reaches_a_log_that_came_alone() {
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, [film(1, 1), super::loose(2, 1), super::loose(3, 9)]);
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    super::remove(&mut cluster, &[1]);
+    assert!(is_open(&cluster, 2));
+    upgrade(&mut cluster);
+    send(&mut cluster, [super::loose(4, 1)]);
+    assert_eq!([2, 3, 4].map(|it| is_open(&cluster, it)), [false, true, false]);
+}
+
+#[test]
+fn a_restriction_reaches_a_log_under_another_spelling_of_its_camera_at_once() {
+    let mut cluster = of_version_5(Cluster::new());
+    let log = super::file(2, 2, 100, |about| {
+        (about.device, about.file_name) = (crate::fixture::id("usb-a123456"), "F1.LRV".to_owned());
+        super::as_log(about, None);
+    });
+    send(&mut cluster, [super::file(1, 1, 1000, |about| about.device = crate::fixture::id("A123456")), log]);
+    VERSION.write(&mut cluster.rows, &(), &6);
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    assert_eq!(kinds(&cluster, 2), [SuspectedSecret]);
+}
+
+#[test]
+fn a_secret_is_removed_before_any_index_is_filled_and_filling_restricts_the_copy_that_it_missed() {
+    let mut cluster = Cluster::new();
+    VERSION.write(&mut cluster.rows, &(), &4);
+    indexes::all().filter(|index| index.since.0 > 4).for_each(|index| refill::clear(&mut cluster.rows, index));
+    let elsewhere = super::file(4, 1, 1000, |about| about.device = crate::fixture::id("D4"));
+    send(&mut cluster, [film(1, 1), log(2, 2, 1), super::loose(3, 1), elsewhere, film(5, 5)]);
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    VERSION.write(&mut cluster.rows, &(), &6);
+    cluster.refused("archivist", disposals::propose(&[5]), Reason::Overloaded);
+    for incomplete in [[1, 2], [1, 3]] {
+        cluster.refused("legal", removals::propose(&incomplete), Reason::WrongState);
+    }
+    super::remove(&mut cluster, &[1, 2, 3]);
+    let form = cluster.last_record().text(Fact::Form).expect("a form");
+    assert!(form.lines().any(|line| line == "indexes=incomplete"), "{form}");
+    assert_eq!(kinds(&cluster, 4), []);
+
+    cluster.store_ledger();
+    while cluster.by_node(FillIndex {}.into()) == Ok(Answer::Changed(1)) {}
+    assert!(kinds(&cluster, 4).contains(&SuspectedSecret) && is_open(&cluster, 5));
+    assert!(told(&cluster, Kind::DecideRestriction).contains("secrecy"));
+}
+
+#[test]
+fn indexes_are_filled_in_turn_without_a_tick_and_tell_how_far_they_are() {
+    let mut cluster = of_version_5(Cluster::new());
+    send(&mut cluster, [film(1, 1)]);
+    cluster.pass(1000);
+    let mut filler = cluster.item(1);
+    filler.description.device = crate::fixture::id("desk");
+    // Ids are spread evenly, as random ones are.
+    let fillers = (1..2500).map(|number| ItemId::new((u128::MAX / 2499 * number).to_be_bytes()));
+    fillers.clone().for_each(|id| ITEMS.write(&mut cluster.rows, &id, &filler));
+    let shown = |cluster: &Cluster| {
+        let unfilled = indexes::unfilled(&cluster.rows).expect("reads").into_iter();
+        Vec::from_iter(unfilled.map(|(index, at)| (index.name, (at.millionths.expect("a share") + 5000) / 10_000)))
+    };
+    assert_eq!(shown(&cluster), []);
+    VERSION.write(&mut cluster.rows, &(), &6);
+    for expected in
+        [&[("recordings", 0), ("namesakes", 0)][..], &[("namesakes", 0)], &[("namesakes", 40)], &[("namesakes", 80)]]
+    {
+        assert_eq!(shown(&cluster), expected);
+        assert_eq!(cluster.by_node(FillIndex {}.into()), Ok(Answer::Changed(1)));
+    }
+    assert_eq!((shown(&cluster), cluster.by_node(FillIndex {}.into())), (vec![], Ok(Answer::Changed(0))));
+    assert_eq!(indexes::filling_since(&cluster.rows).expect("reads"), Some(cluster.wall));
+    fillers.for_each(|id| ITEMS.remove(&mut cluster.rows, &id));
 }

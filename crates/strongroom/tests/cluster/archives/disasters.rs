@@ -93,7 +93,7 @@ fn all_nodes_burn(place: fn(&Cluster) -> Place) {
 
     let new = NewMachines::init(&cluster, &machines);
     for share in ["share-1.txt", "share-3.txt"] {
-        fs::copy(cluster.file("recovery-shares").join(share), cluster.path("stick").join(share)).expect("copies");
+        fs::copy(cluster.file("recovery-shares").join(share), cluster.path("safe").join(share)).expect("copies");
     }
     fs::write(cluster.path("passphrase"), "five words that nobody guesses").expect("writes");
     let mut fingerprint = String::new();
@@ -128,7 +128,16 @@ fn all_nodes_burn(place: fn(&Cluster) -> Place) {
             _ => {}
         }
     }
-    fs::copy(cluster.path("stick/restore/client-ca.pem"), cluster.file("pki/client-ca.pem")).expect("copies");
+    // The safe has the secrets and admits a later machine by itself. Nothing that travels has one.
+    machines.done(
+        "desk",
+        r#"secrets() { grep -rliE 'PRIVATE KEY|srshare' "$1" | wc -l; }
+        [ "$(secrets "$STICK") $(secrets "$SAFE")" = "0 4" ]
+        [ "$(ls "$STICK/restore/public" | xargs)" = "client-ca.pem context.toml policy.tlog-policy" ]
+        cd "$SAFE/.."
+        strongroom cluster admission write "$STICK/m12.request" --node n12 --from "$SAFE/cluster" --passphrase-file passphrase"#,
+    );
+    fs::copy(cluster.path("stick/restore/public/client-ca.pem"), cluster.file("pki/client-ca.pem")).expect("copies");
     fs::rename(cluster.context_at("new", &new.addresses), cluster.file("context.toml")).expect("renames");
 
     wait_for("three new voters", || voters(&cluster).len() == 3);

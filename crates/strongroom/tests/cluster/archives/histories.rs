@@ -9,7 +9,7 @@ use strongroom_testkit::{Cluster, Shape, wait_for};
 use super::site::{Site, words};
 use super::{Place, add, is_recovered_by_script, status, wait_until_archived};
 use crate::BINARY;
-use crate::coming_back::{Machines, play_steps, steps};
+use crate::coming_back::{Machines, lose_metadata, play_steps, steps};
 use crate::losses::{self, Film, concerns, text};
 
 const OLD: [&str; 3] = ["n1", "n2", "n3"];
@@ -44,7 +44,7 @@ fn g1_a_drill_only_reads_finds_damage_and_shows_in_the_status() {
     let film = Film::ingest(&cluster, "recording", 5_000_000);
     wait_until_archived(&cluster, 1);
     let (stick, nas) = (text(&cluster.path("stick")), &place.address);
-    shell(&format!("cp {} {stick}", place.shares.join(" ")));
+    shell(&format!("cp {} {}", place.shares.join(" "), text(&cluster.path("safe"))));
     let [drill, record] = &steps("A drill")[..] else { panic!("the page has two steps") };
     let drill = format!("ARCHIVE={nas}\n{}", drill.commands);
 
@@ -85,6 +85,8 @@ fn g1_a_restore_from_the_older_disk_keeps_the_newer_and_both_clusters_learn_of_e
     cluster.done(&["backup", "write", &backup]);
     cluster.on("kill", &OLD);
 
+    let nested = format!("{} --safe {}", site.planning(&moved, "kit"), text(&cluster.path("site/kit/safe")));
+    assert!(cluster.refused(2, &words(&nested)).contains("separate folders"));
     // Of all that it is given, a restore takes what has the most.
     for (from, to, taken) in
         [(format!("{older} {moved}"), "both", &moved), (format!("{moved} --backup {backup}"), "all", &backup)]
@@ -163,7 +165,7 @@ fn c4_what_the_disks_erased_after_a_backup_is_neither_served_by_an_archive_nor_r
     wait_until_archived(&cluster, 1);
     cluster.done(&["backup", "write", &text(&cluster.path("stick/backup"))]);
     certify(&cluster, &film);
-    fs::copy(cluster.file("nodes/n1/keys/kek"), cluster.path("stick/kek")).expect("copies");
+    fs::copy(cluster.file("nodes/n1/keys/kek"), cluster.path("safe/kek")).expect("copies");
     cluster.on("kill", &OLD);
     shell(&format!("rm -r {}/nodes/n?/data", cluster.dir()));
     // No slot has moved.
@@ -187,4 +189,36 @@ fn c4_what_the_disks_erased_after_a_backup_is_neither_served_by_an_archive_nor_r
     let propose = ["--as", "archivist", "disposal", "propose", "--basis", "due", "--item", &film.item];
     wait_for("a trusted clock", || cluster.run(&propose).status.success());
     cluster.done(&["disposal", "show", "DSP-1000001"]);
+}
+
+#[test]
+fn g1_a_plan_on_surviving_machines_names_a_newer_archive_whose_state_saves_later_footage() {
+    let cluster = up();
+    let (machines, place) = (Machines::of(&cluster), Place::folder(&cluster));
+    add(&cluster, &place, &[]);
+    cluster.done(&["backup", "write", &text(&cluster.path("stick/backup"))]);
+    let later = Film::ingest(&cluster, "later", 70_000);
+    wait_until_archived(&cluster, 1);
+    lose_metadata(&machines, &OLD);
+    // The key goes to one machine only.
+    let first = steps("All metadata is gone").remove(0).commands;
+    let without_key = first.lines().filter(|line| !line.contains("$SAFE")).collect::<Vec<_>>().join("\n");
+    OLD.iter().zip([&first, &without_key, &without_key]).for_each(|(node, commands)| machines.done(node, commands));
+
+    let (nas, to) = (&place.address, text(&cluster.path("order")));
+    let plan = format!("cluster restore plan --reason r --to {to} --home {}/nodes/n1", cluster.dir());
+    let told = || String::from_utf8(cluster.run(&words(&plan)).stdout).expect("text");
+    assert!(told().contains(&format!("archive load {nas}")), "{}", told());
+    let json = cluster.json(&words(&plan));
+    let [has, lacks, archived] = [&json["records"], &json["missing"], &json["archives"][0]["newer"][0]["records"]]
+        .map(|count| count.as_u64().expect("a count"));
+    assert!(has < archived && archived <= has + lacks, "{json:#}");
+    fs::rename(nas, cluster.path("away")).expect("renames");
+    assert!(told().contains("was not compared"), "{}", told());
+    fs::rename(cluster.path("away"), nas).expect("renames");
+
+    machines.done("n1", &format!("ARCHIVE={nas}\n{}", steps("An archive is newer")[0].commands));
+    assert!(told().contains("has no newer state"), "{}", told());
+    play_steps(&machines, steps("All metadata is gone").into_iter().take(5).skip(1), &OLD);
+    wait_for("the later footage", || later.is_readable(&cluster));
 }

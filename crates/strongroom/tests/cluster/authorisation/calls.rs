@@ -36,8 +36,8 @@ use strongroom_proto::disposal::{
 use strongroom_proto::holder;
 use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::ingest::{
-    FetchReceiptRequest, IngestOriginalRequest, OpenUploadRequest, OriginalDescription, SealRequest, UploadHeader,
-    UploadRequest, upload_request,
+    FetchReceiptRequest, IngestOriginalRequest, IngestOriginalsRequest, OpenUploadRequest, OriginalDescription,
+    SealRequest, UploadHeader, UploadRequest, upload_request,
 };
 use strongroom_proto::inspection::{
     AnswerRectificationRequest, DrawQuery, EnterConsequenceRequest, FetchDrawProofRequest, InspectionRef,
@@ -139,6 +139,13 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             original: Some(paper("U1")),
             data: Bytes::from_static(b"footage"),
             ..Default::default()
+        }),
+        row("/strongroom.ingest.v1.IngestService/IngestOriginals", Act::ItemSeal, |key| IngestOriginalsRequest {
+            originals: vec![IngestOriginalRequest {
+                idempotency_key: key,
+                original: Some(paper("U1")),
+                ..Default::default()
+            }],
         }),
         row("/strongroom.ingest.v1.IngestService/FetchReceipt", Act::ReceiptFetch, |_| FetchReceiptRequest {
             check_stored: true,
@@ -870,6 +877,12 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
                 ..Default::default()
             }
         }),
+        row("/strongroom.cluster.v1.ClusterService/HoldRules", Act::NodeMaintenance, |_| {
+            strongroom_proto::cluster::HoldRulesRequest {}
+        }),
+        row("/strongroom.cluster.v1.ClusterService/CommitRules", Act::NodeMaintenance, |_| {
+            strongroom_proto::cluster::CommitRulesRequest {}
+        }),
         row("/strongroom.cluster.v1.ClusterService/LimitLine", Act::LineLimit, |key| {
             strongroom_proto::cluster::LimitLineRequest {
                 idempotency_key: key,
@@ -877,6 +890,13 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
                 reason: "a test".to_owned(),
                 ..Default::default()
             }
+        }),
+        row("/strongroom.cluster.v1.ClusterService/SetKind", Act::NodeKind, |key| {
+            let kind = "storage".to_owned();
+            strongroom_proto::cluster::SetKindRequest { idempotency_key: key, kind, ..Default::default() }
+        }),
+        row("/strongroom.cluster.v1.ClusterService/PlanKind", Act::ClusterStatus, |_| {
+            strongroom_proto::cluster::PlanKindRequest { kind: "storage".to_owned(), ..Default::default() }
         }),
         row("/strongroom.cluster.v1.ClusterService/SetSpan", Act::VolumeSpan, |key| {
             strongroom_proto::cluster::SetSpanRequest { idempotency_key: key, ..Default::default() }

@@ -50,7 +50,7 @@ pub(crate) async fn a_peer_certificate_that_no_node_has_gets_nothing(world: &Wor
     let double = world.peers.issue_peer(NodeId(1), &[], world.day()).expect("issued");
     let double = world.peer(&world.write(&double), NODE);
     let calls: Vec<_> = described(true).into_iter().filter(|path| path != JOIN && path != INTRODUCE).collect();
-    assert_eq!(calls.len(), 14, "{calls:?}");
+    assert_eq!(calls.len(), 17, "{calls:?}");
     for path in &calls {
         assert_eq!(refused(path, call::<(), ()>(&double, path, ()).await), Reason::RoleNotAllowed);
         counted.expect("a peer certificate that no node has");

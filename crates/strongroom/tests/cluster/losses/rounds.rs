@@ -44,7 +44,9 @@ fn g1_after_a_disaster_every_claim_is_true() {
 fn round(seed: u64) {
     // The lowest bits choose the disasters, so that eight seeds in a row have every combination.
     let [is_burnt, is_restored, is_set_back] = [1, 2, 4].map(|bit| seed & bit != 0);
-    let (mut random, cluster) = (Random::new(seed), Cluster::up(BINARY, Shape::default()));
+    let storage = if seed & 16 == 0 { &ALL[4..] } else { &[] };
+    let shape = Shape { storage_nodes: storage.len(), ..Shape::default() };
+    let (mut random, cluster) = (Random::new(seed), Cluster::up(BINARY, shape));
     let machines = Machines::of(&cluster);
     let imaged: Vec<_> = ALL.into_iter().filter(|_| random.below(2) == 0 && is_set_back).collect();
     let mut film = |name: &str| Film::ingest(&cluster, name, *random.one_of(&[900, 40_000, 5_000_000]));
@@ -84,7 +86,12 @@ fn round(seed: u64) {
         burn(&cluster, burnt);
         for node in burnt {
             declare_lost(&cluster, node);
-            add_node(&cluster, &format!("d{}", (node[1..].parse::<u8>().expect("a number") - 1) % 3 + 1));
+            let district = format!("d{}", (node[1..].parse::<u8>().expect("a number") - 1) % 3 + 1);
+            if storage.contains(node) {
+                cluster.done(&["dev", "add-node", "--storage", "--district", &district, "--dir", &cluster.dir()]);
+            } else {
+                add_node(&cluster, &district);
+            }
         }
     }
     if !is_executed_early && !is_restored && !is_burnt {
@@ -99,6 +106,10 @@ fn round(seed: u64) {
         films.push(due);
     }
     assert!(holds(&cluster, &held_key), "the search finds a key that is kept");
+    for node in storage {
+        let find = |bytes: &[u8]| memmem::find(bytes, &held_key).map(|_| held_key.clone());
+        assert_eq!(within(&cluster.file(&format!("nodes/{node}")), &find), None, "{node} has an item's key");
+    }
     films.push(held);
 
     cluster.done(&["cluster", "scrub", "start", "--reason", "after a disaster"]);
@@ -131,15 +142,16 @@ fn holds(cluster: &Cluster, key: &[u8]) -> bool {
 }
 
 fn find_in_metadata(cluster: &Cluster, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
-    fn within(path: &Path, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
-        match fs::read_dir(path) {
-            Ok(entries) => entries.flatten().find_map(|entry| within(&entry.path(), find)),
-            // A running node deletes files.
-            Err(_) => find(&fs::read(path).ok()?),
-        }
-    }
     fs::read_dir(cluster.file("nodes"))
         .expect("reads")
         .flatten()
         .find_map(|node| within(&node.path().join("data"), find))
+}
+
+fn within(path: &Path, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().find_map(|entry| within(&entry.path(), find)),
+        // A running node deletes files.
+        Err(_) => find(&fs::read(path).ok()?),
+    }
 }

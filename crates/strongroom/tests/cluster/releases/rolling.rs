@@ -1,5 +1,6 @@
 //! A cluster that the last release started gets today's binary node by node, while clients of both work and are refused.
 //! It has an archive, a station of the last release, and unfinished work.
+//! With the rules held, all nodes go to today's binary, back to the last release, and forward again. Then comes the commit.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,7 +9,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::{self, ScopedJoinHandle};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use strongroom_machine::rules;
 use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 use strongroom_types::Reason;
@@ -83,6 +84,7 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
                 rounds.iter().zip(before).all(|(count, before)| count.load(Ordering::Relaxed) > before + 1)
             });
         };
+        world.try_and_go_back(&mut work);
         world.upgrade(&mut work);
         drop(shift);
         office.join().expect("every refusal stayed the same");
@@ -132,29 +134,56 @@ impl World {
         REFUSED.map(with_items).map(|line| (line.clone(), self.refusal(&self.old, &line))).into()
     }
 
+    /// Today's binary erases, archives and backs up on its own. The last release then goes on with what it has left.
+    fn try_and_go_back(&self, work: &mut dyn FnMut()) {
+        let (old, new, nodes) = (self.old.as_path(), Path::new(BINARY), self.cluster.names());
+        work();
+        for node in nodes.iter().rev() {
+            self.restart(node, "stop", new, &mut || ());
+            assert_eq!(self.say(new, "cluster rules hold")["rules_version"], ITS_RULES);
+        }
+        work();
+        self.dispose_and_archive(new, "DSP-2");
+        self.say(new, "backup write backups");
+        assert_eq!(self.say(new, "cluster rules")["rules_held_back_by"], json!([]));
+        for (node, end) in nodes.iter().zip(["stop", "kill"].into_iter().cycle()) {
+            self.restart(node, end, old, &mut || ());
+        }
+        work();
+        assert_eq!(self.say(old, "cluster status")["rules_version"], ITS_RULES);
+        self.dispose_and_archive(old, "DSP-3");
+        self.say(old, "backup write backups");
+    }
+
+    /// Answers the rules version of a node that was stopped in order.
+    fn restart(&self, node: &str, end: &str, binary: &Path, work: &mut dyn FnMut()) -> Option<u32> {
+        self.say(&self.old, &format!("cluster ok-to-stop {node} --wait 5m"));
+        self.say(&self.old, &format!("dev {end} {node} --dir cluster"));
+        let version = (end == "stop").then(|| self.rules_of(node));
+        self.say(binary, &format!("dev start {node} --dir cluster"));
+        work();
+        version
+    }
+
     /// The leader comes second, so that each release leads the other, and a voter last.
     fn upgrade(&self, work: &mut dyn FnMut()) {
         let (old, new) = (self.old.as_path(), Path::new(BINARY));
         let (leader, others) = self.cluster.leader_and_others();
         let [first, last, learners @ ..] = others.as_slice() else { panic!("too few nodes: {others:?}") };
-        work();
-        let mut restart = |node: &str, end: &str, binary: &Path| {
-            self.say(old, &format!("cluster ok-to-stop {node} --wait 5m"));
-            self.say(old, &format!("dev {end} {node} --dir cluster"));
-            let version = (end == "stop").then(|| self.rules_of(node));
-            self.say(binary, &format!("dev start {node} --dir cluster"));
-            work();
-            version
-        };
+        let mut restart = |node: &str, end: &str, binary: &Path| self.restart(node, end, binary, work);
         for node in [first, &leader].into_iter().chain(learners) {
             restart(node, "stop", new);
         }
+        self.say(new, "cluster rules hold");
         // Whichever upgraded voter leads, if one does.
         let leads = self.cluster.leader_and_others().0;
         restart(if leads == *last { first } else { &leads }, "kill", new);
         assert_eq!(restart(first, "stop", old), Some(ITS_RULES), "a node can go back");
         restart(first, "stop", new);
         assert_eq!(restart(last, "stop", new), Some(ITS_RULES), "until the last one is upgraded");
+        assert_eq!(restart(&learners[0], "stop", new), Some(ITS_RULES), "and after that until the commit");
+        assert_eq!(self.say(new, "cluster rules commit")["rules_version"], rules::NEWEST);
+        wait_for("whole indexes", || self.say(new, "cluster rules")["fillings"] == json!([]));
         wait_for("the newest rules", || restart(&learners[0], "stop", new) == Some(rules::NEWEST));
     }
 

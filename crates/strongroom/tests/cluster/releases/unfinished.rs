@@ -38,8 +38,10 @@ impl<'a> Unfinished<'a> {
         let dock = Dock::new(&world.cluster, "old", 1, "");
         let mut begun = Self { world, dock, cards: 0, package: Default::default() };
         begun.dock.start();
-        begun.dock_a_card();
-        begun.execute_a_disposal(&world.old);
+        // Two of the disposals are executed while the rules are held, and after the way back.
+        (0..3).for_each(|_| begun.dock_a_card());
+        world.approve_disposals(&world.old, 3);
+        world.execute(&world.old, "DSP-1");
         begun.package = begun.break_off_a_package();
         begun.break_off_an_upload();
         begun
@@ -68,54 +70,21 @@ impl<'a> Unfinished<'a> {
         let (make, first_digest) = &self.package;
         let discs = world.say(new, make)["packages"].clone();
         assert_eq!((all(&discs).len(), &discs[0]["digest"]), (2, &Value::from(first_digest.as_str())), "{discs:#}");
-        self.both_verify("discs");
+        world.both_verify("discs");
 
-        self.certify("DSP-1");
+        world.certify("DSP-1");
         // All of this one's records are decided by today's rules.
-        self.execute_a_disposal(new);
-        self.certify("DSP-2");
+        world.approve_disposals(new, 1);
+        world.execute(new, "DSP-4");
+        world.certify("DSP-4");
         let docked = all(&world.say(new, "item list --device D2")).len();
-        assert_eq!(docked + 2, self.cards as usize, "each card gave one item");
+        assert_eq!(docked + 4, self.cards as usize, "each card gave one item");
         let kept = world.say(new, "cluster status")["items"].clone();
         wait_for("everything in the archive", || {
             world.say(&world.old, "archive status")["archives"][0]["archived"] == kept
         });
         assert_eq!(world.say(&world.old, "archive verify nas")["damaged"], 0);
         docked + 3
-    }
-
-    /// Disposes of a recording from the station.
-    fn execute_a_disposal(&self, binary: &Path) {
-        let say = |line: &str| self.world.say(binary, line);
-        let docked = say("item list --device D2");
-        say("cluster advance-clock --days 200 --reason 演练");
-        let batch = say(&format!("--as archivist disposal propose --item {} --basis 到期", column(&docked, "item")[0]));
-        let batch = batch["batch"].as_str().expect("a number");
-        say("cluster advance-clock --days 8 --reason 演练");
-        for approver in ["legal", "head"] {
-            say(&format!("--as {approver} disposal approve {batch}"));
-        }
-        say(&format!("--as custodian disposal execute {batch} --supervisor inspector --supervisor unit-head"));
-    }
-
-    fn certify(&self, batch: &str) {
-        for line in [
-            format!("--as inspector disposal sign {batch}"),
-            format!("--as unit-head disposal sign {batch}"),
-            format!("disposal certificate {batch} --to {batch}.certificate"),
-        ] {
-            let root = self.world.cluster.path("");
-            wait_for(&line, || command(BINARY.as_ref(), &root, &line).output().expect("runs").status.success());
-        }
-        let verdict = self.both_verify(&format!("{batch}.certificate"));
-        let names = |keys: [&str; 2]| keys.iter().any(|key| verdict[0][key].is_string());
-        assert!(names(["holders_erased", "holders_pending"]), "it names the station: {verdict:#}");
-    }
-
-    /// Answers what the last release says.
-    fn both_verify(&self, path: &str) -> Value {
-        self.world.say(BINARY.as_ref(), &format!("verify {path}"));
-        self.world.say(&self.world.old, &format!("verify {path}"))
     }
 
     /// The run fails at the first image, when the first of two discs is recorded.
@@ -147,6 +116,60 @@ impl<'a> Unfinished<'a> {
         wait_for("an open upload", is_open);
         sender.kill().and_then(|()| sender.wait()).expect("ends");
         assert!(is_open(), "the upload was too quick");
+    }
+}
+
+impl World {
+    /// Executes an approved disposal, and has the last release check the certificate and the archive.
+    pub(super) fn dispose_and_archive(&self, binary: &Path, batch: &str) {
+        self.execute(binary, batch);
+        self.certify(batch);
+        let sealed = self.say(binary, "cluster status")["items"].as_u64().expect("a number");
+        let archived = || self.say(&self.old, "archive status")["archives"][0]["archived"].as_u64();
+        wait_for("those items in the archive", || archived() >= Some(sealed));
+        assert_eq!(self.say(&self.old, "archive verify nas")["damaged"], 0);
+    }
+
+    /// Approves a disposal for each of so many recordings from the station. Months pass, so open work would lapse.
+    fn approve_disposals(&self, binary: &Path, count: usize) {
+        let say = |line: &str| self.say(binary, line);
+        let docked = say("item list --device D2");
+        say("cluster advance-clock --days 200 --reason 演练");
+        let mut batches = Vec::new();
+        for item in &column(&docked, "item")[..count] {
+            batches.push(say(&format!("--as archivist disposal propose --item {item} --basis 到期")));
+        }
+        say("cluster advance-clock --days 8 --reason 演练");
+        for batch in batches {
+            for approver in ["legal", "head"] {
+                say(&format!("--as {approver} disposal approve {}", batch["batch"].as_str().expect("a number")));
+            }
+        }
+    }
+
+    fn execute(&self, binary: &Path, batch: &str) {
+        let line = format!("--as custodian disposal execute {batch} --supervisor inspector --supervisor unit-head");
+        self.say(binary, &line);
+    }
+
+    fn certify(&self, batch: &str) {
+        for line in [
+            format!("--as inspector disposal sign {batch}"),
+            format!("--as unit-head disposal sign {batch}"),
+            format!("disposal certificate {batch} --to {batch}.certificate"),
+        ] {
+            let root = self.cluster.path("");
+            wait_for(&line, || command(BINARY.as_ref(), &root, &line).output().expect("runs").status.success());
+        }
+        let verdict = self.both_verify(&format!("{batch}.certificate"));
+        let names = |keys: [&str; 2]| keys.iter().any(|key| verdict[0][key].is_string());
+        assert!(names(["holders_erased", "holders_pending"]), "it names the station: {verdict:#}");
+    }
+
+    /// Answers what the last release says.
+    fn both_verify(&self, path: &str) -> Value {
+        self.say(BINARY.as_ref(), &format!("verify {path}"));
+        self.say(&self.old, &format!("verify {path}"))
     }
 }
 

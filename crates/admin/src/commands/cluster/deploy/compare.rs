@@ -52,6 +52,10 @@ impl ClusterView {
         })
     }
 
+    fn is_storage_node(&self, id: NodeId) -> bool {
+        self.nodes.iter().any(|known| known.name == id.to_string() && !known.keeps_catalogue())
+    }
+
     /// A node that has this machine's name, and is not lost.
     pub(super) fn holder_of_name(&self, node: &Node) -> Option<&str> {
         let is_lost =
@@ -128,6 +132,9 @@ impl<'a> Comparison<'a> {
                 if here.district != node.district.0.as_str() {
                     said.push(msg!("deploy-district-differs", district = here.district));
                 }
+                if here.keeps_catalogue() != node.kind().serves() {
+                    said.push(msg!("deploy-kind-differs", kind = node.kind().name(), node = new));
+                }
                 said.extend((here.state == "unreachable").then(|| msg!("health-node-unreachable", node = new)));
                 continue;
             };
@@ -140,6 +147,9 @@ impl<'a> Comparison<'a> {
                 _ if here.state != "unreachable" || old > new => {}
                 Some(change) if change.state == "waits" => {
                     said.push(msg!("deploy-vote-proposed", old, record = change.record_seq))
+                }
+                None if here.raft_role != "learner" && known.is_storage_node(new) => {
+                    said.push(msg!("deploy-vote-needs-catalogue", old, new));
                 }
                 None if here.raft_role != "learner" => {
                     let is_voting = |one: &&NodeStatus| one.raft_role != "learner" && one.state != "unreachable";

@@ -12,6 +12,7 @@ use strongroom_files::file_name::check_name;
 use strongroom_i18n::text_file;
 use strongroom_net::pki;
 use strongroom_profile::equipment::DeviceType;
+use strongroom_topology::NodeKind;
 use strongroom_types::{DeviceId, DistrictName, ErasureScheme, Message, PrincipalId, Role, UnitId, msg};
 
 use super::host::Host;
@@ -52,6 +53,9 @@ pub(super) struct Node {
     ssh: Option<String>,
     #[serde(default)]
     pub(super) disks: Vec<String>,
+    /// Whether it holds only shards.
+    #[serde(default)]
+    storage: bool,
 }
 
 /// A person or a station. Its key is generated in the account `ssh`, or in the operator's own, or it has sent a `request`.
@@ -129,7 +133,8 @@ impl Inventory {
             key: id.as_str().into(),
         });
         let districts: Vec<_> = self.nodes.iter().map(|node| node.district.0.clone()).collect();
-        self.founding(Vec::new(), people.collect()).rehearse(&districts)
+        let kinds: Vec<_> = self.nodes.iter().map(Node::kind).collect();
+        self.founding(Vec::new(), people.collect()).rehearse(&districts, &kinds)
     }
 
     pub(super) fn founding(&self, requests: Vec<PathBuf>, people: Vec<create::Person>) -> Founding<'_> {
@@ -196,6 +201,10 @@ impl Inventory {
 }
 
 impl Node {
+    pub(super) const fn kind(&self) -> NodeKind {
+        if self.storage { NodeKind::Storage } else { NodeKind::Catalogue }
+    }
+
     /// Whether `HOST:PORT` is this machine.
     pub(super) fn is_at(&self, address: &str) -> bool {
         address.rsplit_once(':').is_some_and(|(host, _)| host.trim_matches(['[', ']']) == self.address)

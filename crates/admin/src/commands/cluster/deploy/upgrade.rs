@@ -1,21 +1,25 @@
 //! `strongroom cluster upgrade`: a package goes to one machine after another. A node is restarted only while the cluster can spare it,
 //! and the first failure ends the run. Machines remember the package that they were restarted with, so a second run goes on.
 //! A package of an earlier release is installed only on request, and only if it knows the cluster's rules.
+//! A run that must leave the way back open holds the rules as soon as one node can.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::{columns, fields, keys};
+use strongroom_proto::cluster::HoldRulesRequest;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::{msg, with_causes};
+use strongroom_types::{DistrictName, Joint, msg, with_causes};
 
 use super::host::{Host, is_unreached, left_out, on_each};
-use super::inventory::Inventory;
-use super::packages::{SYSTEM, Source};
+use super::inventory::{Inventory, Node};
+use super::packages::{Packages, SYSTEM, Source};
 use super::release::{INSTALLED, Release};
 use super::restart::{NOTICED_AFTER, Restarts, await_node};
+use crate::commands::cluster::rules;
 use crate::show;
 
 /// These scripts take the service.
@@ -32,21 +36,25 @@ pub(crate) struct Upgrade {
     package: PathBuf,
     #[command(flatten)]
     restarts: Restarts,
+    #[arg(long, value_name = "NAME")]
+    district: Vec<DistrictName>,
+    #[arg(long)]
+    no_commit: bool,
     #[arg(long)]
     allow_downgrade: bool,
     #[arg(long)]
     dry_run: bool,
 }
 
+/// With its service, and its node unless that service is a console.
+type Machine<'a> = (Host, &'static str, Option<&'a Node>);
+
 impl Upgrade {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (output, inventory, client) =
             (globals.output(), Inventory::read(&self.inventory)?, globals.client(Usual::Ops)?);
         self.package.metadata().map_err(Failure::file("read", &self.package))?;
-        let nodes = inventory.nodes.iter().map(|node| (node.host(), "strongroom", Some(node)));
-        let all: Vec<_> = nodes
-            .chain(inventory.consoles.iter().map(|console| (console.host(), "strongroom-console", None)))
-            .collect();
+        let all = self.machines(&inventory)?;
         let look = [INSTALLED, SYSTEM, STATE].concat();
         let done = on_each(&all, |(host, service, _)| host.run(&look, &[service], None));
         let (mut source, mut open, mut unreached) = (Source::at(&self.package), Vec::new(), Vec::new());
@@ -91,17 +99,28 @@ impl Upgrade {
             }
         });
         if self.dry_run || open.is_empty() {
+            if !self.dry_run {
+                self.conclude(&client, output, &release).await?;
+            }
             return output.show(&json, |_| {}).and_then(|()| left_out(&unreached));
         }
         globals.agree(&output.lang.render(&msg!("confirm-upgrade")))?;
-        let mut needed = None;
-        for ((host, service, node), packages, _) in open {
+        let (mut needed, mut is_whole) = (None, unreached.is_empty() && self.district.is_empty());
+        for (machine @ (host, _, node), packages, _) in open {
             // A console needs the nodes of its release.
             if needed.is_some() && node.is_none() {
                 continue;
             }
             show::warn_about(output, host.name(), &msg!("upgrade-begins"));
             if let Some(node) = node {
+                // It is not restarted: it may be a node that the cluster needs, and knows by another address.
+                if client.show_status().await.is_ok_and(|it| it.nodes.iter().all(|known| !node.is_at(&known.address))) {
+                    packages.install(host)?;
+                    output.warn(msg!("upgrade-node-not-joined", address = node.address));
+                    is_whole = false;
+                    continue;
+                }
+                self.hold(&client, &release, Some(node)).await?;
                 match self.restarts.await_spare(output, &client, node).await {
                     // While a machine is off, the cluster may need this node and still spare the next.
                     Err(failure) if !unreached.is_empty() && failure.message().id() == Some("restart-node-needed") => {
@@ -112,25 +131,62 @@ impl Upgrade {
                     spared => spared?,
                 }
             }
-            host.run(FORGET_DONE, &[service], None)?;
-            packages.install(host)?;
-            host.run(RESTART, &[service], None)?;
-            if Release::in_output(&host.run(INSTALLED, &[], None)?).as_ref() != Some(&release) {
-                let message = msg!("upgrade-other-program", machine = host.name(), version = release.to_string());
-                return Err(Failure::failed(message).hint(msg!("hint-upgrade-other-program")));
-            }
-            tokio::time::sleep(NOTICED_AFTER).await;
-            if let Some(node) = node {
-                await_node(&client, node).await?;
-            }
-            host.run(NOTE_DONE, &[&packages.digest, service], None)?;
+            replace(&client, machine, &packages, &release).await?;
         }
+        self.conclude(&client, output, &release).await?;
         output.show(&json, |page| {
-            if unreached.is_empty() {
+            if is_whole {
                 page.print(msg!("upgrade-done"));
             }
         })?;
         needed.map_or_else(|| left_out(&unreached), Err)
+    }
+
+    /// Consoles need all nodes to have their release, so they belong to no district's turn.
+    fn machines<'a>(&self, inventory: &'a Inventory) -> Result<Vec<Machine<'a>>, Failure> {
+        let known: BTreeSet<_> = inventory.nodes.iter().map(|node| &node.district.0).collect();
+        if let Some(district) = self.district.iter().find(|named| !known.contains(named)) {
+            let (district, known) = (district.to_string(), Joint::Comma.of(known.iter().map(ToString::to_string)));
+            return Err(Failure::usage(msg!("upgrade-district-unknown", district, known)));
+        }
+        let is_all = self.district.is_empty();
+        let nodes = inventory.nodes.iter().filter(|node| is_all || self.district.contains(&node.district.0));
+        let consoles = inventory.consoles.iter().filter(|_| is_all).map(|it| (it.host(), "strongroom-console", None));
+        Ok(nodes.map(|node| (node.host(), "strongroom", Some(node))).chain(consoles).collect())
+    }
+
+    /// Holds the rules if this run must not commit. If no node can do that yet, `next` must not be the last old one.
+    async fn hold(&self, client: &Client, release: &Release, next: Option<&Node>) -> Result<(), Failure> {
+        if !self.no_commit && self.district.is_empty() {
+            return Ok(());
+        }
+        let status = client.show_status().await?;
+        if Some(release.rules) <= status.rules_version {
+            return Ok(());
+        }
+        if let Some(node) = rules::upgraded_node(client).await? {
+            node.ask(HoldRulesRequest {}).await?;
+            return Ok(());
+        }
+        let mut old =
+            status.nodes.iter().filter(|it| it.state != "unreachable" && it.rules_version <= status.rules_version);
+        if next.is_some_and(|next| old.any(|other| !next.is_at(&other.address))) {
+            Ok(())
+        } else {
+            Err(rules::cannot_hold())
+        }
+    }
+
+    /// Makes sure of the hold, and says what the cluster waits for.
+    async fn conclude(&self, client: &Client, output: Output, release: &Release) -> Result<(), Failure> {
+        self.hold(client, release, None).await?;
+        // The machines are done, whether or not the cluster answers.
+        if let Ok(Some(node)) = rules::upgraded_node(client).await
+            && let Ok(status) = node.show_status().await
+        {
+            output.warn_page(|page| rules::show(page, &status));
+        }
+        Ok(())
     }
 
     async fn refuse_earlier(
@@ -156,6 +212,28 @@ impl Upgrade {
         let message = msg!("upgrade-package-earlier", version, machine, installed = later.to_string());
         Err(Failure::failed(message).hint(msg!("hint-upgrade-downgrade")))
     }
+}
+
+/// Installs the packages, restarts the service, and waits until it is back.
+async fn replace(
+    client: &Client,
+    (host, service, node): &Machine<'_>,
+    packages: &Packages,
+    release: &Release,
+) -> Result<(), Failure> {
+    host.run(FORGET_DONE, &[service], None)?;
+    packages.install(host)?;
+    host.run(RESTART, &[service], None)?;
+    if Release::in_output(&host.run(INSTALLED, &[], None)?).as_ref() != Some(release) {
+        let message = msg!("upgrade-other-program", machine = host.name(), version = release.to_string());
+        return Err(Failure::failed(message).hint(msg!("hint-upgrade-other-program")));
+    }
+    tokio::time::sleep(NOTICED_AFTER).await;
+    if let Some(node) = node {
+        await_node(client, node).await?;
+    }
+    host.run(NOTE_DONE, &[&packages.digest, service], None)?;
+    Ok(())
 }
 
 fn has_line(said: &str, wanted: &str) -> bool {

@@ -14,6 +14,10 @@ const PEAK: f64 = 0.7 * 24.0 / 3.0;
 const DISK_USABLE: f64 = 0.95;
 /// Two thirds of the measured rate at which a disk is rebuilt.
 const REBUILD_BYTES_PER_S: f64 = 66.0 * 1024.0 * 1024.0;
+/// The metadata of a film of this size, while it is kept and after its disposal, by `strongroom-benches --only films`.
+const FILM_BYTES: f64 = 1e8;
+const KEPT_FILM_BYTES: f64 = 3300.0;
+const DISPOSED_FILM_BYTES: f64 = 1000.0;
 
 /// A cluster that is yet to be bought. No number is 0, and a volume [fits](Self::fits_a_volume).
 #[derive(Clone, Copy, Debug)]
@@ -61,6 +65,16 @@ impl City {
 
     pub(super) fn stored_bytes(&self) -> f64 {
         self.daily_bytes * self.retention_days * self.scheme.total() as f64 / self.scheme.data() as f64
+    }
+
+    /// On each catalogue node, when the first footage is due for disposal.
+    pub(super) fn metadata_bytes(&self) -> f64 {
+        self.daily_bytes / FILM_BYTES * self.retention_days * KEPT_FILM_BYTES
+    }
+
+    /// What each later year adds: the records of disposed films stay.
+    pub(super) fn metadata_yearly_bytes(&self) -> f64 {
+        self.daily_bytes / FILM_BYTES * 365.0 * DISPOSED_FILM_BYTES
     }
 
     /// The disks leave room for the shards of one lost node, in its own district if that has a node to spare.

@@ -1,5 +1,5 @@
-//! Caches the rows read while one entry is applied. A command on a thousand items reads the same profile, clock and
-//! holds for each, and every changed row is read again for the digest.
+//! Caches the rows read for one log entry or one batch of originals. Work on many items reads the same profile, clock
+//! and holds for each, and every changed row is read again for the digest.
 
 use std::{cell::RefCell, collections::HashMap, ops::Bound};
 
@@ -11,7 +11,7 @@ const BYTES_MAX: usize = 16 << 20;
 const PLACE_BYTES: usize = 128;
 
 /// A cache over rows that must not change while it lives. To write, put an overlay on top.
-pub(crate) struct ReadCache<'a> {
+pub struct ReadCache<'a> {
     base: &'a dyn Rows,
     known: RefCell<CachedReads>,
 }
@@ -26,7 +26,7 @@ struct CachedReads {
 type Scan = (u8, Vec<u8>, Bound<Vec<u8>>, usize);
 
 impl<'a> ReadCache<'a> {
-    pub(crate) fn new(base: &'a dyn Rows) -> Self {
+    pub fn new(base: &'a dyn Rows) -> Self {
         Self { base, known: RefCell::default() }
     }
 }

@@ -1,0 +1,191 @@
+//! What a film of 100 MB costs in metadata while it is kept, and for ever after its disposal.
+//!
+//! The product's state machine decides every command, over rows in memory. After each half, all rows go into a node's
+//! database, whose compacted files are measured. Left out is what expires: the Raft log and the remembered answers.
+
+mod city;
+
+use std::{collections::BTreeMap, fs, ops::Bound, path::Path, time::Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use strongroom_custody::{
+    Answer,
+    base::cluster::COUNTERS,
+    disposal::{ApproveDisposal, ExecuteDisposal, ProposeDisposal, ProposedItem, SignDisposal, series::ProposeSeries},
+    ingest::upload::{CommitProgress, Seal, SealOriginal},
+    item::manifest::{ChunkEntry, MANIFEST, ManifestRun, ManifestStep},
+    tick::AdvanceClock,
+};
+use strongroom_ledger::tree;
+use strongroom_metastore::load::Load;
+use strongroom_testkit::{Cluster, Random, Shape};
+use strongroom_types::{
+    ChunkDigest, ChunkIndex, ItemId, KeyHash, PlacementEpoch, SubtreeValue, UploadEpoch, VolumeId, limits,
+    media_facts::MediaFacts,
+    rows::{MemoryRows, RowError, Rows, StoredRow, TableId},
+};
+
+use super::{DAY_MS, Figures, agency, disposal::DUE_AFTER_DAYS, make};
+use crate::{custody::key_of, say};
+use city::City;
+
+const FILM_BYTES: u64 = 100_000_000;
+/// About a day's films of 5,000 cameras.
+const SERIES_ITEMS: usize = 125_000;
+const BATCH_ITEMS: usize = 250;
+const ROWS_PER_WRITE: usize = 10_000;
+
+type Maker = make::Maker<Tables>;
+
+/// Seals `count` films, and disposes of them all.
+pub(crate) fn measure(binary: &Path, count: u64) -> Result<Figures> {
+    ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
+    ensure!(count > 0, "it takes at least one item");
+    // This cluster only provides the first rows and the people's keys.
+    let cluster = Cluster::up(binary, Shape::default());
+    let first_rows = Load::open(&make::prepare(&cluster)?[0])?.take_all()?;
+    let mut maker = Maker { rows: Tables(vec![MemoryRows::default(); 256]), random: Random::new(1) };
+    for (table, key, value) in first_rows.iter().filter(|(table, ..)| *table != city::NODES_TABLE) {
+        maker.rows.write(table, key, value.to_vec());
+    }
+    let city = City::register(&mut maker)?;
+    maker.register(&cluster)?;
+    let (start, empty_bytes, mut figures) = (Instant::now(), stored_bytes(&maker.rows)?, Figures::new());
+    let mut note_per_film = |key, total: u64| {
+        let value = total as f64 / count as f64;
+        say(&format!("{key} {value:.3}, {:.0?}", start.elapsed()));
+        figures.push((key, value));
+    };
+
+    let (station, mut volumes, mut items) = (key_of(&cluster, agency::STATION)?, Vec::new(), Vec::new());
+    for number in 0..count {
+        if number.is_multiple_of(1000) {
+            city.tick(&mut maker)?;
+            volumes = city::open_volumes(&mut maker)?;
+        }
+        let volume = *maker.random.one_of(&volumes);
+        items.push(upload(&mut maker, station, number, volume)?);
+        if (number + 1) * 20 / count > number * 20 / count {
+            say(&format!("films: {} of {count} are sealed, {:.0?}", number + 1, start.elapsed()));
+        }
+    }
+    note_per_film("films_kept_bytes_each", stored_bytes(&maker.rows)?.saturating_sub(empty_bytes));
+
+    pass_days(&mut maker, &cluster, DUE_AFTER_DAYS)?;
+    let records = tree::size(&maker.rows)?;
+    for series in items.chunks(SERIES_ITEMS) {
+        dispose(&mut maker, &cluster, &city, series)?;
+        say(&format!("films: a series of {} is closed, {:.0?}", series.len(), start.elapsed()));
+    }
+    let left = COUNTERS.read(&maker.rows, &())?.context("no counters")?.items;
+    ensure!(left == 0 && MANIFEST.scan(&maker.rows, &(), None, 1)?.is_empty(), "{left} items or a manifest are left");
+    note_per_film("films_disposal_records_per_1000", 1000 * (tree::size(&maker.rows)? - records));
+    note_per_film("films_disposed_bytes_each", stored_bytes(&maker.rows)?.saturating_sub(empty_bytes));
+    Ok(figures)
+}
+
+/// The commands of a stream on a fast link.
+fn upload(maker: &mut Maker, station: KeyHash, number: u64, volume: VolumeId) -> Result<ItemId> {
+    let SealOriginal { mut open, mut end, .. } = agency::original(number, &mut maker.random)?;
+    open.description.facts = Some(Box::new(MediaFacts {
+        container: "mp4".to_owned(),
+        codecs: ["h264", "aac"].map(str::to_owned).into(),
+        picture: Some((1920, 1080)),
+        path: format!("DCIM/100MEDIA/{}", open.description.file_name),
+        ..MediaFacts::UNKNOWN
+    }));
+    end.size_bytes = FILM_BYTES;
+    let (item, gateway, epoch, chunk_bytes) = (open.item, open.gateway, UploadEpoch(0), limits::CHUNK_BYTES as u64);
+    maker.apply(station, open.into())?;
+    let step_bytes = limits::PROGRESS_CHUNKS * limits::CHUNK_BYTES;
+    for offset in (0..FILM_BYTES).step_by(step_bytes) {
+        let (first, bytes) = (ChunkIndex(offset / chunk_bytes), (FILM_BYTES - offset).min(step_bytes as u64));
+        let mut drawn = || agency::drawn::<32>(&mut maker.random);
+        let entry = |_| ChunkEntry { name: ChunkDigest::new(drawn()), value: SubtreeValue::new(drawn()) };
+        let chunks = (0..bytes.div_ceil(chunk_bytes)).map(entry).collect();
+        let run = ManifestRun { first, epoch, volume, placement_epoch: PlacementEpoch(0), chunks, absent: Vec::new() };
+        let (step, end) = (ManifestStep { runs: vec![run] }, (offset + bytes == FILM_BYTES).then_some(end));
+        let progress =
+            CommitProgress { item, epoch, first, step, bytes, sha256_midstate: drawn().to_vec().into(), end };
+        city::report(maker, gateway, progress.into())?;
+    }
+    maker.apply(station, Seal { item, size_bytes: FILM_BYTES, blake3: Some(end.blake3), sha256: None }.into())?;
+    Ok(item)
+}
+
+fn dispose(maker: &mut Maker, cluster: &Cluster, city: &City, items: &[ItemId]) -> Result<()> {
+    let (archivist, mut series) = (key_of(cluster, "archivist")?, None);
+    for batch in items.chunks(BATCH_ITEMS) {
+        let items = batch.iter().map(|item| ProposedItem { item: *item, basis: String::new() }).collect();
+        let batch = ProposeDisposal { items, basis: "保存期限届满".to_owned() };
+        let answer = maker.apply(archivist, ProposeSeries { series, batch }.into())?;
+        let strongroom_machine::Answer::Custody(Answer::Disposal(row)) = answer else { bail!("no series: {answer:?}") };
+        series = Some(row.id);
+    }
+    let (batch, supervisors) = (series.context("no items")?, ["inspector", "approver"]);
+    pass_days(maker, cluster, 8)?;
+    for person in ["legal", "head"] {
+        maker.decide(cluster, person, ApproveDisposal { batch }.into())?;
+    }
+    let named = supervisors.into_iter().map(str::parse).collect::<Result<_, _>>()?;
+    let execute = ExecuteDisposal { batch, supervisors: named, disks: Vec::new(), replicas: Vec::new() };
+    maker.decide(cluster, "custodian", Box::new(execute).into())?;
+    city.carry_out(maker, batch)?;
+    supervisors
+        .into_iter()
+        .try_for_each(|person| maker.decide(cluster, person, SignDisposal { batch }.into()).map(drop))
+}
+
+fn pass_days(maker: &mut Maker, cluster: &Cluster, days: i64) -> Result<()> {
+    let pass = AdvanceClock { by_ms: days * DAY_MS, reason: "bench".to_owned() };
+    maker.apply(key_of(cluster, "ops")?, pass.into()).map(drop)
+}
+
+/// The size of a node's database with these rows.
+fn stored_bytes(rows: &Tables) -> Result<u64> {
+    let folder = tempfile::tempdir()?;
+    fs::create_dir(folder.path().join("state"))?;
+    let (mut load, mut part, mut raw_bytes) = (Load::open(folder.path())?, MemoryRows::default(), BTreeMap::new());
+    for (index, (table, key, value)) in rows.0.iter().flat_map(MemoryRows::iter).enumerate() {
+        *raw_bytes.entry(table.0).or_insert(0) += key.len() + value.len();
+        part.write(table, key, value.to_vec());
+        if index.is_multiple_of(ROWS_PER_WRITE) {
+            load.add(&std::mem::take(&mut part))?;
+        }
+    }
+    load.add(&part)?;
+    load.finish()?;
+    let total: usize = raw_bytes.values().sum();
+    raw_bytes.retain(|_, bytes| *bytes > total / 50);
+    say(&format!("films: {total} bytes before compression, in the largest tables {raw_bytes:?}"));
+    table_bytes(folder.path())
+}
+
+fn table_bytes(path: &Path) -> Result<u64> {
+    if path.is_dir() {
+        return fs::read_dir(path)?.map(|entry| table_bytes(&entry?.path())).sum();
+    }
+    Ok(if path.extension().is_some_and(|extension| extension == "sst") { path.metadata()?.len() } else { 0 })
+}
+
+/// A tree for each table, so that the small ones stay quick.
+struct Tables(Vec<MemoryRows>);
+
+impl Rows for Tables {
+    fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
+        self.0[usize::from(table.0)].read(table, key)
+    }
+
+    fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
+        self.0[usize::from(table.0)].scan(table, from, to, limit)
+    }
+
+    fn write(&mut self, table: TableId, key: &[u8], value: Vec<u8>) {
+        // A copy has no spare capacity.
+        self.0[usize::from(table.0)].write(table, key, value.as_slice().to_vec());
+    }
+
+    fn remove(&mut self, table: TableId, key: &[u8]) {
+        self.0[usize::from(table.0)].remove(table, key);
+    }
+}

@@ -1,0 +1,103 @@
+//! Three voters fill the indexes that read every item, while one sender seals as fast as it can.
+//!
+//! No cluster can go back to earlier rules. So the items are stored without those indexes, as the commit of an upgrade
+//! from rules version 4 finds them. The rates count only these items, and not those that are sealed meanwhile.
+
+use std::{
+    collections::BTreeMap,
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context as _, Result, ensure};
+use strongroom_client::{Client, Context};
+use strongroom_custody::{
+    indexes::{self, Progress},
+    item::ITEMS,
+};
+use strongroom_testkit::{Cluster, Shape};
+use strongroom_types::rows::{MemoryRows, Rows, TableId, encode};
+
+use super::{Figures, Sealer, TIMEOUT, agency, make};
+use crate::{one_worker, say};
+
+/// Each index, with the keys of its own rate and of the share of their rate that seals keep.
+const MEASURED: [(&str, [&str; 2]); 2] = [
+    ("bytes", ["upgrade_bytes_items_per_s", "upgrade_bytes_seal_ratio"]),
+    ("namesakes", ["upgrade_namesakes_items_per_s", "upgrade_namesakes_seal_ratio"]),
+];
+/// The index does not list these rows as its own, because they outlast their items (`docs/formats/rows.md`).
+const NAMESAKES: (TableId, &[u8]) = (TableId(228), &[2]);
+const ITEM_BYTES: u64 = 100_000_000;
+const SEALS_AT_ONCE: usize = 8;
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// So many looks measure the seals alone.
+const LOOKS_AFTER: usize = 15;
+
+#[derive(Clone, Copy)]
+struct Look {
+    at: Instant,
+    items: u64,
+    millionths: u32,
+}
+
+pub(crate) fn measure(binary: &Path, count: u64) -> Result<Figures> {
+    ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
+    let (folder, count) = (tempfile::tempdir()?, count.max(1).next_multiple_of(agency::ITEMS_PER_CASE));
+    let cluster = Cluster::up_lasting(folder.path(), binary, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    make::items(&cluster, count, as_upgraded)?;
+    cluster.bring_up();
+    let looks = one_worker()?.block_on(watch(&cluster))?;
+    let rates = |index: Option<&str>| {
+        let Some([first, .., last]) = looks.get(&index.map(str::to_owned)).map(Vec::as_slice) else { return None };
+        let share = f64::from(last.millionths - first.millionths) / f64::from(Progress::WHOLE);
+        let seconds = (last.at - first.at).as_secs_f64();
+        Some([share * count as f64 / seconds, (last.items - first.items) as f64 / seconds])
+    };
+    let [_, alone] = rates(None).context("the seals were not measured alone")?;
+    let mut figures = vec![("upgrade_items", count as f64), ("upgrade_seals_alone_per_s", alone)];
+    for (index, keys) in MEASURED {
+        let [filled, sealed] =
+            rates(Some(index)).with_context(|| format!("{index} was filled too soon: raise --items"))?;
+        figures.extend(keys.into_iter().zip([filled, sealed / alone]));
+    }
+    figures.iter().for_each(|(key, value)| say(&format!("{key} {value:.2}")));
+    Ok(figures)
+}
+
+/// Drops the indexes, and gives each item a length: an empty one would be in no index of bytes.
+fn as_upgraded(made: MemoryRows) -> Result<MemoryRows> {
+    let measured = indexes::all().filter(|index| MEASURED.iter().any(|(name, _)| *name == index.name));
+    let dropped: Vec<_> = measured.flat_map(|index| index.rows).chain([&NAMESAKES]).collect();
+    let mut rows = MemoryRows::default();
+    for (table, key, value) in made.iter() {
+        if table == ITEMS.id {
+            let mut item = ITEMS.decode(value)?;
+            item.original.size_bytes = ITEM_BYTES;
+            rows.write(table, key, encode(&item));
+        } else if !dropped.iter().any(|(of, prefix)| *of == table && key.starts_with(prefix)) {
+            rows.write(table, key, value.to_vec());
+        }
+    }
+    Ok(rows)
+}
+
+/// Seals throughout. Answers what the status showed, by the index that was reading the items.
+async fn watch(cluster: &Cluster) -> Result<BTreeMap<Option<String>, Vec<Look>>> {
+    let ops = Client::connect(&Context::load(&cluster.file("context.toml"))?, Some("ops"))?;
+    let mut sealer = Sealer::new(cluster, ops.show_status().await?.items)?;
+    let (start, mut looks) = (Instant::now(), BTreeMap::<_, Vec<_>>::new());
+    while looks.get(&None).map_or(0, Vec::len) < LOOKS_AFTER {
+        ensure!(start.elapsed() < TIMEOUT, "the indexes are not filled in time");
+        let (status, at) = (ops.show_status().await?, Instant::now());
+        let first = status.upgrade.unwrap_or_default().fillings.into_iter().next();
+        if first.as_ref().is_none_or(|it| it.step == it.steps) {
+            let millionths = first.as_ref().and_then(|it| it.done_millionths).unwrap_or(0);
+            looks.entry(first.map(|it| it.index)).or_default().push(Look { at, items: status.items, millionths });
+        }
+        while at.elapsed() < LOOK_EVERY {
+            sealer.seal(SEALS_AT_ONCE).await?;
+        }
+    }
+    Ok(looks)
+}

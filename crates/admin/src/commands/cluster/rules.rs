@@ -1,0 +1,87 @@
+//! `strongroom cluster rules`: where an upgrade stands, and the operator's decision to hold the rules or to commit.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use clap::Subcommand;
+use strongroom_client::{Client, Failure};
+use strongroom_i18n::table::Page;
+use strongroom_i18n::{fields, json, upgrade};
+use strongroom_proto::cluster::{CommitRulesRequest, HoldRulesRequest, NodeStatus, ShowStatusResponse};
+use strongroom_terminal::session::Globals;
+use strongroom_types::{Joint, msg};
+use tokio::time::{Instant, sleep};
+
+/// Nodes that run have followed a commit within this.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);
+/// A node that does not answer within this is passed over.
+const NODE_TIMEOUT: Duration = Duration::from_secs(15);
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Rules {
+    Hold,
+    Commit,
+}
+
+pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Rules>) -> Result<(), Failure> {
+    let upgraded = upgraded_node(client).await?;
+    match (step, &upgraded) {
+        (None, _) => {}
+        (Some(_), None) => return Err(cannot_hold()),
+        (Some(Rules::Hold), Some(node)) => _ = node.ask(HoldRulesRequest {}).await?,
+        (Some(Rules::Commit), Some(node)) => commit(globals, node).await?,
+    }
+    let status = upgraded.as_ref().unwrap_or(client).show_status().await?;
+    let mut json = json::of(&status.upgrade.clone().unwrap_or_default());
+    json["rules_version"] = status.rules_version.into();
+    json["rules_held_back_by"] = status.rules_held_back_by.clone().into();
+    globals.output().show(&json, |page| {
+        page.fields(fields![status; rules_version]);
+        show(page, &status);
+    })
+}
+
+pub(super) fn show(page: &mut Page, status: &ShowStatusResponse) {
+    upgrade::remarks(status).into_iter().for_each(|remark| page.print(remark));
+    page.sublist(upgrade::fillings(status), &upgrade::filling_columns());
+}
+
+/// A client of one node that knows of holds. Any other would record the call as an attempt at something forbidden.
+pub(super) async fn upgraded_node(client: &Client) -> Result<Option<Client>, Failure> {
+    let mut status = client.show_status().await?;
+    if status.upgrade.is_some() {
+        return Ok(Some(client.only_at(&client.address(), Duration::MAX)));
+    }
+    let version = |node: &NodeStatus| node.version.parse::<semver::Version>().ok();
+    status.nodes.retain(|node| version(node) >= Some(semver::Version::new(0, 3, 0)));
+    status.nodes.sort_by_key(|node| Reverse(node.applied_index));
+    for node in &status.nodes {
+        if client.only_at(&node.address, NODE_TIMEOUT).show_status().await.is_ok_and(|own| own.upgrade.is_some()) {
+            return Ok(Some(client.only_at(&node.address, Duration::MAX)));
+        }
+    }
+    Ok(None)
+}
+
+pub(super) fn cannot_hold() -> Failure {
+    Failure::failed(msg!("rules-hold-unsupported")).hint(msg!("hint-upgrade-one-node-first"))
+}
+
+async fn commit(globals: &Globals, node: &Client) -> Result<(), Failure> {
+    globals.agree(&globals.output().lang.render(&msg!("confirm-rules-commit")))?;
+    let version = node.ask(CommitRulesRequest {}).await?.rules_version;
+    let deadline = Instant::now() + COMMIT_TIMEOUT;
+    loop {
+        let status = node.show_status().await?;
+        if status.rules_version >= Some(version) {
+            return Ok(());
+        }
+        if Instant::now() >= deadline {
+            let away = status.nodes.iter().filter(|node| node.state == "unreachable").map(|it| &it.name);
+            let away = away.map(|node| msg!("health-node-unreachable", node));
+            let message = Joint::Semicolon.of([msg!("rules-commit-pending", version)].into_iter().chain(away));
+            return Err(Failure::failed(message).hint(msg!("hint-rules-commit-pending")));
+        }
+        sleep(Duration::from_millis(500)).await;
+    }
+}

@@ -1,0 +1,148 @@
+//! Indexes: all that a script needs to recover items, without the database.
+//!
+//! An index has one group of items. In the second format, the group that is still growing has several small indexes, so
+//! that a new item does not have a thousand others written again.
+
+use std::{collections::HashMap, ops::Range};
+
+use serde_json::{Value, json};
+use strongroom_codec::{backup::BackupKey, wrap::WrappedKey};
+use strongroom_custody::{
+    archive::{
+        ArchiveRow,
+        copies::{COPIES, GROUP_ITEMS, GROUPED, GROUPS, PACKS},
+    },
+    ingest::upload,
+    item::{self, ITEM_KEYS},
+};
+use strongroom_engine::Snapshot;
+use strongroom_machine::error::{broken, refusal_of};
+use strongroom_types::{
+    ItemId, limits,
+    rows::{Rows, encode},
+};
+use zeroize::Zeroizing;
+
+use crate::{
+    layout::Format,
+    site::{Site, Stop},
+    targets::Object,
+};
+
+/// Consecutive numbers in one index of the growing group.
+const SLICE_ITEMS: u64 = 25;
+
+/// An index that a state needs.
+#[derive(Clone)]
+pub(crate) struct Index {
+    /// Changes with its entries, within one history.
+    pub(crate) name: String,
+    group: u64,
+    /// Positions among the complete copies of its group.
+    positions: Range<usize>,
+}
+
+/// The indexes of a state, oldest items first.
+pub(crate) fn all(rows: &dyn Rows, archive: &ArchiveRow, format: Format) -> Result<Vec<Index>, Stop> {
+    let (mut indexes, mut after) = (Vec::new(), None::<Vec<u8>>);
+    loop {
+        let page = GROUPS.scan(rows, &archive.id, after.as_deref(), limits::PAGE_ROWS_MAX)?;
+        let Some((last, _)) = page.last() else { return Ok(indexes) };
+        after = Some(last.clone());
+        for (_, (group, changes)) in page {
+            if format == Format::Tree && group == archive.counts.last_number / GROUP_ITEMS {
+                indexes.extend(slices(rows, archive, group)?);
+            } else if !GROUPED.scan(rows, &(archive.id, group), None, 1)?.is_empty() {
+                indexes.push(Index { name: format!("{group}-{changes}"), group, positions: 0..limits::PAGE_ROWS_MAX });
+            }
+        }
+    }
+}
+
+impl Index {
+    /// Its stored bytes, from the rows that [`all`] was given.
+    pub(crate) fn seal(&self, site: &Site, rows: &Snapshot, key: &BackupKey, format: Format) -> Result<Vec<u8>, Stop> {
+        // Later rows, because they have a checkpoint that covers every seal.
+        let (later, mut entries, mut lines) = (site.host.catalog.read_here()?, Vec::new(), Lines::default());
+        let items = GROUPED.scan(&**rows, &(site.id, self.group), None, self.positions.end)?;
+        for (_, item) in items.into_iter().skip(self.positions.start) {
+            if item::ITEMS.read(&*later, &item)?.is_some() {
+                let receipt = String::from_utf8(site.host.engine.receipt_now(&later, item)?).map_err(broken)?;
+                let receipt = match format {
+                    Format::Flat => receipt.into(),
+                    Format::Tree => lines.numbers_of(&receipt).into(),
+                };
+                entries.push(entry(site, &**rows, item, receipt)?);
+            }
+        }
+        let index = match format {
+            Format::Flat => Value::from(entries),
+            Format::Tree => json!({ "lines": lines.texts, "entries": entries }),
+        };
+        Ok(key.seal(&Zeroizing::new(serde_json::to_vec(&index).map_err(broken)?)))
+    }
+}
+
+/// The lines of an index's receipts, each once. Receipts share their checkpoint, their policies and much of their proofs.
+///
+/// Compression would save more, but the size of an index would then depend on its keys and on names that senders choose.
+#[derive(Default)]
+struct Lines {
+    texts: Vec<String>,
+    numbers: HashMap<String, usize>,
+}
+
+impl Lines {
+    fn numbers_of(&mut self, receipt: &str) -> Vec<usize> {
+        // A proof is a text of several lines inside a JSON string.
+        let lines = receipt.split_inclusive('\n').flat_map(|line| line.split_inclusive("\\n"));
+        let number = |line: &str| {
+            *self.numbers.entry(line.to_owned()).or_insert_with(|| {
+                self.texts.push(line.to_owned());
+                self.texts.len() - 1
+            })
+        };
+        lines.map(number).collect()
+    }
+}
+
+fn slices(rows: &dyn Rows, archive: &ArchiveRow, group: u64) -> Result<Vec<Index>, Stop> {
+    let (mut copies, mut indexes, mut start) = (Vec::new(), Vec::new(), 0);
+    for (_, item) in GROUPED.scan(rows, &(archive.id, group), None, limits::PAGE_ROWS_MAX)? {
+        let copy = COPIES.read(rows, &(archive.id, item))?;
+        copies.push((copy.as_ref().map(|copy| copy.number / SLICE_ITEMS), item, copy));
+    }
+    for slice in copies.chunk_by(|one, next| one.0 == next.0) {
+        let name = format!("{group}-{}", &blake3::hash(&encode(&slice)).to_hex()[..32]);
+        indexes.push(Index { name, group, positions: start..start + slice.len() });
+        start += slice.len();
+    }
+    Ok(indexes)
+}
+
+fn entry(site: &Site, rows: &dyn Rows, id: ItemId, receipt: Value) -> Result<Value, Stop> {
+    let original = item::sealed(rows, id).map_err(refusal_of)?.original;
+    let wrapped: WrappedKey =
+        minicbor::decode(&ITEM_KEYS.read(rows, &id)?.unwrap_or_else(|| Vec::new().into())).map_err(broken)?;
+    let key = site.host.voter.item_key(rows, id, &wrapped)?;
+    let runs = upload::manifest(rows, id)?.into_iter().flat_map(|step| step.runs);
+    let mut epochs: Vec<_> = runs.map(|run| (run.first.0, run.epoch.0)).collect();
+    epochs.dedup_by_key(|(_, epoch)| *epoch);
+    let mut extents = Vec::new();
+    for extent in COPIES.read(rows, &(site.id, id))?.map(|row| row.extents).unwrap_or_default() {
+        let version = PACKS.read(rows, &(site.id, extent.pack))?.map(|pack| pack.version).unwrap_or_default();
+        let Object { name, version } = site.names.pack(extent.pack, &version);
+        extents.push(
+            json!({ "name": name, "version": version, "offset_bytes": extent.offset_bytes, "chunks": extent.chunks }),
+        );
+    }
+    Ok(json!({
+        "item": hex::encode(id.as_bytes()),
+        "key": hex::encode(key.expose()),
+        "size_bytes": original.size_bytes,
+        "sha256": original.sha256.to_string(),
+        "epochs": epochs,
+        "extents": extents,
+        "receipt": receipt,
+    }))
+}

@@ -1,0 +1,206 @@
+//! The lists through which a head of the second format names its parts. A new head shares all unchanged lists with the
+//! one before.
+//!
+//! ```text
+//!  head ─┬─ list of lists ─┬─ list of parts ── tables
+//!        │                 └─ list of parts ── tables
+//!        └─ list of parts ── indexes
+//! ```
+//! The id of an entry decides whether a list ends after it, so adding or removing one entry changes only the lists around
+//! it. A list of parts holds no locks, because extending them would change it. Its entry holds the earliest.
+
+use async_trait::async_trait;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use serde::{Deserialize, Serialize};
+use strongroom_codec::backup::BackupKey;
+use strongroom_machine::error::broken;
+use strongroom_types::Refusal;
+
+use crate::{
+    layout::{self, Head, Part, SPARE},
+    site::Stop,
+    targets::{self, Object, Source},
+};
+
+/// The average number of entries in a list.
+const LIST_ENTRIES: u8 = 32;
+const LIST_ENTRIES_MAX: usize = 128;
+/// Lists of tables, and lists of indexes, that the head names itself.
+const TOP_ENTRIES_MAX: usize = 8;
+const READS_AT_ONCE: usize = 4;
+
+/// The lists that a head names itself.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Tree {
+    /// [`Part::rewrites`] of all parts.
+    pub(crate) rewrites: u64,
+    pub(crate) tables: Vec<Entry>,
+    pub(crate) indexes: Vec<Entry>,
+}
+
+/// A table, an index or a list.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Entry {
+    id: String,
+    copies: [Stored; 2],
+    /// Only for a list. It covers the tables or indexes in that list too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    locked_until_unix_ms: Option<i64>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct Stored {
+    name: String,
+    version: String,
+    size_bytes: u64,
+    blake3: String,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum List {
+    Parts(Vec<Entry>),
+    Lists(Vec<Entry>),
+}
+
+/// A part and its spare.
+pub(crate) type Pair = [Part; 2];
+
+#[async_trait]
+pub(crate) trait Store: Send {
+    /// Returns both copies of the list with this text, and writes those that the archive lacks.
+    async fn list(&mut self, text: Vec<u8>) -> Result<Pair, Stop>;
+}
+
+/// Stores the lists of these parts, adds them to `lists`, and returns the entries for the head.
+///
+/// Each part is left with the earliest lock of its list. So a list's locks are extended together, and a writer that
+/// starts from this head extends no more of them than this one would.
+pub(crate) async fn write(
+    store: &mut dyn Store,
+    parts: &mut [Pair],
+    lists: &mut Vec<Part>,
+) -> Result<Vec<Entry>, Stop> {
+    let mut level = Vec::new();
+    for range in cut(parts, |[part, _]| &part.id) {
+        let members = &mut parts[range];
+        let list = List::Parts(members.iter().map(|pair| Entry::of(pair, None)).collect());
+        level.push(put(store, &list, members, lists).await?);
+    }
+    while level.len() > TOP_ENTRIES_MAX {
+        let below = std::mem::take(&mut level);
+        for range in cut(&below, |entry| &entry.id) {
+            level.push(put(store, &List::Lists(below[range].to_vec()), &mut [], lists).await?);
+        }
+    }
+    Ok(level)
+}
+
+/// Fills in the parts of a head. A list without a good copy costs only the parts below it.
+pub(crate) async fn read(target: &dyn Source, key: &BackupKey, head: &mut Head) -> Result<(), Refusal> {
+    let Some(Tree { rewrites, tables, indexes }) = head.tree.clone() else { return Ok(()) };
+    let tables = walk(target, key, tables, rewrites).await?;
+    let indexes = walk(target, key, indexes, rewrites).await?;
+    head.set_parts(tables.parts, indexes.parts);
+    head.lists = [tables.lists, indexes.lists].concat();
+    // A restore needs no index.
+    head.tables_unlisted = tables.failure;
+    Ok(())
+}
+
+#[derive(Default)]
+struct Walked {
+    parts: Vec<Pair>,
+    /// Those that could not be read too, so that a read-back finds them damaged.
+    lists: Vec<Part>,
+    failure: Option<Refusal>,
+}
+
+async fn walk(target: &dyn Source, key: &BackupKey, mut level: Vec<Entry>, rewrites: u64) -> Result<Walked, Refusal> {
+    let mut walked = Walked::default();
+    while !level.is_empty() {
+        let one = |entry: Entry| async move {
+            let until = entry.locked_until_unix_ms.unwrap_or_default();
+            let pair = entry.pair(rewrites, until);
+            match open(target, key, &pair).await {
+                Err(refusal) if refusal != layout::damaged(&pair[0].object.name) && !targets::is_lasting(&refusal) => {
+                    Err(refusal)
+                }
+                list => Ok((pair, until, list)),
+            }
+        };
+        let reads = stream::iter(std::mem::take(&mut level)).map(one).buffered(READS_AT_ONCE).boxed();
+        for (pair, until, list) in reads.try_collect::<Vec<_>>().await? {
+            walked.lists.extend(pair);
+            match list {
+                Ok(List::Parts(parts)) => walked.parts.extend(parts.into_iter().map(|part| part.pair(rewrites, until))),
+                Ok(List::Lists(lists)) => level.extend(lists),
+                Err(refusal) => walked.failure = Some(refusal),
+            }
+        }
+    }
+    Ok(walked)
+}
+
+async fn open(target: &dyn Source, key: &BackupKey, pair: &Pair) -> Result<List, Refusal> {
+    let mut failure = layout::damaged(&pair[0].object.name);
+    for copy in pair {
+        let mut bytes = Vec::new();
+        let keep = |range: bytes::BytesMut| {
+            bytes.extend_from_slice(&range);
+            Ok(())
+        };
+        match layout::read_part(target, copy, keep).await {
+            Ok(true) => return serde_json::from_slice(key.open(&mut bytes).ok_or(failure)?).map_err(broken),
+            Ok(false) => {}
+            Err(refusal) => failure = refusal,
+        }
+    }
+    Err(failure)
+}
+
+async fn put(store: &mut dyn Store, list: &List, members: &mut [Pair], lists: &mut Vec<Part>) -> Result<Entry, Stop> {
+    let mut pair = store.list(serde_json::to_vec(list).map_err(broken)?).await?;
+    let until = members.iter().flatten().chain(&pair).map(|part| part.locked_until_unix_ms).fold(i64::MAX, i64::min);
+    members.iter_mut().flatten().chain(&mut pair).for_each(|part| part.locked_until_unix_ms = until);
+    let entry = Entry::of(&pair, Some(until));
+    lists.extend(pair);
+    Ok(entry)
+}
+
+/// Divides entries into lists. All but the last have at least two, so each level is smaller than the one below.
+fn cut<T>(entries: &[T], id: fn(&T) -> &String) -> Vec<std::ops::Range<usize>> {
+    let (mut ranges, mut start) = (Vec::new(), 0);
+    for (end, entry) in (1..).zip(entries) {
+        let is_marked = blake3::hash(id(entry).as_bytes()).as_bytes()[0].is_multiple_of(LIST_ENTRIES);
+        if (is_marked && end - start > 1) || end - start == LIST_ENTRIES_MAX || end == entries.len() {
+            ranges.push(start..end);
+            start = end;
+        }
+    }
+    ranges
+}
+
+impl Entry {
+    fn of(pair: &Pair, locked_until_unix_ms: Option<i64>) -> Self {
+        let stored = |Part { object: Object { name, version }, size_bytes, blake3, .. }| Stored {
+            name,
+            version,
+            size_bytes,
+            blake3,
+        };
+        Self { id: pair[0].id.clone(), copies: pair.clone().map(stored), locked_until_unix_ms }
+    }
+
+    fn pair(self, rewrites: u64, locked_until_unix_ms: i64) -> Pair {
+        let [first, spare] = self.copies;
+        [(first, ""), (spare, SPARE)].map(|(Stored { name, version, size_bytes, blake3 }, suffix)| Part {
+            id: format!("{}{suffix}", self.id),
+            rewrites,
+            object: Object { name, version },
+            size_bytes,
+            blake3,
+            locked_until_unix_ms,
+        })
+    }
+}

@@ -1,0 +1,209 @@
+//! Writes and reads what records say of an erasure's scope and of its joint attestation.
+//!
+//! Both are lines of the fact `form`, which the verifiers of 0.2.0 pass over. `docs/formats.md` lists the lines.
+
+use std::{collections::BTreeMap, str::FromStr};
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minicbor::bytes::ByteVec;
+use strongroom_types::{BatchId, ClusterId, NodeId, RecordSeq};
+
+use super::{AttestKeys, Keeper, NoteErasure, keys_message, receipt_message};
+use crate::base::record::{Fact, Facts, Record};
+
+const PREFIX: &str = "erasure.";
+
+/// A number of disks and of replicas.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    pub disks: u64,
+    pub replicas: u64,
+}
+
+/// Whom an execution waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// Every disk and replica of the cluster, each with a record of its own.
+    Everybody,
+    /// The disks on which the items were placed, and the replicas, each with a record of its own.
+    Placed,
+    /// The same, in one joint attestation.
+    Joint(Counts),
+}
+
+/// What the first supervisor's record says of the disks and replicas that attested jointly.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Summary {
+    /// The disks have followed all orders up to this one.
+    pub through: RecordSeq,
+    pub attested: Counts,
+    /// Disks and replicas that were closed as lost.
+    pub lost: u64,
+    /// The batch of the same series whose record holds the attestations, unless this one does.
+    pub elsewhere: Option<BatchId>,
+    pub attestations: BTreeMap<Keeper, Attestation>,
+}
+
+/// What a node signed for a disk or for its replica.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Attestation {
+    #[n(0)]
+    pub node: NodeId,
+    /// A disk's erased shards, or the log index up to which a replica has purged.
+    #[n(1)]
+    pub count: u64,
+    /// 0 for a replica.
+    #[n(2)]
+    pub payload_bytes: u64,
+    #[n(3)]
+    pub signature: ByteVec,
+    #[n(4)]
+    pub vkey: String,
+}
+
+/// A record's lines about an erasure are incomplete, or do not parse.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the record's line erasure.{0} is missing or malformed")]
+pub struct BadLine(String);
+
+impl Scope {
+    /// Reads the record of an execution.
+    pub fn of(record: &Record) -> Result<Self, BadLine> {
+        let lines = Lines::of(record);
+        match lines.0.get("scope").copied() {
+            None => Ok(Self::Everybody),
+            Some("placed") => Ok(Self::Placed),
+            Some("joint") => lines.counts().map(Self::Joint),
+            Some(_) => Err(BadLine("scope".to_owned())),
+        }
+    }
+
+    pub(super) fn add_to(self, facts: &mut Facts) {
+        match self {
+            Self::Everybody => {}
+            Self::Placed => add(facts, &["scope=placed".to_owned()]),
+            Self::Joint(Counts { disks, replicas }) => {
+                add(facts, &["scope=joint".to_owned(), format!("disks={disks}"), format!("replicas={replicas}")]);
+            }
+        }
+    }
+}
+
+impl Summary {
+    /// Reads the record of a supervisor's signature; none if it says nothing of a joint attestation.
+    pub fn of(record: &Record) -> Result<Option<Self>, BadLine> {
+        let lines = Lines::of(record);
+        if lines.0.is_empty() {
+            return Ok(None);
+        }
+        let mut attestations = BTreeMap::new();
+        for (name, value) in &lines.0 {
+            let keeper = match name.split_once('.') {
+                Some(("disk", disk)) => disk.parse().ok().map(Keeper::Disk),
+                Some(("replica", node)) => node.parse().ok().map(Keeper::Replica),
+                Some(_) | None => continue,
+            };
+            let (keeper, said) = keeper.zip(lines.attestation(value)).ok_or_else(|| BadLine((*name).to_owned()))?;
+            attestations.insert(keeper, said);
+        }
+        let summary = Self {
+            through: RecordSeq(lines.value("through")?),
+            attested: lines.counts()?,
+            lost: lines.value("lost")?,
+            elsewhere: lines.0.contains_key("attested_in").then(|| lines.value("attested_in")).transpose()?,
+            attestations,
+        };
+        if summary.elsewhere.is_none() && Counts::of(&summary.attestations) != summary.attested {
+            return Err(BadLine("disks".to_owned()));
+        }
+        Ok(Some(summary))
+    }
+
+    pub(super) fn add_to(&self, facts: &mut Facts) {
+        let mut lines = vec![
+            format!("through={}", self.through.0),
+            format!("disks={}", self.attested.disks),
+            format!("replicas={}", self.attested.replicas),
+            format!("lost={}", self.lost),
+        ];
+        lines.extend(self.elsewhere.map(|batch| format!("attested_in={batch}")));
+        let mut keys = BTreeMap::new();
+        for (keeper, Attestation { node, count, payload_bytes, signature, vkey }) in &self.attestations {
+            let next = keys.len();
+            let key = *keys.entry(vkey).or_insert_with(|| {
+                lines.push(format!("key.{next}={vkey}"));
+                next
+            });
+            let name = match keeper {
+                Keeper::Disk(disk) => format!("disk.{disk}"),
+                Keeper::Replica(node) => format!("replica.{node}"),
+            };
+            lines
+                .push(format!("{name}={node} {count} {payload_bytes} {key} {}", STANDARD.encode(signature.as_slice())));
+        }
+        add(facts, &lines);
+    }
+}
+
+impl Attestation {
+    /// The bytes that its node signed. `batch` is the number of the series, or else of the batch or removal.
+    #[must_use]
+    pub fn message(&self, keeper: Keeper, cluster: ClusterId, (batch, order): (BatchId, RecordSeq)) -> Vec<u8> {
+        let Self { node, count, payload_bytes, signature, vkey } = self.clone();
+        match keeper {
+            Keeper::Disk(disk) => receipt_message(
+                cluster,
+                node,
+                &NoteErasure { disk, order, shards: count, payload_bytes, signature, vkey },
+            ),
+            Keeper::Replica(node) => {
+                keys_message(cluster, node, &AttestKeys { batch, purged_to: count, signature, vkey })
+            }
+        }
+    }
+}
+
+impl Counts {
+    pub(super) fn of(attestations: &BTreeMap<Keeper, Attestation>) -> Self {
+        let disks = attestations.keys().filter(|keeper| matches!(keeper, Keeper::Disk(_))).count() as u64;
+        Self { disks, replicas: attestations.len() as u64 - disks }
+    }
+}
+
+/// Appends lines to those that the fact has.
+fn add(facts: &mut Facts, lines: &[String]) {
+    let earlier = facts.get(&Fact::Form).map(ToString::to_string);
+    let all: Vec<_> = earlier.into_iter().chain(lines.iter().map(|line| format!("{PREFIX}{line}"))).collect();
+    facts.insert(Fact::Form, all.join("\n").into());
+}
+
+/// A record's lines about an erasure, by their names without the prefix.
+struct Lines<'a>(BTreeMap<&'a str, &'a str>);
+
+impl<'a> Lines<'a> {
+    fn of(record: &'a Record) -> Self {
+        let lines = record.text(Fact::Form).unwrap_or_default().lines();
+        Self(lines.filter_map(|line| line.strip_prefix(PREFIX)?.split_once('=')).collect())
+    }
+
+    fn value<T: FromStr>(&self, name: &str) -> Result<T, BadLine> {
+        self.0.get(name).and_then(|value| value.parse().ok()).ok_or_else(|| BadLine(name.to_owned()))
+    }
+
+    fn counts(&self) -> Result<Counts, BadLine> {
+        Ok(Counts { disks: self.value("disks")?, replicas: self.value("replicas")? })
+    }
+
+    fn attestation(&self, value: &str) -> Option<Attestation> {
+        let [node, count, payload_bytes, key, signature] = value.split(' ').collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        Some(Attestation {
+            node: node.parse().ok()?,
+            count: count.parse().ok()?,
+            payload_bytes: payload_bytes.parse().ok()?,
+            signature: STANDARD.decode(signature).ok()?.into(),
+            vkey: self.value(&format!("key.{key}")).ok()?,
+        })
+    }
+}

@@ -1,0 +1,132 @@
+//! Joint attestation: the records of a disposal do not grow with the number of disks and replicas.
+//!
+//! The parts of all batches of a series are kept under the series' number. Each disk and replica attests once, after the
+//! last batch, and that leaves a row and no record. The first supervisor's signature then moves all attestations into
+//! one record. A single batch or a removal with many parts goes the same way, under its own number.
+
+use std::collections::BTreeMap;
+
+use strongroom_types::{
+    BatchId, Reason, RecordSeq, Refusal, msg,
+    rows::{RowError, Rows, Table},
+};
+
+use super::{
+    Keeper, PARTS, PartRow, PartState,
+    attestation::{Attestation, Counts, Summary},
+};
+use crate::{
+    base::{
+        cluster::newest_first,
+        record::{Fact, Facts},
+        step::Stop,
+    },
+    disposal::{DISPOSALS, ExecutionRow, removal, series},
+    registers::decision::Decision,
+};
+
+/// Attestations that are in no record yet.
+const ATTESTATIONS: Table<(BatchId, Keeper), Attestation> = Table::new(178, "disposal_attestations");
+
+/// Up to this many parts of a single batch or removal each get a record, which the verifiers of 0.2.0 can count.
+pub(super) const SINGLE_PARTS_MAX: usize = 16;
+
+/// Keeps the joint record near 1 MiB. A batch that could exceed this gets a record for each part.
+pub(super) const PARTS_MAX: usize = 6000;
+
+/// An erasure that is attested jointly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Joint {
+    /// The number under which its parts are kept.
+    pub number: BatchId,
+    /// Its last order so far.
+    pub through: RecordSeq,
+    /// How many batches the cluster has yet to take. Nobody attests before that.
+    pub waiting: usize,
+}
+
+/// The joint attestation that covers a series, a batch or a removal, if there is one.
+pub fn of(rows: &dyn Rows, number: BatchId) -> Result<Option<Joint>, RowError> {
+    let Some(row) = DISPOSALS.read(rows, &newest_first(number.0))? else {
+        let through = removal::numbered(rows, number)?.and_then(|row| row.execution?.joint);
+        return Ok(through.map(|through| Joint { number, through, waiting: 0 }));
+    };
+    let Some(through) = row.execution.as_ref().and_then(|execution| execution.joint) else { return Ok(None) };
+    match row.series {
+        Some(series) => of(rows, series),
+        None => Ok(Some(Joint { number, through, waiting: series::waiting(&row) })),
+    }
+}
+
+/// The number under which the parts of a batch or a removal are kept.
+pub fn parts_number(rows: &dyn Rows, number: BatchId) -> Result<BatchId, RowError> {
+    Ok(of(rows, number)?.map_or(number, |joint| joint.number))
+}
+
+/// Keeps an attestation that is awaited. Any other changes nothing.
+pub(super) fn attest(rows: &mut dyn Rows, joint: Joint, keeper: Keeper, said: &Attestation) -> Result<(), Stop> {
+    if joint.waiting > 0 {
+        let message = msg!("series-batches-waiting", series = joint.number, count = joint.waiting);
+        let remedy = msg!("hint-ask-again-shortly");
+        return Err(Refusal::new(Reason::ReceiptPending, "C4", message, remedy).into());
+    }
+    let key = (joint.number, keeper);
+    if PARTS.read(rows, &key)?.is_none_or(|part| part.state != PartState::Pending) {
+        return Ok(());
+    }
+    ATTESTATIONS.write(rows, &key, said);
+    super::finish(rows, joint.number, keeper, &done(keeper, said, RecordSeq(0)))
+}
+
+/// Puts the attestations into the records of one supervisor's signature. The first batch's record gets them all, and
+/// the records of the other batches refer to it.
+#[derive(Default)]
+pub(crate) struct Signing(Option<Summary>);
+
+impl Signing {
+    /// The facts for the next record, which signs this execution. `execution` already has that signature.
+    pub(crate) fn facts(
+        &mut self,
+        decision: &mut Decision<'_>,
+        number: BatchId,
+        execution: &ExecutionRow,
+    ) -> Result<Facts, Stop> {
+        if execution.joint.is_none() || execution.signatures.len() > 1 {
+            return Ok(Facts::new());
+        }
+        let mut facts = Facts::from([(Fact::Cluster, decision.cluster()?.cluster.as_bytes().as_slice().into())]);
+        if let Some(summary) = &self.0 {
+            summary.add_to(&mut facts);
+        } else if let Some(joint) = of(&*decision.rows, number)? {
+            let seq = decision.next_seq();
+            let summary = take(decision.rows, joint, seq)?;
+            summary.add_to(&mut facts);
+            self.0 = Some(Summary { elsewhere: Some(number), attestations: BTreeMap::new(), ..summary });
+        }
+        Ok(facts)
+    }
+}
+
+/// Takes the attestations out of their rows, for record `seq`.
+fn take(rows: &mut dyn Rows, joint: Joint, seq: RecordSeq) -> Result<Summary, RowError> {
+    let (mut attestations, mut lost) = (BTreeMap::new(), 0);
+    for (keeper, part) in super::all_parts(rows, joint.number)? {
+        let key = (joint.number, keeper);
+        lost += u64::from(matches!(part.state, PartState::Lost { .. }));
+        if let Some(said) = ATTESTATIONS.read(rows, &key)? {
+            ATTESTATIONS.remove(rows, &key);
+            PARTS.write(rows, &key, &done(keeper, &said, seq));
+            attestations.insert(keeper, said);
+        }
+    }
+    Ok(Summary { through: joint.through, attested: Counts::of(&attestations), lost, elsewhere: None, attestations })
+}
+
+/// The part of a keeper that has attested. `seq` is 0 while no record holds the attestation.
+const fn done(keeper: Keeper, said: &Attestation, seq: RecordSeq) -> PartRow {
+    let state = match keeper {
+        Keeper::Disk(_) => PartState::Erased { seq, shards: said.count, payload_bytes: said.payload_bytes },
+        Keeper::Replica(_) => PartState::KeysGone { seq, purged_to: said.count },
+    };
+    PartRow { node: said.node, state }
+}

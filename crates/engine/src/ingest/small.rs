@@ -1,0 +1,330 @@
+//! Small originals, which are opened, stored and sealed in one call, alone or as a batch.
+//!
+//! ```text
+//!  keys, in one trip ─ dry run of each ─┬─ new ─ one put for each disk ─ one log entry, a command for each
+//!                                       └─ retried or refused ─ checked on current rows, and never stored
+//! ```
+//!
+//! Each original has its own key, command, record and idempotency key, so the rules know nothing of batches. The shards
+//! are durable before the commands are submitted: a crash leaves whole items, or shards that no manifest names.
+
+use bytes::Bytes;
+use futures::future::join_all;
+use strongroom_codec::{
+    chunker::PlainChunk,
+    seal::{self, ChunkPosition, ItemKey, SealedChunk},
+    sha::Sha256Stream,
+    tree,
+};
+use strongroom_custody::{
+    self as custody, Actor,
+    ingest::upload::SealOriginal,
+    item::{
+        UploadEnd,
+        manifest::{ChunkEntry, ManifestStep},
+    },
+};
+use strongroom_machine::{
+    Idempotency, Outcome,
+    error::{broken, refusal_of},
+    machine::remembered,
+};
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    ChunkIndex, ErrorKind, ItemId, Priority, Reason, RecordSeq, Refusal, SubtreeValue, UploadEpoch, limits, msg,
+    rows::{Overlay, Rows},
+};
+
+use super::{Announced, Offered, Sealed, caller_of, run_of, sealed};
+use crate::{
+    catalog::Asked,
+    loss::Stored,
+    place::ChunkId,
+    read_cache::ReadCache,
+    system::{Engine, off_the_runtime},
+};
+
+/// The bytes of a small original, with their digests.
+#[derive(Clone)]
+pub struct Hashed {
+    data: Bytes,
+    /// None for an empty original, which has no chunk.
+    value: Option<SubtreeValue>,
+    end: UploadEnd,
+}
+
+/// One original of a batch.
+#[derive(Clone)]
+pub struct SmallOriginal {
+    pub offered: Offered,
+    pub bytes: Hashed,
+    pub announced: Announced,
+    pub idempotency: Idempotency,
+}
+
+/// An original with its new id and key. Its command names no shards yet.
+struct Draft {
+    key: ItemKey,
+    seal: SealOriginal,
+    bytes: Hashed,
+    idempotency: Option<Idempotency>,
+}
+
+/// What the rows say of an original before its bytes are stored.
+enum Foreseen {
+    New,
+    Retried(Sealed),
+    Refused(Refusal),
+}
+
+impl Hashed {
+    /// Hashes each original, or refuses it if it has more than 1 MiB.
+    pub async fn all(originals: Vec<Bytes>) -> Vec<Result<Self, Refusal>> {
+        off_the_runtime(originals.iter().map(Bytes::len).sum(), || originals.into_iter().map(Self::of).collect()).await
+    }
+
+    /// The length and the digests.
+    #[must_use]
+    pub const fn end(&self) -> UploadEnd {
+        self.end
+    }
+
+    fn of(data: Bytes) -> Result<Self, Refusal> {
+        let (size, max) = (data.len(), limits::SMALL_ORIGINAL_BYTES_MAX);
+        if size > max {
+            return Err(Refusal::invalid(msg!("original-too-large-for-call", size, max)));
+        }
+        let mut sha256 = Sha256Stream::new();
+        sha256.update(&data);
+        let value = (size > 0).then(|| tree::chunk_value(ChunkIndex(0), true, &data));
+        let blake3 = tree::item_digest(value.as_slice(), size as u64).map_err(broken)?;
+        Ok(Self { data, value, end: UploadEnd { size_bytes: size as u64, blake3, sha256: sha256.finish() } })
+    }
+}
+
+impl Engine {
+    /// Ingests a batch of one original.
+    pub async fn ingest_original(
+        &self,
+        actor: Actor,
+        offered: impl Into<Offered>,
+        data: Bytes,
+        announced: Announced,
+        idempotency: Idempotency,
+    ) -> Result<(Sealed, UploadEnd), Refusal> {
+        let (offered, bytes) = (offered.into(), Hashed::all(vec![data]).await.remove(0)?);
+        let original = [SmallOriginal { offered, bytes, announced, idempotency }];
+        Ok((self.ingest_originals(&actor, &original).await?.remove(0)?, original[0].bytes.end))
+    }
+
+    /// Seals or refuses each original. A refusal of the whole batch, as of a caller who may not ingest, has stored and
+    /// recorded nothing.
+    pub async fn ingest_originals(
+        &self,
+        actor: &Actor,
+        originals: &[SmallOriginal],
+    ) -> Result<Vec<Result<Sealed, Refusal>>, Refusal> {
+        if authorize(&*self.catalog.read_here()?, actor).is_err() {
+            authorize(&*self.catalog.read().await?, actor)?;
+        }
+        let drafts = self.drafts(originals).await?;
+        let ids: Vec<_> = drafts.iter().map(|draft| draft.seal.open.item).collect();
+        // A stale "new" costs at most some shards, because `apply` decides again. Any other answer must be current.
+        let mut foreseen = self.foresee_all(&*self.catalog.read_here()?, actor, &drafts)?;
+        if !foreseen.iter().all(|one| matches!(one, Foreseen::New)) {
+            foreseen = self.foresee_all(&*self.catalog.read().await?, actor, &drafts)?;
+        }
+        let (mut new, mut known) = (Vec::new(), Vec::new());
+        for ((original, draft), foreseen) in originals.iter().zip(drafts).zip(foreseen) {
+            let foreseen = match foreseen {
+                Foreseen::New => check_announced(&original.bytes.end, original.announced).map(|()| foreseen),
+                Foreseen::Retried(_) | Foreseen::Refused(_) => Ok(foreseen),
+            };
+            known.push(match foreseen {
+                Ok(Foreseen::New) => {
+                    new.push(draft);
+                    Way::Stored
+                }
+                Ok(Foreseen::Retried(sealed)) => Way::Retried(sealed),
+                // The rules record no refusal that only says to try again.
+                Ok(Foreseen::Refused(refusal)) if refusal.reason.kind() != ErrorKind::TryAgain => {
+                    Way::ToRefuse(Box::new(draft))
+                }
+                Ok(Foreseen::Refused(refusal)) | Err(refusal) => Way::Refused(refusal),
+            });
+        }
+        let mut stored = Box::pin(self.store(actor, new)).await.into_iter();
+        let mut endings = Vec::new();
+        for ((original, id), way) in originals.iter().zip(ids).zip(known) {
+            let outcome = matches!(way, Way::Stored).then(|| stored.next()).flatten();
+            endings.push(async move {
+                let sealed = match way {
+                    Way::Stored => outcome.expect("each draft has an outcome")?,
+                    Way::ToRefuse(draft) => Box::pin(self.have_refused(actor, *draft)).await?,
+                    Way::Refused(refusal) => return Err(refusal),
+                    Way::Retried(sealed) => {
+                        return Box::pin(self.confirm_small(sealed.item, actor, original)).await.map(|()| sealed);
+                    }
+                };
+                if original.offered.recovers.is_some() {
+                    Box::pin(self.confirm_stored(sealed.item)).await?;
+                } else if sealed.item != id {
+                    Box::pin(self.confirm_small(sealed.item, actor, original)).await?;
+                }
+                Ok(Sealed { was_there: sealed.item != id, ..sealed })
+            });
+        }
+        Ok(join_all(endings).await)
+    }
+
+    async fn drafts(&self, originals: &[SmallOriginal]) -> Result<Vec<Draft>, Refusal> {
+        let items: Vec<_> = originals.iter().map(|_| ItemId::new(self.system.draw())).collect();
+        let keys = self.catalog.new_item_keys(&items).await?;
+        let drafts = originals.iter().zip(items).zip(keys).map(|((original, item), (key, wrapped))| {
+            let open = self.opening(item, original.offered.clone(), &wrapped);
+            let seal = SealOriginal { open, step: ManifestStep { runs: Vec::new() }, end: original.bytes.end };
+            Draft { key, seal, bytes: original.bytes.clone(), idempotency: Some(original.idempotency.clone()) }
+        });
+        Ok(drafts.collect())
+    }
+
+    /// Runs each draft through the rules, which check the sender, the description and the quota before the shards.
+    fn foresee_all(&self, rows: &dyn Rows, actor: &Actor, drafts: &[Draft]) -> Result<Vec<Foreseen>, Refusal> {
+        let (rows, wall) = (ReadCache::new(rows), self.system.clock.wall());
+        let context = custody::Context { actor: actor.clone(), wall, next_seq: RecordSeq(0), signed: None };
+        let foresee = |draft: &Draft| {
+            let before = draft.idempotency.as_ref().map(|idempotency| remembered(&rows, actor, idempotency));
+            Ok(match before.transpose().map_err(broken)?.flatten() {
+                Some(Outcome::Done(answer)) => sealed(answer).map_or_else(Foreseen::Refused, Foreseen::Retried),
+                Some(Outcome::Refused(refusal)) => Foreseen::Refused(refusal),
+                None if draft.bytes.value.is_none() => Foreseen::New,
+                None => {
+                    let applied = custody::apply(&mut Overlay::new(&rows), &context, &draft.seal.clone().into());
+                    let refusal = applied.map_err(broken)?.outcome.err().filter(|refusal| !lacks_only_shards(refusal));
+                    refusal.map_or(Foreseen::New, Foreseen::Refused)
+                }
+            })
+        };
+        drafts.iter().map(foresee).collect()
+    }
+
+    /// Submits a draft without its shards, so that the rules record their refusal. They never seal such a command.
+    async fn have_refused(&self, actor: &Actor, draft: Draft) -> Result<Sealed, Refusal> {
+        let command = custody::Command::from(draft.seal.clone()).into();
+        match self.catalog.submit(actor.clone(), command, draft.idempotency.clone()).await {
+            // The cause was removed in this very moment.
+            Err(refusal) if lacks_only_shards(&refusal) => self.store(actor, vec![draft]).await.remove(0),
+            answer => sealed(answer?),
+        }
+    }
+
+    /// Makes the shards durable, and then seals all drafts in one log entry.
+    async fn store(&self, actor: &Actor, drafts: Vec<Draft>) -> Vec<Result<Sealed, Refusal>> {
+        if drafts.is_empty() {
+            return Vec::new();
+        }
+        let (mut commands, mut placed) = (Vec::new(), Vec::new());
+        for draft in self.place_small(actor, drafts).await {
+            placed.push(draft.map(|Draft { seal, idempotency, .. }| {
+                commands.push(Asked {
+                    actor: actor.clone(),
+                    command: custody::Command::from(seal).into(),
+                    idempotency,
+                });
+            }));
+        }
+        let mut answers = self.catalog.submit_all(commands).await.into_iter();
+        placed
+            .into_iter()
+            .map(|placed| placed.and_then(|()| sealed(answers.next().expect("each command has an answer")?)))
+            .collect()
+    }
+
+    /// Encrypts and writes each draft's chunk, and names it in the draft's command.
+    async fn place_small(&self, actor: &Actor, drafts: Vec<Draft>) -> Vec<Result<Draft, Refusal>> {
+        let _permits = [self.small_chunks.take(caller_of(actor)).await, self.chunks.take(caller_of(actor)).await];
+        let bytes = drafts.iter().map(|draft| draft.bytes.data.len()).sum();
+        let (chunks, drafts): (Vec<_>, _) =
+            off_the_runtime(bytes, || (drafts.iter().map(Draft::chunk).collect(), drafts)).await;
+        let is_whole = |sealed: &SealedChunk| sealed.bytes.len() <= limits::WHOLE_CHUNK_BYTES_MAX;
+        let (whole, coded) = chunks.iter().flatten().cloned().partition(|(_, sealed)| is_whole(sealed));
+        let place = |chunks: Vec<(ChunkId, SealedChunk)>| async move {
+            chunks.first()?;
+            let placed = self.at(Priority::SmallOriginal).place_all(&chunks).await;
+            // Pace by the time on the network only: a disk syncs many small originals as quickly as one.
+            Some(placed.inspect(|placed| self.small_chunks.pace_over_line(placed.on_line, placed.on_line)))
+        };
+        let (whole, coded) = tokio::join!(Box::pin(place(whole)), Box::pin(place(coded)));
+        let named = drafts.into_iter().zip(chunks).map(|(mut draft, chunk)| {
+            if let Some(((id, sealed), value)) = chunk.zip(draft.bytes.value) {
+                let placed = if is_whole(&sealed) { &whole } else { &coded }.clone().expect("its kind was placed")?;
+                draft.seal.step.runs.push(run_of(id.epoch, id.index, ChunkEntry { name: sealed.name, value }, &placed));
+            }
+            Ok(draft)
+        });
+        named.collect()
+    }
+
+    /// Returns once a small item can be read. If it is lost, these bytes become the copy that it is recovered from.
+    async fn confirm_small(&self, item: ItemId, actor: &Actor, original: &SmallOriginal) -> Result<(), Refusal> {
+        // A remembered answer may name an item that has been disposed of since.
+        custody::item::sealed(&*self.catalog.read().await?, item).map_err(refusal_of)?;
+        if self.check_stored(item).await? == Stored::Readable {
+            return Ok(());
+        }
+        // Store these bytes even if an earlier copy is waiting: that copy may be lost too.
+        let mut draft = self.drafts(std::slice::from_ref(original)).await?.remove(0);
+        (draft.seal.open.recovers, draft.idempotency) = (Some(item), None);
+        match self.store(actor, vec![draft]).await.remove(0) {
+            // The item has been recovered meanwhile.
+            Err(refusal) if refusal.reason == Reason::WrongState => {}
+            sealed => drop(sealed?),
+        }
+        self.confirm_stored(item).await
+    }
+}
+
+/// How an original of a batch comes to its answer.
+enum Way {
+    Stored,
+    Retried(Sealed),
+    ToRefuse(Box<Draft>),
+    Refused(Refusal),
+}
+
+impl Draft {
+    fn chunk(&self) -> Option<(ChunkId, SealedChunk)> {
+        let plain = PlainChunk::only(&self.bytes.data)?;
+        let id = ChunkId { item: self.seal.open.item, epoch: UploadEpoch(0), index: plain.index };
+        let position = ChunkPosition { item: id.item, upload_epoch: id.epoch, index: id.index };
+        Some((id, seal::seal(&self.key, position, plain.bytes)))
+    }
+}
+
+/// Whether this is the rules' answer to a draft that has passed their checks of sender, description and quota.
+fn lacks_only_shards(refusal: &Refusal) -> bool {
+    refusal.message == msg!("upload-single-call-too-large")
+}
+
+fn check_announced(end: &UploadEnd, announced: Announced) -> Result<(), Refusal> {
+    let blake3_fits = announced.blake3.is_none_or(|blake3| blake3 == end.blake3);
+    let sha256_fits = announced.sha256.is_none_or(|sha256| sha256 == end.sha256);
+    if blake3_fits && sha256_fits {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        Reason::DigestMismatch,
+        "G1",
+        msg!("upload-digest-mismatch", blake3 = end.blake3, sha256 = end.sha256),
+        msg!("hint-send-file-again"),
+    ))
+}
+
+fn authorize(rows: &dyn Rows, actor: &Actor) -> Result<(), Refusal> {
+    match actor {
+        Actor::Client(key) => {
+            custody::registers::access::authorize(rows, key, Act::ItemSeal).map(drop).map_err(refusal_of)
+        }
+        Actor::Node(_) => Ok(()),
+    }
+}

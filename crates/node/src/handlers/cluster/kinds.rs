@@ -1,0 +1,113 @@
+//! Calls and concerns about which nodes keep the catalogue. The rules judge the rows; this adds who answers now.
+
+use std::collections::BTreeMap;
+
+use strongroom_custody::registers::access;
+use strongroom_machine::{NodeRequest, machine, rules};
+use strongroom_proto::cluster::*;
+use strongroom_topology::{NODES_MAX, NodeKind, NodeRow, NodeState, kinds, read};
+use strongroom_types::rows::Overlay;
+
+use crate::{handlers::prelude::*, node::Node};
+
+/// A replica this far behind is still copying the catalogue. Heartbeats are some seconds old, so a few entries always
+/// seem to be missing.
+const ENTRIES_BEHIND_MAX: u64 = 10_000;
+
+pub(super) async fn asked(caller: &Caller, asked: SetKindRequest) -> Result<Box<SetKind>, Stop> {
+    let SetKindRequest { node_ids, kind, last_in_district, reason, .. } = asked;
+    let order = order(PlanKindRequest { node_ids, kind, last_in_district })?;
+    let impossible = hindrance(&caller.edge.node, &*caller.rows().await?, &order)?;
+    Ok(Box::new(SetKind { reason, impossible, ..order }))
+}
+
+pub(super) fn plan(look: &ReadContext<'_>, asked: PlanKindRequest) -> Result<PlanKindResponse, Stop> {
+    rules::refuse_newer(rules::version(look.rows)?, kinds::FIRST_RULES)?;
+    let (order, mut changed) = (order(asked)?, Overlay::new(look.rows));
+    let hindrance = hindrance(look.node, look.rows, &order)?;
+    if let Some(refusal) = machine::set_kind(&mut changed, &order)?.err().or(hindrance) {
+        return Ok(refusing!(refusal, PlanKindResponse { ..PlanKindResponse::default() }));
+    }
+    let (before, after) = (read::nodes(look.rows)?, read::nodes(&changed)?);
+    let mut districts = BTreeMap::new();
+    for row in after.iter().filter(|row| row.state != NodeState::Removed) {
+        let empty = || DistrictKinds { district: row.district.to_string(), ..DistrictKinds::default() };
+        let of = districts.entry(&row.district).or_insert_with(empty);
+        let alike = if row.kind.serves() { &mut of.catalogue_nodes } else { &mut of.storage_nodes };
+        alike.push(row.id.to_string());
+    }
+    Ok(PlanKindResponse {
+        changing_nodes: texts(before.iter().zip(&after).filter(|(old, new)| old != new).map(|(row, _)| row.id)),
+        districts: districts.into_values().collect(),
+        ..PlanKindResponse::default()
+    })
+}
+
+/// Refuses a storage node's request under rules that would give it the catalogue. A caller who may not propose nodes is
+/// left to the rules, which record the refusal.
+pub(super) async fn refuse_early(caller: &Caller, request: &[u8]) -> Result<(), Stop> {
+    if NodeRequest::from_bytes(request).is_ok_and(|request| request.storage) {
+        let rows = caller.rows().await?;
+        if access::authorize(&*rows, &caller.key, Act::NodePropose).is_ok() {
+            rules::refuse_newer(rules::version(&*rows)?, kinds::FIRST_RULES)?;
+        }
+    }
+    Ok(())
+}
+
+/// Concerns about unfinished changes of kind, and about storage nodes that nobody looks after.
+pub(in crate::handlers) fn concerns(node: &Node, nodes: &[NodeRow]) -> Vec<Message> {
+    let concern = |row: &NodeRow| {
+        let answer = node.beats.fresh(row.id, node.boottime_ms());
+        match row.kind {
+            NodeKind::Shedding => Some(match answer.map(|it| it.old_metadata).filter(|paths| !paths.is_empty()) {
+                Some(paths) => msg!("node-shedding-leftovers", node = row.id, paths = paths.join(", ")),
+                None => msg!("node-still-shedding", node = row.id),
+            }),
+            NodeKind::Storage => (answer?.steward_node_id == 0).then(|| msg!("health-no-steward", node = row.id)),
+            NodeKind::Catalogue => {
+                (answer?.applied_index == 0).then(|| msg!("health-copying-catalogue", node = row.id))
+            }
+        }
+    };
+    nodes.iter().filter(|row| row.state != NodeState::Removed).filter_map(concern).collect()
+}
+
+fn order(asked: PlanKindRequest) -> Result<SetKind, Refusal> {
+    let storage = match NodeKind::from_name(&asked.kind) {
+        Some(NodeKind::Storage) => true,
+        Some(NodeKind::Catalogue) => false,
+        Some(NodeKind::Shedding) | None => {
+            return Err(Refusal::invalid(msg!("node-kind-unknown", kind = Message::quoted(&asked.kind))));
+        }
+    };
+    if asked.node_ids.len() > NODES_MAX {
+        return Err(Refusal::invalid(msg!("kind-change-nodes-invalid")));
+    }
+    let nodes = asked.node_ids.into_iter().map(NodeId).collect();
+    Ok(SetKind { nodes, storage, last_in_district: asked.last_in_district, reason: String::new(), impossible: None })
+}
+
+/// What stands against an order now, and is not in the rows.
+fn hindrance(node: &Node, rows: &dyn Rows, order: &SetKind) -> Result<Option<Refusal>, RowError> {
+    let raft = node.metastore.metrics();
+    let mut changing = read::nodes(rows)?;
+    changing.retain(|row| order.nodes.contains(&row.id) && row.kind.serves() == order.storage);
+    // Raft follows the rows a moment later. Until then it counts on a former voter's log, and on a former learner's.
+    let is_counted_on = |row: &&NodeRow| match order.storage {
+        true => raft.members.changing || raft.members.voters.contains(&row.id),
+        false => raft.members.addresses.contains_key(&row.id),
+    };
+    if let Some(row) = changing.iter().find(is_counted_on) {
+        let (message, remedy) = (msg!("node-membership-changing", node = row.id), msg!("hint-await-membership"));
+        return Ok(Some(Refusal::new(Reason::WrongState, "C3", message, remedy)));
+    }
+    if !order.storage {
+        return Ok(None);
+    }
+    let least_index = raft.last_applied.saturating_sub(ENTRIES_BEHIND_MAX).max(1);
+    let has_caught_up = |id| node.beats.fresh(id, node.boottime_ms()).is_some_and(|it| it.applied_index >= least_index);
+    let mut staying = kinds::dependable(rows)?;
+    staying.retain(|row| !order.nodes.contains(&row.id) && has_caught_up(row.id));
+    Ok(kinds::refuse_too_few(&changing, &staying, order.last_in_district).err())
+}

@@ -1,0 +1,93 @@
+//! Ingests small originals. A single one is a batch of one, so either call can retry the other.
+
+use strongroom_custody::base::rules::Rules;
+use strongroom_engine::ingest::{Hashed, SmallOriginal};
+use strongroom_machine::{Idempotency, error::broken, machine::remembered};
+use strongroom_proto::ingest::{original_outcome::Outcome, *};
+
+use super::{announced, offered};
+use crate::{handlers::prelude::*, metrics};
+
+/// The rest of a response is left to the refusals.
+const RECEIPTS_BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX - limits::ORIGINALS_PER_CALL_MAX * limits::STATUS_BYTES_MAX;
+
+/// Whether no node of 0.2.0 is left. Batches came in the same release as rules version 6.
+pub(crate) fn all_know_batches(rows: &dyn Rows) -> bool {
+    Rules::read(rows).is_ok_and(|rules| rules.0 >= 6)
+}
+
+pub(super) async fn only(caller: Caller, asked: IngestOriginalsRequest) -> Result<IngestOriginalResponse, Stop> {
+    Ok(ingest(&caller, asked.originals).await?.remove(0)?)
+}
+
+pub(super) async fn batch(caller: Caller, asked: IngestOriginalsRequest) -> Result<IngestOriginalsResponse, Stop> {
+    let (count, bytes) = (asked.originals.len(), asked.originals.iter().map(|one| one.data.len()).sum::<usize>());
+    let (count_max, bytes_max) = (limits::ORIGINALS_PER_CALL_MAX, limits::ORIGINALS_BYTES_MAX);
+    if !(1..=count_max).contains(&count) || bytes > bytes_max {
+        return Err(Refusal::invalid(msg!("originals-do-not-fit-call", count, bytes, count_max, bytes_max)).into());
+    }
+    let outcomes = ingest(&caller, asked.originals).await?.into_iter().map(|ingested| match ingested {
+        Ok(sealed) => Outcome::Sealed(sealed),
+        Err(refusal) => Outcome::Refused((&caller.edge.refused_with_spelling(refusal.into(), true)).into()),
+    });
+    Ok(IngestOriginalsResponse { outcomes: outcomes.map(|one| OriginalOutcome { outcome: Some(one) }).collect() })
+}
+
+async fn ingest(
+    caller: &Caller,
+    asked: Vec<IngestOriginalRequest>,
+) -> Result<Vec<Result<IngestOriginalResponse, Refusal>>, Stop> {
+    let hashed = Hashed::all(asked.iter().map(|one| one.data.clone()).collect()).await;
+    let (mut originals, mut parsed) = (Vec::new(), Vec::new());
+    for (asked, bytes) in asked.into_iter().zip(hashed) {
+        parsed.push(parse(caller, asked, bytes).await.map(|original| originals.push(original)));
+    }
+    let outcomes = match caller.engine().ingest_originals(&caller.actor(), &originals).await {
+        Ok(outcomes) => outcomes,
+        Err(refusal) => return Err(caller.refuse(Act::ItemSeal, refusal).await),
+    };
+    let seals: Vec<_> = outcomes.iter().flatten().map(|sealed| sealed.seq).collect();
+    let mut receipts = caller.engine().receipts(&seals, RECEIPTS_BYTES_MAX).await?.into_iter();
+    let mut answers = outcomes.into_iter().zip(originals).map(|(sealed, original)| {
+        let (sealed, end) = (sealed?, original.bytes.end());
+        metrics::sealed();
+        Ok(IngestOriginalResponse {
+            item_id: sealed.item.into(),
+            blake3: end.blake3.into(),
+            sha256: end.sha256.into(),
+            receipt: receipts.next().unwrap_or_default().into(),
+            record_seq: sealed.seq.0,
+            sealed_at_unix_ms: sealed.sealed_at.0,
+            was_there: sealed.was_there,
+        })
+    });
+    Ok(parsed.into_iter().map(|parsed| parsed.and_then(|()| answers.next().expect("each has an outcome"))).collect())
+}
+
+async fn parse(
+    caller: &Caller,
+    mut asked: IngestOriginalRequest,
+    bytes: Result<Hashed, Refusal>,
+) -> Result<SmallOriginal, Refusal> {
+    metrics::bytes_in(asked.data.len());
+    let bytes = bytes?;
+    Ok(SmallOriginal {
+        idempotency: idempotency(caller, &mut asked, &bytes)?,
+        offered: offered(caller, asked.original).await?,
+        announced: announced(&asked.blake3, &asked.sha256)?,
+        bytes,
+    })
+}
+
+/// In the digest of a request, the original's SHA-256 stands for its bytes, which saves a pass over them. Nodes of 0.2.0
+/// digest the whole request. So does this one while they may get the retry, and for a key that they may have stored.
+fn idempotency(caller: &Caller, asked: &mut IngestOriginalRequest, bytes: &Hashed) -> Result<Idempotency, Refusal> {
+    let (key, rows) = (std::mem::take(&mut asked.idempotency_key), caller.rows_here()?);
+    let originals = vec![IngestOriginalRequest { data: bytes.end().sha256.into(), ..asked.clone() }];
+    let short = caller.idempotency_of_part(&key, &IngestOriginalsRequest { originals })?;
+    let before = remembered(&*rows, &caller.actor(), &short).map_err(broken)?;
+    if before.map_or_else(|| all_know_batches(&*rows), |outcome| outcome.into_result().is_ok()) {
+        return Ok(short);
+    }
+    caller.idempotency_of_part(&key, asked)
+}

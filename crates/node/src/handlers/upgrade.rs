@@ -1,0 +1,71 @@
+//! Where an upgrade stands, and the operators' decision to hold the rules or to commit.
+
+use strongroom_custody::indexes::{self, Progress};
+use strongroom_i18n::units::short_size;
+use strongroom_machine::rules::{self, Awaited, hold};
+use strongroom_proto::{cluster::*, peer::ArrivingSnapshot};
+use strongroom_types::time::HOUR_MS;
+
+use super::prelude::*;
+use crate::{jobs, meter, node::Node, progress::Total};
+
+pub(crate) fn status(node: &Node, rows: &dyn Rows) -> Result<Upgrade, RowError> {
+    let fillings = indexes::unfilled(rows)?.into_iter().map(|(index, Progress { step, steps, millionths })| {
+        let left_ms =
+            millionths.zip(node.progress.per_hour(Total::Filled(index.name, step))).and_then(|(done, rate)| {
+                meter::scaled((Progress::WHOLE - done).into(), HOUR_MS.unsigned_abs(), rate)?.try_into().ok()
+            });
+        Filling { index: index.name.to_owned(), step, steps, done_millionths: millionths, left_ms }
+    });
+    let fillings: Vec<_> = fillings.collect();
+    let since = indexes::filling_since(rows)?.filter(|_| !fillings.is_empty());
+    Ok(Upgrade { held: hold::is_held(rows)?, fillings, filling_since_unix_ms: since.map(|since| since.0) })
+}
+
+/// What the status and the readiness check say of a node that receives a snapshot.
+pub(crate) fn catching_up(node: NodeId, snapshot: ArrivingSnapshot) -> Message {
+    let [received, size] = [snapshot.received_bytes, snapshot.size_bytes].map(short_size);
+    msg!("health-node-catching-up", node, received, size)
+}
+
+pub(super) async fn hold(caller: &Caller, asked: HoldRulesRequest) -> Result<HoldRulesResponse, Stop> {
+    let plan = |look: &ReadContext<'_>, _| -> Result<_, Stop> {
+        let decision = (!hold::is_held(look.rows)?).then_some(hold::Decision::reversing(look.rows)?);
+        Ok((decision, rules::version(look.rows)?))
+    };
+    let (decision, rules_version) = caller.look(Act::NodeMaintenance, asked, plan).await?;
+    decide(caller, decision).await?;
+    Ok(HoldRulesResponse { rules_version })
+}
+
+pub(super) async fn commit(caller: &Caller, asked: CommitRulesRequest) -> Result<CommitRulesResponse, Stop> {
+    let (decision, rules_version) = caller.look(Act::NodeMaintenance, asked, plan_commit).await?;
+    decide(caller, decision).await?;
+    Ok(CommitRulesResponse { rules_version })
+}
+
+/// The decision, if one is needed, and the version that it puts in force.
+fn plan_commit(look: &ReadContext<'_>, _: CommitRulesRequest) -> Result<(Option<hold::Decision>, u32), Stop> {
+    let (rows, mut supported) = (look.rows, Vec::new());
+    let in_force = rules::version(rows)?;
+    for node in rules::awaited_nodes(rows, Awaited::NotLost)? {
+        supported.push((node.id, hold::supported(rows, &node)?.max(in_force)));
+    }
+    let version = supported.iter().map(|(_, version)| *version).max().unwrap_or(in_force);
+    supported.retain(|(_, known)| *known < version);
+    if !supported.is_empty() {
+        let nodes = Joint::Comma.of(supported.iter().map(|(node, _)| node.to_string()));
+        let message = msg!("rules-commit-too-early", nodes, version);
+        return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-upgrade-or-declare-lost")).into());
+    }
+    Ok((hold::is_held(rows)?.then_some(hold::Decision::reversing(rows)?), version))
+}
+
+/// If the rules rise meanwhile, the cluster refuses the report of a hold.
+async fn decide(caller: &Caller, decision: Option<hold::Decision>) -> Result<(), Refusal> {
+    if let Some(decision) = decision {
+        jobs::upgrade::report(&caller.edge.node, Some(decision)).await?;
+        tracing::info!(key = %caller.key, ?decision, "an operator has decided about the rules version");
+    }
+    Ok(())
+}

@@ -1,0 +1,119 @@
+//! Marks the answers that older rules or an unfilled index leave incomplete. No handler has to remember that.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use axum::{
+    extract::{Request, State},
+    http::HeaderValue,
+    middleware::Next,
+    response::Response,
+};
+use strongroom_custody::{base::rules::Rules, indexes};
+use strongroom_proto::gap::{self, Gap};
+use strongroom_types::rows::{RowError, Rows};
+
+use crate::node::Node;
+
+enum Cause {
+    RulesBefore(u32),
+    /// An index, by its name.
+    Unfilled(&'static str),
+}
+
+/// The calls that make, show or remove a secret.
+const SECRETS: &str = "RestrictItem ClassifyItem ExplainItem PlanRemoval ProposeRemoval ApproveRemoval ExecuteRemoval";
+
+/// The calls that go by all that keeps or restricts an item.
+const PROTECTION: &str = "RestrictItem UnrestrictItem ClassifyItem ExplainItem ExtendItem TriggerItem PreviewHold \
+    PlaceHold ListDue PlanDisposal ProposeDisposal ApproveDisposal ExecuteDisposal ShowDisposal PlanRemoval \
+    ProposeRemoval ApproveRemoval ExecuteRemoval CloseRemoval ShowRemoval";
+
+/// The calls that show an item or let it out, which a restriction that is not found yet might forbid.
+const SHOWING: &str = "ShowItem ShowRequest ApproveRequest BeginCopyOut PreviewPackage OpenPackage";
+
+/// Each cause, with the gap that it leaves in the answers of these calls. Calls that read the tables themselves while
+/// their index is unfilled are only slower, and have no line.
+const GAPS: [(Cause, Gap, &str); 13] = [
+    (Cause::RulesBefore(5), Gap::GrantsStay, SECRETS),
+    (Cause::RulesBefore(6), Gap::SingleItems, PROTECTION),
+    (Cause::Unfilled("bytes"), Gap::Recordings, PROTECTION),
+    (Cause::Unfilled("recordings"), Gap::Recordings, PROTECTION),
+    (Cause::Unfilled("namesakes"), Gap::Recordings, PROTECTION),
+    (Cause::Unfilled("bytes"), Gap::Recordings, SHOWING),
+    (Cause::Unfilled("recordings"), Gap::Recordings, SHOWING),
+    (Cause::Unfilled("namesakes"), Gap::Recordings, "ShowItem"),
+    (Cause::Unfilled("bytes"), Gap::OlderEntries, "LookUpBytes ListCopies ListMisfiled"),
+    (Cause::Unfilled("recordings"), Gap::OlderEntries, "ListInbox"),
+    (Cause::Unfilled("search"), Gap::OlderEntries, "SearchItems CountItems ListDue"),
+    (Cause::Unfilled("quotas"), Gap::OlderEntries, "ListQuotas"),
+    (Cause::Unfilled("names"), Gap::OlderEntries, "ListLookAlikes"),
+];
+
+/// Looks before the call runs, because a gap may close while an incomplete answer is made.
+pub(crate) async fn mark(State(node): State<Arc<Node>>, request: Request, next: Next) -> Response {
+    let call = request.uri().path().rsplit('/').next().unwrap_or_default();
+    let gaps = match causes(call).next() {
+        // Rows that cannot be read fail the call itself.
+        Some(_) => gaps(&*node.metastore.view().rows(), call).unwrap_or_default(),
+        None => BTreeSet::new(),
+    };
+    let mut response = next.run(request).await;
+    let names: Vec<_> = gaps.into_iter().map(Gap::name).collect();
+    if !names.is_empty() {
+        response.headers_mut().insert(gap::HEADER, HeaderValue::from_str(&names.join(",")).expect("names are ASCII"));
+    }
+    response
+}
+
+fn causes(call: &str) -> impl Iterator<Item = (Cause, Gap)> {
+    let lines = GAPS.into_iter().filter(move |(.., calls)| calls.split(' ').any(|listed| listed == call));
+    lines.map(|(cause, gap, _)| (cause, gap))
+}
+
+fn gaps(rows: &dyn Rows, call: &str) -> Result<BTreeSet<Gap>, RowError> {
+    let (rules, unfilled) = (Rules::read(rows)?, indexes::unfilled(rows)?);
+    let open = causes(call).filter(|(cause, _)| match cause {
+        Cause::RulesBefore(version) => rules.0 < *version,
+        Cause::Unfilled(name) => unfilled.iter().any(|(index, _)| index.name == *name),
+    });
+    Ok(open.map(|(_, gap)| gap).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_custody::base::{cluster::COUNTERS, rules::VERSION};
+    use strongroom_types::rows::MemoryRows;
+
+    use super::*;
+
+    #[test]
+    fn every_line_names_calls_and_an_index_that_exist() {
+        for (cause, _, calls) in GAPS {
+            if let Cause::Unfilled(name) = cause {
+                assert!(indexes::all().any(|index| index.name == name), "{name}");
+            }
+            for call in calls.split(' ') {
+                let services = crate::json_api::DESCRIPTORS.services();
+                assert_eq!(services.filter(|it| it.methods().any(|it| it.name() == call)).count(), 1, "{call}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_restriction_names_what_the_rules_and_the_indexes_leave_open() {
+        let mut rows = MemoryRows::default();
+        for (version, items, expected) in [
+            (4, 1, &[Gap::GrantsStay, Gap::SingleItems][..]),
+            (5, 1, &[Gap::SingleItems, Gap::Recordings]),
+            (6, 1, &[Gap::Recordings]),
+            (6, 0, &[]),
+        ] {
+            let mut counters = COUNTERS.read(&rows, &()).expect("reads").unwrap_or_default();
+            counters.items = items;
+            COUNTERS.write(&mut rows, &(), &counters);
+            VERSION.write(&mut rows, &(), &version);
+            assert_eq!(Vec::from_iter(gaps(&rows, "RestrictItem").expect("reads")), expected, "{version}");
+            assert!(gaps(&rows, "Seal").expect("reads").is_empty());
+        }
+    }
+}

@@ -1,0 +1,267 @@
+//! Takes one disk through the erase orders.
+//!
+//! The disk searches itself for every order, whether or not the cluster waits for it, because a failed write may have left
+//! shards anywhere. It reports at once what is awaited, and otherwise once an hour. Shards that outlived a report or a
+//! supervisor's signature are erased with a record of their own.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use strongroom_custody::{
+    Actor, Command,
+    disposal::erasure::{self, ERASE_ORDERS, EraseOrderRow, NoteErasedAgain, NoteErasure, joint},
+    item::tombstone::tombstone,
+};
+use strongroom_engine::disposal::permit_proof;
+use strongroom_machine::{error::refusal_of, policies};
+use strongroom_shardstore::{Chore, DiskStat, EraseError, Erasure, Mark};
+use strongroom_topology::scrubs;
+use strongroom_types::{BatchId, DiskId, RecordSeq, UnixMillis, limits};
+use tokio::time::Instant;
+
+use super::{
+    Failure,
+    standing::{self, Duty, ORDERS_PER_LOOK},
+};
+use crate::{
+    jobs::rollback::{self, LeadError},
+    site::{NotErased, Site},
+};
+
+/// How often a disk reports progress that nobody waits for. Each report is an entry of the Raft log.
+const REPORT_INTERVAL: Duration = Duration::from_secs(3600);
+/// How often an idle disk is asked for its mark: it may have been swapped between two rounds.
+const LOOK_INTERVAL: Duration = Duration::from_secs(60);
+
+pub(super) struct Follower<'a> {
+    site: &'a Site,
+    disk: DiskId,
+    /// When `mark` was last compared with the disk's. None if `mark` and `passed` must be found again.
+    looked: Option<Instant>,
+    mark: Option<Mark>,
+    passed: Option<RecordSeq>,
+    reported: Option<Instant>,
+    /// What is erased and not reported yet, by the number that awaits it. A repeated erasure finds nothing to count.
+    unsaid: BTreeMap<BatchId, Erasure>,
+    /// The start of the last scrub whose unnamed shards were looked up.
+    searched: Option<UnixMillis>,
+    has_erased: bool,
+}
+
+impl<'a> Follower<'a> {
+    pub(super) const fn new(site: &'a Site, disk: DiskId) -> Self {
+        let unsaid = BTreeMap::new();
+        Self {
+            site,
+            disk,
+            looked: None,
+            mark: None,
+            passed: None,
+            reported: None,
+            unsaid,
+            searched: None,
+            has_erased: false,
+        }
+    }
+
+    /// The disk that comes back under this id may be an older image.
+    pub(super) const fn lose_place(&mut self) {
+        self.looked = None;
+    }
+
+    /// Whether shards were erased since the last call.
+    pub(super) fn take_has_erased(&mut self) -> bool {
+        std::mem::take(&mut self.has_erased)
+    }
+
+    /// Follows the new orders, as far as the voters have cosigned those that need a permit.
+    pub(super) async fn round(&mut self, stat: &DiskStat) -> Result<(), Failure> {
+        match self.looked {
+            None => {
+                self.mark = self.site.disks.tend(self.disk, Chore::Look).await?.mark;
+                self.passed = standing::resume_after(&*self.site.catalog.read().await?, stat, self.mark)?;
+                self.looked = Some(Instant::now());
+            }
+            Some(at) if at.elapsed() > LOOK_INTERVAL => _ = self.tend(Chore::Look).await?,
+            Some(_) => {}
+        }
+        let mut is_behind = true;
+        while is_behind {
+            let orders = erasure::orders(&*self.site.catalog.read_here()?, self.passed, ORDERS_PER_LOOK)?;
+            is_behind = orders.len() == ORDERS_PER_LOOK;
+            for (seq, order) in orders {
+                if !self.follow(seq, &order, is_behind).await? {
+                    return Ok(());
+                }
+            }
+        }
+        self.report_due().await?;
+        self.erase_what_scrub_found().await
+    }
+
+    /// Follows the next order. Returns false if its permit is not cosigned yet.
+    async fn follow(&mut self, seq: RecordSeq, order: &EraseOrderRow, is_behind: bool) -> Result<bool, Failure> {
+        let duty = standing::duty(&*self.site.catalog.read_here()?, self.disk, seq, order)?;
+        let needs_permit = match duty {
+            Duty::Receipt(_) => true,
+            // A disk that goes through years of orders must not fence them all.
+            Duty::Repeated | Duty::Unawaited if is_behind => self.tend(Chore::Search(order.list.clone())).await?,
+            Duty::Repeated | Duty::Unawaited | Duty::Joint(_) => {
+                self.tend(Chore::Screen(seq, order.list.clone())).await?
+            }
+        };
+        if needs_permit && !self.erase(seq, order, duty).await? {
+            return Ok(false);
+        }
+        let mark = Mark { order: seq, root: order.list.root() };
+        let before = self.mark.replace(mark);
+        self.tend(Chore::Pass(before, mark)).await?;
+        self.passed = Some(seq);
+        if let Duty::Receipt(_) = duty {
+            self.report(seq, order).await?;
+        }
+        Ok(true)
+    }
+
+    /// Gives the joint attestations that are due, or else reports the disk's progress if that is due.
+    async fn report_due(&mut self) -> Result<(), Failure> {
+        let Some(passed) = self.passed else { return Ok(()) };
+        let due = {
+            let rows = self.site.catalog.read_here()?;
+            let joint = standing::joint_due(&*rows, self.disk, passed)?;
+            let is_time = self.reported.is_none_or(|at| at.elapsed() > REPORT_INTERVAL);
+            let has_news = joint.is_empty() && erasure::followed(&*rows, self.disk)? < Some(passed);
+            if has_news && (is_time || standing::is_misjudged(&*rows, self.disk)?) { vec![passed] } else { joint }
+        };
+        for seq in due {
+            // A node signs only for an order whose permit its disk has verified.
+            if let Some(order) = self.erase_again(seq).await? {
+                self.report(seq, &order).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Commits the node's signed word that the disk has followed all orders up to this one.
+    async fn report(&mut self, seq: RecordSeq, order: &EraseOrderRow) -> Result<(), Failure> {
+        let (site, disk) = (self.site, self.disk);
+        // The word covers late writes, so the fences must survive a crash.
+        self.tend(Chore::Sync).await?;
+        let (number, is_last) = match order.batch {
+            Some(batch) => joint::of(&*site.catalog.read_here()?, batch)?
+                .map_or((Some(batch), true), |joint| (Some(joint.number), (joint.through, joint.waiting) == (seq, 0))),
+            None => (None, true),
+        };
+        let Erasure { shards, payload_bytes } =
+            number.and_then(|number| self.unsaid.get(&number).copied()).unwrap_or_default();
+        let note =
+            NoteErasure { disk, order: seq, shards, payload_bytes, signature: Vec::new().into(), vkey: String::new() };
+        let signed = site.disks.attest(Command::NoteErasure(Box::new(note))).await?;
+        site.catalog.submit(Actor::Node(site.id), signed.into(), None).await?;
+        self.unsaid.retain(|of, _| !is_last || Some(*of) != number);
+        self.reported = Some(Instant::now());
+        tracing::info!(%disk, order = %seq, "an order to erase was followed");
+        Ok(())
+    }
+
+    /// After a scrub has found unnamed shards, erases those whose items are gone: a write may have outlasted its fence.
+    async fn erase_what_scrub_found(&mut self) -> Result<(), Failure> {
+        let pass = scrubs::of_disk(&*self.site.catalog.read_here()?, self.disk)?;
+        let began = pass.filter(|pass| pass.counts.extra > 0).map(|pass| pass.began);
+        if began.is_none() || began == self.searched {
+            return Ok(());
+        }
+        let (mut orders, mut after) = (BTreeSet::new(), None);
+        loop {
+            let page = self.site.disks.list(self.disk, after, limits::PAGE_ROWS_MAX).await;
+            let page = page.map_err(|error| EraseError::Unavailable { why: error.to_string() })?;
+            let Some(last) = page.last() else { break };
+            after = Some(last.address);
+            let rows = self.site.catalog.read_here()?;
+            for item in page.iter().map(|shard| shard.address.item).collect::<BTreeSet<_>>() {
+                orders
+                    .extend(tombstone(&*rows, item)?.map(|gone| gone.record()).filter(|seq| Some(*seq) <= self.passed));
+            }
+        }
+        for seq in orders {
+            self.erase_again(seq).await?;
+        }
+        self.searched = began;
+        Ok(())
+    }
+
+    /// Shows the disk the permit of an order that it has passed. Returns the order, unless there is no permit yet.
+    async fn erase_again(&mut self, seq: RecordSeq) -> Result<Option<EraseOrderRow>, Failure> {
+        let order = ERASE_ORDERS.read(&*self.site.catalog.read_here()?, &seq)?;
+        let Some(order) = order else { return Ok(None) };
+        Ok(self.erase(seq, &order, Duty::Repeated).await?.then_some(order))
+    }
+
+    /// Erases what the disk holds of an order, and accounts for it. Returns false if the permit is not cosigned yet.
+    async fn erase(&mut self, seq: RecordSeq, order: &EraseOrderRow, duty: Duty) -> Result<bool, Failure> {
+        let (site, disk) = (self.site, self.disk);
+        // Only an item that is fenced is spared its tombstone.
+        self.tend(Chore::Screen(seq, order.list.clone())).await?;
+        let Some(Erasure { shards, payload_bytes }) = show_permit(site, disk, seq, order).await? else {
+            return Ok(false);
+        };
+        self.has_erased |= shards > 0;
+        let has_outlived = match duty {
+            Duty::Receipt(number) | Duty::Joint(number) => {
+                let sum = self.unsaid.entry(number).or_default();
+                (sum.shards, sum.payload_bytes) = (sum.shards + shards, sum.payload_bytes + payload_bytes);
+                false
+            }
+            Duty::Repeated => shards > 0,
+            // The replica of a node that has just returned may not have the signature yet.
+            Duty::Unawaited => {
+                shards > 0 && standing::is_signed(&*site.catalog.read().await?, order).map_err(refusal_of)?
+            }
+        };
+        if has_outlived {
+            tracing::warn!(%disk, order = %seq, shards, "shards had outlived their erasure, and are erased now");
+            let note = Command::from(NoteErasedAgain { disk, order: seq, shards });
+            if let Err(refusal) = site.catalog.submit(Actor::Node(site.id), note.into(), None).await {
+                tracing::warn!(error = %refusal, "a repeated erasure was not recorded");
+            }
+        }
+        Ok(true)
+    }
+
+    /// Has the disk do a chore, and says whether work is left. Fails if the disk has another mark than expected.
+    async fn tend(&mut self, chore: Chore) -> Result<bool, Failure> {
+        let tended = self.site.disks.tend(self.disk, chore).await?;
+        self.looked = Some(Instant::now());
+        if tended.mark == self.mark { Ok(tended.has_work) } else { Err(Failure::Swapped) }
+    }
+}
+
+/// Carries out one order on one disk; `None` if no cosigned checkpoint that the disk can verify covers it yet.
+async fn show_permit(
+    site: &Site,
+    disk: DiskId,
+    seq: RecordSeq,
+    order: &EraseOrderRow,
+) -> Result<Option<Erasure>, Failure> {
+    let refused = |error| Failure::Permit(seq, error);
+    let _turn = site.proving.wait(disk).await;
+    let newest = site.disks.trust(disk).await.map_err(refused)?.newest;
+    // A disk that still trusts earlier voters cannot verify an order of the current ones.
+    rollback::lead(site, disk, newest).await.map_err(|error| match error {
+        LeadError::Refused(refusal) => Failure::from(refusal),
+        LeadError::Permit(error) => refused(error),
+    })?;
+    let trust = site.disks.trust(disk).await.map_err(refused)?;
+    let proof = {
+        let rows = site.catalog.read_here()?;
+        let waits = policies::is_of_other_voters(&*rows, trust.policy)?;
+        if waits { None } else { permit_proof(&*rows, seq, order, trust.newest)? }
+    };
+    let Some(proof) = proof else { return Ok(None) };
+    site.disks.erase_proved(disk, proof).await.map(Some).map_err(|error| match error {
+        NotErased::Permit(error) => refused(error),
+        NotErased::Erase(error) => error.into(),
+    })
+}

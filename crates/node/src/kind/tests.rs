@@ -1,0 +1,121 @@
+//! A change of kind, also where a crash breaks it off.
+
+use strongroom_custody::organisation::genesis::CreateCluster;
+use tempfile::TempDir;
+
+use super::*;
+use crate::jobs::testing;
+
+const CONFIG: &str = r#"
+node-id = 2
+data-dir = "data"
+genesis = "genesis.cbor"
+listen = { client = "127.0.0.1:1", peer = "127.0.0.1:2" }
+tls = { client-ca = "a", server-certificate = "b", server-key = "c", peer-ca = "d", peer-certificate = "e", peer-key = "f" }
+keys = { cosigner = "g", clock = "keys/clock", key-encryption-key = "keys/kek", log = "keys/log", guard = "keys/guard" }
+"#;
+/// In the order in which they go.
+const GOING: [&str; 7] = [
+    "data/meta/raft-log/db",
+    "data/meta/state/CURRENT",
+    "keys/guard",
+    "data/restore.cbor",
+    "keys/kek-0011",
+    "keys/kek",
+    "keys/log",
+];
+const STAYING: [&str; 2] = ["keys/clock", "disk0/segments/1.seg"];
+
+fn genesis() -> Genesis {
+    let genesis = testing::genesis(3);
+    Genesis { create: CreateCluster { profiles: vec!["the agency".to_owned()], ..genesis.create }, ..genesis }
+}
+
+struct FormerVoter(TempDir);
+
+impl FormerVoter {
+    fn new() -> Self {
+        let home = Self(tempfile::tempdir().expect("a folder"));
+        GOING.iter().chain(&STAYING).for_each(|name| home.write(name, b"bytes"));
+        home.write("node.toml", CONFIG.as_bytes());
+        home.write("genesis.cbor", &genesis().to_bytes());
+        home
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join("home").join(name)
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) {
+        fs::create_dir_all(self.path(name).parent().expect("a parent")).expect("creates");
+        fs::write(self.path(name), bytes).expect("writes");
+    }
+
+    fn config(&self) -> Config {
+        Config::load(&self.path("node.toml")).expect("a configuration")
+    }
+
+    fn is_told(&self) {
+        put(&self.config(), NodeKind::Shedding, Roster::default()).expect("writes");
+    }
+
+    fn starts_as_storage(&self) -> bool {
+        let is_storage = is_storage_node(&self.config()).expect("reads");
+        if is_storage {
+            shed(&self.config()).expect("sheds");
+        }
+        is_storage
+    }
+}
+
+#[test]
+fn a_start_finishes_the_shedding_that_a_crash_broke_off() {
+    for gone in 0..=GOING.len() {
+        let home = FormerVoter::new();
+        assert!(!home.starts_as_storage());
+        home.is_told();
+        GOING[..gone].iter().for_each(|name| fs::remove_file(home.path(name)).expect("was there"));
+        assert!(home.starts_as_storage());
+        assert!(!GOING.iter().any(|name| home.path(name).exists()), "after {gone} files");
+        assert!(STAYING.iter().all(|name| home.path(name).exists()));
+        assert_eq!((home.config().keys.voter, leftovers(&home.config()).expect("lists")), (None, Vec::new()));
+    }
+}
+
+#[test]
+fn only_the_clusters_whole_genesis_file_makes_a_catalogue_node_again() {
+    let home = FormerVoter::new();
+    home.is_told();
+    assert!(home.starts_as_storage());
+    let short = fs::read(home.path("genesis.cbor")).expect("reads");
+    let kept = Genesis::from_own_bytes(&short).expect("a genesis");
+    assert_eq!((kept.digest(), kept.create.profiles.len()), (genesis().digest(), 0));
+    for wrong in [short, testing::genesis(3).to_bytes(), Vec::new()] {
+        assert!(take_catalogue(&home.config(), &wrong).is_err() && home.starts_as_storage());
+    }
+    take_catalogue(&home.config(), &genesis().to_bytes()).expect("takes");
+    assert!(!home.starts_as_storage());
+    assert_eq!(fs::read(home.path("genesis.cbor")).expect("reads"), genesis().to_bytes());
+    assert!(!run::own_row(&home.config(), &genesis(), None).expect("a row").voter, "it starts without a voter's keys");
+}
+
+#[test]
+fn what_may_be_needed_elsewhere_is_reported_and_not_deleted() {
+    let home = FormerVoter::new();
+    let left = ["data/meta-before-restore", "../kek"];
+    home.write("data/meta-before-restore/state/CURRENT", b"newer records");
+    home.write("../kek", b"shared");
+    home.write("node.toml", CONFIG.replace("keys/kek", "../kek").as_bytes());
+    home.is_told();
+    assert!(home.starts_as_storage());
+    assert_eq!(leftovers(&home.config()).expect("lists"), left.map(|name| home.path(name).display().to_string()));
+
+    home.write(GOING[1], b"metadata that a restore has put here");
+    assert!(!home.starts_as_storage() && home.path(GOING[1]).exists());
+}
+
+#[test]
+fn the_stored_bytes_are_fixed() {
+    let roster = Roster { aside: [strongroom_types::NodeId(7)].into(), changes: 1, ..Roster::default() };
+    assert_eq!(hex::encode(encode(&KindFile { kind: NodeKind::Storage, roster })), "82028380810701");
+}

@@ -1,0 +1,104 @@
+//! The disks of this machine. Writes through here are not measured, so they do not count as uploads.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use strongroom_custody::Command;
+use strongroom_shardstore::{
+    CheckpointProof, Chore, DiskKeeper, DiskStat, EraseError, ErasePermit, Erasure, GetError, ListError, ListedShard,
+    LocalShards, PermitError, PermitProof, PutError, PutShard, ShardAddress, ShardHeader, ShardStore, Tended,
+    VerifiedShard, VoterChangeProof,
+};
+use strongroom_types::{DiskId, Refusal};
+
+use super::{Disks, NotErased, Trust, attest};
+use crate::member::Member;
+
+pub(crate) struct OwnDisks(pub(crate) Arc<Member>);
+
+impl OwnDisks {
+    fn local(&self) -> &Arc<LocalShards> {
+        &self.0.local.0
+    }
+
+    /// Runs a check that ends with an fsync.
+    async fn verify<T: Send + 'static>(
+        &self,
+        check: impl FnOnce(&LocalShards) -> Result<T, PermitError> + Send + 'static,
+    ) -> Result<T, PermitError> {
+        let disks = Arc::clone(self.local());
+        let checked = tokio::task::spawn_blocking(move || check(&disks)).await;
+        checked.map_err(|error| PermitError::Unavailable { why: error.to_string() })?
+    }
+}
+
+#[async_trait]
+impl Disks for OwnDisks {
+    fn is_written(&self) -> bool {
+        self.0.local.is_written()
+    }
+
+    async fn trust(&self, disk: DiskId) -> Result<Trust, PermitError> {
+        Ok(Trust { newest: self.local().trusted(disk)?, policy: self.local().policy(disk)? })
+    }
+
+    async fn follow(&self, disk: DiskId, proof: CheckpointProof) -> Result<(), PermitError> {
+        self.verify(move |disks| disks.follow(disk, &proof)).await
+    }
+
+    async fn succeed(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError> {
+        self.verify(move |disks| disks.succeed(disk, &change)).await
+    }
+
+    async fn erase_proved(&self, disk: DiskId, proof: PermitProof) -> Result<Erasure, NotErased> {
+        let permit = self.verify(move |disks| disks.admit(disk, &proof)).await.map_err(NotErased::Permit)?;
+        self.erase(disk, &permit).await.map_err(NotErased::Erase)
+    }
+
+    async fn tend(&self, disk: DiskId, chore: Chore) -> Result<Tended, EraseError> {
+        self.local().tend(disk, chore).await
+    }
+
+    async fn attest(&self, command: Command) -> Result<Command, Refusal> {
+        attest::sign(&self.0, command)
+    }
+}
+
+#[async_trait]
+impl DiskKeeper for OwnDisks {
+    async fn scrub(&self, disk: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError> {
+        self.local().scrub(disk, address).await
+    }
+
+    async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
+        self.local().mend(shard).await
+    }
+
+    async fn list(
+        &self,
+        disk: DiskId,
+        after: Option<ShardAddress>,
+        limit: usize,
+    ) -> Result<Vec<ListedShard>, ListError> {
+        self.local().list(disk, after, limit).await
+    }
+
+    fn stat(&self) -> Vec<DiskStat> {
+        self.local().stat()
+    }
+
+    async fn erase(&self, disk: DiskId, permit: &ErasePermit) -> Result<Erasure, EraseError> {
+        self.local().erase(disk, permit).await
+    }
+}
+
+#[async_trait]
+impl ShardStore for OwnDisks {
+    async fn put(&self, shard: PutShard) -> Result<(), PutError> {
+        self.local().put(shard).await
+    }
+
+    async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
+        self.local().get(disk, address).await
+    }
+}

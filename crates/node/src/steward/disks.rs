@@ -1,0 +1,162 @@
+//! The disks of a ward. Only the ward's own answer can say that a shard is missing; anything else is `Unavailable`.
+
+use std::{path::PathBuf, sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use strongroom_custody::{Command, organisation::register::NoteRefusal};
+use strongroom_ledger::{PolicyFingerprint, TreeHead};
+use strongroom_proto::peer::{KeepRequest, PingDisk, keep_shard::Work};
+use strongroom_shardstore::{
+    CheckpointProof, Chore, DiskKeeper, DiskStat, DiskState, EraseError, ErasePermit, Erasure, GetError, ListError,
+    ListedShard, PermitError, PermitProof, PutError, PutShard, ShardAddress, ShardHeader, ShardStore, Tended,
+    VerifiedShard, VoterChangeProof,
+};
+use strongroom_topology::NodeRow;
+use strongroom_types::{DiskId, Message, Reason, Refusal, msg, rows::encode};
+
+use super::Ward;
+use crate::{
+    member::Member,
+    node::{FULL, IN_SERVICE, REBUILDING},
+    remote_shards::{RemoteShards, ShardDeadlines},
+    site::{Disks, NotErased, Trust},
+    storage::calls::{self, Call, Failed, Listed, Trusted},
+};
+
+/// Long enough for a large erasure, or a sector that takes minutes to fail. The jobs of a dead ward end much sooner,
+/// with its check-ins.
+const TIMEOUT: Duration = Duration::from_secs(600);
+
+pub(crate) struct WardDisks {
+    pub(super) steward: Arc<Member>,
+    pub(super) ward: Arc<Ward>,
+}
+
+impl WardDisks {
+    /// The callers that the ward has turned away since this was last asked.
+    pub(crate) async fn take_refusals(&self) -> Result<Vec<NoteRefusal>, Failed> {
+        self.ask(Call::TakeRefusals).await
+    }
+
+    async fn ask<T: for<'b> minicbor::Decode<'b, ()>>(&self, call: Call) -> Result<T, Failed> {
+        let request = KeepRequest { call_cbor: encode(&call).into() };
+        let answer = self.steward.ask(&self.row().map_err(Failed::Unreached)?, request, TIMEOUT).await;
+        let answer = answer.map_err(|status| Failed::Unreached(status.message().to_owned()))?;
+        minicbor::decode(&answer.answer_cbor).map_err(|error| Failed::Unreached(error.to_string()))?
+    }
+
+    fn shards(&self) -> Result<RemoteShards, String> {
+        let links = self.steward.channels.shards(self.ward.id, &self.row()?.peer_address);
+        Ok(RemoteShards::new(links.map_err(|error| error.to_string())?, ShardDeadlines { put: TIMEOUT, get: TIMEOUT }))
+    }
+
+    fn row(&self) -> Result<NodeRow, String> {
+        self.steward.directory.node(self.ward.id).ok_or_else(|| format!("{} is not registered", self.ward.id))
+    }
+}
+
+#[async_trait]
+impl Disks for WardDisks {
+    fn is_written(&self) -> bool {
+        self.ward.reported(|report| report.is_written)
+    }
+
+    async fn trust(&self, disk: DiskId) -> Result<Trust, PermitError> {
+        let (size, root, policy): Trusted = self.ask(Call::Trust(disk)).await?;
+        Ok(Trust { newest: TreeHead { size, root }, policy: PolicyFingerprint::new(policy) })
+    }
+
+    async fn follow(&self, disk: DiskId, proof: CheckpointProof) -> Result<(), PermitError> {
+        self.ask(Call::follow(disk, proof)).await.map_err(PermitError::from)
+    }
+
+    async fn succeed(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError> {
+        self.ask(Call::succeed(disk, change)).await.map_err(PermitError::from)
+    }
+
+    async fn erase_proved(&self, disk: DiskId, proof: PermitProof) -> Result<Erasure, NotErased> {
+        match self.ask(Call::erasure(disk, proof)).await {
+            Ok((shards, payload_bytes)) => Ok(Erasure { shards, payload_bytes }),
+            Err(Failed::Unreached(why)) => Err(NotErased::Erase(EraseError::Unavailable { why })),
+            Err(Failed::Disk(why)) => Err(NotErased::Erase(EraseError::DiskFailed { disk, why })),
+            Err(refused @ Failed::Proof(..)) => Err(NotErased::Permit(refused.into())),
+        }
+    }
+
+    async fn tend(&self, disk: DiskId, chore: Chore) -> Result<Tended, EraseError> {
+        self.ask(Call::Tend(disk, chore)).await.map_err(|failed| match failed {
+            Failed::Unreached(why) => EraseError::Unavailable { why },
+            Failed::Disk(why) | Failed::Proof(_, why) => EraseError::DiskFailed { disk, why },
+        })
+    }
+
+    async fn attest(&self, command: Command) -> Result<Command, Refusal> {
+        self.ask(Call::Attest(Box::new(command))).await.map_err(|failed| {
+            let why = Message::prose(PermitError::from(failed));
+            Refusal::new(Reason::Overloaded, "", why, msg!("hint-retry-shortly"))
+        })?
+    }
+}
+
+#[async_trait]
+impl DiskKeeper for WardDisks {
+    async fn scrub(&self, disk: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError> {
+        self.shards().map_err(|why| GetError::Unavailable { why })?.scrub(disk, address).await
+    }
+
+    async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
+        self.shards().map_err(|why| PutError::Unavailable { why })?.keep(Work::Mend, shard).await
+    }
+
+    async fn list(
+        &self,
+        disk: DiskId,
+        after: Option<ShardAddress>,
+        limit: usize,
+    ) -> Result<Vec<ListedShard>, ListError> {
+        let listed = |(address, payload_bytes, payload_crc32c)| ListedShard {
+            address: calls::unpacked(address),
+            payload_bytes,
+            payload_crc32c,
+        };
+        match self.ask::<Vec<Listed>>(Call::List(disk, after.map(calls::packed), limit)).await {
+            Ok(page) => Ok(page.into_iter().map(listed).collect()),
+            Err(Failed::Unreached(why)) => Err(ListError::Unavailable { why }),
+            Err(Failed::Disk(why) | Failed::Proof(_, why)) => Err(ListError::DiskUnavailable { disk, why }),
+        }
+    }
+
+    /// Only registered disks count: each gets jobs, and a ward could invent any number.
+    fn stat(&self) -> Vec<DiskStat> {
+        let nodes = self.steward.directory.nodes();
+        let registered = nodes.iter().filter(|row| row.id == self.ward.id).flat_map(|row| &row.disks);
+        self.ward.reported(|report| registered.filter_map(|disk| stat(disk.id, &report.disks)).collect())
+    }
+
+    async fn erase(&self, _: DiskId, _: &ErasePermit) -> Result<Erasure, EraseError> {
+        Err(EraseError::Unavailable { why: "a permit counts only on the node that verified it".to_owned() })
+    }
+}
+
+#[async_trait]
+impl ShardStore for WardDisks {
+    async fn put(&self, shard: PutShard) -> Result<(), PutError> {
+        self.shards().map_err(|why| PutError::Unavailable { why })?.keep(Work::Bring, shard).await
+    }
+
+    async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
+        self.shards().map_err(|why| GetError::Unavailable { why })?.get(disk, address).await
+    }
+}
+
+fn stat(disk: DiskId, reported: &[PingDisk]) -> Option<DiskStat> {
+    let told = reported.iter().find(|told| told.disk_id.as_ref() == disk.as_bytes())?;
+    let state = match told.state.as_str() {
+        IN_SERVICE => DiskState::InService,
+        FULL => DiskState::Full,
+        REBUILDING => DiskState::Rebuilding,
+        _ => DiskState::Failed { why: told.why.clone() },
+    };
+    let PingDisk { used_bytes, free_bytes, total_bytes, shards, .. } = *told;
+    Some(DiskStat { disk, path: PathBuf::new(), state, used_bytes, free_bytes, total_bytes, shards })
+}

@@ -1,0 +1,196 @@
+//! The two streams that carry footage, `Upload` and `Read`, without copies into and out of tonic's buffers.
+//!
+//! The bytes on the wire are those of plain gRPC, and tonic still runs the call. But tonic sees an empty message in
+//! place of each piece of footage, and the piece passes it in a queue between the codec and the HTTP body. A receiver
+//! may get one long message as several shorter ones, each with its own offset.
+
+mod receiving;
+mod sending;
+
+use std::{
+    convert::Infallible,
+    sync::Arc,
+    task::{Context, Poll},
+};
+
+use bytes::Bytes;
+use prost::Message;
+use strongroom_types::limits;
+use tonic::{
+    Request, Response, Status, Streaming,
+    body::Body,
+    client,
+    codec::{BufferSettings, Codec, Decoder, Encoder},
+    codegen::{
+        BoxFuture, Service,
+        http::{self, uri::PathAndQuery},
+        tokio_stream::Stream,
+    },
+    server,
+    transport::{self, Channel},
+};
+use tonic_prost::{ProstDecoder, ProstEncoder};
+
+use super::{Answering, Call, Handler, Method, sized, whole};
+use crate::{
+    access::{ReadRequest, ReadResponse},
+    ingest::{UploadData, UploadRequest, UploadResponse, upload_request::Part},
+};
+
+/// gRPC's prefix of a message: whether it is compressed, and its length.
+const PREFIX_BYTES: usize = 5;
+/// A shorter message is copied and stays whole, which costs less than another HTTP/2 frame.
+const SHARED_BYTES_MIN: usize = 16 << 10;
+/// The numbers of the fields, in `UploadData` and `ReadResponse` alike.
+const OFFSET_FIELD: u32 = 1;
+const DATA_FIELD: u32 = 2;
+
+/// Begins an upload stream. An error among the requests resets the stream, so that it does not look finished.
+pub async fn upload(
+    channel: Channel,
+    requests: Request<impl Stream<Item = Result<UploadRequest, Status>> + Send + 'static>,
+) -> Result<Streaming<UploadResponse>, Status> {
+    let (encoder, wrap) = sending::pair(std::convert::identity);
+    let mut grpc = Wrapped { channel, request: Some(wrap), response: None }.ready().await?;
+    let codec = Halves(Some(encoder), Some(ProstDecoder::new(BufferSettings::default())));
+    Ok(grpc.streaming(requests, PathAndQuery::from_static(UploadRequest::PATH), codec).await?.into_inner())
+}
+
+/// Begins a read.
+pub async fn read(channel: Channel, request: Request<ReadRequest>) -> Result<Streaming<ReadResponse>, Status> {
+    let (decoder, wrap) = receiving::pair();
+    let mut grpc = Wrapped { channel, request: None, response: Some(wrap) }.ready().await?;
+    let codec = Halves(Some(ProstEncoder::new(BufferSettings::default())), Some(decoder));
+    Ok(grpc.server_streaming(request, PathAndQuery::from_static(ReadRequest::PATH), codec).await?.into_inner())
+}
+
+/// A method with a stream of footage and a stream of answers.
+pub(crate) fn streaming<T: Send + Sync + 'static, Q: Call + Carrier, S>(
+    handlers: &Arc<T>,
+    answer: Handler<T, Streaming<Q>, Response<S>>,
+) -> (&'static str, Answering)
+where
+    S: Stream<Item = Result<Q::Answer, Status>> + Send + 'static,
+{
+    let handlers = Arc::clone(handlers);
+    let answering = move |request| -> BoxFuture<http::Response<Body>, Infallible> {
+        let (method, (decoder, wrap)) = (Method { handlers: Arc::clone(&handlers), answer }, receiving::pair::<Q>());
+        let codec = Halves(Some(ProstEncoder::<Q::Answer>::new(BufferSettings::default())), Some(decoder));
+        let request = whole(request).map(wrap);
+        Box::pin(async move { Ok(sized(server::Grpc::new(codec)).streaming(method, request).await) })
+    };
+    (Q::PATH, Arc::new(answering))
+}
+
+/// As [`super::server_streaming`], for answers with footage.
+pub(crate) fn server_streaming<T: Send + Sync + 'static, Q: Call<Answer: Carrier>, S>(
+    handlers: &Arc<T>,
+    answer: Handler<T, Q, Response<S>>,
+) -> (&'static str, Answering)
+where
+    S: Stream<Item = Result<Q::Answer, Status>> + Send + 'static,
+{
+    let handlers = Arc::clone(handlers);
+    let answering = move |request: http::Request<Body>| -> BoxFuture<http::Response<Body>, Infallible> {
+        let method = Method { handlers: Arc::clone(&handlers), answer };
+        let (encoder, wrap) = sending::pair::<Q::Answer, Q::Answer>(Ok);
+        let codec = Halves(Some(encoder), Some(ProstDecoder::<Q>::new(BufferSettings::default())));
+        Box::pin(async move { Ok(sized(server::Grpc::new(codec)).server_streaming(method, request).await.map(wrap)) })
+    };
+    (Q::PATH, Arc::new(answering))
+}
+
+/// A message that can be a piece of footage: an offset and bytes, and nothing else.
+pub(crate) trait Carrier: Message + Default + 'static {
+    /// The field that holds those two, if they are in a message of their own.
+    const OUTER_FIELD: Option<u32>;
+
+    fn of(offset_bytes: u64, data: Bytes) -> Self;
+
+    fn piece(&self) -> Option<(u64, &Bytes)>;
+}
+
+impl Carrier for UploadRequest {
+    const OUTER_FIELD: Option<u32> = Some(2);
+
+    fn of(offset_bytes: u64, data: Bytes) -> Self {
+        Self { part: Some(Part::Data(UploadData { offset_bytes, data })) }
+    }
+
+    fn piece(&self) -> Option<(u64, &Bytes)> {
+        let Self { part: Some(Part::Data(UploadData { offset_bytes, data })) } = self else { return None };
+        Some((*offset_bytes, data))
+    }
+}
+
+impl Carrier for ReadResponse {
+    const OUTER_FIELD: Option<u32> = None;
+
+    fn of(offset_bytes: u64, data: Bytes) -> Self {
+        Self { offset_bytes, data }
+    }
+
+    fn piece(&self) -> Option<(u64, &Bytes)> {
+        let Self { offset_bytes, data } = self;
+        Some((*offset_bytes, data))
+    }
+}
+
+/// Puts the other end of an encoder's or decoder's queue around a body.
+type Wrap = Box<dyn FnOnce(Body) -> Body + Send>;
+
+/// The codec of one call.
+struct Halves<E, D>(Option<E>, Option<D>);
+
+impl<E, D> Codec for Halves<E, D>
+where
+    E: Encoder<Item: Send + 'static, Error = Status> + Send + 'static,
+    D: Decoder<Item: Send + 'static, Error = Status> + Send + 'static,
+{
+    type Encode = E::Item;
+    type Decode = D::Item;
+    type Encoder = E;
+    type Decoder = D;
+
+    fn encoder(&mut self) -> E {
+        self.0.take().expect("a call has one encoder")
+    }
+
+    fn decoder(&mut self) -> D {
+        self.1.take().expect("a call has one decoder")
+    }
+}
+
+/// The channel of one call.
+struct Wrapped {
+    channel: Channel,
+    request: Option<Wrap>,
+    response: Option<Wrap>,
+}
+
+impl Wrapped {
+    async fn ready(self) -> Result<client::Grpc<Self>, Status> {
+        let mut grpc = client::Grpc::new(self).max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
+        grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
+        Ok(grpc)
+    }
+}
+
+impl Service<http::Request<Body>> for Wrapped {
+    type Response = http::Response<Body>;
+    type Error = transport::Error;
+    type Future = BoxFuture<Self::Response, Self::Error>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        self.channel.poll_ready(context)
+    }
+
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        let taken = |wrap: &mut Option<Wrap>| wrap.take().unwrap_or_else(|| Box::new(std::convert::identity));
+        let (response, wrap) = (self.channel.call(request.map(taken(&mut self.request))), taken(&mut self.response));
+        Box::pin(async move { Ok(response.await?.map(wrap)) })
+    }
+}
+
+#[cfg(test)]
+mod tests;

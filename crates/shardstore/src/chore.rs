@@ -1,0 +1,85 @@
+//! What a disk does about erase orders without a permit. None of it can erase a shard.
+//!
+//! A disk holds nothing of most orders. It screens each one, and needs a permit and a tombstone only for what it holds.
+//! A write may still be on its way, so a **fence** in the index refuses the rest for a while. The index also has the
+//! **mark** of the last order that the disk has passed. An older image of the disk, or an index that a crash has set
+//! back, has an older mark, and so the disk is shown those orders again.
+
+use minicbor::{Decode, Encode};
+use strongroom_types::{EraseList, RecordSeq, TreeHash, UnixMillis};
+
+use crate::{EraseError, EraseScope, freeing, queue::Queue, shared::Shared};
+
+/// An erase order that a disk has passed, with all before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Mark {
+    #[n(0)]
+    pub order: RecordSeq,
+    /// The root of its list. After a restore, another order may have the same number.
+    #[n(1)]
+    pub root: TreeHash,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Chore {
+    /// Changes nothing.
+    #[n(0)]
+    Look,
+    /// Fences the items of an order, and finds out whether the order needs a permit.
+    #[n(1)]
+    Screen(#[n(0)] RecordSeq, #[n(1)] EraseList),
+    /// Only finds that out, for an order so old that no write can be on its way.
+    #[n(2)]
+    Search(#[n(0)] EraseList),
+    /// Moves the mark from the first to the second. A disk with another mark was swapped meanwhile, and keeps it.
+    #[n(3)]
+    Pass(#[n(0)] Option<Mark>, #[n(1)] Mark),
+    /// Makes the fences and the mark durable.
+    #[n(4)]
+    Sync,
+    /// Lifts the fences of the orders up to this one, and of any beyond the mark.
+    #[n(5)]
+    Lift(#[n(0)] RecordSeq),
+    /// Deletes segments in which everything is erased. The time is the cluster's.
+    #[n(6)]
+    Free(#[n(0)] UnixMillis),
+}
+
+/// The answer to a [`Chore`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Tended {
+    #[n(0)]
+    pub mark: Option<Mark>,
+    /// The order needs a permit, or more segments may be freed.
+    #[n(1)]
+    pub has_work: bool,
+}
+
+/// Does a chore. Blocks.
+pub(crate) fn run(shared: &Shared, queue: &Queue, chore: &Chore) -> Result<Tended, EraseError> {
+    // The index of a failed or unmounted disk may lack shards that its medium holds.
+    if let Some(why) = shared.check_present().err().or_else(|| shared.failed.get().cloned()) {
+        return Err(EraseError::DiskFailed { disk: shared.disk, why });
+    }
+    let (index, failed) = (&shared.index, |error| shared.index_failed(&error));
+    let scopes = |list: &EraseList| -> Vec<_> {
+        list.targets().iter().filter_map(|target| EraseScope::on(shared.disk, *target)).collect()
+    };
+    let mut has_work = false;
+    match chore {
+        Chore::Look => {}
+        Chore::Screen(order, list) => {
+            let scopes = scopes(list);
+            index.fence(*order, &scopes).map_err(failed)?;
+            // A put that the writer accepted before the fence is in the index once the writer has come to this job.
+            queue.write_tombstones(Vec::new())?;
+            has_work = index.needs_permit(&scopes).map_err(failed)?;
+        }
+        Chore::Search(list) => has_work = index.needs_permit(&scopes(list)).map_err(failed)?,
+        Chore::Pass(from, to) => index.pass(*from, to).map_err(failed)?,
+        Chore::Sync => index.flush().map_err(failed)?,
+        Chore::Lift(through) => index.lift(*through).map_err(failed)?,
+        Chore::Free(now) => has_work = freeing::run(shared, queue, *now)?,
+    }
+    Ok(Tended { mark: index.mark().map_err(failed)?, has_work })
+}

@@ -1,0 +1,98 @@
+//! Where an erased scope has left records, and since when segments are closed. [`crate::freeing`] decides by both.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rocksdb::WriteBatch;
+use strongroom_types::UnixMillis;
+
+use super::{
+    AGE, COPY, Change, DONE, Index, IndexError, SHARD, TRACE, decode, encode,
+    rows::{decode_copy, decode_shard, erased_key, of_kind, segment_key},
+};
+use crate::EraseScope;
+
+/// The segments with records of an erased scope. Some of them may have been freed since.
+#[derive(Debug, Default, minicbor::Encode, minicbor::Decode)]
+pub(crate) struct Trace {
+    /// Those with the headers of its erased shards.
+    #[n(0)]
+    pub(crate) headers: BTreeSet<u64>,
+    #[n(1)]
+    pub(crate) tombstones: BTreeSet<u64>,
+}
+
+impl Index {
+    /// The trace of a scope. None while its erasure is under way, or if a release before 0.3.0 indexed it.
+    pub(crate) fn trace(&self, scope: &EraseScope) -> Result<Option<Trace>, IndexError> {
+        let is_done = self.erased_row(&erased_key(scope))?.is_some_and(|(_, phase)| phase == DONE);
+        Ok(self.trace_row(scope)?.filter(|_| is_done))
+    }
+
+    /// The segments that hold a shard or a copy. Reads the whole index.
+    pub(crate) fn segments_in_use(&self) -> Result<BTreeSet<u64>, IndexError> {
+        let mut used = BTreeSet::new();
+        for kind in [SHARD, COPY] {
+            self.scan(vec![kind], vec![kind], |rows| {
+                for row in rows {
+                    let row = row?;
+                    let found = if kind == SHARD { Some(decode_shard(row)?) } else { decode_copy(&row.0, &row.1) };
+                    used.insert(found.ok_or(IndexError::Row { kind: 'o' })?.1.segment);
+                }
+                Ok(())
+            })?;
+        }
+        Ok(used)
+    }
+
+    /// When a closed segment was first asked about. Its records are at least that old.
+    pub(crate) fn closed_since(&self, segment: u64, now: UnixMillis) -> Result<UnixMillis, IndexError> {
+        let key = of_kind(AGE, segment_key(segment));
+        if let Some(since) = self.read(&key, |bytes| decode(AGE, bytes))? {
+            return Ok(since);
+        }
+        let mut batch = WriteBatch::default();
+        batch.put(key, encode(&now));
+        self.write(batch).map(|()| now)
+    }
+
+    /// Drops the rows of a freed segment, and of the scopes whose last tombstone it held.
+    pub(crate) fn forget(&self, segment: u64, scopes: &[EraseScope]) -> Result<(), IndexError> {
+        let mut batch = WriteBatch::default();
+        batch.delete(segment_key(segment));
+        batch.delete(of_kind(AGE, segment_key(segment)));
+        for scope in scopes {
+            batch.delete(erased_key(scope));
+            batch.delete(trace_key(scope));
+        }
+        self.write(batch)
+    }
+
+    /// Adds the tombstones and the erased records of a change to their traces.
+    pub(super) fn merge_traces(&self, change: &Change, batch: &mut WriteBatch) -> Result<(), IndexError> {
+        let mut traces = BTreeMap::new();
+        for scope in &change.erased {
+            // A scope that is known without a trace never gets one: it would lack the earlier records.
+            let is_new = self.erased_row(&erased_key(scope))?.is_none();
+            if let Some(mut trace) = self.trace_row(scope)?.or_else(|| is_new.then(Trace::default)) {
+                trace.tombstones.insert(change.erased_in);
+                traces.insert(trace_key(scope), trace);
+            }
+        }
+        if let Some((scope, segments)) = &change.punched
+            && let Some(mut trace) = self.trace_row(scope)?
+        {
+            trace.headers.extend(segments);
+            traces.insert(trace_key(scope), trace);
+        }
+        traces.into_iter().for_each(|(key, trace)| batch.put(key, encode(&trace)));
+        Ok(())
+    }
+
+    fn trace_row(&self, scope: &EraseScope) -> Result<Option<Trace>, IndexError> {
+        self.read(&trace_key(scope), |bytes| decode(TRACE, bytes))
+    }
+}
+
+fn trace_key(scope: &EraseScope) -> Vec<u8> {
+    of_kind(TRACE, erased_key(scope))
+}

@@ -1,0 +1,70 @@
+//! A stored cluster runs today's binary on all nodes under its old rules, until an operator commits.
+
+use std::path::Path;
+
+use serde_json::json;
+use strongroom_machine::rules;
+use strongroom_testkit::wait_for;
+
+use super::{Stored, all, command, say, unpack};
+use crate::BINARY;
+use crate::console::visitor::Visitor;
+
+#[test]
+fn held_rules_outlast_a_power_cut_and_are_warned_of_until_the_commit() {
+    let folder = unpack("f714812");
+    hold_before_the_last_node(folder.path());
+    let stored = Stored::up(folder);
+    let knows_newest = |node: &serde_json::Value| node["rules_version"] == rules::NEWEST;
+    wait_for("a report of each node", || all(&stored.say("cluster status")["nodes"]).iter().all(knows_newest));
+    stored.wait_for_tick();
+    let shown = stored.say("cluster rules");
+    assert_eq!(json!([shown["rules_version"], shown["held"], shown["rules_held_back_by"]]), json!([4, true, []]));
+
+    let root = stored.cluster.path("");
+    let restrict = |name| {
+        let line = format!("--as legal item restrict {} --kind suspected-secret --reason 疑似", stored.item(name));
+        messages(&root, &line, 0)
+    };
+    let said = restrict("held");
+    assert!(said.contains("ends no earlier grant") && said.contains("request revoke"), "{said}");
+    let places = stored.say("dev up --dir cluster");
+    for (who, page, words) in [
+        ("legal", format!("/items/{}", stored.item("held")), "不会终止此前的使用许可"),
+        ("ops", "/health".into(), "保持为第 4 版"),
+    ] {
+        let visitor = Visitor::new(places["consoles"][0].as_str().expect("an address"), None);
+        visitor.submit(&visitor.get("/login"), "/login/trial", &[("who", who)]).ok();
+        visitor.get(&page).ok().says(words);
+    }
+
+    let shown = stored.say("cluster rules commit");
+    assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([rules::NEWEST, false]));
+    wait_for("whole indexes", || stored.say("cluster rules")["fillings"] == json!([]));
+    let said = restrict("late");
+    assert!(!said.contains("upgrade"), "{said}");
+}
+
+/// The fourth node stays off, so it still counts as one of the old release. The others end without saving anything.
+fn hold_before_the_last_node(root: &Path) {
+    struct PowerCut<'a>(&'a Path);
+    impl Drop for PowerCut<'_> {
+        fn drop(&mut self) {
+            let _ = command(BINARY.as_ref(), self.0, "dev kill n1 n2 n3 --dir cluster").output();
+        }
+    }
+    let (_cut, say) = (PowerCut(root), |line| say(BINARY.as_ref(), root, line));
+    say("dev start n1 n2 n3 --dir cluster");
+    wait_for("three upgraded nodes", || say("cluster rules")["rules_held_back_by"] == json!(["n4"]));
+    assert_eq!(say("cluster rules hold")["held"], true);
+    let said = messages(root, "cluster rules commit", 3);
+    assert!(said.contains(&format!("do not support rules version {}: n4", rules::NEWEST)), "{said}");
+}
+
+/// What a command with this exit code prints on stderr.
+fn messages(root: &Path, line: &str, code: i32) -> String {
+    let done = command(BINARY.as_ref(), root, line).output().expect("runs");
+    let said = String::from_utf8_lossy(&done.stderr).into_owned();
+    assert_eq!(done.status.code(), Some(code), "{line}: {said}");
+    said
+}

@@ -1,0 +1,193 @@
+//! Storage nodes in a real cluster: their disks are repaired, erased, drained and filled, they outlive their stewards,
+//! a node changes its kind both ways, and their files hold no name and no item key.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use serde_json::Value;
+use strongroom_custody::item::ITEM_KEYS;
+use strongroom_machine::Genesis;
+use strongroom_metastore::{MetastoreConfig, catalog::MachineApplier, offline::Replica};
+use strongroom_net::channel::Channels;
+use strongroom_net::pki::{Authority, Validity, inspect, write_public};
+use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
+use strongroom_net::tuning::NetTuning;
+use strongroom_node::Config;
+use strongroom_proto::peer::{
+    CheckInRequest, CommitForRequest, KeepRequest, NewItemKeyRequest, ProposeRequest, UnwrapSessionKeyRequest,
+};
+use strongroom_proto::rpc::{self, Call};
+use strongroom_testkit::damage::{StoredShard, has_bytes_of, present_shards_of};
+use strongroom_testkit::{Cluster, Shape, wait_for};
+
+use crate::BINARY;
+
+/// People of the genesis file, who also sign the permit; a file's name; and what somebody typed.
+const NAMES: [&str; 5] = ["archivist", "custodian", "inspector", "张伟", "李娜"];
+
+#[test]
+fn storage_nodes_keep_shards_and_nothing_else() {
+    // Every node has a slot of every volume. n4 keeps the catalogue at first, and n5 shares its district with n2.
+    let cluster = Cluster::up(BINARY, Shape { nodes: 5, storage_nodes: 1, scheme: "3+2", ..Shape::default() });
+    let [(_, gone), (file, kept)] = [1, 2].map(|seed| cluster.ingest_wide(&format!("张伟-{seed}"), 2 << 20, seed));
+    let [gone, kept] = [&gone, &kept].map(|item| item["item"].as_str().expect("an item"));
+    let is_read = |folder| fs::read(cluster.copy_out(kept, folder)).expect("reads") == fs::read(&file).expect("reads");
+
+    wait_for("the steward of its own district", || node(&cluster, "n5")["steward"] == "n2");
+    only_its_steward_speaks_for_it_and_it_gets_no_keys(&cluster);
+    a_scrub_finds_damage_and_it_is_repaired(&cluster, kept);
+
+    approve_disposal(&cluster, gone);
+    cluster.on("stop", &["n4"]);
+    let secrets: Vec<_> = item_keys(&cluster, "n4").into_iter().chain(NAMES.map(Vec::from)).collect();
+    assert_eq!(secrets.len(), 2 + NAMES.len());
+    for secret in &secrets {
+        assert!(!files_with(&cluster.file("nodes/n4"), secret).is_empty(), "a catalogue node has {secret:?}");
+    }
+    an_absent_node_sheds_the_catalogue_and_the_disposal_closes(&cluster, gone);
+
+    say(&cluster, &format!("dev add-node --storage --district d2 --dir {}", cluster.dir()));
+    say(&cluster, "cluster drain n5 --reason worn");
+    wait_for("n5 to be empty", || {
+        let drained = node(&cluster, "n5");
+        drained["state"] == "drained" && drained["disks"][0]["shards"] == 0
+    });
+
+    cluster.on("kill", &["n2", "n5", "n6"]);
+    a_restart_without_its_steward_still_renews_the_certificate(&cluster, "n6");
+    cluster.on("kill", &["n4"]);
+    assert!(is_read("from-three"), "n6 has one of the last three shards");
+    cluster.on("kill", &["n6"]);
+    for name in ["n4", "n5", "n6"] {
+        let found: Vec<_> =
+            secrets.iter().flat_map(|it| files_with(&cluster.file(&format!("nodes/{name}")), it)).collect();
+        assert!(found.is_empty(), "{found:?}");
+    }
+
+    say(&cluster, "--yes cluster set-kind catalogue n4 --reason back");
+    cluster.on("start", &["n2", "n4"]);
+    let through = cluster.context_of(&["n4"]);
+    wait_for("n4 to serve clients", || cluster.run_in(&through, &["item", "show", kept]).status.success());
+    let [own, first] =
+        ["nodes/n4/genesis.cbor", "genesis.cbor"].map(|name| fs::read(cluster.file(name)).expect("reads"));
+    assert!(own == first, "its genesis file is whole again");
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn only_its_steward_speaks_for_it_and_it_gets_no_keys(cluster: &Cluster) {
+    for said in [
+        call(cluster, [5, 1], NewItemKeyRequest::default()).await.err(),
+        call(cluster, [5, 1], UnwrapSessionKeyRequest::default()).await.err(),
+        call(cluster, [5, 1], ProposeRequest::default()).await.err(),
+    ] {
+        assert!(said.as_ref().is_some_and(|said| said.contains("n5 is a storage node")), "{said:?}");
+    }
+    for said in [
+        call(cluster, [3, 5], KeepRequest::default()).await.err(),
+        call(cluster, [3, 1], CommitForRequest { node_id: 5, ..CommitForRequest::default() }).await.err(),
+        call(cluster, [3, 1], CommitForRequest { node_id: 4, ..CommitForRequest::default() }).await.err(),
+    ] {
+        assert!(said.as_ref().is_some_and(|said| said.contains("n3 is not the steward")), "{said:?}");
+    }
+    let told = call(cluster, [5, 1], CheckInRequest::default()).await.expect("it may check in");
+    assert!(!told.roster_cbor.is_empty() && told.genesis.is_empty());
+}
+
+fn a_scrub_finds_damage_and_it_is_repaired(cluster: &Cluster, item: &str) {
+    let shard = || -> StoredShard {
+        present_shards_of(cluster, item).into_iter().find(|shard| shard.node == "n5").expect("a shard on n5")
+    };
+    let good = shard().payload();
+    shard().flip();
+    assert!(shard().payload() != good);
+    say(cluster, "cluster scrub start --reason test");
+    wait_for("the repair", || shard().payload() == good);
+    cluster.wait_until_repaired();
+}
+
+fn approve_disposal(cluster: &Cluster, item: &str) {
+    say(cluster, "cluster advance-clock --days 190 --reason test");
+    say(cluster, &format!("--as archivist disposal propose --item {item} --basis 李娜核对"));
+    say(cluster, "cluster advance-clock --days 8 --reason test");
+    say(cluster, "--as legal disposal approve DSP-1");
+    say(cluster, "--as head disposal approve DSP-1");
+}
+
+fn an_absent_node_sheds_the_catalogue_and_the_disposal_closes(cluster: &Cluster, item: &str) {
+    say(cluster, "--yes cluster set-kind storage n4 --reason growth");
+    say(cluster, "--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
+    let sign = ["--as", "inspector", "disposal", "sign", "DSP-1"];
+    assert!(cluster.refused(3, &sign).contains("is not gone yet"));
+    cluster.on("start", &["n4"]);
+    wait_for("the erasure", || cluster.run(&sign).status.success());
+    assert!(!has_bytes_of(cluster, item));
+    say(cluster, "--as unit-head disposal sign DSP-1");
+    let path = cluster.path("certificate").display().to_string();
+    wait_for("the certificate", || cluster.run(&["disposal", "certificate", "DSP-1", "--to", &path]).status.success());
+    let verdict = &cluster.json(&["verify", &path])[0];
+    assert!(verdict["trust"] == "trusted" && verdict["replicas_clean"] == 4, "{verdict:#}");
+    wait_for("n4 to confirm", || node(cluster, "n4")["kind"] == "storage");
+}
+
+fn a_restart_without_its_steward_still_renews_the_certificate(cluster: &Cluster, name: &str) {
+    let read = |name: &str| fs::read_to_string(cluster.file(name)).expect("reads");
+    let clients = Authority::load(&read("pki/client-ca.pem"), &read("pki/client-ca.key")).expect("an authority");
+    let shown = format!("nodes/{name}/tls/server.pem");
+    let facts = || inspect(read(&shown).as_bytes()).expect("a certificate");
+    let ending = Validity::days_from(facts().not_before, 3);
+    write_public(&cluster.file(&shown), &clients.renew(&read(&shown), ending).expect("issued")).expect("writes");
+    cluster.on("start", &[name]);
+    wait_for("the renewal", || facts().not_after > ending.not_after);
+}
+
+fn say(cluster: &Cluster, line: &str) {
+    cluster.done(&line.split(' ').collect::<Vec<_>>());
+}
+
+fn node(cluster: &Cluster, name: &str) -> Value {
+    cluster.status()["nodes"]
+        .as_array()
+        .expect("nodes")
+        .iter()
+        .find(|node| node["name"] == name)
+        .expect("a node")
+        .clone()
+}
+
+/// A call from one node of the genesis file to another, by their numbers.
+async fn call<Q: Call>(cluster: &Cluster, [from, to]: [usize; 2], request: Q) -> Result<Q::Answer, String> {
+    let file = |end| cluster.file(&format!("nodes/n{from}/tls/peer.{end}"));
+    let own = CertificateFiles::open(&file("pem"), &file("key")).expect("a certificate and its key");
+    let peers = TrustedAuthority::from_file(&cluster.file("pki/peer-ca.pem")).expect("an authority");
+    let channels = Channels::new(tls::client(own, &peers, TlsTime::system()).expect("a client"), NetTuning::CLIENTS);
+    let genesis = Genesis::from_bytes(&fs::read(cluster.file("genesis.cbor")).expect("reads")).expect("a genesis");
+    let to = &genesis.nodes[to - 1];
+    let answer =
+        rpc::ask(channels.peer(to.id, &to.peer_address).expect("an address"), tonic::Request::new(request)).await;
+    answer.map(tonic::Response::into_inner).map_err(|status| status.message().to_owned())
+}
+
+/// The random end of each wrapped key in a stopped node's replica, which no compression changes.
+fn item_keys(cluster: &Cluster, name: &str) -> Vec<Vec<u8>> {
+    // Opening a replica compresses its newest rows, so a copy is opened.
+    let copy = cluster.path("copy");
+    let copied =
+        std::process::Command::new("cp").arg("-r").arg(cluster.file(&format!("nodes/{name}"))).arg(&copy).status();
+    assert!(copied.expect("runs").success());
+    let config = Config::load(&copy.join("node.toml")).expect("a configuration");
+    let settings = MetastoreConfig::new(&config.meta_dir, config.node, &config.keys.guard);
+    let replica = Replica::open(&settings, Arc::new(MachineApplier)).expect("opens").expect("a replica");
+    let keys = replica.at_end(|rows| ITEM_KEYS.scan(&*rows, &(), None, 10)).expect("applies").expect("reads");
+    keys.into_iter().map(|(_, key)| key[key.len() - 16..].to_vec()).collect()
+}
+
+fn files_with(path: &Path, bytes: &[u8]) -> Vec<PathBuf> {
+    if path.is_dir() {
+        let entries = fs::read_dir(path).expect("lists").map(|entry| entry.expect("an entry").path());
+        return entries.flat_map(|path| files_with(&path, bytes)).collect();
+    }
+    // The metadata's reserve is all zeros, and slow to search.
+    let has = !path.ends_with("meta/reserve") && memchr::memmem::find(&fs::read(path).expect("reads"), bytes).is_some();
+    has.then(|| path.to_owned()).into_iter().collect()
+}
