@@ -204,10 +204,12 @@ bench: build ## what the path costs, stage by stage and end to end: make bench A
 	$(if $(ARGS),,@scripts/bootstrap.sh --bench)
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom-benches
 	"$(RELEASE)/strongroom-benches" $(ARGS)
+	$(if $(ARGS),,benches/hundred.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/console.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,minio=$$(scripts/tools.sh minio-server) && benches/archive.py "$(RELEASE)/strongroom" "$$minio/bin/minio")
 	$(if $(ARGS),,minio=$$(scripts/tools.sh minio-server) && benches/minio.py "$(RELEASE)/strongroom" "$$minio/bin/minio")
 	$(if $(ARGS),,benches/instructions.py "$(RELEASE)/strongroom")
+	$(if $(ARGS),,benches/copies.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/takeover.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/key_device.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/python_client.py "$(RELEASE)/strongroom")
@@ -223,6 +225,7 @@ lint: ## rustfmt, clippy and the linters of scripts; a warning is an error
 	@scripts/bootstrap.sh --lint
 	cargo fmt --all --check
 	scripts/lint.sh
+	cc -fsyntax-only -Wall -Wextra -Werror benches/copies.c
 	cargo clippy $(ALL) --all-targets -- -D warnings
 
 doc: ## the crates' documentation, where a broken link is an error, and its examples

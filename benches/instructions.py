@@ -2,7 +2,8 @@
 """Instructions of one upload and one read, in the node that the client calls, as Valgrind counts them.
 
 The counts hardly depend on the machine's load, so they show a regression that a timing would hide. They lack the
-kernel, the client and the other nodes. Valgrind hides AVX-512 and SHA instructions, and idle work counts too.
+kernel, the client and the other nodes. Idle work counts too. Valgrind hides AVX-512 and SHA instructions, which
+makes SHA-256 far dearer than it is on most processors, so its share is named.
 """
 
 import argparse
@@ -25,6 +26,15 @@ def run(words: str, context: str = "context") -> Any:
     return json.loads(done.stdout or "null") if done.returncode == 0 else sys.exit(done.stderr.decode())
 
 
+def sha256_instructions(dump: Path) -> int:
+    """The sum for the compression functions of aws-lc and of the crate `sha2`."""
+    listed = subprocess.check_output(["callgrind_annotate", "--threshold=100", "--auto=no", dump], text=True)
+    counts = re.findall(r"(?m)^ *([\d,]+) .*(?:sha256_block_data_order|sha2::sha256)", listed)
+    if not counts:
+        sys.exit("no function of SHA-256 was found: give a binary that has its symbols")
+    return sum(int(count.replace(",", "")) for count in counts)
+
+
 def measure(job: str, words: str, node: int) -> Any:
     def tell_node(command: str) -> None:
         subprocess.run(["vgdb", f"--pid={node}", command], check=True, capture_output=True, timeout=TIMEOUT_SECONDS)
@@ -34,8 +44,10 @@ def measure(job: str, words: str, node: int) -> Any:
     tell_node("dump")
     (dump,) = Path().glob("counts.*")
     count = int(re.findall(r"(?m)^totals: (\d+)", dump.read_text())[0])
+    sha256 = sha256_instructions(dump)
     dump.unlink()
-    print(f"{job}: {count / 1e6:.0f} million instructions, {count / FILM_BYTES:.1f} for each byte", flush=True)
+    shares = f"{sha256 / FILM_BYTES:.1f} in SHA-256 and {(count - sha256) / FILM_BYTES:.1f} elsewhere"
+    print(f"{job}: {count / 1e6:.0f} million instructions; for each byte, {shares}", flush=True)
     return answer
 
 

@@ -10,6 +10,7 @@ import base64
 import filecmp
 import hashlib
 import http.client
+import itertools
 import json
 import os
 import resource
@@ -47,6 +48,7 @@ LOADS = {
     "film": Load(1, 1024 * MIB, 1, 1),
     "clips": Load(32, 32 * MIB, 4, 0),
     "photos": Load(600, MIB // 4, 4, 200),
+    "notes": Load(3200, 4096, 16, 0),
 }
 
 
@@ -57,36 +59,37 @@ def call(*words: object, given: str = "") -> str:
     return done.stdout
 
 
-def strongroom(*words: object) -> Any:
-    return json.loads(call(arguments.strongroom, "--context", "ours/context.toml", "--output", "json", *words) or "0")
-
-
 def side_by_side(work: Callable[..., Any], shares: list[tuple[Any, ...]]) -> list[Any]:
     with ProcessPoolExecutor(len(shares)) as pool:
         return [future.result() for future in [pool.submit(work, *share) for share in shares]]
 
 
 class Ours:
-    def __init__(self, stack: ExitStack) -> None:
-        stack.callback(strongroom, "dev", "down", "--dir", "ours")
-        strongroom("dev", "up", "--dir", "ours", "--no-console")
-        self.pids = [int(pid) for pid in call("pgrep", "--full", f"node run.*{Path.cwd()}/ours").split()]
+    def __init__(self, stack: ExitStack, binary: str, folder: Path) -> None:
+        self.binary, self.folder = binary, folder
+        stack.callback(self.run, "dev", "down", "--dir", folder)
+        self.run("dev", "up", "--dir", folder, "--no-console")
+        self.pids = [int(pid) for pid in call("pgrep", "--full", f"node run.*{folder}/").split()]
         self.items: dict[str, str] = {}
+
+    def run(self, *words: object) -> Any:
+        program = ("env", f"STRONGROOM_STATE={self.folder}-state", self.binary)
+        return json.loads(call(*program, "--context", self.folder / "context.toml", "--output", "json", *words) or "0")
 
     def upload(self, files: list[Path], clients: int) -> Work:
         words = ("--as", "station", "ingest", "--device", "D1", "--unit", "U1")
 
         def work() -> None:
-            for sealed in side_by_side(strongroom, [(*words, *files[n::clients]) for n in range(clients)]):
+            for sealed in side_by_side(self.run, [(*words, *files[n::clients]) for n in range(clients)]):
                 self.items |= {Path(row["file"]).name: row["item"] for row in sealed}
 
         return work
 
     def download(self, files: list[Path], to: Path) -> Work:
         items = [f"--item={self.items[file.name]}" for file in files]
-        asked = strongroom("--as", "legal", "request", "submit", "--act", "copy", "--reason", "bench", *items)
-        strongroom("--as", "approver", "request", "approve", asked["request"])
-        return lambda: strongroom("--as", "archivist", "copy-out", asked["request"], "--to", to)
+        asked = self.run("--as", "legal", "request", "submit", "--act", "copy", "--reason", "bench", *items)
+        self.run("--as", "approver", "request", "approve", asked["request"])
+        return lambda: self.run("--as", "archivist", "copy-out", asked["request"], "--to", to)
 
 
 def s3(endpoint: str) -> http.client.HTTPSConnection:
@@ -203,7 +206,8 @@ class Minio:
         return {file: base64.b64encode(hashlib.sha256(file.read_bytes()).digest()).decode() for file in files}
 
     def upload(self, files: list[Path], clients: int) -> Work:
-        shares = [(self.endpoints[n], self.bucket, self.digests(files[n::clients])) for n in range(clients)]
+        endpoints = itertools.cycle(self.endpoints)
+        shares = [(next(endpoints), self.bucket, self.digests(files[n::clients])) for n in range(clients)]
         return lambda: side_by_side(put, shares)
 
     def download(self, files: list[Path], to: Path) -> Work:
@@ -277,14 +281,18 @@ def peak_mib(pid: int) -> int:
 
 
 def measure(stack: ExitStack) -> None:
-    systems: dict[str, Ours | Minio] = {"strongroom": Ours(stack)}
+    systems: dict[str, Ours | Minio] = {"strongroom": Ours(stack, arguments.strongroom, Path.cwd() / "ours")}
+    if arguments.earlier:
+        systems["earlier"] = Ours(stack, arguments.earlier, Path.cwd() / "earlier")
     if arguments.minio:
         password = secrets.token_hex(16)
         pids = start_minio(stack, arguments.minio, password, dict.fromkeys(ENDPOINTS, nullcontext()))
-        systems |= {"minio": Minio(pids, password, "plain"), "minio+sha": Minio(pids, password, "hashed")}
+        systems["minio"] = Minio(pids, password, "plain")
+        if not arguments.no_sha:
+            systems["minio+sha"] = Minio(pids, password, "hashed")
     results: dict[str, dict[str, list[tuple[float, ...]]]] = {}
     for _ in range(arguments.rounds):
-        for kind in arguments.only or LOADS:
+        for kind in arguments.only or ("film", "clips", "photos"):
             with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
                 for job, name, figures in one_round(kind, systems, Path(folder)):
                     results.setdefault(job, {}).setdefault(name, []).append(figures)
@@ -303,8 +311,10 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("strongroom", type=os.path.abspath)
     parser.add_argument("minio", type=os.path.abspath, nargs="?", help="without it, only Strongroom is measured")
-    parser.add_argument("--rounds", type=int, default=3, help="each needs 11 GiB in TMPDIR")
-    parser.add_argument("--only", choices=LOADS, action="append")
+    parser.add_argument("--earlier", type=os.path.abspath, help="another Strongroom binary, which takes turns too")
+    parser.add_argument("--no-sha", action="store_true", help="leave out `minio+sha`")
+    parser.add_argument("--rounds", type=int, default=3, help="each needs up to 4 GiB in TMPDIR for each system")
+    parser.add_argument("--only", choices=LOADS, action="append", help="may be repeated; without it, all but `notes`")
     parser.add_argument("--profiles", type=os.path.abspath, help="a folder for `perf record` of each job; needs root")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
@@ -314,5 +324,4 @@ if __name__ == "__main__":
     call("ip", "-batch", "-", given=f"link set lo up\naddress add {ADDRESS} dev lo\n")
     with tempfile.TemporaryDirectory() as home, ExitStack() as running:
         os.chdir(home)
-        os.environ["STRONGROOM_STATE"] = f"{home}/state"
         measure(running)
