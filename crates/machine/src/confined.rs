@@ -12,7 +12,12 @@ use std::{
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
 };
 
-use strongroom_types::rows::{Overlay, RowError, Rows, StoredRow, TableId};
+use strongroom_types::{
+    Refusal,
+    rows::{Overlay, RowError, Rows, StoredRow, TableId},
+};
+
+use crate::error::broken;
 
 thread_local! {
     static CONFINED: Cell<bool> = const { Cell::new(false) };
@@ -22,6 +27,15 @@ thread_local! {
 #[must_use]
 pub fn is_confined() -> bool {
     CONFINED.get()
+}
+
+/// The refusal that `rules` give, if any, without their writes. A panic in them is a refusal too.
+pub fn dry_run(
+    rows: &dyn Rows,
+    rules: impl FnOnce(&mut dyn Rows) -> Result<Option<Refusal>, RowError>,
+) -> Result<Option<Refusal>, RowError> {
+    let ended = run(&mut Overlay::new(rows), rules)?;
+    Ok(ended.unwrap_or_else(|Panicked(error)| Some(broken(std::io::Error::other(error)))))
 }
 
 /// The message of a panic in the rules.
@@ -128,6 +142,14 @@ mod tests {
         });
         assert!(ended.expect("reads").is_ok_and(|answer| answer == 7));
         assert_eq!(rows.read(TABLE, b"whole").expect("reads"), Some(vec![1]));
+    }
+
+    #[test]
+    fn a_panic_in_a_dry_run_is_a_refusal() {
+        let rows = MemoryRows::default();
+        assert!(dry_run(&rows, |_| Ok(None)).expect("reads").is_none());
+        let refusal = dry_run(&rows, |_| panic!("a rule is wrong")).expect("reads").expect("is refused");
+        assert_eq!(refusal.reason.kind(), strongroom_types::ErrorKind::WeAreBroken);
     }
 
     #[test]

@@ -25,14 +25,14 @@ use strongroom_custody::{
     },
 };
 use strongroom_machine::{
-    Idempotency, Outcome,
+    Idempotency, Outcome, confined,
     error::{broken, refusal_of},
     machine::remembered,
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ChunkIndex, ErrorKind, ItemId, Priority, Reason, RecordSeq, Refusal, SubtreeValue, UploadEpoch, limits, msg,
-    rows::{Overlay, Rows},
+    rows::Rows,
 };
 
 use super::{Announced, Offered, Sealed, caller_of, run_of, sealed};
@@ -199,8 +199,10 @@ impl Engine {
                 Some(Outcome::Refused(refusal)) => Foreseen::Refused(refusal),
                 None if draft.bytes.value.is_none() => Foreseen::New,
                 None => {
-                    let applied = custody::apply(&mut Overlay::new(&rows), &context, &draft.seal.clone().into());
-                    let refusal = applied.map_err(broken)?.outcome.err().filter(|refusal| !lacks_only_shards(refusal));
+                    let command = custody::Command::from(draft.seal.clone());
+                    let tried =
+                        confined::dry_run(&rows, |rows| Ok(custody::apply(rows, &context, &command)?.outcome.err()));
+                    let refusal = tried.map_err(broken)?.filter(|refusal| !lacks_only_shards(refusal));
                     refusal.map_or(Foreseen::New, Foreseen::Refused)
                 }
             })
