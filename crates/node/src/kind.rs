@@ -41,7 +41,11 @@ pub fn is_storage_node(config: &Config) -> anyhow::Result<bool> {
         None => {
             let genesis = run::read_genesis(&config.genesis)?;
             let registration = config.registration.as_deref().map(run::read_registration).transpose()?;
-            Ok(!genesis.is_whole() || !run::own_row(config, &genesis, registration.as_ref())?.kind.serves())
+            // A node that joined as a storage node may vote by now, and have lost only its data folder. A start as a
+            // storage node would delete its keys.
+            let joined_as = run::own_row(config, &genesis, registration.as_ref())?.kind;
+            let keeps_catalogue = joined_as.serves() || config.keys.voter.is_some();
+            Ok(!(genesis.is_whole() && keeps_catalogue))
         }
     }
 }

@@ -115,6 +115,18 @@ fn what_may_be_needed_elsewhere_is_reported_and_not_deleted() {
 }
 
 #[test]
+fn a_voter_that_joined_as_a_storage_node_keeps_its_keys_when_its_data_folder_is_lost() {
+    let (home, mut first) = (FormerVoter::new(), genesis());
+    first.nodes[1].kind = NodeKind::Storage;
+    home.write("genesis.cbor", &first.to_bytes());
+    fs::remove_dir_all(home.path("data")).expect("was there");
+    assert!(!home.starts_as_storage() && home.path("keys/kek").exists());
+
+    home.write("node.toml", CONFIG.replace(r#"key-encryption-key = "keys/kek", log = "keys/log", "#, "").as_bytes());
+    assert!(home.starts_as_storage(), "without a voter's keys it starts as what it joined as");
+}
+
+#[test]
 fn the_stored_bytes_are_fixed() {
     let roster = Roster { aside: [strongroom_types::NodeId(7)].into(), changes: 1, ..Roster::default() };
     assert_eq!(hex::encode(encode(&KindFile { kind: NodeKind::Storage, roster })), "82028380810701");
