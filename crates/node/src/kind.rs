@@ -63,6 +63,11 @@ pub(crate) fn put(config: &Config, kind: NodeKind, roster: Roster) -> anyhow::Re
     written.with_context(|| format!("could not write {}", path.display()))
 }
 
+/// Durably forgets which peers the node knows, and keeps its kind.
+pub(crate) fn forget_roster(config: &Config) -> anyhow::Result<()> {
+    read(config)?.map_or(Ok(()), |file| put(config, file.kind, Roster::default()))
+}
+
 /// Makes these files those of a storage node, and returns the roster. The replica must be closed.
 pub(crate) fn shed(config: &Config) -> anyhow::Result<Roster> {
     let (kind, roster) = read(config)?.map(|file| (file.kind, file.roster)).unzip();

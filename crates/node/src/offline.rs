@@ -4,7 +4,7 @@
 //!  survey of each node ─▶ plan, on the node with the newest metadata ─▶ two people sign ─▶ it starts the new group
 //! ```
 //!
-//! Of the functions in this file, only [`begin`] and [`take_catalogue`] change a node's state.
+//! Of the functions in this file, only [`begin`], [`take_catalogue`] and [`forget_peers`] change a node's state.
 
 pub mod archive;
 pub mod backup;
@@ -427,6 +427,12 @@ pub fn take_catalogue(config: &Config, genesis: &Path) -> anyhow::Result<()> {
         msg!("restore-needs-whole-genesis", node = config.node, path = genesis).into_error()
     );
     kind::take_catalogue(config, &given.to_bytes())
+}
+
+/// Has a storage node forget its roster, which may be newer than the restored metadata. With it the node would take the
+/// new voters' introductions for old ones.
+pub fn forget_peers(config: &Config) -> anyhow::Result<()> {
+    kind::forget_roster(config)
 }
 
 /// How a node's metadata compares with a restore plan.

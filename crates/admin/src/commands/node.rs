@@ -374,6 +374,7 @@ fn restore(
         }
         Standing::Empty | Standing::Ahead | Standing::Behind { .. } if is_storage && !votes => {
             release_disks(&config, plan, standing, set_aside)?;
+            offline::forget_peers(&config).map_err(of_node)?;
             keep_order()?;
             from_backup = false;
             msg!("restore-node-follows-voters")

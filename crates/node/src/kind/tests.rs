@@ -127,6 +127,16 @@ fn a_voter_that_joined_as_a_storage_node_keeps_its_keys_when_its_data_folder_is_
 }
 
 #[test]
+fn a_restore_has_a_storage_node_forget_the_voters_of_the_lost_history() {
+    let home = FormerVoter::new();
+    put(&home.config(), NodeKind::Shedding, Roster { changes: 2, ..Roster::default() }).expect("writes");
+    assert_eq!(shed(&home.config()).expect("sheds").changes, 2);
+    crate::offline::forget_peers(&home.config()).expect("forgets");
+    assert!(home.starts_as_storage());
+    assert_eq!(shed(&home.config()).expect("sheds"), Roster::default());
+}
+
+#[test]
 fn the_stored_bytes_are_fixed() {
     let roster = Roster { aside: [strongroom_types::NodeId(7)].into(), changes: 1, ..Roster::default() };
     assert_eq!(hex::encode(encode(&KindFile { kind: NodeKind::Storage, roster })), "82028380810701");
