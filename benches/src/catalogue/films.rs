@@ -114,6 +114,8 @@ fn upload(maker: &mut Maker, station: KeyHash, number: u64, volume: VolumeId) ->
 }
 
 fn dispose(maker: &mut Maker, cluster: &Cluster, city: &City, items: &[ItemId]) -> Result<()> {
+    // A signature is refused about an hour after the last tick.
+    city.tick(maker)?;
     let (archivist, mut series) = (key_of(cluster, "archivist")?, None);
     for batch in items.chunks(BATCH_ITEMS) {
         let items = batch.iter().map(|item| ProposedItem { item: *item, basis: String::new() }).collect();
