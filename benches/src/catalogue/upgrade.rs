@@ -29,6 +29,8 @@ const MEASURED: [(&str, [&str; 2]); 2] = [
 /// The index does not list these rows as its own, because they outlast their items (`docs/formats/rows.md`).
 const NAMESAKES: (TableId, &[u8]) = (TableId(228), &[2]);
 const ITEM_BYTES: u64 = 100_000_000;
+/// A slow filling is a figure to report, so the run gives up only below 200 items a second for each index.
+const TIMEOUT_MS_PER_ITEM: u64 = 10;
 const SEALS_AT_ONCE: usize = 8;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// So many looks measure the seals alone.
@@ -86,9 +88,10 @@ fn as_upgraded(made: MemoryRows) -> Result<MemoryRows> {
 async fn watch(cluster: &Cluster) -> Result<BTreeMap<Option<String>, Vec<Look>>> {
     let ops = Client::connect(&Context::load(&cluster.file("context.toml"))?, Some("ops"))?;
     let mut sealer = Sealer::new(cluster, ops.show_status().await?.items)?;
+    let timeout = TIMEOUT + Duration::from_millis(sealer.next * TIMEOUT_MS_PER_ITEM);
     let (start, mut looks) = (Instant::now(), BTreeMap::<_, Vec<_>>::new());
     while looks.get(&None).map_or(0, Vec::len) < LOOKS_AFTER {
-        ensure!(start.elapsed() < TIMEOUT, "the indexes are not filled in time");
+        ensure!(start.elapsed() < timeout, "the indexes are not filled in time");
         let (status, at) = (ops.show_status().await?, Instant::now());
         let first = status.upgrade.unwrap_or_default().fillings.into_iter().next();
         if first.as_ref().is_none_or(|it| it.step == it.steps) {
