@@ -25,7 +25,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::{Catalog, Engine, Snapshot};
 use strongroom_machine::{
-    Answer, Idempotency,
+    Answer, Idempotency, confined,
     error::{broken, refusal_of},
 };
 use strongroom_net::listen::{PeerIdentity, identity_of};
@@ -35,7 +35,7 @@ use strongroom_proto::{
 };
 use strongroom_types::{
     CommandDigest, ItemId, KeyHash, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis, msg,
-    rows::{Overlay, RowError, Rows},
+    rows::{RowError, Rows},
 };
 use tonic::{Extensions, Request, Response, Status, metadata::MetadataMap};
 
@@ -387,7 +387,7 @@ impl Caller {
             let signed = self.assent.clone().map(|signature| Signed { key: idempotency.key, signature });
             let wall = look.node.system.clock.wall();
             let context = custody::Context { actor: self.actor(), wall, next_seq: RecordSeq(0), signed };
-            Ok(custody::apply(&mut Overlay::new(look.rows), &context, &command)?.outcome.err())
+            Ok(confined::dry_run(look.rows, |rows| Ok(custody::apply(rows, &context, &command)?.outcome.err()))?)
         });
         if let Some(refusal) = tried.await? {
             return Err(self.refuse_stranger(command.act(), refusal));
