@@ -198,6 +198,10 @@ fn is_archive(path: &Path) -> bool {
     path.is_file() && ["zip", "tar", "iso"].into_iter().any(|known| ending.eq_ignore_ascii_case(known))
 }
 
+fn is_paper(path: &Path) -> bool {
+    path.is_file() && path.extension().is_some_and(|ending| ending == "pdf")
+}
+
 fn has_receipt(path: &Path, kept: Option<&Path>) -> Result<bool, Failure> {
     Ok(receipts::path_of(path).exists()
         || kept.filter(|kept| kept.is_dir()).map_or(Ok(None), |kept| kept_receipt(path, kept))?.is_some())
@@ -230,7 +234,6 @@ fn beside(folder: &Path, packages: &[PathBuf]) -> Vec<PathBuf> {
     if packages.is_empty() || Folder::is_package(folder) {
         return Vec::new();
     }
-    let is_paper = |path: &Path| path.is_file() && path.extension().is_some_and(|ending| ending == "pdf");
     let inside = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let mut others: Vec<_> =
         inside.filter(|path| !packages.contains(path) && !is_archive(path) && !is_paper(path)).collect();
@@ -248,7 +251,7 @@ fn check(
 ) -> Result<(), Failure> {
     let metadata = fs::metadata(path).map_err(Failure::file("read", path))?;
     if metadata.is_dir() {
-        return check_folder(records, path, policy, all);
+        return check_folder(records, path, policy, kept, all);
     }
     // `--to` gives our files any name. One that has a receipt of its own is an original.
     let is = |format: &str| !receipts::path_of(path).exists() && names_format(path, format);
@@ -327,11 +330,12 @@ fn found<V>(conclusion: Conclusion<V>, kind: fn(Box<Certified<V>>) -> Found) -> 
     }
 }
 
-/// Every receipt in the folder with its file, and the certificates and lists of digests that lie there.
+/// Every receipt in the folder with its file, the certificates and lists of digests that lie there, and all other footage.
 fn check_folder(
     records: &impl Reader,
     folder: &Path,
     policy: Option<&str>,
+    kept: Option<&Path>,
     all: &mut Vec<Checked>,
 ) -> Result<(), Failure> {
     let mut paths = Vec::new();
@@ -363,10 +367,35 @@ fn check_folder(
             all.push(Checked { outcome: check_sums(&path, &with_receipts, digest), path });
         }
     }
-    if all.len() == before {
+    let mut others = Vec::new();
+    for footage in other_footage(folder, &all[before..])? {
+        if let Err(failure) = check(records, &footage, policy, kept, &mut others) {
+            others.push(Checked { path: footage, outcome: Err(failure) });
+        }
+    }
+    let lacks_receipt = |other: &Checked| other.outcome.is_err() && !receipts::path_of(&other.path).exists();
+    if all.len() == before && others.iter().all(lacks_receipt) {
         return Err(Failure::failed(msg!("folder-nothing-to-verify", folder = folder.display())));
     }
+    all.append(&mut others);
     Ok(())
+}
+
+/// What `ingest` would take from the folder and its subfolders, except what is `checked`. People clear a card when its
+/// folder verifies, so a file without a receipt must not pass unseen.
+fn other_footage(folder: &Path, checked: &[Checked]) -> Result<Vec<PathBuf>, Failure> {
+    let known: BTreeSet<&Path> = checked.iter().map(|one| one.path.as_path()).collect();
+    let is_in_package = |path: &Path| path.ancestors().skip(1).take_while(|it| *it != folder).any(Folder::is_package);
+    let found = strongroom_card::look_at(&[folder.to_owned()], None, &mut |path, _| {
+        !known.contains(path) && !is_in_package(path)
+    });
+    if let Some((_, why)) = found.unread.into_iter().next() {
+        return Err(Failure::failed(why));
+    }
+    // Offices keep their papers and notes beside what the cluster handed out.
+    let is_handed_out = checked.iter().any(|one| !matches!(one.outcome, Ok(Found::Receipt(_)) | Err(_)));
+    let footage = found.files.into_iter().filter(|it| !(is_handed_out && (it.is_companion || is_paper(&it.path))));
+    Ok(footage.map(|it| it.path).collect())
 }
 
 #[derive(Clone, Copy)]
@@ -430,6 +459,19 @@ mod tests {
         assert!(check_sums(&list, &with_receipts, Digest::Blake3).is_err());
         fs::write(folder.path().join("a"), b"abd").expect("writes");
         assert!(check_sums(&list, &with_receipts, Digest::Sha256).is_err());
+    }
+
+    #[test]
+    fn footage_without_a_receipt_fails_its_folder_at_any_depth() {
+        let card = tempfile::tempdir().expect("a folder");
+        fs::create_dir(card.path().join("DCIM")).expect("a folder");
+        for name in ["a.mp4", "a.mp4.receipt", "b.jpg", "b.log", "DCIM/c.mp4", "Thumbs.db", "settings.ini"] {
+            fs::write(card.path().join(name), b"abc").expect("writes");
+        }
+        let mut all = Vec::new();
+        check(&CustodyRecords, card.path(), None, None, &mut all).expect("it can be looked at");
+        let failed: Vec<_> = all.into_iter().filter(|one| one.outcome.is_err()).map(|one| one.path).collect();
+        assert_eq!(failed, ["a.mp4", "DCIM/c.mp4", "b.jpg", "b.log"].map(|name| card.path().join(name)));
     }
 
     #[test]

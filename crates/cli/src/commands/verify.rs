@@ -10,6 +10,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_files::file_name;
 use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{fields, keys, visible_line};
@@ -127,7 +128,7 @@ impl Verify {
 }
 
 fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
-    let (path, lang) = (visible_line(&checked.path.display().to_string()), output.lang);
+    let (path, lang) = (visible_line(&file_name::shown(&checked.path)), output.lang);
     let unexplained = checked.unexplained().cloned().unwrap_or_default();
     let heading = |page: &mut Page, valid: Message| proofs::heading(page, &path, valid, &unexplained);
     let ending = |page: &mut Page, trust: Trust| {
