@@ -229,8 +229,10 @@ impl States {
         below: &Path,
         look: impl FnOnce(&mut dyn Rows, Held) -> Result<T, Failure> + Send + 'static,
     ) -> Result<(TempDir, T), Failure> {
-        let (folder, genesis) =
-            (tempfile::tempdir_in(below).map_err(Failure::file("write", below))?, below.join("genesis.cbor"));
+        let folder = tempfile::tempdir_in(below).map_err(Failure::file("write", below))?;
+        // The genesis file names people, so it stays out of `below`, which travels to every machine.
+        let apart = tempfile::tempdir().map_err(Failure::file("write", &std::env::temp_dir()))?;
+        let genesis = apart.path().join("genesis.cbor");
         write_over(&genesis, &self.genesis.to_bytes())?;
         match (&state.archive, &state.head) {
             (Some((_, source)), Some(head)) => {

@@ -134,6 +134,7 @@ fn all_nodes_burn(place: fn(&Cluster) -> Place) {
         r#"secrets() { grep -rliE 'PRIVATE KEY|srshare' "$1" | wc -l; }
         [ "$(secrets "$STICK") $(secrets "$SAFE")" = "0 4" ]
         [ "$(ls "$STICK/restore/public" | xargs)" = "client-ca.pem context.toml policy.tlog-policy" ]
+        [ -z "$(find "$STICK/restore" -name genesis.cbor)" ]
         cd "$SAFE/.."
         strongroom cluster admission write "$STICK/m12.request" --node n12 --from "$SAFE/cluster" --passphrase-file passphrase"#,
     );
