@@ -244,7 +244,8 @@ async fn follow(globals: &Globals, client: &Client, name: &str) -> Result<(), Fa
         bar.set_length(archive.copied_bytes);
         bar.set_position(progress.verified_bytes);
         let concerns = typed::read_all(&archive.concerns, &archive.concerns_typed);
-        let new = concerns.iter().filter(|concern| !told.contains(*concern));
+        // That concern asks for the very read-back that is running.
+        let new = concerns.iter().filter(|it| !told.contains(*it) && it.id() != Some("archive-damage-met"));
         new.for_each(|concern| bar.suspend(|| output.warn(concern)));
         told = concerns;
         tokio::time::sleep(POLL_INTERVAL).await;
