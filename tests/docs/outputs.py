@@ -2,7 +2,7 @@
 
     outputs.py split|check|update FOLDER PAGE…
 
-`split` writes each `sh` block to FOLDER/NAME.sh, and prints the names in order. guide.sh runs them into FOLDER/NAME.txt.
+`split` writes each `sh` block to FOLDER/NAME.sh, and prints the names. guide.sh runs them into FOLDER/NAME.txt.
 `check` compares that with the `text` block that directly follows, if there is one. A line `…` stands for any number of
 lines, and what differs from run to run is masked on both sides. `update` rewrites the blocks that `check` would refuse.
 """
