@@ -29,6 +29,8 @@ fn request(storage: bool) -> NodeRequest {
 fn with_fourth_node(version: u32, request: &NodeRequest) -> World {
     let mut world = World::new();
     rules::set(&mut world.rows, version).expect("reads");
+    // A disposal waits for the indexes of the new rules, which a tick fills.
+    world.pass(0);
     let propose = ProposeNode { request: request.to_bytes().into(), candidate: Candidate::default(), keys_of: None };
     let admission = recorded(world.by(Role::Ops, Box::new(propose).into()).expect("proposes"));
     let approve = ApproveNode { admission, candidate: Candidate::default() };

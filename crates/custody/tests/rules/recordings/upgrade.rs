@@ -287,7 +287,7 @@ fn a_restriction_reaches_a_log_under_another_spelling_of_its_camera_at_once() {
 }
 
 #[test]
-fn a_secret_is_removed_before_any_index_is_filled_and_filling_restricts_the_copy_that_it_missed() {
+fn a_secret_is_removed_before_any_index_is_filled_and_the_copy_that_it_missed_is_restricted_and_reported() {
     let mut cluster = Cluster::new();
     VERSION.write(&mut cluster.rows, &(), &4);
     indexes::all().filter(|index| index.since.0 > 4).for_each(|index| refill::clear(&mut cluster.rows, index));
@@ -302,7 +302,8 @@ fn a_secret_is_removed_before_any_index_is_filled_and_filling_restricts_the_copy
     super::remove(&mut cluster, &[1, 2, 3]);
     let form = cluster.last_record().text(Fact::Form).expect("a form");
     assert!(form.lines().any(|line| line == "indexes=incomplete"), "{form}");
-    assert_eq!(kinds(&cluster, 4), []);
+    // The copy under the other camera is in no index yet, but its own bytes lead to the secret.
+    assert_eq!(kinds(&cluster, 4), [SuspectedSecret]);
 
     cluster.store_ledger();
     while cluster.by_node(FillIndex {}.into()) == Ok(Answer::Changed(1)) {}

@@ -136,7 +136,9 @@ fn all_nodes_burn(place: fn(&Cluster) -> Place) {
         [ "$(ls "$STICK/restore/public" | xargs)" = "client-ca.pem context.toml policy.tlog-policy" ]
         [ -z "$(find "$STICK/restore" -name genesis.cbor)" ]
         cd "$SAFE/.."
-        strongroom cluster admission write "$STICK/m12.request" --node n12 --from "$SAFE/cluster" --passphrase-file passphrase"#,
+        fingerprint=$(jq -r '.nodes[] | select(.node == "n12") | .fingerprint' "$STICK/plan.json")
+        strongroom cluster admission write "$STICK/m12.request" --node n12 --from "$SAFE/cluster" \
+            --passphrase-file passphrase --fingerprint "$fingerprint""#,
     );
     fs::copy(cluster.path("stick/restore/public/client-ca.pem"), cluster.file("pki/client-ca.pem")).expect("copies");
     fs::rename(cluster.context_at("new", &new.addresses), cluster.file("context.toml")).expect("renames");
