@@ -11,9 +11,10 @@ use axum::{Router, routing};
 use metrics::{counter, gauge, histogram};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use strongroom_custody::field::station::{Concern, StationRow};
+use strongroom_custody::indexes::{self, Progress};
 use strongroom_custody::item::quota::Standing;
 use strongroom_metastore::{MetastoreMetrics, RaftRole};
-use strongroom_proto::cluster::LineStatus;
+use strongroom_proto::cluster::{LineStatus, Upgrade};
 use strongroom_shardstore::{DiskStat, DiskState};
 use strongroom_topology::{FaultKind, ScrubRow};
 use strongroom_types::{NodeId, Reason, UnixMillis};
@@ -198,6 +199,24 @@ pub(crate) fn undocked_cameras(count: u32) {
 /// Names a storage node to alerts, as the metrics of Raft name the others.
 pub(crate) fn storage_node(node: strongroom_types::NodeId) {
     gauge!("strongroom_storage_node", "node" => node.to_string()).set(1);
+}
+
+pub(crate) fn upgrade(rules_version: u32, upgrade: &Upgrade) {
+    gauge!("strongroom_rules_version").set(rules_version);
+    gauge!("strongroom_rules_version_supported").set(strongroom_machine::rules::NEWEST);
+    gauge!("strongroom_rules_held").set(u8::from(upgrade.held));
+    for index in indexes::all() {
+        let filling = upgrade.fillings.iter().find(|it| it.index == index.name);
+        gauge!("strongroom_index_steps_left", "index" => index.name).set(filling.map_or(0.0, |it| {
+            f64::from(it.steps + 1 - it.step) - f64::from(it.done_millionths.unwrap_or(0)) / f64::from(Progress::WHOLE)
+        }));
+    }
+    let left_ms = upgrade.fillings.first().and_then(|first| first.left_ms);
+    gauge!("strongroom_index_step_left_seconds").set(left_ms.unwrap_or(0) as f64 / 1000.0);
+}
+
+pub(crate) fn snapshot_left(bytes: u64) {
+    gauge!("strongroom_snapshot_left_bytes").set(bytes as f64);
 }
 
 pub(crate) fn ready(is_ready: bool) {

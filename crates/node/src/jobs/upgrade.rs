@@ -1,12 +1,10 @@
 //! A node's part in an upgrade: it follows the operators' hold on the rules, and as the leader it fills new indexes.
-#![allow(clippy::cast_precision_loss, reason = "a gauge is a float, and what is shown stays far below 2^53")]
 
 use std::{sync::Arc, time::Duration};
 
-use metrics::gauge;
 use strongroom_custody::{
     Actor,
-    indexes::{self, FillIndex, Progress},
+    indexes::{self, FillIndex},
 };
 use strongroom_engine::Catalog;
 use strongroom_machine::{
@@ -19,7 +17,7 @@ use strongroom_types::{ErrorKind, Reason, Refusal, limits, msg, rows::RowError};
 use tokio::time::{Instant, sleep};
 
 use super::join;
-use crate::{handlers, node::Node};
+use crate::{handlers, metrics, node::Node};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The backoff after the rules refused a command: each refusal is a record.
@@ -103,18 +101,8 @@ fn set_gauges(node: &Node) -> Result<(), RowError> {
     let view = node.metastore.view();
     let rows = view.rows();
     let upgrade = handlers::upgrade::status(node, &*rows)?;
-    gauge!("strongroom_rules_version").set(rules::version(&*rows)?);
-    gauge!("strongroom_rules_version_supported").set(rules::NEWEST);
-    gauge!("strongroom_rules_held").set(u8::from(upgrade.held));
-    for index in indexes::all() {
-        let filling = upgrade.fillings.iter().find(|it| it.index == index.name);
-        gauge!("strongroom_index_steps_left", "index" => index.name).set(filling.map_or(0.0, |it| {
-            f64::from(it.steps + 1 - it.step) - f64::from(it.done_millionths.unwrap_or(0)) / f64::from(Progress::WHOLE)
-        }));
-    }
-    let left_ms = upgrade.fillings.first().and_then(|first| first.left_ms);
-    gauge!("strongroom_index_step_left_seconds").set(left_ms.unwrap_or(0) as f64 / 1000.0);
+    metrics::upgrade(rules::version(&*rows)?, &upgrade);
     let snapshot = node.metastore.arriving_snapshot().unwrap_or_default();
-    gauge!("strongroom_snapshot_left_bytes").set(snapshot.size_bytes.saturating_sub(snapshot.received_bytes) as f64);
+    metrics::snapshot_left(snapshot.size_bytes.saturating_sub(snapshot.received_bytes));
     Ok(())
 }
