@@ -18,9 +18,13 @@ use crate::{
 };
 
 /// What figures are meant to be at full size, by a part of their keys. The first that fits counts.
-const AIMS: [(&str, Aim); 14] = [
+const AIMS: [(&str, Aim); 18] = [
     ("holds_due_ratio", Aim::AtMost(2.0)),
     ("holds_apply_", Aim::AtMost(1000.0)),
+    ("upgrade_bytes_items_per_s", Aim::AtLeast(5000.0)),
+    ("upgrade_namesakes_items_per_s", Aim::AtLeast(5000.0)),
+    ("upgrade_bytes_seal_ratio", Aim::AtLeast(0.5)),
+    ("upgrade_namesakes_seal_ratio", Aim::AtLeast(0.5)),
     ("percent_of_plain", Aim::AtLeast(80.0)),
     ("percent_of_ceiling", Aim::AtLeast(70.0)),
     ("ingest_kept_percent", Aim::AtLeast(95.0)),
