@@ -43,7 +43,7 @@ class Load:
 
 LOADS = {
     "film": Load(1, 256 << 20, Job("upload a film", copies_max=8), Job("read a film", copies_max=6)),
-    "photos": Load(64, 256 << 10, Job("upload 64 photos", syncs_max=3), Job("read 64 photos")),
+    "photos": Load(64, 256 << 10, Job("upload 64 photos", syncs_max=3), Job("read 64 photos", syncs_max=1)),
 }
 Counts = dict[Path, tuple[int, ...]]
 
@@ -66,8 +66,9 @@ def read_counts() -> Counts:
 
 
 def read_symbols() -> list[tuple[int, str]]:
-    listed = subprocess.check_output(["nm", "--demangle", "--defined-only", "--no-sort", arguments.strongroom], text=True)
-    return sorted([(0, ""), *((int(line[:16], 16), line[19:]) for line in listed.splitlines() if line[17] in "tT")])
+    line = ["nm", "--demangle", "--defined-only", "--no-sort", arguments.strongroom]
+    listed = subprocess.check_output(line, text=True)
+    return sorted([(0, ""), *((int(row[:16], 16), row[19:]) for row in listed.splitlines() if row[17] in "tT")])
 
 
 def print_callers(before: Counts, after: Counts, total_bytes: int) -> None:
@@ -85,7 +86,11 @@ def print_callers(before: Counts, after: Counts, total_bytes: int) -> None:
 def measure(job: Job, load: Load, *words: object) -> Any:
     before, answer, after = read_counts(), run(*words), read_counts()
     total_bytes, shown = load.count * load.size_bytes, f"{job.name:18}"
-    columns = ("copies", total_bytes, job.copies_max), ("zeroed", total_bytes, math.inf), ("syncs", load.count, job.syncs_max)
+    columns = [
+        ("copies", total_bytes, job.copies_max),
+        ("zeroed", total_bytes, math.inf),
+        ("syncs", load.count, job.syncs_max),
+    ]
     for n, (name, divisor, limit) in enumerate(columns):
         client = sum(after[path][n] for path in after if path not in before) / divisor
         both = client + sum(after[path][n] - before[path][n] for path in before) / divisor
