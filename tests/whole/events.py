@@ -776,7 +776,7 @@ def a_line_is_limited_or_freed(world):
 @world_event
 def the_rules_are_held_or_committed(world):
     before = world.look("ops", "cluster rules")
-    world.must("ops", f"cluster rules {'commit' if before['held'] else 'hold'}")
+    world.must("ops", "cluster rules commit" if before["held"] else "cluster rules hold")
     after = world.look("ops", "cluster rules")
     require(after == {**before, "held": not before["held"]}, "without newer rules, only the hold changes", after)
 

@@ -28,6 +28,8 @@ def play(world, lives, feed):
     of_systems = feed and systems_lists(world)
     if feed:
         feed.read()
+    loaded = world.run(None, f"archive load {world.archive} --home c/nodes/n1")
+    require(not loaded, "an archive's state replaces no running node's")
     world.must(None, "dev kill n1 n2 n3 --dir c")
     heads, is_older = set(world.archive.glob("heads/*[0-9a-f]")), (world.folder / "safe").exists()
     with restored(world, "safe" if is_older else world.archive):
