@@ -16,8 +16,8 @@ const DISK_USABLE: f64 = 0.95;
 const REBUILD_BYTES_PER_S: f64 = 66.0 * 1024.0 * 1024.0;
 /// The metadata of a film of this size, while it is kept and after its disposal, by `strongroom-benches --only films`.
 const FILM_BYTES: f64 = 1e8;
-const KEPT_FILM_BYTES: f64 = 3300.0;
-const DISPOSED_FILM_BYTES: f64 = 1000.0;
+const KEPT_FILM_BYTES: f64 = 3500.0;
+const DISPOSED_FILM_BYTES: f64 = 1300.0;
 
 /// A cluster that is yet to be bought. No number is 0, and a volume [fits](Self::fits_a_volume).
 #[derive(Clone, Copy, Debug)]
