@@ -15,7 +15,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::time::timeout;
 
 use super::run::{Micros, not_run};
-use super::viewing::{self, Options, ProbedFile, Running};
+use super::viewing::{self, Conversion, Options, ProbedFile, Running};
 use super::{InstalledFfmpeg, Offset, Track, confine, tracks};
 use crate::player::LocalFile;
 
@@ -137,9 +137,8 @@ async fn pictures(
 
 /// A sample for each second. Two channels stay apart, since one can cancel the other.
 async fn sound(file: &Arc<LocalFile>, probed: &ProbedFile) -> Result<Vec<Sample>, Failure> {
-    let output = format!("{} -ac 2 -ar {SAMPLES_PER_SECOND} -f s16le pipe:1", probed.sound_from(probed.timestamp(0.0)));
-    let options = Options { input: probed.input(), output };
-    let mut decoder = Running::on_local(file, "ffmpeg", options).await?.in_background();
+    let Conversion { first, second } = probed.sound("", &format!("-ac 2 -ar {SAMPLES_PER_SECOND} -f s16le pipe:1"));
+    let mut decoder = Running::on_local(file, "ffmpeg", first).await?.feeding(second)?.in_background();
     let (mut output, mut second, mut samples) = (decoder.take_output(), vec![0; 4 * SAMPLES_PER_SECOND], Vec::new());
     for at_ms in (0..).step_by(1000).take(SAMPLES_MAX) {
         if output.read_exact(&mut second).await.is_err() {

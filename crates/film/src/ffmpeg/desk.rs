@@ -48,9 +48,8 @@ impl SessionItem<'_> {
         probed: &ProbedFile,
     ) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, Failure> {
         let size =
-            format!("aformat=channel_layouts=mono,aeval='sqrt(abs(val(0)))':mono,aresample={LOUDNESS_PER_SECOND}");
-        let output = format!("{},{size} -flush_packets 1 -f u8 pipe:1", probed.sound_from(probed.timestamp(0.0)));
-        self.start("ffmpeg", Options { input: probed.input(), output }).await?.pieces().await
+            format!(",aformat=channel_layouts=mono,aeval='sqrt(abs(val(0)))':mono,aresample={LOUDNESS_PER_SECOND}");
+        self.convert(probed.sound(&size, "-flush_packets 1 -f u8 pipe:1")).await?.pieces().await
     }
 
     /// Follows what a box holds at a position. Each line is a box as `LEFT,TOP,WIDTH,HEIGHT` in percent, and they end

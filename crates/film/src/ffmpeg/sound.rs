@@ -1,7 +1,9 @@
 //! When a track has sound, and the filters that keep it in step with the picture.
 //!
 //! Pauses become silence, because players go by samples. Where the format of the sound changes, ffmpeg sets its filters up
-//! anew, and one that fills up from position 0 would do that once more.
+//! anew, and one that fills up from position 0 would do that once more. A copy has listened to the whole track first, and
+//! tells the new filters where the sound before them has ended. A conversion cannot wait for that, so a second ffmpeg fills
+//! its pauses.
 
 use strongroom_client::Failure;
 
@@ -9,6 +11,8 @@ use super::HALF_A_MILLISECOND;
 use super::run::{Job, Micros};
 use super::tracks::{Track, Tracks};
 
+/// Turns each gap between two frames into silence.
+const FILL: &str = "aresample=async=1:min_hard_comp=0.03";
 /// A shorter gap is jitter.
 const GAP_MIN: Micros = Micros(30_000);
 /// Their expression must fit one argument of a program. A result that lacks further ones fails its check.
@@ -55,40 +59,34 @@ impl Heard {
     /// The span in which a filter must be switched on to reach all that a result plays between two positions.
     ///
     /// A filter is switched on for whole frames, by their start. Where the format changes, [`Self::in_step`] cannot cut
-    /// frames into short ones, and it moves the first frame after a pause to the pause's start.
+    /// frames into short ones.
     pub(super) fn reaching(&self, from: Micros, to: Micros) -> (Micros, Micros) {
         if !self.changes_format() {
             return (from, to);
         }
         let first = self.positions.iter().copied().filter(|start| *start <= from).max().unwrap_or(from);
-        let moves_into_span = |frame: &usize| {
-            let length = self.positions.get(frame + 1).map(|next| *next - self.positions[*frame]);
-            let moved_to = self.end_of(*frame);
-            moved_to <= to && length.is_none_or(|length| moved_to + length >= from)
-        };
-        let moved = [0].into_iter().chain(self.changes.iter().copied()).filter(moves_into_span);
-        let last = moved.map(|frame| self.positions[frame]).fold(to, Micros::max);
-        (first - HALF_A_MILLISECOND, last + HALF_A_MILLISECOND)
+        (first - HALF_A_MILLISECOND, to + HALF_A_MILLISECOND)
     }
 
     /// The filters, for timestamps that count from position 0. `mutes` are filters too, each before a comma.
     pub(super) fn in_step(&self, mutes: &str) -> String {
         if !self.changes_format() {
             // A filter is switched on for whole frames, and those of AVI and WAV can be longer than a mask's margin.
-            return format!("{},asetnsamples=256:0,{mutes}anull", in_step(None));
+            return format!("atrim=start=0,{},asetnsamples=256:0,{mutes}anull", filled());
         }
         let gaps = [0].iter().chain(&self.changes).map(|frame| (self.positions[*frame], self.end_of(*frame)));
         let gaps = gaps.filter(|(at, before)| *at - *before > GAP_MIN).take(GAPS_MAX);
         let gaps: String = gaps.map(|(at, before)| format!("-lt(abs(T-{at}),0.01)*{}", at - before)).collect();
-        format!("{mutes}{}", in_step(Some(&format!("T{gaps}"))))
+        // One silent sample marks the start of the pause, and the resampler fills what lies between it and the first frame.
+        // A filter that cuts or joins frames would lose those that it holds at the next change. `ainterleave` needs that
+        // time base, which a conversion of the samples in one branch would undo.
+        let mark = format!("atrim=end_sample=1,volume=0,asetpts='min(PTS,(T{gaps})/TB)'");
+        let marked = format!("aformat=fltp,asettb=AVTB,asplit[first][all];[first]{mark}[mark];[mark][all]ainterleave");
+        format!("{mutes}{marked},{FILL},atrim=start=0")
     }
 }
 
-/// `begins` is for sound whose format may change: the second at which silence begins, by the second `T` of a format's first frame.
-pub(super) fn in_step(begins: Option<&str>) -> String {
-    let fill = "aresample=async=1:min_hard_comp=0.03";
-    let Some(begins) = begins else { return format!("atrim=start=0,{fill}:first_pts=0") };
-    // The first frame moves there, and the resampler fills what lies between. A filter that cuts or joins frames would lose
-    // those that it holds at the change.
-    format!("asetpts='if(N,PTS,min(PTS,({begins})/TB))',{fill},atrim=start=0")
+/// The filter for sound of one format: silence before its first frame, and in its pauses.
+pub(super) fn filled() -> String {
+    format!("{FILL}:first_pts=0")
 }

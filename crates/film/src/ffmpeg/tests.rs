@@ -250,6 +250,15 @@ fn on_file(program: &str, file: &Path, options: &viewing::Options) -> Vec<u8> {
     ran.stdout
 }
 
+/// Converts a file from a position on, as the player has it done.
+async fn convert(probed: &viewing::ProbedFile, file: &Path, from_s: f64, to: &Path) {
+    let runs = probed.film(from_s, |options| std::future::ready(Ok(on_file("ffmpeg", file, &options)))).await;
+    std::fs::write(to, on_file("ffmpeg", file, &runs.first)).expect("writes");
+    if let Some(second) = runs.second {
+        std::fs::write(to, on_file("ffmpeg", to, &second)).expect("writes");
+    }
+}
+
 fn probe(file: &Path) -> viewing::ProbedFile {
     viewing::ProbedFile::of(
         &on_file("ffprobe", file, &viewing::ProbedFile::options()),
@@ -275,7 +284,7 @@ async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows()
         let on_screen = |of: &[(u32, u32)], at| of.iter().rfind(|picture| picture.1 <= at).unwrap_or(&of[0]).0;
         for at in [0, 11_050, 25_450] {
             let at_s = f64::from(at) / 1000.0;
-            std::fs::write(&converted, on_file("ffmpeg", &path, &probed.film(at_s, run).await)).expect("writes");
+            convert(&probed, &path, at_s, &converted).await;
             let shown = pictures(&converted).await;
             assert_eq!(shown[0].0, on_screen(&original, at), "{name} at {at}");
             let later = on_screen(&shown, 28_550 - at);
@@ -291,9 +300,7 @@ async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows()
         let path = folder.path().join(format);
         let stream = ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=25:d=3 {H264} -f {format} -"));
         std::fs::write(&path, stream.repeat(count)).expect("writes");
-        let probed = probe(&path);
-        let options = probed.film(0.0, |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)))).await;
-        std::fs::write(&converted, on_file("ffmpeg", &path, &options)).expect("writes");
+        convert(&probe(&path), &path, 0.0, &converted).await;
         let frames = ffmpeg(&format!("-i {} -vf scale=1:1,format=gray -f rawvideo -", converted.display())).len();
         assert!(frames.abs_diff(75 * count) <= 2, "{format}: {frames}");
     }
@@ -405,8 +412,7 @@ async fn red_stays_red_in_a_still_and_a_conversion_of_hlg_and_of_pq() {
         ffmpeg(&format!("-f lavfi -i color=red:s=96x64:d=1 -vf {wide} {tags} -c:v ffv1 {}", path.display()));
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
         let converted = folder.path().join("converted.mp4");
-        let options = probe(&path).film(0.0, |_| std::future::ready(Ok(Vec::new()))).await;
-        std::fs::write(&converted, on_file("ffmpeg", &path, &options)).expect("writes");
+        convert(&probe(&path), &path, 0.0, &converted).await;
         let mut results = vec![converted];
         for work in [DerivationKind::Still(Offset(0)), DerivationKind::Playable] {
             results.push(film.make(&Quiet, work, folder.path()).await.expect("is made").file);

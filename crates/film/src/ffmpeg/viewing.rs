@@ -26,10 +26,13 @@ use super::{HALF_A_MILLISECOND, InstalledFfmpeg, sound};
 use crate::player::{LocalFile, Server};
 
 pub(super) const PICTURES: &str = "jpeg_pipe,png_pipe,bmp_pipe,tiff_pipe,webp_pipe,gif";
-/// Fragments of half a second, encoded for speed.
-const FILM: &str = "-map_metadata -1 -map_chapters -1 -c:v libx264 -preset ultrafast -tune zerolatency -crf 23 \
-    -pix_fmt yuv420p -fps_mode vfr -c:a aac -ac 2 -ar 48000 -f mp4 -movflags empty_moov+default_base_moof \
-    -frag_duration 500000 pipe:1";
+/// Fragments of half a second. Their pictures are encoded for speed.
+const FILM: &str = "-map_metadata -1 -map_chapters -1 -c:a aac -ac 2 -ar 48000 -f mp4 \
+    -movflags empty_moov+default_base_moof -frag_duration 500000 pipe:1";
+const FILM_PICTURES: &str = "-c:v libx264 -preset ultrafast -tune zerolatency -crf 23 -pix_fmt yuv420p -fps_mode vfr";
+/// How the first run of a [`Conversion`] hands over to the second: sound of one format, with its timestamps.
+const TO_SECOND_RUN: &str = "-c:a pcm_s16le -ac 2 -ar 48000 -flush_packets 1 -f nut pipe:1";
+const FROM_FIRST_RUN: &str = "-analyzeduration 1 -fpsprobesize 0 -copyts -f nut";
 const FILM_SIZE: &str = "scale=-2:'2*trunc(min(720,ih)/2)':flags=fast_bilinear";
 /// How far before a position a key frame is sought, in turn. After that, the file is read from its beginning.
 const LEADS_S: [i64; 5] = [0, 2, 8, 32, 128];
@@ -62,9 +65,17 @@ pub(super) struct Options {
     pub(super) output: String,
 }
 
+/// The runs of ffmpeg that convert a file. The second reads the output of the first.
+pub(super) struct Conversion {
+    pub(super) first: Options,
+    pub(super) second: Option<Options>,
+}
+
 /// A running program, and the server that it reads from. Both end with this.
 pub(super) struct Running {
     child: Child,
+    /// The program whose output it reads.
+    feeder: Option<Child>,
     log: Arc<Log>,
     _server: JoinSet<Result<(), Failure>>,
 }
@@ -90,8 +101,7 @@ impl SessionItem<'_> {
         probed: &ProbedFile,
         from_s: f64,
     ) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, Failure> {
-        let options = probed.film(from_s, |options| self.ffmpeg(options)).await;
-        self.start("ffmpeg", options).await?.pieces().await
+        self.convert(probed.film(from_s, |options| self.ffmpeg(options)).await).await?.pieces().await
     }
 
     /// The picture at this position as JPEG, at most so wide.
@@ -136,6 +146,10 @@ impl SessionItem<'_> {
         Box::pin(async { self.start("ffmpeg", options).await?.output().await }).await
     }
 
+    pub(super) async fn convert(&self, Conversion { first, second }: Conversion) -> Result<Running, Failure> {
+        self.start("ffmpeg", first).await?.feeding(second)
+    }
+
     pub(super) async fn start(&self, program: &str, options: Options) -> Result<Running, Failure> {
         let (item, log) = (fixed("item_id", &self.granted.item_id)?, Arc::new(Log::default()));
         let server = Server::bind(self.client.clone(), self.session, item, self.granted, Arc::<Log>::clone(&log));
@@ -173,18 +187,29 @@ impl Running {
         command.arg("-format_whitelist").arg(format!("{FORMATS},{PICTURES}"));
         command.args(options.input.split_whitespace()).arg("-i").arg(server.address());
         let child = spawn(command.args(options.output.split_whitespace()), Some(server.port())).map_err(not_run)?;
-        Ok(Self { child, log, _server: JoinSet::from_iter([server.run()]) })
+        Ok(Self { child, feeder: None, log, _server: JoinSet::from_iter([server.run()]) })
+    }
+
+    /// Pipes its output into the second run of a [`Conversion`], if there is one.
+    pub(super) fn feeding(mut self, second: Option<Options>) -> Result<Self, Failure> {
+        let Some(Options { input, output }) = second else { return Ok(self) };
+        let (mut command, fed): (_, Stdio) =
+            (confine::command("ffmpeg"), self.take_output().try_into().map_err(not_run)?);
+        command.args(["-v", "error"]).args(input.split_whitespace()).args(["-i", "pipe:0"]);
+        let second = spawn(command.args(output.split_whitespace()).stdin(fed), None).map_err(not_run)?;
+        self.feeder = Some(std::mem::replace(&mut self.child, second));
+        Ok(self)
     }
 
     /// Lets all other work of the machine come first.
     pub(super) fn in_background(self) -> Self {
-        confine::lower_priority(&self.child);
+        self.feeder.iter().chain([&self.child]).for_each(confine::lower_priority);
         self
     }
 
     /// A program that reads from no server.
     pub(super) fn of(child: Child) -> Self {
-        Self { child, log: Arc::default(), _server: JoinSet::new() }
+        Self { child, feeder: None, log: Arc::default(), _server: JoinSet::new() }
     }
 
     pub(super) fn take_output(&mut self) -> ChildStdout {
@@ -226,7 +251,11 @@ impl Running {
 
     /// ffmpeg takes a read that fails for the end of the file.
     pub(super) async fn has_succeeded(&mut self) -> io::Result<bool> {
-        let status = self.child.wait().await?;
+        let mut status = self.child.wait().await?;
+        // The second run takes a first that breaks off for the end of the film.
+        if let Some(feeder) = self.feeder.as_mut().filter(|_| status.success()) {
+            status = feeder.wait().await?;
+        }
         if !status.success() {
             tracing::warn!(%status, "a conversion has failed");
         }
@@ -268,7 +297,7 @@ impl ProbedFile {
             return Ok(());
         }
         let colours = self.tracks.picture().map(tracks::Track::colours).unwrap_or_default();
-        InstalledFfmpeg::find().await?.check(&(self.input() + &colours + FILM))
+        InstalledFfmpeg::find().await?.check(&(self.input() + &colours + FILM_PICTURES))
     }
 
     /// The same with other tracks shown.
@@ -297,14 +326,14 @@ impl ProbedFile {
     }
 
     /// `ffmpeg` runs that program on the file.
-    pub(super) async fn film<F>(&self, from_s: f64, ffmpeg: impl Fn(Options) -> F) -> Options
+    pub(super) async fn film<F>(&self, from_s: f64, ffmpeg: impl Fn(Options) -> F) -> Conversion
     where
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
         let from = self.timestamp(from_s);
         let pictures = self.tracks.picture().map(|_| self.pictures_from(from, self.rate(), FILM_SIZE));
-        let output = format!("{} {} {FILM}", pictures.unwrap_or_default(), self.sound_from(from));
-        Options { input: self.seek(from, ffmpeg).await, output }
+        let pictures = pictures.map(|pictures| format!("{pictures} {FILM_PICTURES}")).unwrap_or_default();
+        self.with_sound(self.seek(from, ffmpeg).await, from, &pictures, ("", FILM))
     }
 
     pub(super) async fn picture<F>(&self, at_s: f64, width: u32, ffmpeg: impl Fn(Options) -> F) -> Options
@@ -338,13 +367,23 @@ impl ProbedFile {
         format!("-map 0:{index} -vf {timed},{size},{colours}null")
     }
 
-    /// The same for sound, which end with filters; empty where it has none.
-    pub(super) fn sound_from(&self, from: Micros) -> String {
-        let Some(track) = self.tracks.sound() else { return String::new() };
-        // A format that begins later than the track and the position is no start, but a change.
-        let start = Micros::parse(track.says("start_time")).map_or(Micros(0), |start| start.max(from) - from);
-        let begins = self.tracks.is_stream().then(|| format!("T*gt(T,{start}+0.25)"));
-        format!("-map 0:{} -af asettb=AVTB,a{},{}", track.index, timed_from(from), sound::in_step(begins.as_deref()))
+    /// Its sound alone, from position 0 on. `filters` each begin with a comma.
+    pub(super) fn sound(&self, filters: &str, output: &str) -> Conversion {
+        self.with_sound(self.input(), self.timestamp(0.0), "", (filters, output))
+    }
+
+    /// Adds its sound from a timestamp on, if it has any, to the options of its pictures.
+    fn with_sound(&self, input: String, from: Micros, pictures: &str, (filters, output): (&str, &str)) -> Conversion {
+        let Some(track) = self.tracks.sound() else {
+            return Conversion { first: Options { input, output: format!("{pictures} {output}") }, second: None };
+        };
+        let timed = format!("{pictures} -map 0:{} -af asettb=AVTB,a{},atrim=start=0", track.index, timed_from(from));
+        let filled = format!("{}{filters} {output}", sound::filled());
+        if !self.tracks.is_stream() {
+            return Conversion { first: Options { input, output: format!("{timed},{filled}") }, second: None };
+        }
+        let second = Options { input: FROM_FIRST_RUN.to_owned(), output: format!("-map 0 -c:v copy -af {filled}") };
+        Conversion { first: Options { input, output: format!("{timed} {TO_SECOND_RUN}") }, second: Some(second) }
     }
 
     pub(super) fn input(&self) -> String {

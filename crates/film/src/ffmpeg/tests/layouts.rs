@@ -68,8 +68,7 @@ async fn try_layout(layout: &Value, folder: &Path) -> Result<Vec<String>, Failur
     let seconds = u8::try_from(count("length_ms") / 1000).expect("small");
 
     let converted = made.path().join("converted.mp4");
-    let options = probed.film(1.0, |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)))).await;
-    std::fs::write(&converted, on_file("ffmpeg", &path, &options)).expect("writes");
+    convert(&probed, &path, 1.0, &converted).await;
     let last = seconds + u8::from(count("length_ms") % 1000 >= 600);
     wrong.extend(faults(layout, "the conversion", &converted, 1..last, false));
 
