@@ -3892,6 +3892,7 @@ the-picture-track = picture track
 the-sound-track = sound track
 track-unknown = the file has no { $kind } { $number }; it has { $count } of that kind
 track-unplayable = { $kind } { $number } ({ $codec }) cannot be decoded here, and is left out; the original still holds it
+track-begins-at = { $kind } { $number } begins only at { $position }
 tracks-begin-late = tracks that begin late in the file are left out ({ $count } in all); the original still holds them
 track-not-chosen = { $kind } { $number } is left out, because a masked copy holds only the chosen one
 tracks-none-playable = the file has no picture or sound that plays. { $tracks }

@@ -3868,6 +3868,7 @@ the-picture-track = 画面
 the-sound-track = 声音
 track-unknown = 该文件没有第 { $number } 路{ $kind }，只有 { $count } 路
 track-unplayable = 第 { $number } 路{ $kind }（{ $codec }）在本机无法解码，未予包含；原件中仍有这一路
+track-begins-at = 第 { $number } 路{ $kind }从 { $position } 才开始
 tracks-begin-late = 未包含在文件中途才开始的 { $count } 路内容；原件中仍有这些内容
 track-not-chosen = 未包含第 { $number } 路{ $kind }：遮挡处理件只含所选的一路
 tracks-none-playable = 该文件没有可以播放的画面或声音。{ $tracks }

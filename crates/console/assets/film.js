@@ -30,6 +30,14 @@ export class Film {
       if (!this.isConverted && this.wanted) video.currentTime = this.wanted;
       if (!this.timer) this.wanted = null;
     });
+    video.addEventListener("ended", (event) => {
+      // A conversion ends shortly before a late track begins, and the next one has that track.
+      const joint = Number(video.dataset.joint);
+      if (!this.isConverted || !(this.time < joint + 1)) return;
+      event.stopImmediatePropagation();
+      this.load(joint);
+      this.toggle();
+    });
     video.addEventListener("error", () => {
       const code = video.error?.code;
       if (!this.isConverted && video.dataset.address && code === MediaError.MEDIA_ERR_DECODE) return this.convert();

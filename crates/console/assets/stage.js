@@ -215,7 +215,7 @@ export class Stage {
       control("wall").textContent = beijing(this.wallMs).slice(11);
       for (const needle of all(".needle")) needle.setAttribute("x", `${100 * part}%`);
     }
-    for (const link of /** @type {HTMLAnchorElement[]} */ (all(".tracks a, #broken a"))) {
+    for (const link of /** @type {HTMLAnchorElement[]} */ (all(".tracks a, #broken a, #search-tracks"))) {
       const query = new URLSearchParams(link.search);
       query.set("at", film.time.toFixed(2));
       link.search = String(query);

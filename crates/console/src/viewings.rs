@@ -48,6 +48,8 @@ pub(crate) struct Viewing {
     pub(crate) sent: Mutex<BTreeSet<usize>>,
     /// How a view's item is shown, once that is known.
     pub(crate) shown: tokio::sync::OnceCell<Shown>,
+    /// The same, once the viewer has had the whole file searched for tracks.
+    pub(crate) searched: tokio::sync::OnceCell<Shown>,
     pub(crate) desk: Mutex<Desk>,
     /// A view's sitting.
     pub(crate) sitting: Option<Arc<sitting::Sitting>>,

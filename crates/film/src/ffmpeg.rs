@@ -11,6 +11,7 @@ mod confine;
 mod derived;
 pub mod desk;
 mod installed;
+mod late;
 mod mask;
 mod offset;
 pub mod preview;
@@ -35,6 +36,7 @@ use tokio::sync::OnceCell;
 
 pub use confine::{Confinement, confinement};
 pub use installed::InstalledFfmpeg;
+pub use late::SearchDepth;
 pub use mask::{KEYS_MAX, Mask, MovingBox, PARTS_MAX, Stretch};
 pub use offset::Offset;
 pub use recogniser::Speech;
@@ -235,15 +237,17 @@ impl<'a> Film<'a> {
         let heard = if method == Method::Still { &[][..] } else { self.heard.get_or_try_init(listen).await? };
         let others = (tracks.others > 0).then(|| msg!("derive-tracks-left-out", count = tracks.others));
         let timestamps = if self.streams.has_timeline { " -copyts" } else { "" };
+        let pictures: Vec<_> = tracks.pictures.iter().filter(|track| track.is_playable).collect();
+        let probing = late::reaching(pictures.iter().copied().chain(sounds()));
         Ok(Plan {
             method,
             ending: "mp4",
-            input: tracks.input(heard.iter().any(Heard::changes_format)) + timestamps,
+            input: tracks.input(heard.iter().any(Heard::changes_format)) + &probing + timestamps,
             output: String::new(),
             scripts: Vec::new(),
             first: tracks.zero,
             end: None,
-            pictures: tracks.pictures.iter().filter(|track| track.is_playable).collect(),
+            pictures,
             sounds: sounds().zip(heard).collect(),
             notes: tracks.unplayable().into_iter().chain(others).collect(),
         })
@@ -344,8 +348,10 @@ impl<'a> Film<'a> {
 
 impl Plan<'_> {
     fn maps(&self) -> String {
-        let tracks = self.pictures.iter().chain(self.sounds.iter().map(|(track, _)| track));
-        tracks.map(|track| format!("-map 0:{}", track.index)).collect::<Vec<_>>().join(" ")
+        let tracks = || self.pictures.iter().chain(self.sounds.iter().map(|(track, _)| track));
+        // ffmpeg writes nothing until every track has begun, and would give up after 50 MB of the others.
+        let queue = if tracks().any(|track| track.late.is_some()) { " -max_muxing_queue_size 10000000" } else { "" };
+        tracks().map(|track| format!("-map 0:{}", track.index)).collect::<Vec<_>>().join(" ") + queue
     }
 }
 

@@ -25,5 +25,6 @@ pub use chapter::{EarlierChapters, earlier_chapters};
 pub use content::{Content, Track, probe, probe_ends};
 pub use describe::{Entry, FileDescription, TypedValues, describe};
 pub use kind::{Kind, is_bin, kind};
+pub use mpeg::late::{LateTrack, LateTrackSearch};
 pub use reader::ReadAt;
 pub use stamp::EmbeddedTime;

@@ -1,5 +1,7 @@
 //! MPEG transport and program streams.
 
+pub(crate) mod late;
+
 use h264_reader::nal::sps::SeqParameterSet;
 use h264_reader::rbsp::{self, BitReader};
 use strongroom_types::MediaType::{self, Audio, Video};
@@ -63,9 +65,7 @@ struct Packet<'a> {
 }
 
 pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    // Camcorders put four bytes before each packet.
-    let stride =
-        [PACKET_BYTES, PACKET_BYTES + 4].into_iter().find(|stride| is_aligned(head, stride - PACKET_BYTES, *stride));
+    let stride = stride(head);
     // One make puts a header of its own before the stream.
     let is_program = [0, 40].iter().any(|at| head.get(*at..).is_some_and(|rest| rest.starts_with(b"\0\0\x01\xba")));
     content.container = if stride.is_some() { "mpegts" } else { is_program.then_some("mpeg")? };
@@ -73,12 +73,8 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
 
     let mut types = Types::new();
     timeline::measure(reader, WRAP, &mut |offset, bytes| {
-        let (mut packets, listed) = stride.map_or_else(|| of_program(bytes), |stride| of_transport(bytes, stride));
-        for (stream, stream_type) in listed {
-            if types.len() < STREAMS_MAX && types.iter().all(|(other, _)| *other != stream) {
-                types.push((stream, stream_type));
-            }
-        }
+        let (mut packets, listed) = packets_of(bytes, stride);
+        note_types(&mut types, listed);
         if offset == 0 {
             content.start = stride.map_or_else(|| hikvision_time(bytes), |stride| avchd_time(bytes, stride, &packets));
         }
@@ -99,6 +95,24 @@ impl Packet<'_> {
     fn moment(&self) -> Option<Moment> {
         let (stream, is_video, ticks) = (self.stream, self.is_video(), self.ticks?);
         Some(Moment { stream, is_video, ticks, decode_ticks: self.decode_ticks.unwrap_or(ticks) })
+    }
+}
+
+/// The size of the packets of a transport stream; None for another file. Camcorders put four bytes before each packet.
+fn stride(head: &[u8]) -> Option<usize> {
+    [PACKET_BYTES, PACKET_BYTES + 4].into_iter().find(|stride| is_aligned(head, stride - PACKET_BYTES, *stride))
+}
+
+fn packets_of(bytes: &[u8], stride: Option<usize>) -> (Vec<Packet<'_>>, Types) {
+    stride.map_or_else(|| of_program(bytes), |stride| of_transport(bytes, stride))
+}
+
+/// The first map that names a stream counts.
+fn note_types(types: &mut Types, listed: Types) {
+    for (stream, stream_type) in listed {
+        if types.len() < STREAMS_MAX && types.iter().all(|(other, _)| *other != stream) {
+            types.push((stream, stream_type));
+        }
     }
 }
 

@@ -69,6 +69,7 @@ async fn begin(v: &PageRequest) -> Answer {
         items: begun.items,
         sent: Default::default(),
         shown: Default::default(),
+        searched: Default::default(),
         desk: Default::default(),
         sitting: None,
     };

@@ -7,7 +7,7 @@ mod transcript;
 use maud::html;
 use strongroom_client::Failure;
 use strongroom_film::ffmpeg::viewing::{ProbedFile, SessionItem};
-use strongroom_film::ffmpeg::{DerivationKind, DerivedFile, Film, Mask};
+use strongroom_film::ffmpeg::{DerivationKind, DerivedFile, Film, Mask, SearchDepth};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::message::MessageError;
@@ -139,7 +139,8 @@ async fn probed(v: &PageRequest, copy: &Viewing) -> Result<ProbedFile, Stop> {
     let known = copy.desk().probed.get(&index).cloned();
     let probed = match known {
         Some(probed) => probed,
-        None => Box::pin(source.probe()).await.map_err(|failure| v.failed(&failure))?,
+        // What is made holds every track that plays, so its maker must be shown them all.
+        None => Box::pin(source.probe(SearchDepth::WholeFile)).await.map_err(|failure| v.failed(&failure))?,
     };
     player::chosen(v, copy.desk().probed.entry(index).or_insert(probed))
 }

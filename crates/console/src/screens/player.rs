@@ -152,7 +152,7 @@ async fn player(v: &PageRequest) -> Answer {
         is_film: probed.is_some(),
         is_converted: !matches!(shown, Ok(Shown::Media(ProbedFile { playable_as: Some(_), .. }) | Shown::Transcript(_))),
         from_ms: (item.device_id != DeviceId::DESK).then_some(lead.from_ms),
-        above: html! { @if let Some(probed) = probed { (tracks::notes(v, &probed.tracks)) (tracks::links(v, &probed.tracks)) } },
+        above: html! { @if let Some(probed) = probed { (tracks::notes(v, &probed.tracks)) (tracks::search(v, &probed.tracks)) (tracks::links(v, &probed.tracks)) } },
         below: html! {
             (cameras::timeline(v, sitting, &ways, (lead, &item), &tiles))
             (transcript)

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use super::run::{Micros, not_run};
 use super::viewing::{self, Conversion, Options, ProbedFile, Running};
-use super::{InstalledFfmpeg, Offset, Track, confine, tracks};
+use super::{InstalledFfmpeg, Offset, Track, Tracks, confine, tracks};
 use crate::player::LocalFile;
 
 /// A shorter stretch is none, as a shorter pause is no gap.
@@ -58,7 +58,8 @@ pub fn can_have(facts: &MediaFacts, media_type: Option<MediaType>, length_ms: i6
 pub async fn detect(file: LocalFile, facts: &mut MediaFacts) -> Result<(), Failure> {
     let file = Arc::new(file);
     let json = Running::on_local(&file, "ffprobe", ProbedFile::options()).await?.output().await?;
-    let probed = ProbedFile::of(&json, &Arc::clone(&file).read(0, tracks::HEAD_BYTES).await.map_err(not_run)?);
+    let head = Arc::clone(&file).read(0, tracks::HEAD_BYTES).await.map_err(not_run)?;
+    let probed = ProbedFile::of(Tracks::of(&json, &head, &[]));
     let (tracks, length_ms) = (&probed.tracks, probed.tracks.length.map(|length| Offset::of(length).0));
     let limit = TIMEOUT_MIN + Duration::from_millis(length_ms.unwrap_or(0).into()) / 10;
     let mut failure = None;

@@ -12,6 +12,7 @@ use strongroom_types::{Message, msg};
 use tokio::time::timeout;
 
 use super::assistant::{self, Assistant};
+use super::late;
 use super::run::{Micros, not_run};
 use super::streams::{PACKETS, Packet};
 use super::viewing::{Options, ProbedFile, Running, SessionItem};
@@ -33,8 +34,8 @@ impl SessionItem<'_> {
         let from = Some(at - FRAMES_AROUND).filter(|from| *from > tracks.zero).map(|from| from.to_string());
         let interval = format!("{}%{}", from.unwrap_or_default(), at + FRAMES_AROUND);
         let output = format!("-select_streams {} -read_intervals {interval} {PACKETS}", picture.index);
-        let listed =
-            self.start("ffprobe", Options { input: tracks.timing().to_owned(), output }).await?.output().await?;
+        let input = format!("{}{}", tracks.timing(), late::reaching([picture]));
+        let listed = self.start("ffprobe", Options { input, output }).await?.output().await?;
         let listed = String::from_utf8_lossy(&listed);
         let shown = listed.lines().filter_map(Packet::parse).filter(|packet| packet.is_shown);
         let mut seconds: Vec<_> = shown.map(|packet| (packet.at.shown - tracks.zero).seconds()).collect();

@@ -7,9 +7,9 @@
 
 use strongroom_client::Failure;
 
-use super::HALF_A_MILLISECOND;
 use super::run::{Job, Micros};
 use super::tracks::{Track, Tracks};
+use super::{HALF_A_MILLISECOND, late};
 
 /// Turns each gap between two frames into silence.
 const FILL: &str = "aresample=async=1:min_hard_comp=0.03";
@@ -30,7 +30,7 @@ pub(super) struct Heard {
 impl Heard {
     /// `filter` is empty, or ends with a comma.
     pub(super) async fn of(job: Job<'_>, tracks: &Tracks, track: &Track, filter: &str) -> Result<Self, Failure> {
-        let input = format!("{} -copyts", tracks.input(true));
+        let input = format!("{}{} -copyts", tracks.input(true), late::reaching([track]));
         let listed = "asettb=AVTB,ametadata=add:k:1,ametadata=print:file=-";
         let (output, mut heard) = (format!("-map 0:{} -af {filter}{listed} -f null -", track.index), Self::default());
         let note = |line: &str| {

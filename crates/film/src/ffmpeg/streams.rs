@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::Read as _;
+use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 
 use strongroom_client::Failure;
 
+use super::late::{self, SearchDepth};
 use super::run::{Job, Micros};
 use super::tracks::{self, Track, TrackChoice, Tracks};
+use crate::player::LocalFile;
 
 /// ffprobe's options for [`Packet::parse`].
 pub(super) const PACKETS: &str = "-of csv=p=0 -show_entries packet=stream_index,pts_time,dts_time,flags";
@@ -50,18 +53,14 @@ pub(super) struct Packet {
 
 impl Streams {
     pub(super) async fn of(file: &Path, choice: TrackChoice) -> Result<Self, Failure> {
-        let job = |input, output| Job { program: "ffprobe", input, output, ..Job::on(file) };
-        let (mut json, mut head) = (String::new(), Vec::new());
-        job("", tracks::ENTRIES).run(|line| json.push_str(line)).await?;
-        let read = File::open(file).and_then(|file| file.take(tracks::HEAD_BYTES).read_to_end(&mut head));
-        read.map_err(Failure::file("read", file))?;
-        let mut tracks = Tracks::of(json.as_bytes(), &head);
+        let mut tracks = Box::pin(tracks_of(file, SearchDepth::WholeFile)).await?;
         tracks.choose(choice)?;
 
         let leading = tracks.picture().or_else(|| tracks.sound()).map_or(0, |track| track.index);
         let selected = if tracks.picture().is_some() { "V".to_owned() } else { leading.to_string() };
-        let (input, output, mut last) =
-            (tracks.timing(), format!("-select_streams {selected} {PACKETS}:format=nb_streams"), None);
+        // With the options of the tracks' listing, so that both count the same tracks.
+        let input = format!("{}{}", tracks.timing(), late::reaching(tracks.pictures.iter().chain(&tracks.sounds)));
+        let (output, mut last) = (format!("-select_streams {selected} {PACKETS}:format=nb_streams"), None);
         let has_timeline = !tracks.is_bare();
         let mut streams = Self { tracks, leading, keys: Vec::new(), positions: BTreeMap::new(), has_timeline };
         let note = |line: &str| {
@@ -78,7 +77,7 @@ impl Streams {
                 }
             }
         };
-        job(input, &output).run(note).await?;
+        Job { program: "ffprobe", input: &input, output: &output, ..Job::on(file) }.run(note).await?;
         // ffprobe cuts sound that it misreads into other packets.
         if !streams.has_pictures() && streams.tracks.sound().is_some_and(|sound| sound.is_misread) {
             streams.keys.clear();
@@ -128,6 +127,22 @@ impl Streams {
         let sounds = self.tracks.sounds.iter().filter(|track| track.is_playable).map(|track| track.codec.clone());
         pictures.chain(sounds).collect::<Vec<_>>().join(", ")
     }
+}
+
+pub(super) async fn tracks_of(path: &Path, depth: SearchDepth) -> Result<Tracks, Failure> {
+    let opened =
+        File::open(path).and_then(|file| Ok(LocalFile { size_bytes: file.metadata()?.len(), file, key: None }));
+    let file = &Arc::new(opened.map_err(Failure::file("read", path))?);
+    let read = |range: Range<u64>| async move {
+        Arc::clone(file).read(range.start, range.end - range.start).await.map_err(Failure::file("read", path))
+    };
+    let ffprobe = |input: String| async move {
+        let (job, mut json) =
+            (Job { program: "ffprobe", input: &input, output: tracks::ENTRIES, ..Job::on(path) }, Vec::new());
+        job.run(|line| json.extend(line.bytes())).await?;
+        Ok(json)
+    };
+    late::probe((file.size_bytes, depth), read, ffprobe).await
 }
 
 impl Packet {

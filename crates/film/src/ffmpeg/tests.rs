@@ -259,11 +259,8 @@ async fn convert(probed: &viewing::ProbedFile, file: &Path, from_s: f64, to: &Pa
     }
 }
 
-fn probe(file: &Path) -> viewing::ProbedFile {
-    viewing::ProbedFile::of(
-        &on_file("ffprobe", file, &viewing::ProbedFile::options()),
-        &std::fs::read(file).expect("reads"),
-    )
+async fn probe(file: &Path) -> viewing::ProbedFile {
+    viewing::ProbedFile::of(streams::tracks_of(file, SearchDepth::WholeFile).await.expect("is probed"))
 }
 
 #[tokio::test]
@@ -279,7 +276,7 @@ async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows()
         let path = folder.path().join(name);
         film(&path, pauses, &options);
         let original = pictures(&path).await;
-        let probed = probe(&path);
+        let probed = probe(&path).await;
         let run = |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)));
         let on_screen = |of: &[(u32, u32)], at| of.iter().rfind(|picture| picture.1 <= at).unwrap_or(&of[0]).0;
         for at in [0, 11_050, 25_450] {
@@ -300,7 +297,7 @@ async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows()
         let path = folder.path().join(format);
         let stream = ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=25:d=3 {H264} -f {format} -"));
         std::fs::write(&path, stream.repeat(count)).expect("writes");
-        convert(&probe(&path), &path, 0.0, &converted).await;
+        convert(&probe(&path).await, &path, 0.0, &converted).await;
         let frames = ffmpeg(&format!("-i {} -vf scale=1:1,format=gray -f rawvideo -", converted.display())).len();
         assert!(frames.abs_diff(75 * count) <= 2, "{format}: {frames}");
     }
@@ -412,7 +409,7 @@ async fn red_stays_red_in_a_still_and_a_conversion_of_hlg_and_of_pq() {
         ffmpeg(&format!("-f lavfi -i color=red:s=96x64:d=1 -vf {wide} {tags} -c:v ffv1 {}", path.display()));
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
         let converted = folder.path().join("converted.mp4");
-        convert(&probe(&path), &path, 0.0, &converted).await;
+        convert(&probe(&path).await, &path, 0.0, &converted).await;
         let mut results = vec![converted];
         for work in [DerivationKind::Still(Offset(0)), DerivationKind::Playable] {
             results.push(film.make(&Quiet, work, folder.path()).await.expect("is made").file);
@@ -436,7 +433,8 @@ async fn a_box_covers_what_the_header_leaves_out_and_a_frame_that_asks_to_be_tur
     bytes[duration..][..8].copy_from_slice(&2000_f64.to_be_bytes());
     std::fs::write(&path, bytes).expect("writes");
 
-    let (film, mut probed) = (Film::open(&path, &item, TrackChoice::default()).await.expect("opens"), probe(&path));
+    let (film, mut probed) =
+        (Film::open(&path, &item, TrackChoice::default()).await.expect("opens"), probe(&path).await);
     let last_s = film.last_second().await.expect("is measured");
     assert!(probed.lengthen(last_s) && !probed.lengthen(last_s) && probed.length_s > Some(5.9));
     film.check(DerivationKind::Still(Offset(5000))).expect("it is there");
@@ -451,7 +449,7 @@ async fn a_slow_silent_film_with_reordered_pictures_is_clipped_and_masked() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
     let path = folder.path().join("slow.mp4");
     ffmpeg(&format!("-f lavfi -i color=s=96x64:r=1:d=12 {H264} -x264-params bframes=3:b-adapt=0 {}", path.display()));
-    assert!(!probe(&path).keeps_positions(), "the desk does not leave it to the browser");
+    assert!(!probe(&path).await.keeps_positions(), "the desk does not leave it to the browser");
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
     film.make(&Quiet, DerivationKind::Clip(Offset(1000), Offset(4000)), folder.path()).await.expect("a clip");
     let boxes = vec!["0@0,0,50,50 12@0,0,50,50".parse().expect("a box")];

@@ -5,9 +5,10 @@
 
 use serde_json::Value;
 use strongroom_client::Failure;
+use strongroom_media::LateTrack;
 use strongroom_types::{MediaType, Message, msg};
 
-use super::{EVEN_SIDES, run::Micros};
+use super::{EVEN_SIDES, Offset, run::Micros};
 
 /// ffprobe's options for [`Tracks::of`].
 pub(super) const ENTRIES: &str = "-of json -read_intervals %+#8 -show_entries format=format_name,start_time,duration:\
@@ -26,10 +27,12 @@ pub struct Tracks {
     pub sounds: Vec<Track>,
     /// How many are neither, such as subtitles or positions.
     pub others: usize,
-    /// How many ffprobe has listed, from the file's beginning.
+    /// Whether it is an MPEG stream that was not read to its end, so that a further track may begin there.
+    pub may_have_more: bool,
+    /// How many ffprobe has listed.
     listed: usize,
-    /// How many more it met when it read the whole file. ffmpeg would take these only by holding all before them in memory.
-    late: usize,
+    /// How many more it met when it read the whole file, which our parser did not take for picture or sound.
+    unlisted: usize,
     pub(super) format: String,
     /// The timestamp that a player shows as 0.
     pub(super) zero: Micros,
@@ -48,6 +51,7 @@ pub struct Track {
     pub(super) index: u64,
     /// Whether ffmpeg takes it for something else.
     pub(super) is_misread: bool,
+    pub(super) late: Option<LateTrack>,
     /// ffprobe's entry for the stream.
     said: Value,
 }
@@ -60,8 +64,8 @@ pub struct TrackChoice {
 }
 
 impl Tracks {
-    /// From ffprobe's answer to [`ENTRIES`], and the file's first [`HEAD_BYTES`].
-    pub(super) fn of(json: &[u8], head: &[u8]) -> Self {
+    /// From ffprobe's answer to [`ENTRIES`], the file's first [`HEAD_BYTES`], and the tracks that begin later.
+    pub(super) fn of(json: &[u8], head: &[u8], late: &[LateTrack]) -> Self {
         let json: Value = serde_json::from_slice(json).unwrap_or_default();
         let format = text(&json["format"]["format_name"]).split(',').next().unwrap_or_default().to_owned();
         // The dates of its frames have whole seconds, and a mask must reach the last frame.
@@ -73,7 +77,10 @@ impl Tracks {
             format,
             ..Self::default()
         };
-        let mut ours = if tracks.format.starts_with("mpeg") { parsed(head) } else { Vec::new() };
+        let mut ours = if tracks.is_mpeg() { parsed(head) } else { Vec::new() };
+        ours.retain(|own| late.iter().all(|late| late.track.id != own.id));
+        ours.extend(late.iter().map(|late| late.track.clone()));
+        let late_of = |id| late.iter().find(|late| late.track.id == id).cloned();
         for said in json["streams"].as_array().into_iter().flatten() {
             // ffmpeg has the start code before the id of a program stream.
             let id = u64::from_str_radix(text(&said["id"]).trim_start_matches("0x"), 16).ok();
@@ -85,10 +92,10 @@ impl Tracks {
                 "audio" => Some(MediaType::Audio),
                 _ => own.as_ref().map(|own| own.media_type),
             };
-            tracks.add(kind, Track::of(said, own.map(|own| own.codec)));
+            tracks.add(kind, Track { late: late_of(id), ..Track::of(said, own.map(|own| own.codec)) });
         }
         for own in ours {
-            tracks.add(Some(own.media_type), Track { codec: own.codec, ..Track::default() });
+            tracks.add(Some(own.media_type), Track { codec: own.codec, late: late_of(own.id), ..Track::default() });
         }
         tracks.turns_frames = json["frames"].as_array().into_iter().flatten().any(|frame| rotation(frame) != 0)
             && tracks.pictures.iter().all(|track| rotation(&track.said) == 0);
@@ -135,18 +142,27 @@ impl Tracks {
         self.sounds.get(self.chosen().sound? - 1)
     }
 
-    /// A sentence for each track that does not play, and one for those that begin late.
+    /// A sentence for each track that does not play, and one for those that were met only late.
     #[must_use]
     pub fn unplayable(&self) -> Vec<Message> {
         let mut sentences =
             self.name_each(|track, kind, number| (!track.is_playable).then(|| track.refusal(kind, number)));
-        sentences.extend((self.late > 0).then(|| msg!("tracks-begin-late", count = self.late)));
+        sentences.extend((self.unlisted > 0).then(|| msg!("tracks-begin-late", count = self.unlisted)));
         sentences
+    }
+
+    /// A sentence for each track that plays, and begins late.
+    #[must_use]
+    pub fn late(&self) -> Vec<Message> {
+        self.name_each(|track, kind, number| {
+            let position = Offset::of(track.begins().filter(|_| track.is_playable)?);
+            Some(msg!("track-begins-at", kind = kind.clone(), number, position))
+        })
     }
 
     /// Takes the number of tracks that the whole file has.
     pub(super) const fn count_all(&mut self, count: usize) {
-        self.late = count.saturating_sub(self.listed);
+        self.unlisted = count.saturating_sub(self.listed);
     }
 
     /// A sentence for each that plays and is not chosen.
@@ -179,6 +195,10 @@ impl Tracks {
     /// Whether it is pictures without timestamps, whose rate ffmpeg guesses.
     pub(super) fn is_bare(&self) -> bool {
         ["h264", "hevc"].contains(&self.format.as_str())
+    }
+
+    pub(super) fn is_mpeg(&self) -> bool {
+        ["mpeg", "mpegts"].contains(&self.format.as_str())
     }
 
     /// Whether no header fixes its tracks and the format of its sound.
@@ -228,8 +248,14 @@ impl Track {
                     .to_owned()
             }),
             index: said["index"].as_u64().unwrap_or_default(),
+            late: None,
             said: said.clone(),
         }
+    }
+
+    /// The position at which it begins, if that is late.
+    pub(super) fn begins(&self) -> Option<Micros> {
+        Some(Micros(i64::try_from(self.late.as_ref()?.begins_ms?).ok()?.saturating_mul(1000)))
     }
 
     /// Pictures, and the seconds that they take on average.

@@ -2,6 +2,7 @@
 //! write to a pipe: nothing reaches a disk. Positions are those of clips, stills and masks.
 
 use std::io;
+use std::ops::Range;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,8 +21,9 @@ use tokio::process::{Child, ChildStdout, Command};
 use tokio::task::JoinSet;
 
 use super::confine::{self, Reach};
+use super::late::{self, SearchDepth};
 use super::run::{FORMATS, Micros, not_run};
-use super::tracks::{self, TrackChoice, Tracks};
+use super::tracks::{self, Track, TrackChoice, Tracks};
 use super::{HALF_A_MILLISECOND, InstalledFfmpeg, sound};
 use crate::player::{LocalFile, Server};
 
@@ -36,6 +38,8 @@ const FROM_FIRST_RUN: &str = "-analyzeduration 1 -fpsprobesize 0 -copyts -f nut"
 const FILM_SIZE: &str = "scale=-2:'2*trunc(min(720,ih)/2)':flags=fast_bilinear";
 /// How far before a position a key frame is sought, in turn. After that, the file is read from its beginning.
 const LEADS_S: [i64; 5] = [0, 2, 8, 32, 128];
+/// A late track joins a conversion so long before it begins.
+const JOINS_EARLIER: Micros = Micros(5_000_000);
 /// For one picture, one page, or a probe.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const OUTPUT_BYTES_MAX: u64 = 32 << 20;
@@ -81,18 +85,21 @@ pub(super) struct Running {
 }
 
 impl SessionItem<'_> {
-    pub async fn probe(&self) -> Result<ProbedFile, Failure> {
-        // An item whose end is lost still plays up to there, so a failed read does not count here.
-        let running = Running { log: Arc::default(), ..self.start("ffprobe", ProbedFile::options()).await? };
-        let (json, mut head) = (running.output().await?, Vec::new());
-        if ProbedFile::of(&json, &head).tracks.format.starts_with("mpeg") {
-            let (item, size_bytes) = (fixed("item_id", &self.granted.item_id)?, self.granted.size_bytes);
-            let mut reading = self.client.read(self.session, item, 0..size_bytes.min(tracks::HEAD_BYTES));
+    pub async fn probe(&self, depth: SearchDepth) -> Result<ProbedFile, Failure> {
+        let item = fixed("item_id", &self.granted.item_id)?;
+        let read = |range: Range<u64>| async move {
+            let (mut reading, mut bytes) = (self.client.read(self.session, item, range), Vec::new());
             while let Some(piece) = reading.next().await? {
-                head.extend(piece);
+                bytes.extend_from_slice(&piece);
             }
-        }
-        Ok(ProbedFile::of(&json, &head))
+            Ok(bytes)
+        };
+        // An item whose end is lost still plays up to there, so a failed read does not count here.
+        let ffprobe = |input| async move {
+            let options = Options { input, ..ProbedFile::options() };
+            Running { log: Arc::default(), ..self.start("ffprobe", options).await? }.output().await
+        };
+        Box::pin(late::probe((self.granted.size_bytes, depth), read, ffprobe)).await.map(ProbedFile::of)
     }
 
     /// H.264 and AAC in fragmented MP4, from this position on. It is made as fast as it is taken.
@@ -268,12 +275,10 @@ impl ProbedFile {
         Options { input: String::new(), output: tracks::ENTRIES.to_owned() }
     }
 
-    pub(super) fn of(json: &[u8], head: &[u8]) -> Self {
-        let tracks = Tracks::of(json, head);
+    pub(super) fn of(tracks: Tracks) -> Self {
         let [picture, sound] = [tracks.picture(), tracks.sound()].map(|track| track.map(|track| track.codec.as_str()));
-        let is_usual = |track: &tracks::Track| {
-            ["yuv420p", "yuvj420p"].contains(&track.says("pix_fmt")) && track.colours().is_empty()
-        };
+        let is_usual =
+            |track: &Track| ["yuv420p", "yuvj420p"].contains(&track.says("pix_fmt")) && track.colours().is_empty();
         // A browser would take the first of each kind, whether or not it can play that.
         let has_no_more = tracks.pictures.len() == picture.iter().len() && tracks.sounds.len() == sound.iter().len();
         let playable_as = match (tracks.format.as_str(), picture, sound) {
@@ -296,7 +301,7 @@ impl ProbedFile {
         if self.playable_as.is_some() || self.is_still {
             return Ok(());
         }
-        let colours = self.tracks.picture().map(tracks::Track::colours).unwrap_or_default();
+        let colours = self.tracks.picture().map(Track::colours).unwrap_or_default();
         InstalledFfmpeg::find().await?.check(&(self.input() + &colours + FILM_PICTURES))
     }
 
@@ -312,7 +317,7 @@ impl ProbedFile {
     pub fn keeps_positions(&self) -> bool {
         self.playable_as == Some("video/mp4")
             && self.tracks.zero == Micros(0)
-            && !self.tracks.pictures.iter().any(tracks::Track::is_reordered)
+            && !self.tracks.pictures.iter().any(Track::is_reordered)
     }
 
     /// Takes a length that was measured, if its header states less or none, and answers whether it did.
@@ -325,15 +330,31 @@ impl ProbedFile {
         is_longer
     }
 
+    /// The second at which a conversion from an earlier position ends, so that the player asks for the rest. The picture or
+    /// the sound begins soon after it, and ffmpeg would give nothing of the other one until it has met both.
+    #[must_use]
+    pub fn joint_s(&self) -> Option<f64> {
+        let begins = self.tracks.picture()?.begins().max(self.tracks.sound()?.begins())?;
+        (begins > JOINS_EARLIER + JOINS_EARLIER).then(|| (begins - JOINS_EARLIER).seconds().floor())
+    }
+
     /// `ffmpeg` runs that program on the file.
     pub(super) async fn film<F>(&self, from_s: f64, ffmpeg: impl Fn(Options) -> F) -> Conversion
     where
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
         let from = self.timestamp(from_s);
-        let pictures = self.tracks.picture().map(|_| self.pictures_from(from, self.rate(), FILM_SIZE));
+        let (mut picture, mut sound, mut ends) =
+            (self.tracks.picture(), self.tracks.sound(), (String::new(), String::new()));
+        if let Some(length_s) = self.joint_s().map(|joint_s| joint_s - from_s).filter(|length_s| *length_s > 1.0) {
+            let [of_picture, of_sound] = [picture, sound].map(|track| track.and_then(Track::begins));
+            *(if of_picture > of_sound { &mut picture } else { &mut sound }) = None;
+            ends = (format!(",trim=end={length_s:.3}"), format!(",atrim=end={length_s:.3}"));
+        }
+        let pictures = picture.map(|_| self.pictures_from(from, self.rate(), &format!("{FILM_SIZE}{}", ends.0)));
         let pictures = pictures.map(|pictures| format!("{pictures} {FILM_PICTURES}")).unwrap_or_default();
-        self.with_sound(self.seek(from, ffmpeg).await, from, &pictures, ("", FILM))
+        let input = self.seek(from, ffmpeg).await + &late::reaching(sound.into_iter().chain(picture));
+        self.with_sound(input, (sound, from), &pictures, (&ends.1, FILM))
     }
 
     pub(super) async fn picture<F>(&self, at_s: f64, width: u32, ffmpeg: impl Fn(Options) -> F) -> Options
@@ -369,12 +390,19 @@ impl ProbedFile {
 
     /// Its sound alone, from position 0 on. `filters` each begin with a comma.
     pub(super) fn sound(&self, filters: &str, output: &str) -> Conversion {
-        self.with_sound(self.input(), self.timestamp(0.0), "", (filters, output))
+        let sound = self.tracks.sound();
+        self.with_sound(self.input() + &late::reaching(sound), (sound, self.timestamp(0.0)), "", (filters, output))
     }
 
-    /// Adds its sound from a timestamp on, if it has any, to the options of its pictures.
-    fn with_sound(&self, input: String, from: Micros, pictures: &str, (filters, output): (&str, &str)) -> Conversion {
-        let Some(track) = self.tracks.sound() else {
+    /// Adds a sound from a timestamp on to the options of the pictures.
+    fn with_sound(
+        &self,
+        input: String,
+        (sound, from): (Option<&Track>, Micros),
+        pictures: &str,
+        (filters, output): (&str, &str),
+    ) -> Conversion {
+        let Some(track) = sound else {
             return Conversion { first: Options { input, output: format!("{pictures} {output}") }, second: None };
         };
         let timed = format!("{pictures} -map 0:{} -af asettb=AVTB,a{},atrim=start=0", track.index, timed_from(from));
@@ -392,7 +420,7 @@ impl ProbedFile {
 
     /// Pictures in a second of a conversion.
     fn rate(&self) -> u32 {
-        let rate = self.tracks.picture().and_then(tracks::Track::rate);
+        let rate = self.tracks.picture().and_then(Track::rate);
         rate.map_or(0, |(count, seconds)| count.div_ceil(seconds)).clamp(25, 60)
     }
 
@@ -401,8 +429,8 @@ impl ProbedFile {
     where
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
-        let whole = self.input();
-        let track = self.tracks.picture().or_else(|| self.tracks.sound()).map_or(0, |track| track.index);
+        let leading = self.tracks.picture().or_else(|| self.tracks.sound());
+        let (whole, track) = (self.input() + &late::reaching(leading), leading.map_or(0, |track| track.index));
         // MPEG-PS times only some pictures, and after a seek the others are wrong until the next that it does.
         let wanted = wanted - Micros(if self.tracks.format == "mpeg" { 2_000_000 } else { 0 });
         for lead_s in LEADS_S {

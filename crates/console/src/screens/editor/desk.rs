@@ -76,7 +76,7 @@ pub(super) fn show(v: &PageRequest, laid: &Laid<'_>) -> Markup {
                     #stage hidden[!has_picture] {
                         canvas #last width="960" height="540" {}
                         video #film data-address=(v.path()) data-converted[!laid.probed.keeps_positions()] data-picture[has_picture]
-                            data-length=[length_s] playsinline disablepictureinpicture {}
+                            data-length=[length_s] data-joint=[laid.probed.joint_s()] playsinline disablepictureinpicture {}
                         #drawn {}
                         span #loading { (v.t("editor-seeking")) }
                     }

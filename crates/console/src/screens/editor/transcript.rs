@@ -113,7 +113,7 @@ fn film(v: &PageRequest, here: &str, probed: &ProbedFile) -> Markup {
         .box.stack {
             (player::track_notes(v, &probed.tracks))
             (player::track_links(v, &probed.tracks))
-            video #film data-address={ (here) "/edit/" (v.get("index")) } data-choice=(player::choice_query(&probed.tracks)) data-converted data-length=[length_s] playsinline {}
+            video #film data-address={ (here) "/edit/" (v.get("index")) } data-choice=(player::choice_query(&probed.tracks)) data-converted data-length=[length_s] data-joint=[probed.joint_s()] playsinline {}
             input #place type="range" min="0" max=(length_s.unwrap_or(0.0)) step="any" value="0" aria-label=(v.t("ui-position"));
             .buttons {
                 button.btn #toggle type="button" { (v.t("editor-play-or-pause-esc")) }

@@ -9,6 +9,7 @@ use futures::{Stream, StreamExt as _};
 use http::{StatusCode, header};
 use maud::{Markup, html};
 use strongroom_client::Failure;
+use strongroom_film::ffmpeg::SearchDepth;
 use strongroom_film::ffmpeg::viewing::{ProbedFile, SessionItem};
 use strongroom_film::media;
 use strongroom_proto::convert;
@@ -31,6 +32,10 @@ const THUMBNAIL_WIDTH: u32 = 192;
 /// The item's format. Without ffprobe, or where that does not know it, its name says what a browser may try.
 pub(super) async fn shown<'a>(v: &PageRequest, viewing: &'a Viewing) -> Result<&'a Shown, Failure> {
     let granted = &viewing.items[0];
+    if v.has(tracks::SEARCH) || viewing.searched.initialized() {
+        let search = async || source(v, viewing).probe(SearchDepth::WholeFile).await.map(Shown::Media);
+        return viewing.searched.get_or_try_init(|| Box::pin(search())).await;
+    }
     let find_out = async || {
         let item = convert::fixed("item_id", &granted.item_id)?;
         let beginning = v.client.read(viewing.session, item, 0..granted.size_bytes.min(5)).next().await?;
@@ -45,7 +50,7 @@ pub(super) async fn shown<'a>(v: &PageRequest, viewing: &'a Viewing) -> Result<&
         }
         let named = media::content_type(&granted.file_name);
         let is_still = named.starts_with("image/");
-        source(v, viewing).probe().await.map(Shown::Media).or_else(|failure| match named {
+        source(v, viewing).probe(SearchDepth::Quick).await.map(Shown::Media).or_else(|failure| match named {
             "application/octet-stream" | "video/x-msvideo" | "video/mp2t" => Err(failure),
             _ => Ok(Shown::Media(ProbedFile { playable_as: Some(named), is_still, ..ProbedFile::default() })),
         })
@@ -67,7 +72,7 @@ pub(super) fn element(v: &PageRequest, viewing: &Viewing, shown: &Shown, later_m
         Shown::Media(probed) => {
             video id=[id] data-address=(here) data-converted[probed.playable_as.is_none()] data-picture[probed.tracks.picture().is_some()]
                 data-choice=(tracks::query(&probed.tracks))
-                data-length=[probed.length_s] data-later-ms=[later_ms] data-view=(here) playsinline disablepictureinpicture disableremoteplayback {}
+                data-length=[probed.length_s] data-joint=[probed.joint_s()] data-later-ms=[later_ms] data-view=(here) playsinline disablepictureinpicture disableremoteplayback {}
         },
     } }
 }

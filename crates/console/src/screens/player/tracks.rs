@@ -10,6 +10,9 @@ use crate::parts::{self, Tone};
 use crate::reply::Stop;
 use crate::words::t;
 
+/// The query of a player's page that has the whole file searched for tracks.
+pub(super) const SEARCH: &str = "search";
+
 /// With the tracks that the query or the form names.
 pub(crate) fn chosen(v: &PageRequest, probed: &ProbedFile) -> Result<ProbedFile, Stop> {
     let choice = TrackChoice { picture: v.optional("picture")?, sound: v.optional("sound")? };
@@ -25,9 +28,18 @@ pub(crate) fn notes(v: &PageRequest, tracks: &Tracks) -> Markup {
     let (pictures, sounds, others) = (tracks.pictures.len(), tracks.sounds.len(), tracks.others);
     html! {
         @if pictures > 1 || sounds > 1 { (parts::note(Tone::Amber, t!(v, "player-several-tracks", pictures, sounds))) }
-        @for note in tracks.unplayable() { (parts::note(Tone::Amber, v.render(&note))) }
+        @for note in tracks.late().into_iter().chain(tracks.unplayable()) { (parts::note(Tone::Amber, v.render(&note))) }
         @if others > 0 { p.small.dim { (t!(v, "player-other-tracks", others)) } }
     }
+}
+
+/// Says that only a part of the file was searched, so that nobody takes a film for silent whose sound begins later.
+pub(super) fn search(v: &PageRequest, tracks: &Tracks) -> Markup {
+    let link = html! { " " a #search-tracks href=(v.here_with(SEARCH, "all")) { (v.t("player-search-tracks")) } };
+    html! { @if tracks.may_have_more {
+        @if tracks.sound().is_none() { (parts::note(Tone::Amber, html! { (v.t("player-no-sound-so-far")) (link) })) }
+        @else { p.small.dim { (v.t("player-may-have-more-tracks")) (link) } }
+    } }
 }
 
 /// Opens the same page with another track.

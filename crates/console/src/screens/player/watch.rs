@@ -202,6 +202,7 @@ async fn open(v: &PageRequest, sitting: &Arc<Sitting>, item_id: &Bytes) -> Resul
         items: vec![convert::required("item", begun.item)?],
         sent: Default::default(),
         shown: Default::default(),
+        searched: Default::default(),
         desk: Default::default(),
         sitting: Some(Arc::clone(sitting)),
     };

@@ -1,5 +1,6 @@
 //! Streams that change as they go: a sound gets another format, or a track begins late.
 
+use super::layouts::{heard, seen};
 use super::*;
 
 #[tokio::test]
@@ -54,36 +55,70 @@ async fn sound_that_resumes_in_another_format_is_heard_at_its_own_time() {
 
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
         let copy = film.make(&Quiet, DerivationKind::Playable, folder.path()).await.expect("a copy").file;
-        convert(&probe(&path), &path, 1.0, &converted).await;
+        convert(&probe(&path).await, &path, 1.0, &converted).await;
 
         let heard = [heard_halves(&copy), heard_halves(&converted)];
         assert!(heard[0].starts_with("####......###") && heard[1].starts_with("##......###"), "{format}: {heard:?}");
     }
 }
 
+/// The films of `tests/layouts/late.py`. Their sound says the seconds 0 to 5, from position 12 on.
+fn late_films(folder: &Path) -> Vec<PathBuf> {
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/layouts/late.py");
+    let made = Command::new("python3").arg("-B").arg(script).arg(folder).output().expect("runs");
+    assert!(made.status.success(), "{made:?}");
+    String::from_utf8_lossy(&made.stdout).lines().map(PathBuf::from).collect()
+}
+
+/// So many silent seconds, and then those that the sound says.
+fn silent_then(silent: usize, said: std::ops::Range<usize>) -> Vec<Option<usize>> {
+    std::iter::repeat_n(None, silent).chain(said.map(Some)).collect()
+}
+
 #[tokio::test]
-async fn a_copy_names_the_track_that_begins_late_in_an_mpeg_stream() {
+async fn copies_have_the_sound_that_begins_late_in_an_mpeg_stream() {
     let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
-    for format in ["mpeg", "mpegts"] {
-        // The padding puts the sound beyond the 5 MB in which ffprobe looks for tracks.
-        let part = |from: u32, seconds: u32, sound: &str| {
-            ffmpeg(&format!(
-                "-f lavfi -i color=s=96x64:r=25 {sound} -t {seconds} -c:v mpeg2video -b:v 4M -minrate 4M -maxrate 4M \
-                 -bufsize 2M -output_ts_offset {from} -f {format} -"
-            ))
-        };
-        let parts = [part(0, 14, ""), part(14, 2, "-f lavfi -i sine"), part(16, 2, "")];
-        for (count, late) in [(1, 0), (3, 1)] {
-            let own = tempfile::tempdir_in(folder.path()).expect("a folder");
-            let path = own.path().join("film.mpg");
-            std::fs::write(&path, parts[..count].concat()).expect("writes");
-            let mask = Mask { boxes: vec!["1@0,0,9,9 2@0,0,9,9".parse().expect("a box")], ..Mask::default() };
+    let films = late_films(folder.path());
+    assert_eq!(films.len(), 3);
+    for path in films {
+        let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
+        let made = tempfile::tempdir_in(folder.path()).expect("a folder");
+        let make = async |work| film.make(&Quiet, work, made.path()).await.expect("is made");
 
-            let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
-            let notes = film.make(&Quiet, DerivationKind::Masked(&mask), own.path()).await.expect("a copy").notes;
+        let copy = make(DerivationKind::Playable).await;
+        assert_eq!((heard(&copy.file), &copy.notes[..]), (silent_then(12, 0..6), &[][..]), "{path:?}");
+        assert_eq!(seen(&copy.file, 0)[..3].iter().map(|greys| greys[0] / 25).collect::<Vec<_>>(), [1, 2, 3]);
 
-            let said = notes.iter().filter(|note| note.english().contains("begin late")).count();
-            assert_eq!(said, late, "{format}: {notes:?}");
-        }
+        let (muted, start) = (vec!["13.3-13.7".parse().expect("a stretch")], Some(Offset(10_000)));
+        let mask = Mask { muted, start, end: Some(Offset(15_000)), ..Mask::default() };
+        let masked = make(DerivationKind::Masked(&mask)).await;
+        assert_eq!(heard(&masked.file), [None, None, Some(0), None, Some(2)], "{path:?}");
+
+        let clip = make(DerivationKind::Clip(Offset(13_100), Offset(16_000))).await;
+        assert_eq!(heard(&clip.file), silent_then(0, 1..4), "{path:?}");
+        let before_it = make(DerivationKind::Clip(Offset(1100), Offset(3000))).await;
+        assert_eq!(seen(&before_it.file, 0).len(), 2, "{path:?}");
+    }
+}
+
+#[tokio::test]
+async fn the_player_names_a_late_sound_and_plays_it_from_shortly_before_it() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let converted = folder.path().join("converted.mp4");
+    for path in late_films(folder.path()) {
+        let probed = probe(&path).await;
+        let notes: Vec<_> =
+            probed.tracks.late().iter().chain(&probed.tracks.unplayable()).map(Message::english).collect();
+        assert_eq!(
+            (&notes[..], probed.joint_s()),
+            (&["sound track 1 begins only at 00:00:12.000".to_owned()][..], Some(7.0))
+        );
+
+        convert(&probed, &path, 2.0, &converted).await;
+        assert_eq!(seen(&converted, 0).len(), 5, "{path:?} does not end at the joint");
+        convert(&probed, &path, 7.0, &converted).await;
+        assert_eq!(heard(&converted), silent_then(5, 0..6), "{path:?}");
+        convert(&probed, &path, 15.0, &converted).await;
+        assert_eq!(heard(&converted), silent_then(0, 3..6), "{path:?}");
     }
 }

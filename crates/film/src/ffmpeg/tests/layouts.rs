@@ -19,14 +19,14 @@ const HARDEST: [&str; 10] = [
 ];
 
 /// The greys at a result's left and right, in the middle of each second.
-fn seen(file: &Path, track: usize) -> Vec<[u8; 2]> {
+pub(super) fn seen(file: &Path, track: usize) -> Vec<[u8; 2]> {
     let filters = "scale=8:2:flags=area,format=yuv420p,fps=2:start_time=0:round=up";
     let greys = ffmpeg(&format!("-reinit_filter 0 -i {} -map 0:v:{track} -vf {filters} -f rawvideo -", file.display()));
     greys.chunks(24).skip(1).step_by(2).map(|picture| [picture[1], picture[6]]).collect()
 }
 
 /// The second that is heard in each second, as a player counts samples; None for silence.
-fn heard(file: &Path) -> Vec<Option<usize>> {
+pub(super) fn heard(file: &Path) -> Vec<Option<usize>> {
     let sound = ffmpeg(&format!("-i {} -map 0:a:0 -ar 8000 -ac 1 -f s8 -", file.display()));
     let crossings =
         |second: &[u8]| second[3000..5000].windows(2).filter(|pair| (pair[0] ^ pair[1]) & 0x80 != 0).count();
@@ -58,7 +58,7 @@ fn faults(layout: &Value, what: &str, file: &Path, seconds: std::ops::Range<u8>,
 async fn try_layout(layout: &Value, folder: &Path) -> Result<Vec<String>, Failure> {
     let (path, item) = (folder.join(layout["name"].as_str().expect("a name")), Item::default());
     let made = tempfile::tempdir().expect("a folder");
-    let (film, probed) = (Film::open(&path, &item, TrackChoice::default()).await?, probe(&path));
+    let (film, probed) = (Film::open(&path, &item, TrackChoice::default()).await?, probe(&path).await);
     probed.check_conversion().await?;
     let count = |name: &str| usize::try_from(layout[name].as_u64().expect("a count")).expect("small");
     let playing = |all: &[Track]| all.iter().filter(|track| track.is_playable).count();

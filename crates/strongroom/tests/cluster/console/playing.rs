@@ -139,6 +139,25 @@ fn every_camera_of_a_file_can_be_viewed_and_what_cannot_be_played_is_named() {
     chromium.close();
 }
 
+#[test]
+fn a_sound_that_begins_late_is_named_and_heard_by_whoever_plays_on() {
+    let (world, chromium) = (World::up(), Chromium::start());
+    let (script, folder) =
+        (concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/layouts/late.py"), world.cluster.path(""));
+    assert!(Command::new("python3").arg("-B").arg(script).arg(&folder).output().expect("runs").status.success());
+    let item = world.cluster.ingest(&folder.join("in-the-middle.ps"))["item"].as_str().expect("an item").to_owned();
+    chromium.take_over(&world.visitor("legal"));
+    chromium.open(&world.origins[0], &format!("/view/{item}?reason=案审"));
+    chromium.follow(GO);
+
+    chromium.follow("#search-tracks");
+    chromium.says(either("第 1 路声音从 00:00:12.000 才开始", "sound track 1 begins only at 00:00:12.000"));
+    chromium.until("!document.getElementById('search-tracks') && footage.readyState > 1");
+    chromium.value("(speed.value = '4', speed.oninput(), footage.paused && play.click())");
+    chromium.until("seek.value > 13 && footage.webkitAudioDecodedByteCount > 0");
+    chromium.close();
+}
+
 /// The recogniser is a script that says how much sound it got. `make whisper` tries the real one.
 #[test]
 fn a_draft_stays_marked_until_a_person_confirms_it_and_only_viewers_search_it() {

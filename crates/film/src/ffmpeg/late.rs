@@ -1,0 +1,78 @@
+//! Probes a file, and reads on in an MPEG stream for tracks that begin late, as sound does after a camera's silent pre-recording.
+//!
+//! ffmpeg knows only the tracks of the part that it has probed. Each run that uses a late track must probe as far.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use strongroom_client::Failure;
+use strongroom_media::LateTrackSearch;
+use strongroom_types::limits;
+use tokio::time::Instant;
+
+use super::tracks::{HEAD_BYTES, Track, Tracks};
+
+/// A viewer waits for a quick search, so it ends after about a minute of film, or sooner on a slow line.
+const QUICK_BYTES_MAX: u64 = 64 << 20;
+const QUICK_TIME_MAX: Duration = Duration::from_secs(2);
+/// ffmpeg's own limit, which it needs behind a track's first packet too.
+const PROBE_BYTES: u64 = 5_000_000;
+
+/// How far a stream is read for its tracks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SearchDepth {
+    /// Until a picture and a sound have begun, within limits.
+    Quick,
+    WholeFile,
+}
+
+/// `ffprobe` answers `tracks::ENTRIES` with these options before the file.
+pub(super) async fn probe<R, P>(
+    (size_bytes, depth): (u64, SearchDepth),
+    read: impl Fn(Range<u64>) -> R,
+    ffprobe: impl Fn(String) -> P,
+) -> Result<Tracks, Failure>
+where
+    R: Future<Output = Result<Vec<u8>, Failure>>,
+    P: Future<Output = Result<Vec<u8>, Failure>>,
+{
+    let mut json = ffprobe(String::new()).await?;
+    let tracks = Tracks::of(&json, &[], &[]);
+    if !tracks.is_mpeg() {
+        return Ok(tracks);
+    }
+    let head = read(0..size_bytes.min(HEAD_BYTES)).await?;
+    let (mut search, began) = (LateTrackSearch::of(&head), Instant::now());
+    while search.read_bytes() < size_bytes {
+        let from = search.read_bytes();
+        let is_enough = search.has_both_kinds() || from >= QUICK_BYTES_MAX || began.elapsed() >= QUICK_TIME_MAX;
+        if depth == SearchDepth::Quick && is_enough {
+            break;
+        }
+        match read(from..size_bytes.min((from + 1).next_multiple_of(limits::CHUNK_BYTES as u64))).await {
+            Ok(part) if !part.is_empty() => search.add(&part),
+            // An item whose end is lost still plays up to there. Its tracks then say that more may follow.
+            Ok(_) | Err(_) => break,
+        }
+    }
+    let late = search.late();
+    if let Some(within_bytes) = late.iter().map(|late| late.within_bytes).max() {
+        // Without this answer the late tracks are still named, as ones that do not play.
+        json = ffprobe(probing(within_bytes)).await.unwrap_or(json);
+    }
+    let mut tracks = Tracks::of(&json, &head, &late);
+    tracks.may_have_more = search.read_bytes() < size_bytes;
+    Ok(tracks)
+}
+
+/// The options before the file with which ffmpeg finds these tracks. They begin with a space, if there are any.
+pub(super) fn reaching<'a>(tracks: impl IntoIterator<Item = &'a Track>) -> String {
+    let within_bytes = tracks.into_iter().filter_map(|track| track.late.as_ref()).map(|late| late.within_bytes).max();
+    within_bytes.map(|bytes| format!(" {}", probing(bytes))).unwrap_or_default()
+}
+
+/// With `nobuffer` the probed packets are not kept in memory. None is lost, because ffmpeg reads an MPEG file anew after
+/// it has looked for the length.
+fn probing(within_bytes: u64) -> String {
+    format!("-fflags +nobuffer -probesize {} -analyzeduration 86400000000", within_bytes + PROBE_BYTES)
+}

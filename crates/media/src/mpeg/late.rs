@@ -1,0 +1,104 @@
+//! Finds the tracks that begin late in an MPEG stream. It has no list of its tracks, so only reading on shows them.
+
+use super::{Packet, STREAMS_MAX, Types, WRAP, note_types, packets_of, stride, track};
+use crate::Track;
+use crate::reader::ms;
+use crate::timeline::TICKS_PER_SECOND;
+
+/// A player looks for tracks in the first five seconds. This leaves room for the order in which they are stored.
+const EARLY_TICKS: u64 = 3 * TICKS_PER_SECOND;
+/// Of a track's first packet, enough to tell its codec.
+const PAYLOAD_BYTES_MAX: usize = 256;
+
+/// A search through the parts of a stream, in order.
+pub struct LateTrackSearch {
+    stride: Option<usize>,
+    types: Types,
+    first_ticks: Option<u64>,
+    read_bytes: u64,
+    begun: Vec<FirstPacket>,
+}
+
+/// A track that has no packet in the first part of its stream, or in the first seconds.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LateTrack {
+    pub track: Track,
+    /// It has begun within so many bytes of the stream.
+    pub within_bytes: u64,
+    /// None where it has no time, or the clock has jumped back.
+    pub begins_ms: Option<u64>,
+}
+
+struct FirstPacket {
+    stream: u64,
+    id: u8,
+    payload: Vec<u8>,
+    within_bytes: u64,
+    after_ticks: Option<u64>,
+    is_late: bool,
+}
+
+impl LateTrackSearch {
+    /// `head` is the first part.
+    #[must_use]
+    pub fn of(head: &[u8]) -> Self {
+        let mut search =
+            Self { stride: stride(head), types: Types::new(), first_ticks: None, read_bytes: 0, begun: Vec::new() };
+        search.add(head);
+        search
+    }
+
+    pub fn add(&mut self, part: &[u8]) {
+        let (is_head, (packets, listed)) = (self.read_bytes == 0, packets_of(part, self.stride));
+        self.read_bytes += part.len() as u64;
+        note_types(&mut self.types, listed);
+        for Packet { stream, id, ticks, payload, .. } in packets {
+            self.first_ticks = self.first_ticks.or(ticks);
+            if self.begun.len() < STREAMS_MAX && self.begun.iter().all(|first| first.stream != stream) {
+                let after_ticks = ticks.zip(self.first_ticks).map(|(ticks, first)| (ticks + WRAP - first) % WRAP);
+                let after_ticks = after_ticks.filter(|after| *after < WRAP / 2);
+                self.begun.push(FirstPacket {
+                    stream,
+                    id,
+                    payload: payload[..payload.len().min(PAYLOAD_BYTES_MAX)].to_vec(),
+                    within_bytes: self.read_bytes,
+                    after_ticks,
+                    is_late: !is_head || after_ticks > Some(EARLY_TICKS),
+                });
+            }
+        }
+    }
+
+    #[must_use]
+    pub const fn read_bytes(&self) -> u64 {
+        self.read_bytes
+    }
+
+    /// Whether both a picture and a sound have begun.
+    #[must_use]
+    pub fn has_both_kinds(&self) -> bool {
+        let kinds: Vec<_> = self.tracks().map(|(_, track)| track.media_type).collect();
+        kinds.iter().any(|kind| *kind != kinds[0])
+    }
+
+    #[must_use]
+    pub fn late(&self) -> Vec<LateTrack> {
+        let late = |(first, track): (&FirstPacket, Track)| {
+            let begins_ms = first.after_ticks.and_then(|ticks| ms(ticks, TICKS_PER_SECOND));
+            first.is_late.then_some(LateTrack { track, within_bytes: first.within_bytes, begins_ms })
+        };
+        self.tracks().filter_map(late).collect()
+    }
+
+    /// The codecs are told only now, because the map that names a track may come after its first packet.
+    fn tracks(&self) -> impl Iterator<Item = (&FirstPacket, Track)> {
+        self.begun.iter().filter_map(|first| {
+            let FirstPacket { stream, id, ref payload, .. } = *first;
+            let stream_type = self.types.iter().find(|(other, _)| *other == stream).map(|(_, mapped)| *mapped);
+            let packet = Packet { stream, id, ticks: None, decode_ticks: None, payload };
+            let (media_type, codec) = track(stream_type, Some(&packet))?;
+            let codec = if codec.is_empty() { "unknown" } else { codec }.to_owned();
+            Some((first, Track { media_type, codec, id: Some(stream) }))
+        })
+    }
+}
