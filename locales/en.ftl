@@ -2519,6 +2519,7 @@ ledger-export-count-mismatch = the checkpoint covers { $expected } records, the 
 ledger-export-node-behind = a node answered that is behind the one before it
 hint-retry-ledger-export = ask again
 recompute-digests-match = Every digest is what the records before it come to.
+recompute-no-digest = The export has no digest yet, so none was compared.
 recompute-ended-early = Every record opens its leaf, and the leaves are those of the checkpoint. The comparison ended at a difference that a later release may explain: { $difference }
 recompute-difference-undecided = A DIFFERENCE WAS FOUND, and what follows it was not compared. Its cause may be a changed row, or something that this program is too old to explain: { $parts }
 recompute-rows-match = Every row of the node is what the records come to.

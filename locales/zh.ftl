@@ -2496,6 +2496,7 @@ ledger-export-count-mismatch = 日志校验点包含 { $expected } 个条目，�
 ledger-export-node-behind = 答复的节点落后于前一个节点
 hint-retry-ledger-export = 请再试一次
 recompute-digests-match = 每一个保存状态摘要均与其之前的全部条目推算结果一致。
+recompute-no-digest = 导出的条目中还没有保存状态摘要，因此未作比对。
 recompute-ended-early = 每个存证条目均与日志校验点相符。比对止于一处差异，该差异可能由较新版本的条目造成：{ $difference }
 recompute-difference-undecided = 发现一处差异，其后的内容未作比对。原因可能是数据被改动，也可能是本程序版本过旧、无法解释的内容：{ $parts }
 recompute-rows-match = 节点上每一行均与全部条目推算结果一致。

@@ -19,7 +19,7 @@ GAP = "…"
 REMINDER = "this is a trial cluster: its clock can be set, and nothing in it is evidence"
 BLOCK = re.compile(r"^```sh\n(?P<commands>(?:(?!```).*\n)*)```\n(?:\n```text\n(?P<shown>(?:(?!```).*\n)*)```$)?", re.M)
 # An upload prints the first two lines only on a slow machine, and a new cluster the third only for a second.
-PASSING = re.compile(r"waiting for the cluster|\d+ / \d+ files, |Warning: the cluster is still filling its indexes")
+PASSING = re.compile(r"waiting for the cluster|\d+ / \d+ files, ")
 
 # What varies, and the word that stands for it. The patterns apply in this order.
 MASKS = [

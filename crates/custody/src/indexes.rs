@@ -206,7 +206,7 @@ pub fn all() -> impl Iterator<Item = &'static Index> {
 /// The indexes of the rules in force that are not whole, in the order in which [`FillIndex`] takes them.
 pub fn unfilled(rows: &dyn Rows) -> Result<Vec<(&'static Index, Progress)>, RowError> {
     let (rules, mut found) = (Rules::read(rows)?, Vec::new());
-    // A new cluster learns only at its first tick that it has nothing to fill.
+    // An empty cluster learns only at its next tick that it has nothing to fill.
     let has_items = COUNTERS.read(rows, &())?.is_some_and(|counters| counters.items > 0);
     if has_items || !TOMBSTONES.scan(rows, &(), None, 1)?.is_empty() {
         for index in all().filter(|index| index.since.0 <= rules.0) {

@@ -7,11 +7,14 @@ use crate::{
     base::{
         clock::{CLOCK, ClockRow},
         cluster::{CLUSTER, ClusterRow, RECORDS_INDEXED},
+        names::{self, Register},
         step::Stop,
     },
     item::{
         bytes::{BackfillPosition, CAUGHT_UP, FILLED, Filled},
+        companion,
         index::{INDEXED, IndexCoverage},
+        quota,
     },
     organisation::{
         proposal,
@@ -61,6 +64,11 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
     }
     if decision.rules.protects_recordings() {
         FILLED.write(decision.rows, (), &Filled::All);
+        companion::FILED.write(decision.rows, (), &IndexCoverage::All);
+        quota::COUNTED.write(decision.rows, &(), &IndexCoverage::All);
+        for register in Register::ALL {
+            names::FILED.write(decision.rows, &(register as u64), &None);
+        }
     }
     let start = ClockRow { t: command.cluster.created_at, wall: command.cluster.created_at, ..ClockRow::default() };
     CLOCK.write(decision.rows, &(), &start);

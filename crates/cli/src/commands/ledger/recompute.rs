@@ -66,6 +66,7 @@ impl Recompute {
                 rows_compared: found.compared,
             ]);
             page.print(match &found.difference {
+                None if found.digests.is_empty() => msg!("recompute-no-digest"),
                 None => msg!("recompute-digests-match"),
                 Some(difference) => msg!("recompute-ended-early", difference),
             });

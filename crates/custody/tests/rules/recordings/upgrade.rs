@@ -43,6 +43,13 @@ fn upgrade(cluster: &mut Cluster) {
 }
 
 #[test]
+fn a_new_cluster_has_no_index_to_fill() {
+    let mut cluster = Cluster::new();
+    send(&mut cluster, [film(1, 1)]);
+    assert_eq!(Vec::from_iter(indexes::unfilled(&cluster.rows).expect("reads").iter().map(|(it, _)| it.name)), [""; 0]);
+}
+
+#[test]
 fn holds_of_earlier_rules_widen_but_not_one_that_left_its_visit_out() {
     let mut cluster = of_version_5(Cluster::with_items());
     send(&mut cluster, [film(6, 6), film(7, 7)]);
