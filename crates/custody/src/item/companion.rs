@@ -220,6 +220,16 @@ pub(crate) fn awaits_tie(rows: &(impl Rows + ?Sized), about: &Description) -> Re
         && FILED.read(rows, ())? != Some(IndexCoverage::All))
 }
 
+/// Whether an earlier restriction of its film may not have reached this companion yet.
+///
+/// Filling the index of recordings finds the companions of each restricted film under the usual [`spellings`] of its camera.
+/// Those under another spelling are found only by [`catch_up`].
+pub(crate) fn may_lack_restriction(rows: &(impl Rows + ?Sized), about: &Description) -> Result<bool, RowError> {
+    let number = about.device.as_str().trim_start_matches("usb-");
+    let is_usual = [number.to_ascii_uppercase(), number.to_ascii_lowercase()].iter().any(|usual| usual == number);
+    Ok(awaits_tie(rows, about)? && !(is_usual && bytes::FILLED.read(rows, ())? == Some(bytes::Filled::All)))
+}
+
 const fn recorded(item: ItemId, about: &Description) -> RecordedItem {
     RecordedItem { item, start: about.recorded_start, end: about.recorded_end }
 }

@@ -7,7 +7,7 @@ use strongroom_types::{
 
 use crate::{
     base::{rules::Rules, step::Stop},
-    item::{ItemRow, quarantine_beside, refuse_quarantined, sealed},
+    item::{ItemRow, companion, quarantine_beside, refuse_quarantined, sealed},
     keeping::{
         self, Class,
         standing::{self, AllowedReaders},
@@ -30,19 +30,32 @@ pub enum ReadingRight<'a> {
 }
 
 /// Refuses what the standing of an item does not allow in this way.
-/// Refuses with `DISPOSED`, `REMOVED`, `QUARANTINED`, `RESTRICTED`, `APPROVAL_MISSING` or `GRANT_ENDED`.
+/// Refuses with `DISPOSED`, `REMOVED`, `QUARANTINED`, `RESTRICTED`, `APPROVAL_MISSING`, `GRANT_ENDED` or `WRONG_STATE`.
 pub fn check(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> Result<(), Stop> {
     let item = sealed(rows, id)?;
+    check_known(rows, way, id, &item)?;
+    if !Rules::read(rows)?.protects_recordings() {
+        return Ok(());
+    }
+    // What follows passes with time, and holds while the cluster cannot know whether the item is restricted.
+    if !matches!(way, ReadingRight::Removal) && companion::may_lack_restriction(rows, &item.description)? {
+        refuse!(WrongState, Rule::C5, msg!("item-awaits-tie", item = id), msg!("hint-wait-for-catch-up"));
+    }
+    Ok(())
+}
+
+/// By the restrictions, classes and quarantines that the rows hold.
+fn check_known(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
     match way {
         ReadingRight::Removal => return Ok(()),
         ReadingRight::Standing | ReadingRight::Duty => {
-            refuse_quarantined(id, &item)?;
+            refuse_quarantined(id, item)?;
             keeping::refuse_restricted(rows, id)?;
         }
         ReadingRight::Grant(row) => {
-            refuse_quarantined(id, &item)?;
+            refuse_quarantined(id, item)?;
             keeping::withdrawal::refuse(rows, id)?;
-            check_refiled(rows, row, id, &item)?;
+            check_refiled(rows, row, id, item)?;
         }
     }
     quarantine_beside(rows, id)?.map_or(Ok(()), Err)?;
@@ -77,7 +90,7 @@ pub fn check(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> 
 /// Why a request that its row calls pending or approved can no longer be used. A quarantine only holds it up.
 pub fn ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Option<Refusal>, RowError> {
     let usable = |id: &ItemId| match (&row.state, row.approvals.is_empty()) {
-        (RequestState::Approved(_), _) => match check(rows, ReadingRight::Grant(row), *id) {
+        (RequestState::Approved(_), _) => match check_known(rows, ReadingRight::Grant(row), *id, &sealed(rows, *id)?) {
             Err(Stop::Refused(refusal)) if refusal.reason == Reason::Quarantined => Ok(()),
             checked => checked,
         },

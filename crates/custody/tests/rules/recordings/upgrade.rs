@@ -2,16 +2,21 @@
 
 use strongroom_custody::{
     Answer, Fact,
-    base::rules::VERSION,
+    base::{rules::VERSION, step::Stop},
+    command::ReleaseQuarantine,
     indexes::{self, FillIndex},
     item::{ITEMS, query::HoldQuery},
     keeping::{
         self, RestrictItem,
         RestrictionKind::{NonDuty, PersonalInformation, SuspectedSecret},
     },
+    request::{
+        self,
+        reading::{self, ReadingRight},
+    },
     search::Query,
 };
-use strongroom_profile::{derived::Method, inbox::Kind};
+use strongroom_profile::{acts::RequestAct, derived::Method, inbox::Kind};
 use strongroom_types::{ItemId, Reason};
 
 use super::{
@@ -23,7 +28,7 @@ use super::{
 };
 use crate::{
     activities, derived, disposals,
-    fixture::{Cluster, DAY, fields, item},
+    fixture::{Cluster, DAY, fields, item, submit},
     holds::{on_items, on_query},
     inboxes::told,
     refill, removals, searches,
@@ -210,6 +215,47 @@ fn a_restriction_does_not_wait_until_all_films_are_filed_by_name() {
     assert_eq!(super::members(&cluster, 7), [7], "the others still wait");
     cluster.pass(1000);
     assert_eq!(super::members(&cluster, 7), [7, 8]);
+}
+
+#[test]
+fn nobody_reads_a_companion_that_an_earlier_restriction_may_not_have_reached() {
+    let mut cluster = of_version_5(Cluster::new());
+    let under = |number, device: &str, name: &str| {
+        super::file(number, number, 100, |about| {
+            (about.device, about.file_name) = (crate::fixture::id(device), name.to_owned());
+            if name.ends_with("LRV") {
+                super::as_log(about, None);
+            }
+        })
+    };
+    send(&mut cluster, [film(1, 1), super::loose(2, 1), film(3, 3), log(4, 4, 3), super::loose(5, 9)]);
+    send(&mut cluster, [under(6, "A12345B", "F6.MP4"), under(7, "a12345B", "F6.LRV")]);
+    for (number, who) in [(6, "unit-head"), (6, "custodian"), (7, "unit-head"), (7, "custodian")] {
+        cluster.done(who, ReleaseQuarantine { item: item(number), reason: "借用".to_owned() }.into());
+    }
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    restrict(&mut cluster, 6, SuspectedSecret, "疑似");
+    let request =
+        cluster.request("legal", submit(RequestAct::Copy, &[5], &[("reason", "诉讼"), ("produced-by", "王五")]));
+    cluster.approve("approver", request);
+    let awaits = |cluster: &Cluster, number| match reading::check(&cluster.rows, ReadingRight::Standing, item(number)) {
+        Err(Stop::Refused(refusal)) => refusal.message.id() == Some("item-awaits-tie"),
+        Ok(()) | Err(Stop::Rows(_)) => false,
+    };
+
+    VERSION.write(&mut cluster.rows, &(), &6);
+    assert_eq!([2, 3, 4, 5, 7].map(|it| awaits(&cluster, it)), [true, false, false, true, true]);
+    cluster.refused("archivist", derived::hand_out(1, request), Reason::WrongState);
+    let row = request::read(&cluster.rows, request).expect("reads");
+    assert_eq!(reading::ended(&cluster.rows, &row).expect("reads"), None, "the grant only waits");
+
+    cluster.store_ledger();
+    cluster.by_node(FillIndex {}.into()).expect("fills the index of recordings");
+    assert_eq!([2, 5, 7].map(|it| awaits(&cluster, it)), [false, false, true]);
+    assert_eq!([2, 5].map(|it| is_open(&cluster, it)), [false, true]);
+    cluster.pass(1000);
+    assert_eq!(kinds(&cluster, 7), [SuspectedSecret]);
+    cluster.done("archivist", derived::hand_out(1, request));
 }
 
 #[test]
