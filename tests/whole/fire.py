@@ -35,6 +35,8 @@ def play(world: World, lives: list[Life], feed: Feed | None) -> None:
     world.must(None, f"dev kill n1 n2 n3 {' '.join(world.storage_nodes)} --dir c")
     heads, is_older = set(world.archive.glob("heads/*[0-9a-f]")), (world.folder / "safe").exists()
     with restored(world, "safe" if is_older else world.archive):
+        viewed = world.run("legal", f"view {world.other_item} --reason r", lang="en")
+        require("may have lost a restriction" in viewed.err, "a restore shows nothing without a request", viewed.err)
         came_back = compare(world, lives)
         after = catalogue(world)
         if is_older:

@@ -13,7 +13,7 @@ use crate::{
         standing::{self, AllowedReaders},
         transfer,
     },
-    registers::access,
+    registers::{access, freeze},
     request::{self, RequestRow, RequestState, session},
 };
 
@@ -40,6 +40,14 @@ pub fn check(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> 
     // What follows passes with time, and holds while the cluster cannot know whether the item is restricted.
     if !matches!(way, ReadingRight::Removal) && companion::may_lack_restriction(rows, &item.description)? {
         refuse!(WrongState, Rule::C5, msg!("item-awaits-tie", item = id), msg!("hint-wait-for-catch-up"));
+    }
+    // A restore may have lost a restriction, an erasure or the reader's revocation. Grants are void then, so a new
+    // request puts the reading before people who can know of those.
+    if matches!(way, ReadingRight::Standing | ReadingRight::Duty)
+        && let Some(freeze) = freeze::in_force(rows)?.filter(|freeze| item.seq < freeze.restore)
+    {
+        let message = msg!("item-closed-after-restore", item = id, record = freeze.restore);
+        refuse!(WrongState, Rule::C5, message, msg!("hint-request-or-resume"));
     }
     Ok(())
 }

@@ -268,3 +268,25 @@ fn a_station_learns_of_a_restriction_from_the_bytes_of_any_member() {
         Some((own.expect("stored"), item(2)))
     );
 }
+
+#[test]
+fn after_a_restore_earlier_items_are_read_only_under_a_request_until_two_offices_resume() {
+    use strongroom_custody::{
+        organisation::after_restore::ResumeDisposal,
+        registers::freeze::{FREEZE, FreezeRow},
+    };
+    let mut cluster = sent([film(1, 1)]);
+    let restore = RecordSeq(cluster.records.len() as u64);
+    FREEZE.write(&mut cluster.rows, &(), &FreezeRow { restore, state_at: cluster.wall, signatures: Vec::new() });
+    send(&mut cluster, [film(2, 2)]);
+    let form = [("reason", "诉讼"), ("produced-by", "王五")];
+    let request = cluster.request("legal", submit(RequestAct::Copy, &[1], &form));
+    assert!(reading::check(&cluster.rows, reading::ReadingRight::Duty, item(1)).is_err());
+    cluster.approve("approver", request);
+    cluster.done("archivist", derived::hand_out(1, request));
+    for who in ["legal", "head"] {
+        assert_eq!([1, 2].map(|it| is_open(&cluster, it)), [false, true]);
+        cluster.done(who, ResumeDisposal { restore, reason: "已核对".to_owned() }.into());
+    }
+    assert!(is_open(&cluster, 1));
+}
