@@ -3328,6 +3328,7 @@ timestamps-unchecked = time-stamps of an unsupported kind, which were not checke
 duty-view-forbidden = <web>the </web>profile <cli>{ $profile } </cli>allows no view for { $duty }
 masked-copy-not-viewed = item { $item } is a masked copy that you have not opened
 hint-view-masked-copy = watch it under request { $request }, check that it hides what it should, and then approve<cli>: `strongroom view { $request } { $item }`</cli>
+hint-check-masked-copy = no approver has opened it, so watch it under request { $request } and check that it hides what it should. Then hand it out<cli>: `strongroom view { $request } { $item }`</cli>
 duty-view-classified = an item that is classed as confidential is viewed only under an approved request
 name-has-two-values = { $name } is given twice, with different values
 hint-give-one-value = give each name one value. To select items by either value, run the command once for each

@@ -1807,6 +1807,7 @@ request-no-such-request = There is no such request.
 request-items-lost = Items that are lost or damaged, and cannot be handed out whole: { $count }
 request-items = The items
 request-items-help = An approval covers these and no others
+request-check-masked-copy = No approver has opened a masked copy of this request. Watch it to its end, and check that it hides what it should. You can then hand it out.
 request-why-this-chain = Why this chain
 request-chain-help = From the rules now in force. Different people ask, approve and hand out.
 request-step-submitted = Submitted

@@ -1737,6 +1737,7 @@ request-no-such-request = 没有这样的申请。
 request-items-lost = 其中 { $count } 件资料已灭失或部分灭失，无法完整提供。
 request-items = 申请的资料
 request-items-help = 批准只及于这些资料，增减须另行申请
+request-check-masked-copy = 本申请中有批准人未看过的遮挡处理件。请完整观看，确认应遮挡的内容均已遮挡，然后才能交出。
 request-why-this-chain = 为什么要这样批
 request-chain-help = 现行制度的条文。申请、批准、提供须为不同的人。
 request-step-submitted = 提交

@@ -6,9 +6,11 @@ mod new;
 use maud::{Markup, html};
 use strongroom_profile::{
     acts::{ActRule, RequestAct},
+    derived::Method,
     fields::PURPOSE,
 };
 use strongroom_proto::WireEnum as _;
+use strongroom_proto::catalog::Item;
 use strongroom_proto::convert::required;
 use strongroom_proto::identity::Person;
 use strongroom_proto::request::{Act, Approval, ListRequestsRequest, Request, RequestState, ShowRequestRequest};
@@ -17,6 +19,7 @@ use strongroom_types::{Message, Role};
 
 use super::player::{self, Scope};
 use crate::handler::routes;
+use crate::may::{self, View};
 use crate::page_request::PageRequest;
 use crate::parts::{self, Actions, Progress, Step, Table, Tone, cells, matter};
 use crate::refused::{holders, roles_of};
@@ -107,7 +110,9 @@ async fn show(v: &PageRequest) -> Answer {
     );
     // Items are viewed one by one, so a grant may have ended for only some.
     let is_granted = [RequestState::Approved, RequestState::Ended].contains(&request.state());
-    let is_shown = request.act() == Act::View && is_granted || request.state() == RequestState::Pending;
+    let unchecked = unchecked_copy(v, &request, &items).await?;
+    let is_shown =
+        request.act() == Act::View && is_granted || request.state() == RequestState::Pending || unchecked.is_some();
     let handed_out = super::package::handed_out(v, &request).await?;
     Page::new(format!("{} {}", request.request_id, title(v, &request)))
         .crumb("/requests", v.t("ui-requests"))
@@ -120,6 +125,7 @@ async fn show(v: &PageRequest) -> Answer {
                 (parts::note(parts::Tone::Amber, t!(v, "request-items-lost", count = request.lost_item_ids.len())))
             }
             (parts::request_warnings(v, &request))
+            @if let Some(why) = &unchecked { (parts::note(Tone::Amber, why)) }
             (parts::chain(v, &chain(v, &request, &people, unit)))
             .split.wide {
                 .stack {
@@ -142,6 +148,20 @@ async fn show(v: &PageRequest) -> Answer {
                 }
             }
         })
+}
+
+/// Why the person must watch a masked copy before handing it out, if they must.
+async fn unchecked_copy(v: &PageRequest, request: &Request, items: &[Item]) -> Result<Option<Markup>, Stop> {
+    let has_masked = items.iter().any(|item| item.derivation_method == Method::Masked.name());
+    if !has_masked || request.state() != RequestState::Approved || request.act() == Act::View {
+        return Ok(None);
+    }
+    Ok(match may::verdict(v, &format!("/copy/{}", segment(&request.request_id))).await? {
+        View::Refused(refusal) if refusal.message.id() == Some("masked-copy-not-viewed") => {
+            Some(html! { (v.t("request-check-masked-copy")) })
+        }
+        View::Free | View::Under(_) | View::Refused(_) => None,
+    })
 }
 
 fn chain(v: &PageRequest, request: &Request, people: &[Person], unit: &str) -> Vec<Step> {

@@ -82,7 +82,7 @@ impl Playlist {
 
     /// Whether opening a film spends a use of a grant.
     pub(crate) fn spends_uses(&self) -> bool {
-        !self.request.request_id.is_empty() && self.request.state() != RequestState::Pending
+        self.request.act() == strongroom_proto::request::Act::View && self.request.state() != RequestState::Pending
     }
 
     pub(crate) fn progress(&self) -> MutexGuard<'_, Progress> {

@@ -58,7 +58,7 @@
 //! - A month's report is issued and corrected.
 //! - Nodes share the read-back of an archive.
 //! - Items of one name are numbered in the order of recording. A package's receipt says when it was handed over.
-//! - Views are remembered, and an approver must have opened a masked copy.
+//! - Views are remembered, and an approver or else the executor must have opened a masked copy.
 //! - A matter's officers are matched by card first, and a shared name is a doubt. A card is registered once.
 //! - What a person attaches to a matter is bound a day later. A merger binds what named the other unit's matter.
 //! - No label outlasts its matter's word. A wrong binding's notice names item and case. A damaged number is no case.

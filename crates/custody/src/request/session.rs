@@ -55,7 +55,8 @@ pub enum SessionRight {
     /// A grant to hand out: copy, transfer, provide or publish.
     #[n(0)]
     CopyOut(#[n(0)] RequestId),
-    /// A grant to view one of its items; or, while the request waits, the duty to approve it or to attest its paper.
+    /// A grant to view one of its items; or, while the request waits, the duty to approve it or to attest its paper; or
+    /// the duty to check a masked copy before handing it out.
     #[n(1)]
     View(#[n(0)] RequestId, #[n(1)] ItemId),
     /// A standing view of one item, with the reason given.
@@ -114,6 +115,9 @@ pub struct SessionRow {
     /// For a session of previews, the only key that reads under it.
     #[n(10)]
     pub preview: Option<KeyHash>,
+    /// The grant whose masked copy its executor checks before handing it out.
+    #[n(11)]
+    pub checking: Option<RequestId>,
 }
 
 /// The act that a beginning is recorded as.
@@ -215,7 +219,7 @@ pub fn check_session(rows: &(impl Rows + ?Sized), session: SessionId, item: Item
 
 /// Asks of these items of a session what its beginning asked.
 pub(super) fn check_items(rows: &(impl Rows + ?Sized), row: &SessionRow, items: &[ItemId]) -> Result<(), Stop> {
-    let request = row.request.map(|request| request::read(rows, request)).transpose()?;
+    let request = row.request.or(row.checking).map(|request| request::read(rows, request)).transpose()?;
     let way = match (&request, row.removal, row.deciding) {
         (Some(request), ..) => ReadingRight::Grant(request),
         (None, Some(_), _) => ReadingRight::Removal,
@@ -302,7 +306,7 @@ pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &Se
     if let Some(removal) = row.removal {
         return removal::refuse_ended(rows, removal, &row.principal);
     }
-    let Some(request) = row.request else { return Ok(()) };
+    let Some(request) = row.request.or(row.checking) else { return Ok(()) };
     refuse_taken_back(rows, &request::read(rows, request)?)
 }
 

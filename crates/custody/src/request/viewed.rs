@@ -1,4 +1,7 @@
-//! Who has opened which item, so that nobody approves a masked copy unseen: only a person can tell whether it hides enough.
+//! Who has opened which item, so that no masked copy goes out unseen: only a person can tell whether it hides enough.
+//!
+//! Each approver who decides in person opens it first. Where none has, because the approval came on paper or by word of mouth,
+//! or because approvers may not view it, the executor does. That shows nothing more, since the executor is given the file.
 
 use strongroom_profile::{
     acts::{Duty, RequestAct},
@@ -14,7 +17,7 @@ use crate::{
         step::Stop,
         subtable::{Number, Subtable},
     },
-    item::ITEMS,
+    item::{ITEMS, ItemRow},
     registers::decision::Decision,
     request::{
         RequestRow, duty,
@@ -38,8 +41,8 @@ pub(super) fn note(decision: &mut Decision<'_>, view: &SessionRow) {
     }
 }
 
-/// Refuses to let a masked copy go out that its approver has not opened. One that no approver may open is passed over,
-/// because its request could else never be approved.
+/// Refuses to let a masked copy go out that its approver has not opened. One that no approver may open is left to
+/// the executor.
 pub(super) fn refuse_unseen(decision: &Decision<'_>, approver: &PrincipalId, row: &RequestRow) -> Result<(), Stop> {
     if !decision.rules.remembers_views() || row.act == RequestAct::View {
         return Ok(());
@@ -47,7 +50,7 @@ pub(super) fn refuse_unseen(decision: &Decision<'_>, approver: &PrincipalId, row
     let rows = &*decision.rows;
     for id in &row.items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
-        if item.description.derived.as_ref().is_some_and(|derived| derived.method == Method::Masked)
+        if is_masked(&item)
             && last(rows, *id, approver)?.is_none()
             && duty::passes(reading::check(rows, ReadingRight::Duty, *id))?
             && duty::passes(duty::refuse_forbidden(decision, &item, Duty::Approving))?
@@ -59,7 +62,39 @@ pub(super) fn refuse_unseen(decision: &Decision<'_>, approver: &PrincipalId, row
     Ok(())
 }
 
-/// Whether an approval was refused only by [`refuse_unseen`]. It is then still this approver's turn.
+/// Whether this is a masked copy of a request to hand out, which none of its approvers has opened.
+pub(super) fn is_left_to_executor(decision: &Decision<'_>, row: &RequestRow, id: ItemId) -> Result<bool, RowError> {
+    let rows = &*decision.rows;
+    if !decision.rules.remembers_views()
+        || row.act == RequestAct::View
+        || !ITEMS.read(rows, &id)?.is_some_and(|item| is_masked(&item))
+    {
+        return Ok(false);
+    }
+    for approval in &row.approvals {
+        if last(rows, id, &approval.approver)?.is_some() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Refuses to hand out a masked copy that neither an approver nor this executor has opened.
+pub(super) fn refuse_unchecked(decision: &Decision<'_>, executor: &PrincipalId, row: &RequestRow) -> Result<(), Stop> {
+    for id in &row.items {
+        if is_left_to_executor(decision, row, *id)? && last(&*decision.rows, *id, executor)?.is_none() {
+            let remedy = msg!("hint-check-masked-copy", request = row.id, item = id);
+            refuse!(WrongState, Rule::G8, msg!("masked-copy-not-viewed", item = id), remedy);
+        }
+    }
+    Ok(())
+}
+
+fn is_masked(item: &ItemRow) -> bool {
+    item.description.derived.as_ref().is_some_and(|derived| derived.method == Method::Masked)
+}
+
+/// Whether a step was refused only because a masked copy is unopened. It is then still this person's turn.
 pub(crate) fn is_awaited(refusal: &Refusal) -> bool {
     refusal.message.id() == Some("masked-copy-not-viewed")
 }

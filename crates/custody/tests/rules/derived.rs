@@ -145,6 +145,34 @@ fn g8_each_approver_opens_a_masked_copy_first_unless_none_may() {
 }
 
 #[test]
+fn g8_the_executor_opens_a_masked_copy_that_no_approver_has() {
+    let mut cluster = with_derived();
+    let basis = "人脸".to_owned();
+    cluster.done("legal", ClassifyItem { item: item(3), class: Class::PersonalPrivacy, basis }.into());
+    let request = cluster.request("recorder", submit(RequestAct::Copy, &[3, 8], FORM));
+    cluster.refused("custodian", view(20, request), Reason::ApprovalMissing);
+    ["legal", "approver"].into_iter().for_each(|who| _ = cluster.approve(who, request));
+
+    let inbox = crate::inboxes::of(&cluster, "archivist");
+    assert!(inbox.entries.iter().any(|entry| entry.kind == Kind::CarryOut), "the executor is not told: {inbox:?}");
+    let refusal = cluster.refused("archivist", hand_out(2, request), Reason::WrongState);
+    assert!(refusal.remedy.english().contains("no approver has opened it"), "{refusal:?}");
+    cluster.refused("recorder", view(20, request), Reason::RoleNotAllowed);
+    let of_original = SessionRight::View(request, item(3));
+    let of_original = BeginSession { session: session(20), under: of_original, registered: Default::default() };
+    cluster.refused("archivist", of_original.into(), Reason::OutsideGrant);
+
+    cluster.done("archivist", view(20, request));
+    let reads =
+        |cluster: &Cluster, number| request::session::check_session(&cluster.rows, session(20), item(number)).is_ok();
+    assert_eq!([8, 3].map(|number| reads(&cluster, number)), [true, false]);
+    assert_eq!(request::read(&cluster.rows, request).expect("reads").uses, 0);
+    cluster.done("archivist", hand_out(2, request));
+    cluster.done("legal", request::RevokeRequest { request, reason: "漏遮人脸".to_owned() }.into());
+    assert!(!reads(&cluster, 8));
+}
+
+#[test]
 fn g1_what_its_maker_withdraws_is_kept_and_no_request_hands_it_out() {
     let mut cluster = with_derived();
     let withdraw = |number| Command::from(WithdrawItem { item: item(number), reason: "漏遮人脸".to_owned() });

@@ -605,6 +605,7 @@ fn reading(ended: Option<RecordSeq>) -> SessionRow {
     SessionRow {
         deciding: None,
         preview: None,
+        checking: None,
         items: vec![item(1)],
         principal: id("archivist"),
         request: ended.map(|_| RequestId(3)),

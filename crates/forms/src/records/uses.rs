@@ -126,8 +126,12 @@ fn of_line(reader: &Reader<'_>, line: &Use, registered: &FieldValues) -> FieldVa
         viewer_org: org,
         receiving_org: org,
         viewer: or(person, or(&line.requester, &line.by)),
-        // An approver types no reason: the record has only the request's number.
-        reason: if line.basis == "approving" { format!("审批申请 {}", line.reason) } else { line.reason.clone() },
+        // An approver or an executor types no reason: the record has only the request's number.
+        reason: match line.basis.as_str() {
+            "approving" => format!("审批申请 {}", line.reason),
+            "checking" => format!("交出前核对申请 {} 的遮挡件", line.reason),
+            _ => line.reason.clone(),
+        },
         viewed_at: time(line.at_unix_ms),
         provided_at: time(line.at_unix_ms),
         content_viewed: first(registered, &["content_viewed", "content_copied"]),

@@ -34,7 +34,7 @@ use crate::{
         reading::{self, ReadingRight},
         register,
         session::{BeginSession, SESSION_MS, SESSIONS, SessionRow, check_requester, granted_until, outside},
-        uses, viewlist,
+        uses, viewed, viewlist,
     },
     rulebook::in_force::newest_profile,
 };
@@ -49,7 +49,10 @@ pub(super) fn begin_granted(
     let mut row = request::read(decision.rows, request)?;
     row.items.iter().for_each(|item| decision.about(*item));
     let rule = request::rule_of_row(decision.rows, &row)?;
-    check_act(&row, only)?;
+    let checked = match only.filter(|item| row.items.contains(item)) {
+        Some(item) if viewed::is_left_to_executor(decision, &row, item)? => Some(item),
+        Some(_) | None => check_act(&row, only).map(|()| None)?,
+    };
     request::refuse_forbidden(&*decision.rows, &row)?;
     row.state = request::state(&row, &rule);
     let until = granted_until(&row, &rule, decision.wall)?;
@@ -70,6 +73,11 @@ pub(super) fn begin_granted(
         }
         reading::check(&*decision.rows, ReadingRight::Grant(&row), *item)?;
     }
+    if let Some(item) = checked {
+        return Ok(begin_check(decision, command.session, reader, (request, item), until));
+    }
+    // Before the register, so that nobody fills that in for nothing.
+    viewed::refuse_unchecked(decision, &reader.id, &row)?;
     register::complete(&*decision.rows, &row, &rule, &command.registered)?;
     approval::refuse_unconfirmed(&row, &rule, decision.wall)?;
     let items = match only {
@@ -88,6 +96,7 @@ pub(super) fn begin_granted(
         entered: register::enter_session(&*decision.rows, &row, &rule, &items)?,
         deciding: None,
         preview: None,
+        checking: None,
         items,
         principal: reader.id.clone(),
         request: Some(request),
@@ -105,6 +114,23 @@ pub(super) fn begin_granted(
         register::keep_copy(decision, &row, &rule, &session)?;
     }
     Ok((command.session, seq))
+}
+
+/// An executor's view of a masked copy before it goes out. It spends no use, and is no line of the act's register.
+fn begin_check(
+    decision: &mut Decision<'_>,
+    id: SessionId,
+    reader: &PrincipalRow,
+    (request, item): (RequestId, ItemId),
+    granted_until: UnixMillis,
+) -> (SessionId, RecordSeq) {
+    let session = SessionRow {
+        ends_at: granted_until.min(decision.wall.plus_ms(duty::VIEW_MS)),
+        checking: Some(request),
+        ..without_request(decision, reader, vec![item], None)
+    };
+    let facts = facts!(ReasonGiven = request.to_string(), Basis = "checking");
+    (id, write(decision, id, &session, Act::ViewBegin, Rule::C5, facts))
 }
 
 pub(super) fn begin_standing(
@@ -276,6 +302,7 @@ pub(super) fn without_request(
         entered: None,
         deciding: None,
         preview: None,
+        checking: None,
     }
 }
 
@@ -293,7 +320,7 @@ fn write<'a>(
         uses::note(decision.rows, session.seq);
     }
     if act == Act::ViewBegin {
-        request::viewed::note(decision, session);
+        viewed::note(decision, session);
     }
     SESSIONS.write(decision.rows, &id, session);
     decision.record(act, rule, session.items.clone(), facts)

@@ -171,4 +171,21 @@ fn g1_clips_stills_and_copies_come_back_as_items_that_name_their_original() {
     chromium.says("不是我的");
     let receipt = format!("proofs/{}.receipt", text(&clip, "item"));
     says(0, Command::new("python3").args(["verify/by-hand.py", &receipt]).current_dir(&bag), "derived ");
+    the_executor_watches_what_the_approver_may_not(&world, text(&brought[0], "item"));
+}
+
+fn the_executor_watches_what_the_approver_may_not(world: &World, masked: &str) {
+    let json = |line: &str| world.cluster.json(&words(line));
+    json(&format!("--as legal item restrict {masked} --kind personal-information --reason 申请"));
+    json(&format!("--as legal request submit --act copy --reason 诉讼 --item {masked}"));
+    json("--as approver request approve REQ-8");
+    let copy_out = format!("--as archivist copy-out REQ-8 --to {}", world.cluster.path("checked").display());
+    assert!(world.cluster.refused(3, &words(&copy_out)).contains("strongroom view REQ-8"));
+
+    let archivist = world.visitor("archivist");
+    let page = archivist.get("/requests/REQ-8");
+    archivist.submit(page.says("有批准人未看过的遮挡处理件"), "/review/", &[]).ok();
+    assert!(archivist.get("/requests/REQ-8").links().iter().any(|link| link == "/copy/REQ-8"));
+    assert_eq!(json("request show REQ-8")["uses"], 0);
+    json(&copy_out);
 }
