@@ -51,7 +51,7 @@
 //! - Open questions keep an item. An execution's record names the members that stay.
 //! - A removal lists the copies of members that are gone, and names their receivers.
 //! - A unit that takes a case over reaches the parts of its evidence. A proposed correction ends no view.
-//! - A waiting signature ends with its signer's access.
+//! - A waiting signature ends with its signer's access, and so does the approval of a disposal or a removal.
 //! - Footage is filed under the unit that had its camera, and its holds and minimum apply. Any station serves any camera.
 //! - A device moves to another unit, and two people refile footage.
 //! - A password at the OpenID provider opens one login. Two people can admit a provider without `auth_time`.

@@ -471,6 +471,7 @@ pub(crate) fn handing_over(
     if row.state != RemovalState::Approved {
         return Err(too_early(&row, msg!("hint-removal-handover-window")).into());
     }
+    two_person::refuse_revoked(rows, row.approvals.iter().map(|step| &step.by))?;
     let items: Vec<_> = items(rows, id)?.into_iter().map(|(item, _)| item).collect();
     items.iter().try_for_each(|item| refuse_not_secret(rows, *item))?;
     Ok((row, items))

@@ -156,8 +156,12 @@ fn execute(
         batch.spared = Some(reason);
         disposal::withdraw_now(decision, batch, executor.clone(), reason.name())
     };
-    // A restore takes approvals back.
-    if batch.state != BatchState::Approved {
+    // A restore takes approvals back, and a revoked approver's key may have been stolen.
+    let mut is_approved = batch.state == BatchState::Approved;
+    for approval in &batch.approvals {
+        is_approved &= crate::registers::two_person::signer_counts(&*decision.rows, &approval.by)?;
+    }
+    if !is_approved {
         return spare(decision, batch, Reason::ApprovalMissing);
     }
     freeze::refuse_frozen(&*decision.rows)?;

@@ -3,6 +3,7 @@
 use strongroom_custody::{
     Actor, Answer, Command, Fact,
     base::rules::VERSION,
+    command::RevokePrincipal,
     disposal::{
         self, ApproveDisposal, BatchRow, BatchState, WithdrawDisposal,
         erasure::AttestKeys,
@@ -73,6 +74,28 @@ fn approved() -> Cluster {
     cluster.done("legal", approve());
     cluster.done("head", approve());
     cluster
+}
+
+#[test]
+fn nothing_is_erased_or_handed_over_on_the_approval_of_somebody_who_was_revoked() {
+    let revoke = |cluster: &mut Cluster, name: &str| {
+        cluster.done("security", RevokePrincipal { principal: id(name), reason: "密钥被盗".to_owned() }.into());
+    };
+    let mut batch = crate::disposals::approved(&[1]);
+    revoke(&mut batch, "head");
+    batch.refused("custodian", execute(), Reason::ApprovalMissing);
+
+    let mut series = approved();
+    series.done("custodian", execute());
+    assert_eq!(carry_out(&mut series), 1);
+    revoke(&mut series, "legal");
+    assert_eq!((carry_out(&mut series), keeps(&series, 1), keeps(&series, 2)), (0, false, true));
+    assert_eq!(row(&series, 3).spared, Some(Reason::ApprovalMissing));
+
+    let mut removal = crate::removals::approved(&[1]);
+    revoke(&mut removal, "secrecy");
+    let executor = crate::removals::row(&removal).executor;
+    removal.refused(executor.as_str(), crate::removals::begin(1), Reason::ApprovalMissing);
 }
 
 #[test]
