@@ -173,11 +173,16 @@ fn of_recording(
         about.activity.clone()
     };
     let activity = current.as_ref().map(|activity| ACTIVITIES.read(rows, activity)).transpose()?.flatten();
-    if let Some(activity) = activity {
-        fields.insert("place", activity.place);
-        // The first officer records.
-        fields.extend(activity.officers.into_iter().next().map(|officer| ("recorder", officer.name)));
-    }
+    let officers = activity.as_ref().map_or(&[][..], |activity| &activity.officers);
+    let recorder = if Rules::read(rows)?.files_by_register() {
+        // An activity does not say which of its officers held the camera. Where nothing does, the executor fills it in.
+        let holder = crate::field::activity::times(rows, id)?.user.map(|user| user.to_string());
+        holder.or_else(|| if let [only] = officers { Some(only.name.clone()) } else { None })
+    } else {
+        officers.first().map(|officer| officer.name.clone())
+    };
+    fields.extend(recorder.map(|name| ("recorder", name)));
+    fields.extend(activity.map(|activity| ("place", activity.place)));
     Ok(fields)
 }
 

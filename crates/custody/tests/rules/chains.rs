@@ -280,6 +280,23 @@ fn r_000_22_papers_are_asked_for_without_a_register_too() {
     cluster.done("keeper U5", copy(&paper));
 }
 
+/// R-000-23: 摄录人员 is whoever filmed, and an activity of two officers does not say who that was.
+#[test]
+fn r_000_23_the_register_does_not_guess_which_officer_filmed() {
+    let mut cluster = five();
+    cluster.done("recorder", crate::activities::open("A-7", "Q1"));
+    let request = cluster.request("legal", submit(RequestAct::Copy, &[QIDONG], &[("reason", "附卷")]));
+    let asks_for_recorder = |cluster: &Cluster| {
+        let row = request::read(&cluster.rows, request).expect("reads");
+        let rule = rule_of_row(&cluster.rows, &row).expect("reads");
+        let missing = request::register::missing(&cluster.rows, &row, &rule, &fields(&[])).expect("reads");
+        missing.contains(&"recorder".to_owned())
+    };
+    assert!(asks_for_recorder(&cluster));
+    strongroom_custody::base::rules::VERSION.write(&mut cluster.rows, &(), &5);
+    assert!(!asks_for_recorder(&cluster), "earlier rules name the first officer");
+}
+
 pub(crate) fn keeper(unit: &str) -> Command {
     let name = format!("keeper {unit}");
     let (principal, key, roles) = (id(&name), key(&name), vec![Role::Custodian]);

@@ -153,7 +153,12 @@ fn recorder(item: &Item, officers: &[&str]) -> String {
         claimed if by.is_empty() && !claimed.is_empty() => format!("{claimed}（据原系统记载）"),
         _ => by,
     };
-    or(first(&item.labels, &["recorder"]), &by).to_owned()
+    // Any recorder can set the label, so it must not hide what the register says.
+    match first(&item.labels, &["recorder"]) {
+        "" => by,
+        labelled if by.is_empty() || labelled == by => labelled.to_owned(),
+        labelled => format!("{labelled}（据标注；登记为{by}）"),
+    }
 }
 
 /// Where a start came from, unless that is the device's own clock.
@@ -383,6 +388,9 @@ mod tests {
             ["李娜", "王强", ""]
         );
         assert_eq!(recorder(&Item::default(), &["王强"]), "王强");
+        let labels = [("recorder".to_owned(), "李娜".to_owned())].into();
+        let both = Item { labels, recorded_by: "王强".to_owned(), ..Item::default() };
+        assert_eq!(recorder(&both, &[]), "李娜（据标注；登记为王强）");
     }
 
     #[test]
