@@ -56,6 +56,7 @@
 //! - A register names as recorder whoever had the camera, and not the activity's first officer.
 //! - A device moves to another unit, and two people refile footage.
 //! - A password at the OpenID provider opens one login. Two people can admit a provider without `auth_time`.
+//! - A hold beyond the limit is a recorded refusal. A small upload that is tried again with its shards is none.
 //! - A month's report is issued and corrected.
 //! - Nodes share the read-back of an archive.
 //! - Items of one name are numbered in the order of recording. A package's receipt says when it was handed over.
@@ -276,6 +277,12 @@ impl Rules {
     /// Whether an erasure waits only for the disks on which its items were placed, and can be attested jointly.
     #[must_use]
     pub const fn erases_by_placement(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether a hold beyond the limit leaves a refusal's record, and a small upload that only lacks its shards leaves none.
+    #[must_use]
+    pub const fn records_true_causes(self) -> bool {
         self.0 >= 6
     }
 

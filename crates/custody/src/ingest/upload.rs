@@ -221,6 +221,12 @@ pub(crate) fn seal_original(decision: &mut Decision<'_>, command: &SealOriginal)
     let command = &SealOriginal { open: as_registered(decision, &station, &command.open)?, ..command.clone() };
     let item = command.open.item;
     check_open(decision, &station, &command.open)?;
+    // A node sends a draft without its shards to have a refusal recorded. If the cause has just ended, the node stores
+    // the file and tries again, and the ledger must not say that it was too large.
+    let is_small = (1..=limits::SMALL_ORIGINAL_BYTES_MAX as u64).contains(&command.end.size_bytes);
+    if decision.rules.records_true_causes() && is_small && command.step.chunk_count() == 0 {
+        refuse!(Overloaded, Rule::C1, msg!("upload-single-call-too-large"), strongroom_types::Message::none());
+    }
     if command.end.size_bytes > limits::SMALL_ORIGINAL_BYTES_MAX as u64
         || command.step.chunk_count() != u64::from(command.end.size_bytes > 0)
     {

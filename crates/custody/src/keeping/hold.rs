@@ -451,7 +451,8 @@ fn cover(
         if standing >= max {
             let message = msg!("hold-by-query-limit", count = standing);
             let remedy = msg!("hint-avoid-hold-by-query");
-            refuse!(Overloaded, Rule::G3, message, remedy);
+            let reason = if decision.rules.records_true_causes() { Reason::WrongState } else { Reason::Overloaded };
+            return Err(Refusal::new(reason, Rule::G3, message, remedy).into());
         }
         QUERY_HOLDS.write(decision.rows, &row.id, &row.id);
     }

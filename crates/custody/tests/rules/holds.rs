@@ -192,7 +192,7 @@ fn a_released_hold_by_query_covers_nothing_and_frees_its_place() {
     for count in 0..limits::QUERY_HOLDS_MAX {
         cluster.done("legal", on_query(&format!("H-{count}"), query.clone()));
     }
-    cluster.by("legal", on_query("one more", query.clone())).expect_err("too many");
+    cluster.refused("legal", on_query("one more", query.clone()), Reason::WrongState);
     cluster.done("legal", release("H-7"));
     cluster.done("head", release("H-7"));
     cluster.done("legal", on_query("one more", query));

@@ -289,7 +289,7 @@ fn a_small_original_is_sealed_in_one_command() {
     let elsewhere = |epoch, first| SealOriginal { step: step(epoch, first, 1), ..of(1, 9) };
     for (name, seal) in [
         ("too large", of(1, whole + 1)),
-        ("bytes without a chunk", of(0, 1)),
+        ("too many bytes without a chunk", of(0, whole + 1)),
         ("a chunk without bytes", of(1, 0)),
         ("two chunks", of(2, 9)),
         ("a chunk of another stream", elsewhere(1, 0)),
@@ -531,4 +531,13 @@ fn opening_and_resuming_are_on_the_ledger() {
     resume(&mut cluster, NodeId(3));
     let record = cluster.last_record();
     assert_eq!((record.text(Fact::Node), record.number(Fact::Count)), (Some("n3"), Some(1)));
+}
+
+#[test]
+fn a_small_original_that_lacks_only_its_shards_leaves_no_record_of_a_refusal() {
+    let (mut cluster, mut draft) = (Cluster::new(), small(1, "U1"));
+    draft.step.runs.clear();
+    let records = cluster.records.len();
+    let refusal = cluster.by("station", draft.into()).expect_err("is not sealed");
+    assert_eq!((refusal.reason, cluster.records.len()), (Reason::Overloaded, records));
 }
