@@ -25,7 +25,7 @@ use strongroom_package::{
     FactsError, RecordReader,
     certificate::{
         ArchiveKeysState, CertifiedDisposal, CertifiedItem, DiskAndReplicaAttestation, DisposalExecution,
-        DisposalFacts, DisposalStep, ErasureParticipants, ErasureStep, HolderCopiesState, SignedStatement,
+        DisposalFacts, DisposalStep, ErasureParticipants, ErasureStep, HolderCopiesState, LeftBehind, SignedStatement,
     },
 };
 use strongroom_profile::act::Act;
@@ -161,7 +161,22 @@ pub(crate) fn parts_of(record: &Record) -> Result<ErasureParticipants, FactsErro
         disks,
         replicas,
         placed_only: scope != AwaitedSites::Everybody,
+        left: left_behind(record.text(Fact::Form).unwrap_or_default()),
     })
+}
+
+/// From the lines that `custody::disposal::staying` writes.
+fn left_behind(form: &str) -> LeftBehind {
+    let has = |wanted: &str| form.lines().any(|line| line == wanted);
+    let staying = form.lines().filter_map(|line| {
+        let (item, reason) = line.strip_prefix("stays.")?.split_once('=')?;
+        Some((item.parse().ok()?, reason.to_owned()))
+    });
+    LeftBehind {
+        staying: staying.collect(),
+        is_cut: has("stays.more=yes"),
+        lists_incomplete: has("indexes=incomplete"),
+    }
 }
 
 /// Parses the record of a disk's, replica's or supervisor's step. `batch` may also be the number of a removal.
@@ -261,4 +276,22 @@ pub(crate) fn signed(
         return Err(FactsError("the record holds no statement that a node signed".to_owned()));
     };
     Ok(SignedStatement { message: message(cluster, node), signature: signature.to_vec(), vkey: vkey.to_owned() })
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_types::ItemId;
+
+    use super::{LeftBehind, left_behind};
+
+    #[test]
+    fn a_certificate_has_what_its_record_says_was_left_behind() {
+        let item = ItemId::new([7; 16]);
+        let left = left_behind(&format!("indexes=incomplete\nstays.{item}=HOLD_ACTIVE\nstays.more=yes"));
+        assert_eq!(
+            left,
+            LeftBehind { staying: vec![(item, "HOLD_ACTIVE".to_owned())], is_cut: true, lists_incomplete: true }
+        );
+        assert_eq!(left_behind(""), LeftBehind::default());
+    }
 }

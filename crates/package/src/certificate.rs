@@ -86,6 +86,18 @@ pub struct ErasureParticipants {
     pub replicas: u64,
     /// Whether only the disks on which the items were placed have a part, and not all of the cluster.
     pub placed_only: bool,
+    pub left: LeftBehind,
+}
+
+/// What the record of an execution says that the erasure does not cover.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LeftBehind {
+    /// Items of the same recordings that stay stored, each with the name of its reason.
+    pub staying: Vec<(ItemId, String)>,
+    /// Whether more stay than the record lists.
+    pub is_cut: bool,
+    /// Whether the cluster was filling its indexes, so that it may have had copies which it did not find.
+    pub lists_incomplete: bool,
 }
 
 /// What a supervisor's record says of the disks and replicas that attested jointly. In a series, it counts those of all
@@ -191,6 +203,7 @@ pub struct CertificateVerdict {
     pub lost: usize,
     /// As [`ErasureParticipants::placed_only`].
     pub placed_only: bool,
+    pub left: LeftBehind,
     /// As [`DiskAndReplicaAttestation::elsewhere`].
     pub attested_in: Option<BatchId>,
     /// As [`DisposalExecution::backups`].
@@ -250,6 +263,7 @@ impl Provable for CertifiedDisposal {
             replicas_clean: story.replicas_clean(),
             lost: story.lost(),
             placed_only: parts.placed_only,
+            left: parts.left,
             attested_in: story.joint.and_then(|joint| joint.elsewhere),
             backups,
             archives: story.archives,

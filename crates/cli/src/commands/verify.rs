@@ -15,7 +15,7 @@ use strongroom_i18n::cell::{self, Cell, Fields};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{fields, keys, visible_line};
 use strongroom_net::tls::TlsTime;
-use strongroom_package::certificate::{ArchiveKeysState, HolderCopiesState};
+use strongroom_package::certificate::{ArchiveKeysState, HolderCopiesState, LeftBehind};
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, TrustSource};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
@@ -166,7 +166,10 @@ fn show(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
         }
         Ok(VerifiedThing::Removal(certified)) => {
             let verdict = &certified.verdict;
-            let is_whole = verdict.lost == 0 && verdict.archives.holding.is_none() && verdict.holders.have_erased();
+            let is_whole = verdict.lost == 0
+                && verdict.archives.holding.is_none()
+                && verdict.holders.have_erased()
+                && !verdict.execution.parts.left.lists_incomplete;
             heading(page, if is_whole { msg!("verify-removal-complete") } else { msg!("verify-removal-partial") });
             removal_facts(page, output, verdict);
             ending(page, certified.trust);
@@ -232,7 +235,28 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
     if let Some(batch) = verdict.attested_in {
         page.print(msg!("verify-attested-in-other-batch", batch));
     }
+    print_left(page, &verdict.left);
     print_steps(page, &verdict.steps);
+}
+
+fn print_left(page: &mut Page, left: &LeftBehind) {
+    if !left.staying.is_empty() {
+        page.print(msg!(
+            "verify-items-stayed",
+            items = Joint::Comma.of(left.staying.iter().map(|(item, _)| item.to_string()))
+        ));
+    }
+    if left.is_cut {
+        page.print(msg!("verify-more-items-stayed"));
+    }
+    if left.lists_incomplete {
+        page.print(msg!("verify-lists-incomplete"));
+    }
+}
+
+fn left_json(left: &LeftBehind) -> Fields {
+    let stays = |(item, reason): &(ItemId, String)| Cell::Named(keys![item, reason]);
+    keys![staying: cell::list(&left.staying, stays), more_staying: left.is_cut, lists_incomplete: left.lists_incomplete]
 }
 
 /// How far an erasure has reached the archives and the holders of copies.
@@ -268,6 +292,7 @@ fn removal_facts(page: &mut Page, output: Output, verdict: &RemovalVerdict) {
     if execution.parts.placed_only {
         page.print(msg!("verify-placed-disks-only"));
     }
+    print_left(page, &execution.parts.left);
     for (item, _, sha256, _) in &execution.items {
         page.line(format!("  {item} sha256 {sha256}"));
     }
@@ -303,7 +328,11 @@ fn removal_json(path: &str, ProvedCertificate { verdict, trust, .. }: &ProvedCer
         json
     };
     let proof = proofs::verified(path, "removal-certificate", *trust, &verdict.checkpoint);
-    let mut json = proof.and(removed).and(outside_json(&verdict.archives, &verdict.holders)).json();
+    let mut json = proof
+        .and(removed)
+        .and(left_json(&execution.parts.left))
+        .and(outside_json(&verdict.archives, &verdict.holders))
+        .json();
     json["items"] = execution.items.iter().map(item).collect();
     json
 }
@@ -327,7 +356,7 @@ fn json(checked: &CheckedPath) -> Value {
                 steps: cell::list(&verdict.steps, step),
             ];
             let proof = proofs::verified(&path, "certificate", certified.trust, &verdict.checkpoint);
-            proof.and(disposed).and(outside_json(&verdict.archives, &verdict.holders))
+            proof.and(disposed).and(left_json(&verdict.left)).and(outside_json(&verdict.archives, &verdict.holders))
         }
         Ok(VerifiedThing::Removal(certified)) => return removal_json(&path, certified),
         Ok(VerifiedThing::Unconcluded(certified)) => {

@@ -1,6 +1,7 @@
 //! What protects an item is shown to those who decide, at the command line and in the console.
 
 use serde_json::{Value, json};
+use strongroom_testkit::wait_for;
 
 use crate::console::world::World;
 
@@ -146,6 +147,18 @@ fn a_disposal_names_what_stays(world: &World, [film, log]: &[String; 2]) {
     world.let_pass(8);
     world.visitor("legal").get("/disposals/DSP-1/approve").says("有 1 件继续保存").says("B.GPS");
     says(world, "disposal approve DSP-1", &[log]);
+    run(world, "--as head disposal approve DSP-1");
+    run(world, "--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
+    let succeeds = |line: &str| world.cluster.run(&line.split(' ').collect::<Vec<_>>()).status.success();
+    wait_for("the erasure", || succeeds("--as inspector disposal sign DSP-1"));
+    run(world, "--as unit-head disposal sign DSP-1");
+    let certificate = world.cluster.path("DSP-1.certificate").display().to_string();
+    wait_for("the certificate", || succeeds(&format!("disposal certificate DSP-1 --to {certificate}")));
+    says(world, &format!("verify {certificate}"), &["were not erased with them", log]);
+    assert_eq!(
+        run(world, &format!("verify {certificate}"))[0]["staying"],
+        json!([{"item": log, "reason": "not-proposed"}])
+    );
 }
 
 fn a_preview_counts_what_has_returned(world: &World, first: &str) {
