@@ -26,6 +26,9 @@ pub(super) async fn of_disposal(reader: &mut Reader<'_>, id: &str) -> Result<Fac
     let batch = convert::required("disposal", shown.disposal)?;
     let mut facts = reader.begin(batch.units.first().map_or("", String::as_str), &batch.disposal_id).await?;
     facts.values = of_batch(&batch, &shown.parts);
+    if shown.parts_are_of_series && batch.state() == DisposalState::Closed {
+        facts.notes.push(format!("磁盘和副本的数量为销毁清册 {} 各批次的合计。", batch.series_id));
+    }
     if let Some(staying) = &shown.staying {
         facts.notes.extend(staying_notes(reader, staying).await?);
     }

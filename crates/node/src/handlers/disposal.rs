@@ -180,6 +180,7 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     let keepers = ReasonsToKeep::load(rows)?;
     Ok(ShowDisposalResponse {
         staying: Some(staying(look, &row, &members)?),
+        parts_are_of_series: series.is_some(),
         disposal: Some(with_members(&row, if series.is_some() { series.as_slice() } else { &members })),
         batches: members.iter().map(|member| with_members(member, std::slice::from_ref(&row))).collect(),
         items: items
