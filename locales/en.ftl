@@ -1474,6 +1474,7 @@ verify-attested-in-other-batch = The nodes signed once for the whole series, and
 verify-items-stayed = These items of the same recordings were not erased with them: { $items }
 verify-more-items-stayed = Further items stayed, which the certificate does not list.
 verify-lists-incomplete = The cluster was still filling its indexes after an upgrade. It may have had copies of these items that it did not find.
+verify-copy-out-unfinished = the copy-out into { $folder } did not finish, so files may be missing. Have it run again
 proof-replica-keys-not-erased = not every replica has lost the keys or was closed as lost
 proof-supervisor-signatures-missing = it was not signed by its two supervisors
 package-file-missing = the file is missing

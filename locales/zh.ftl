@@ -1454,6 +1454,7 @@ verify-attested-in-other-batch = 各节点对整个销毁清册只签名一次�
 verify-items-stayed = 同一记录中的下列资料未一并清除：{ $items }
 verify-more-items-stayed = 还有其他资料继续保存，本证明未列出。
 verify-lists-incomplete = 当时集群仍在补建升级后的索引，可能存有这些资料的副本而未能找到。
+verify-copy-out-unfinished = 向 { $folder } 的复制调取未完成，可能缺少文件。请重新执行
 proof-replica-keys-not-erased = 有副本既未清除密钥，也未按灭失办结
 proof-supervisor-signatures-missing = 未经指定的两名监销人签字
 package-file-missing = 文件缺失

@@ -42,7 +42,7 @@ use strongroom_files::file;
 
 pub(crate) use paper::act_name;
 
-const STATE_FILE: &str = ".strongroom-copy-out";
+pub const STATE_FILE: &str = ".strongroom-copy-out";
 const PART_ENDING: &str = ".part";
 const RECEIPT_ENDING: &str = ".receipt";
 /// Pieces that came and are not yet written.

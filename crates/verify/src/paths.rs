@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use strongroom_client::report::Reporter;
-use strongroom_client::{Failure, ingest};
+use strongroom_client::{Failure, copy_out, ingest};
 use strongroom_i18n::{text_file, visible_line};
 use strongroom_ledger::{PolicyFingerprint, VerifiedCheckpoint};
 use strongroom_package::agency::Signer;
@@ -389,6 +389,11 @@ fn check_folder(
         return Err(Failure::failed(msg!("folder-nothing-to-verify", folder = folder.display())));
     }
     all.append(&mut others);
+    // The files that did arrive are good, and nothing else in the folder tells that one is missing.
+    if folder.join(copy_out::STATE_FILE).exists() {
+        let unfinished = Failure::failed(msg!("verify-copy-out-unfinished", folder = folder.display()));
+        all.push(CheckedPath { path: folder.to_owned(), outcome: Err(unfinished) });
+    }
     Ok(())
 }
 

@@ -10,6 +10,7 @@ use std::collections::HashSet;
 use bytes::Bytes;
 use icu_normalizer::ComposingNormalizer;
 use jiff::Timestamp;
+use strongroom_files::file::DRAFT;
 use strongroom_proto::access::GrantedItem;
 use strongroom_types::CHINA;
 
@@ -56,9 +57,9 @@ pub fn plan_for_package(items: &[GrantedItem]) -> Vec<String> {
 }
 
 /// The names that a file and its side files occupy.
-fn footprint(name: &str) -> [String; 3] {
+fn footprint(name: &str) -> [String; 4] {
     let name = ComposingNormalizer::new_nfc().normalize(&name.to_lowercase()).into_owned();
-    [format!("{name}.receipt"), format!("{name}.part"), name]
+    [format!("{name}.receipt"), format!("{name}.receipt{DRAFT}"), format!("{name}.part"), name]
 }
 
 fn is_free(taken: &HashSet<String>, name: &str) -> bool {
@@ -230,12 +231,14 @@ mod tests {
             granted(5, "D", "a.mp4.part"),
             granted(6, "D", "caf\u{e9}.mp4"),
             granted(7, "D", "cafe\u{301}.mp4"),
+            granted(8, "D", "a.mp4.receipt.new"),
         ];
         let names = plan(&items);
         let mut all: Vec<String> = names.iter().flat_map(|name| footprint(name)).collect();
         all.sort();
         all.dedup();
-        assert_eq!(all.len(), 21, "{names:?}");
+        assert_eq!(all.len(), 32, "{names:?}");
+        assert_ne!(names[7], format!("{}.receipt.new", names[0]), "the draft of a receipt would overwrite it");
         assert_eq!(names[0], "D_20260301T093000_a.mp4", "the first keeps the plain name");
         assert_eq!(plan(&items), names, "and a second run plans the same");
     }

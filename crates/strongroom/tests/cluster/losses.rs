@@ -232,6 +232,11 @@ fn a_lost_item_keeps_no_other_back(cluster: &Cluster, lost: &Film, kept: &Film) 
     assert!(String::from_utf8_lossy(&approved.stderr).contains("lost or damaged: 1"), "{approved:?}");
     let to = cluster.path("partly");
     assert!(!cluster.run(&["--as", "archivist", "copy-out", &request, "--to", &text(&to)]).status.success());
+    let verified = cluster.run(&["verify", &text(&to)]);
+    assert!(
+        !verified.status.success() && String::from_utf8_lossy(&verified.stdout).contains("did not finish"),
+        "{verified:?}"
+    );
     let mut files = fs::read_dir(to).expect("a folder").flatten();
     assert!(files.any(|file| fs::read(file.path()).is_ok_and(|bytes| bytes == kept.content)));
 }
