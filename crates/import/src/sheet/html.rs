@@ -114,7 +114,6 @@ impl Page {
                 grid.end_table()?;
                 self.open_tables = self.open_tables.saturating_sub(usize::from(name == b"table"));
             }
-            b"body" | b"html" => self.open_tables = 0,
             _ => {}
         }
         Ok(())

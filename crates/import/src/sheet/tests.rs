@@ -158,6 +158,7 @@ fn a_file_that_is_not_read_has_its_own_cause() {
         (&XLS[..XLS.len() / 2], "cut short"),
         (&HTML.as_bytes()[..HTML.len() - 20], "cut short"),
         (&XML.as_bytes()[..XML.len() - 11], "cut short"),
+        (b"<html><body><table><tr><td>a</td></tr><h1>500 Internal Server Error</h1></body></html>", "cut short"),
         // The library panics at nine merged areas in no bytes, and passes over a text that is not there.
         (&xls(2, &[(0xe5, &[9, 0])]), "damaged"),
         (&xls(2, &[(0xfd, &[0, 0, 0, 0, 0, 0, 7, 0, 0, 0])]), "damaged"),
