@@ -262,6 +262,7 @@ item-awaits-inspection = item { $item } has no result yet in inspection { $inspe
 hint-enter-inspection-result = the inspector enters its result first
 disposal-blocked-by-recording = item { $item } is kept together with item { $other }, of the same recording or activity: { $reason }
 retention-by-recording = kept together with item { $other }, of the same recording or activity: { $reason }
+retention-by-other-unit = kept together with an item of another unit
 removal-members-omitted = the removal does not name these items, which show the same recording as item { $item }: { $others }
 hint-include-or-release-members = name them too, or have an item that shows no secret released from the restriction; withdraw a removal that lacks them, and propose another
 removal-item-not-restricted = item { $item } is not restricted: only what is restricted leaves this way

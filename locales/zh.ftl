@@ -280,6 +280,7 @@ item-awaits-inspection = 资料 { $item } 在检查 { $inspection } 中尚无结
 hint-enter-inspection-result = 请检查人员先登记检查结果
 disposal-blocked-by-recording = 资料 { $item } 须与同一记录或同一执法活动的资料 { $other } 一并保存：{ $reason }
 retention-by-recording = 与同一记录或同一执法活动的资料 { $other } 一并保存：{ $reason }
+retention-by-other-unit = 与其他单位的一件资料一并保存
 removal-members-omitted = 下列资料与资料 { $item } 属同一记录，但未列入移交：{ $others }
 hint-include-or-release-members = 请一并列入，确不涉密的可单独解除限制处理；已提出的移交未列入的，撤回后重新提出
 removal-item-not-restricted = 资料 { $item } 未限制处理：只有限制处理的资料可以这样移交

@@ -145,7 +145,7 @@ fn explain(look: &ReadContext<'_>, id: ItemId) -> Result<ExplainItemResponse, St
             let row = own_item(look, id)?;
             let kept = retention::kept(look.rows, id, &row)?;
             let until = retention::effective_until(&kept);
-            (retention::explain(look.rows, &row, kept)?, until, None)
+            (recording::reasons(look, &row, kept)?, until, None)
         }
     };
     Ok(ExplainItemResponse {

@@ -14,7 +14,7 @@ use strongroom_custody::{
         trace::{self, GoneItemTrace},
     },
     registers::access::{PrincipalRow, within_unit},
-    retention::{self, ReasonsToKeep},
+    retention::ReasonsToKeep,
     search::{card::IndexPosition, due},
 };
 use strongroom_engine::disposal::certificate;
@@ -129,7 +129,7 @@ fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDispos
                 {
                     let mut kept = keepers.of(id, &row)?;
                     kept.retain(|one| one.until.is_none_or(|until| now < until));
-                    planned.reasons = retention::explain(rows, &row, kept)?.into_iter().map(catalog::reason).collect();
+                    planned.reasons = recording::reasons(look, &row, kept)?.into_iter().map(catalog::reason).collect();
                 }
             }
             Err(stop @ Stop::Rows(_)) => return Err(stop),

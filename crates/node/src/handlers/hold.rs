@@ -53,7 +53,7 @@ async fn preview(caller: Caller, asked: PreviewHoldRequest) -> Result<PreviewHol
             .map(|()| look.principal.clone())
     };
     let who = caller.look(Act::HoldPlace, &scope, known).await?;
-    let counts = counted(caller.rows().await?, scope, Some(who)).await?;
+    let counts = counted(caller.rows().await?, scope, who).await?;
     Ok(PreviewHoldResponse { counts: Some(counts) })
 }
 
@@ -69,7 +69,9 @@ async fn place(caller: Caller, asked: PlaceHoldRequest) -> Result<PlaceHoldRespo
         scope: scope.clone(),
     };
     let (hold, record_seq) = decide(&caller, Box::new(command)).await?;
-    Ok(PlaceHoldResponse { hold, counts: Some(counted(before, scope, None).await?), record_seq })
+    // As the preview counts, so that a hold by words does not tell which restricted items have them.
+    let who = strongroom_custody::registers::access::identify(&*before, &caller.key)?;
+    Ok(PlaceHoldResponse { hold, counts: Some(counted(before, scope, who).await?), record_seq })
 }
 
 async fn release(caller: Caller, asked: ReleaseHoldRequest) -> Result<ReleaseHoldResponse, Stop> {
@@ -116,14 +118,14 @@ fn hold_id(text: &str) -> Result<HoldId, Refusal> {
 }
 
 /// Counts on a blocking thread: a case may have a hundred thousand items.
-async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>) -> Result<Counts, Stop> {
+async fn counted(rows: Snapshot, mut scope: HoldScope, who: PrincipalRow) -> Result<Counts, Stop> {
     for query in &mut scope.queries {
         aliases::query(&*rows, query)?;
     }
     let gone = keeping::gone::among(&*rows, &scope.items)?;
-    let of_gone = keeping::gone::activities(&*rows, &scope, who.as_ref())?;
+    let of_gone = keeping::gone::activities(&*rows, &scope, Some(&who))?;
     scope.items.retain(|item| !gone.contains_key(item));
-    let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, (&scope, &of_gone), who.as_ref())).await;
+    let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, (&scope, &of_gone), &who)).await;
     let gone_item_ids = gone.into_keys().map(Into::into).collect();
     Ok(Counts { gone_item_ids, ..counted.map_err(broken)?? })
 }
@@ -132,8 +134,8 @@ async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>
 struct Count<'a> {
     rows: &'a dyn Rows,
     keepers: ReasonsToKeep<'a, dyn Rows + 'a>,
-    /// Only items of this principal's unit are counted; `None` counts all.
-    who: Option<&'a PrincipalRow>,
+    /// Only items of this principal's unit are counted.
+    who: &'a PrincipalRow,
     has_recordings: bool,
     seen: BTreeSet<ItemId>,
     counts: Counts,
@@ -143,7 +145,7 @@ impl<'a> Count<'a> {
     fn over(
         rows: &'a dyn Rows,
         (scope, of_gone): (&HoldScope, &BTreeSet<strongroom_types::ActivityId>),
-        who: Option<&'a PrincipalRow>,
+        who: &'a PrincipalRow,
     ) -> Result<Counts, Stop> {
         let (seen, counts) = (BTreeSet::new(), Counts::default());
         let mut count = Self {
@@ -235,12 +237,11 @@ impl<'a> Count<'a> {
     /// Whether the item's text and labels are hidden from the caller. A count of matches would let the caller guess
     /// them.
     fn hides_words(&self, id: ItemId) -> Result<bool, RowError> {
-        Ok(self.who.is_some_and(|who| !keeping::sees_restricted(who))
-            && keeping::in_effect(self.rows, id)?.is_guarded())
+        Ok(!keeping::sees_restricted(self.who) && keeping::in_effect(self.rows, id)?.is_guarded())
     }
 
     fn add(&mut self, id: ItemId, row: &ItemRow) -> Result<(), RowError> {
-        if self.who.is_some_and(|who| !who.covers(&row.description.unit)) || !self.seen.insert(id) {
+        if !self.who.covers(&row.description.unit) || !self.seen.insert(id) {
             return Ok(());
         }
         self.counts.matched += 1;

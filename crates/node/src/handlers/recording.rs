@@ -2,8 +2,9 @@
 
 use strongroom_custody::{
     disposal::staying,
-    item::{self, recording::Recording},
+    item::{self, ItemRow, recording::Recording},
     keeping::{self, RestrictionsAndClass, transfer::reaches_item},
+    retention::{self, ExplainedReasonToKeep, KeptUntil, ReasonToKeep},
 };
 use strongroom_proto::{
     catalog::Restriction,
@@ -77,6 +78,26 @@ pub(super) fn staying(
         });
     }
     Ok(told)
+}
+
+/// The reasons to keep an item. One that comes through an item beyond the reader's rights keeps its end, and loses its words.
+pub(super) fn reasons(
+    look: &ReadContext<'_>,
+    row: &ItemRow,
+    kept: Vec<KeptUntil>,
+) -> Result<Vec<ExplainedReasonToKeep>, Stop> {
+    let mut all = retention::explain(look.rows, row, kept.clone())?;
+    for (one, told) in kept.iter().zip(&mut all) {
+        let mut by = &one.by;
+        while let ReasonToKeep::Recording(other, its) | ReasonToKeep::Footage(other, its) = by {
+            if !reaches(look, *other)? {
+                told.message = msg!("retention-by-other-unit");
+                (told.text_en, told.text_zh) = (told.message.english(), String::new());
+            }
+            by = its;
+        }
+    }
+    Ok(all)
 }
 
 /// Whether the reader's rights reach an item, stored or gone.
