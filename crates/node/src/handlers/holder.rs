@@ -14,6 +14,7 @@ use strongroom_custody::{
         sees_restricted,
         standing::{self, AllowedReaders, ItemStatus},
     },
+    registers::two_person,
 };
 use strongroom_proto::holder::{self as wire, *};
 use strongroom_types::ItemDigest;
@@ -158,7 +159,9 @@ fn shown(look: &ReadContext<'_>, row: &CopyRow) -> Result<RegisteredCopy, Stop> 
         item_id,
         standing,
         order: order.into(),
-        erasure_signed_by: text(row.erasure_begun.as_ref().map(|first| &first.by)),
+        erasure_signed_by: text(
+            two_person::counting(look.rows, row.erasure_begun.clone(), look.now()?)?.map(|first| first.by),
+        ),
         suspect: row.said.is_suspect,
         recorded_start_unix_ms: row.said.recorded_start.map_or(0, |at| at.0),
     })

@@ -10,6 +10,7 @@ use strongroom_custody::{
         login::{LOGIN_MS, LOGINS},
         passkey::{self, PASSKEYS, PasskeyRow, PasskeyState},
         signature::{DISOWNED, SIGNED, SignedDecisionRow},
+        two_person,
         unit::UNITS,
     },
     rulebook::in_force::newest_profile,
@@ -114,8 +115,11 @@ fn new_consoles(asked: SetConsolesRequest) -> Result<SetConsoles, Refusal> {
 
 fn shown_consoles(look: &ReadContext<'_>, _: ShowConsolesRequest) -> Result<ShowConsolesResponse, Stop> {
     let set = console::in_force(look.rows)?;
-    let (first, proposed) = PROPOSED_CONSOLES.read(look.rows, &())?.unzip();
-    let (provider, proposed_provider) = sign_on::providers(look.rows)?;
+    let (first, proposed) = match PROPOSED_CONSOLES.read(look.rows, &())? {
+        Some((first, proposed)) if two_person::counts(look.rows, &first, look.now()?)? => (Some(first), Some(proposed)),
+        Some(_) | None => (None, None),
+    };
+    let (provider, proposed_provider) = sign_on::providers(look.rows, look.now()?)?;
     Ok(ShowConsolesResponse {
         provider,
         proposed_provider,

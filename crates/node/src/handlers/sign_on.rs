@@ -6,6 +6,7 @@ use strongroom_custody::{
     registers::{
         access::{self, PRINCIPALS},
         provider::{self, ACCOUNTS, ACCOUNTS_BY_PERSON},
+        two_person,
     },
 };
 use strongroom_net::openid::{Claims, Discovery};
@@ -40,8 +41,8 @@ pub(super) async fn open(caller: Caller, asked: OpenSsoLoginRequest) -> Result<u
     }
 }
 
-/// The provider that is admitted, and the one that is proposed.
-pub(super) fn providers(rows: &dyn Rows) -> Result<(Option<Provider>, Option<Provider>), RowError> {
+/// The provider that is admitted, and the one whose first signature still counts.
+pub(super) fn providers(rows: &dyn Rows, now: UnixMillis) -> Result<(Option<Provider>, Option<Provider>), RowError> {
     let message =
         |AdmitProvider { issuer, client_id, claim, name, without_auth_time }, steps: &[RoleStepRow]| Provider {
             issuer,
@@ -52,10 +53,11 @@ pub(super) fn providers(rows: &dyn Rows) -> Result<(Option<Provider>, Option<Pro
             signed_by: texts(steps.iter().map(|step| &step.by)),
         };
     let row = provider::read(rows)?;
-    Ok((
-        row.admitted.map(|(said, steps)| message(said, &steps)),
-        row.proposed.map(|(said, step)| message(said, &[step])),
-    ))
+    let proposed = match row.proposed {
+        Some((said, first)) if two_person::counts(rows, &first, now)? => Some(message(said, &[first])),
+        Some(_) | None => None,
+    };
+    Ok((row.admitted.map(|(said, steps)| message(said, &steps)), proposed))
 }
 
 pub(super) fn accounts(look: &ReadContext<'_>, asked: ListAccountsRequest) -> Result<ListAccountsResponse, Stop> {

@@ -6,6 +6,7 @@ use strongroom_custody::{
         takeover::{TAKEOVERS, TakeoverRow},
         upload::{UPLOADS, UPLOADS_BY_PROGRESS},
     },
+    registers::two_person,
 };
 use strongroom_proto::takeover::*;
 
@@ -21,6 +22,9 @@ service! { takeover_service_server::TakeoverService, caller, asked;
 fn list(look: &ReadContext<'_>, _: ListTakeoversRequest) -> Result<ListTakeoversResponse, Stop> {
     let mut rows = every(&TAKEOVERS, look.rows)?;
     rows.sort_by_key(|row| row.opened.seq);
+    for row in rows.iter_mut().filter(|row| row.backdated.len() == 1) {
+        row.backdated = Vec::from_iter(two_person::counting(look.rows, row.backdated.pop(), look.now()?)?);
+    }
     Ok(ListTakeoversResponse {
         takeovers: rows.into_iter().map(message).collect(),
         others_uploading: others_upload(look.rows)?,
