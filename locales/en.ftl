@@ -1632,6 +1632,7 @@ sign-unrecognized-statement-field = it says as { $field }: { $text }
 label-table-empty = (none)
 hint-duration-format = write a length such as 3d, 4h30m or 0s
 stored-approver = { $person } ({ $role })
+stored-copy-or-uploaded-file = { $place }, or the file that was uploaded
 stored-basis-review = review { $document } in list { $list }
 stored-basis-appointment = appointment by { $person }
 stored-basis-delegation = delegation by { $person }
@@ -2485,7 +2486,7 @@ ingest-no-files = there is nothing to ingest
 ingest-outcome-counts = { $ingested } ingested, { $already_ingested } were there before, { $failed } failed
 label-more-names-count = {" "}and more:
 ingest-lost-item-resent = sent again: the cluster no longer knew it, as happens after a restore from a backup. Its old receipt is kept as `*.receipt.lost`
-ingest-erased-item-not-resent = not sent again: the item was disposed of or removed since. Ask the custodian what is to become of this copy
+ingest-erased-item-not-resent = not sent again: the item was disposed of or removed since. Ask the custodian what is to become of this copy. If it was removed as a state secret, tell the secrecy office at once
 ingest-quarantined-unregistered-device = in quarantine: no device is registered under this number. The footage is kept and receipted, and cannot be used until the custodian and the head of the unit release it<cli>: `strongroom item release-quarantine ITEM --reason …`</cli>. If the number was mistyped, `strongroom item label ITEM device=NUMBER` puts the right one beside it
 ingest-empty-file-kept = empty: the device wrote nothing to this file. It is kept as it is
 ingest-accepted-with-finding = taken as it is, with a finding

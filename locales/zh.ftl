@@ -1612,6 +1612,7 @@ sign-unrecognized-statement-field = { $field }：{ $text }
 label-table-empty = （无）
 hint-duration-format = 请写时长，如 3d、4h30m 或 0s
 stored-approver = { $person }（{ $role }）
+stored-copy-or-uploaded-file = { $place }，或上传时所用的文件
 stored-basis-review = 案审 { $document }，查阅清单 { $list }
 stored-basis-appointment = 任命，授予人 { $person }
 stored-basis-delegation = 授权，授予人 { $person }
@@ -2462,7 +2463,7 @@ ingest-no-files = 没有需要入库的文件
 ingest-outcome-counts = 新入库 { $ingested }，此前已入库 { $already_ingested }，失败 { $failed }
 label-more-names-count = {" "}等，另有
 ingest-lost-item-resent = 已重新上传：集群中已没有该资料（如从备份恢复之后）。原入库回执保留为 `*.receipt.lost`
-ingest-erased-item-not-resent = 未重新上传：该资料此后已销毁或已涉密移交。本副本如何处理，请询问保管人
+ingest-erased-item-not-resent = 未重新上传：该资料此后已销毁或已涉密移交。本副本如何处理，请询问保管人；如属涉密移交，请立即报告保密办
 ingest-quarantined-unregistered-device = 隔离待核：该设备编号未登记。资料已入库并出具回执，须经保管人和部门负责人共同解除隔离后方可使用<cli>：`strongroom item release-quarantine ITEM --reason …`</cli>；编号输错的，可用 `strongroom item label ITEM device=编号` 注明正确编号
 ingest-empty-file-kept = 空文件：设备未写入任何内容，已按原样留存
 ingest-accepted-with-finding = 已按原样入库，并记录异常

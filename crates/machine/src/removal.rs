@@ -79,7 +79,10 @@ fn told_by(rows: &dyn Rows, record: &Record, seq: RecordSeq, own: RemovalId) -> 
     match record.act {
         Act::ItemSeal => {
             let device = record.text(Fact::Device).unwrap_or_default();
-            copy(msg!("the-copy-at-station", station = who, device), who)
+            // The record does not tell a station's service from `ingest`, which has no spool and leaves its file.
+            let more =
+                if Rules::read(rows)?.protects_recordings() { strongroom_types::message::OR_UPLOADED_FILE } else { "" };
+            copy(Message::text(msg!("the-copy-at-station", station = who, device).frozen() + more), who)
         }
         Act::CopyOutBegin => {
             let removal = record.text(Fact::Removal).and_then(|id| id.parse::<RemovalId>().ok());

@@ -18,6 +18,9 @@ pub use stored::{DEPTH_MAX, REPEATS_MAX};
 
 use crate::{UnixMillis, named};
 
+/// What a removal stores behind the place of a sender's copy, from rules version 6 on.
+pub const OR_UPLOADED_FILE: &str = ", or the file that was uploaded";
+
 /// A message with its arguments: `msg!("request-not-approved", request = row.id)`. A variable that is called like its
 /// argument needs no `=`.
 ///

@@ -15,7 +15,7 @@ pub(super) fn read(head: &str, text: &str) -> Option<String> {
     let message = match head {
         "approved_by" => approver(text),
         "basis" => basis(text),
-        "copy_place" => version_1::one_of(&COPIES, text),
+        "copy_place" => copy_place(text),
         "covers" => condition(text),
         "facts" => mandate(text).or_else(|| detail(text)),
         "floor" => floor(text),
@@ -42,6 +42,13 @@ const STATES: [&str; 6] = [
 
 /// The things that can keep an item.
 const KEEPERS: [&str; 5] = ["the-case", "the-hold", "the-profile", "the-retention-extension-by-person", "the-trigger"];
+
+fn copy_place(text: &str) -> Option<Message> {
+    match text.strip_suffix(strongroom_types::message::OR_UPLOADED_FILE) {
+        Some(place) => Some(msg!("stored-copy-or-uploaded-file", place = version_1::one_of(&COPIES, place)?)),
+        None => version_1::one_of(&COPIES, text),
+    }
+}
 
 /// `li (legal)`.
 fn approver(text: &str) -> Option<Message> {

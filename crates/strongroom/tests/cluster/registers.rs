@@ -414,7 +414,8 @@ fn b10_a_state_secret_leaves_for_a_carrier_and_no_byte_of_it_stays(cluster: &Clu
     assert!(said.contains("copies are open"), "{said}");
     let copies = shown["copy_list"].as_array().expect("copies");
     assert_eq!((&copies[0]["keeper"], copies.len()), (&"信息中心".into(), 2), "{copies:#?}");
-    assert!(copies[1]["place"].as_str().expect("a place").contains("spool of station"), "{copies:#?}");
+    let place = copies[1]["place"].as_str().expect("a place");
+    assert!(place.starts_with("spool of station") && place.ends_with("or the file that was uploaded"), "{place}");
     for number in ["0", "1"] {
         let tick = ["secret", "copies", "RMV-1", "--destroyed", number, "--note", "已清除"];
         cluster.done(&[&["--as", "custodian"], &tick[..]].concat());
