@@ -195,7 +195,8 @@ async fn of_items(v: &PageRequest, title: &str) -> Result<(Vec<Item>, Bytes), St
     let (ids, next): (Vec<_>, _) = if v.has("whole") {
         let (case_id, page_token) = (v.text("whole"), v.page_token()?);
         let part = v.ask(ListCaseItemsRequest { case_id, page_size: STEP_ITEMS, page_token }).await?;
-        let evidence = part.bindings.into_iter().filter(|one| one.correction_id.is_empty() && one.gone.is_empty());
+        // Those that are gone stay in the list, so that the page names them as left out.
+        let evidence = part.bindings.into_iter().filter(|one| one.correction_id.is_empty());
         (evidence.map(|one| one.item_id).collect(), part.next_page_token)
     } else {
         (pick::items(v, title).await?.into_iter().map(|item| item.item_id).collect(), Bytes::new())
