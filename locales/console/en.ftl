@@ -649,6 +649,7 @@ editor-film-and-sound-only = This is for film and sound. Mask a photo with anoth
 editor-make-it = Make it
 editor-clip-hides-nothing = A clip or a still hides nothing: choose a masked copy, or delete the boxes and stretches
 editor-longer-than-header = It lasts longer than its header says, and the timeline now shows all of it. Look at the rest, lengthen the boxes and stretches, and make it again
+editor-further-track = It has a picture or a sound that begins late, which the desk now plays too. Check that one, add boxes or stretches for it, and make it again
 editor-it-is-kept = It is kept
 editor-open-new-item = Open the new item
 editor-masked-copy = Masked copy

@@ -649,6 +649,7 @@ editor-film-and-sound-only = 这里只处理录像和录音；照片请用其他
 editor-make-it = 制作
 editor-clip-hides-nothing = 片段和截图不作遮挡：请改选遮挡处理件，或删除遮挡框和消音时段
 editor-longer-than-header = 这件资料比文件头所记的更长，时间轴现已显示全长。请检查后面的部分，加长遮挡框和消音时段，再重新制作
+editor-further-track = 这件资料还有一路从中途才开始的画面或声音，现已可以播放。请检查这一路，补上遮挡框或消音时段，再重新制作
 editor-it-is-kept = 已入库
 editor-open-new-item = 打开派生资料
 editor-masked-copy = 遮挡处理件

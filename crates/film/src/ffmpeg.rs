@@ -106,6 +106,12 @@ impl<'a> Film<'a> {
         Ok(Self { path, item, streams, heard: OnceCell::new(), ffmpeg })
     }
 
+    /// As a player needs it.
+    #[must_use]
+    pub fn probed(&self) -> viewing::ProbedFile {
+        viewing::ProbedFile::of(self.streams.tracks.clone())
+    }
+
     /// The second at which its last picture or sound begins, whatever its header says.
     pub async fn last_second(&self) -> Result<f64, Failure> {
         let plan = self.plan(Method::Masked).await?;

@@ -93,10 +93,10 @@ async fn edit(v: &PageRequest) -> Answer {
         _ => DerivationKind::Still(v.parse(if v.has("position") { "position" } else { "start" })?),
     };
     let (_turn, folder) = bench(v)?;
-    let (film, is_longer) = Box::pin(fetch(v, &copy, (&item, &mut probed), &folder)).await?;
-    if is_longer && matches!(work, DerivationKind::Masked(_)) {
+    let (film, unshown) = Box::pin(fetch(v, &copy, (&item, &mut probed), &folder)).await?;
+    if let Some(unshown) = unshown.filter(|_| matches!(work, DerivationKind::Masked(_))) {
         form(&probed).filled(v)?;
-        return Err(v.mistake(v.t("editor-longer-than-header")));
+        return Err(v.mistake(unshown));
     }
     let job = copy.desk().job.clone().unwrap_or_else(|| Job::new(v.lang));
     let made = Box::pin(async {
@@ -118,19 +118,27 @@ async fn edit(v: &PageRequest) -> Answer {
     } })
 }
 
-/// Fetches the original and measures it. Answers too whether it lasts longer than the desk has shown.
+/// Fetches the original and measures it. Says too what it has that the desk has not shown, if anything.
 async fn fetch<'a>(
     v: &PageRequest,
     copy: &Viewing,
     (item, probed): (&'a Item, &mut ProbedFile),
     folder: &Scratch,
-) -> Result<(Film<'a>, bool), Stop> {
+) -> Result<(Film<'a>, Option<String>), Stop> {
     let (job, failed) = (Job::new(v.lang), |failure| v.failed(&failure));
     copy.desk().job = Some(job.clone());
     let film = source(v, copy)?.fetch(&job, (item, probed.tracks.chosen()), folder.path()).await.map_err(failed)?;
     let (last_s, index) = (film.last_second().await.map_err(failed)?, v.parse("index")?);
     copy.desk().probed.entry(index).and_modify(|known| _ = known.lengthen(last_s));
-    Ok((film, probed.lengthen(last_s)))
+    // The desk's search for late tracks may have broken off.
+    let found = film.probed();
+    if found.tracks.chosen() != probed.tracks.chosen() {
+        *probed = found;
+        probed.lengthen(last_s);
+        copy.desk().probed.insert(index, probed.clone());
+        return Ok((film, Some(v.t("editor-further-track").to_owned())));
+    }
+    Ok((film, probed.lengthen(last_s).then(|| v.t("editor-longer-than-header").to_owned())))
 }
 
 /// The item that the path names, with the tracks that are asked for.

@@ -72,7 +72,7 @@ impl Heard {
     pub(super) fn in_step(&self, mutes: &str) -> String {
         if !self.changes_format() {
             // A filter is switched on for whole frames, and those of AVI and WAV can be longer than a mask's margin.
-            return format!("atrim=start=0,{},asetnsamples=256:0,{mutes}anull", filled());
+            return format!("{},asetnsamples=256:0,{mutes}anull", filled());
         }
         let gaps = [0].iter().chain(&self.changes).map(|frame| (self.positions[*frame], self.end_of(*frame)));
         let gaps = gaps.filter(|(at, before)| *at - *before > GAP_MIN).take(GAPS_MAX);
@@ -86,7 +86,7 @@ impl Heard {
     }
 }
 
-/// The filter for sound of one format: silence before its first frame, and in its pauses.
+/// The filters for sound of one format: nothing before position 0, and silence before its first frame and in its pauses.
 pub(super) fn filled() -> String {
-    format!("{FILL}:first_pts=0")
+    format!("atrim=start=0,{FILL}:first_pts=0")
 }

@@ -32,9 +32,10 @@ pub(super) const PICTURES: &str = "jpeg_pipe,png_pipe,bmp_pipe,tiff_pipe,webp_pi
 const FILM: &str = "-map_metadata -1 -map_chapters -1 -c:a aac -ac 2 -ar 48000 -f mp4 \
     -movflags empty_moov+default_base_moof -frag_duration 500000 pipe:1";
 const FILM_PICTURES: &str = "-c:v libx264 -preset ultrafast -tune zerolatency -crf 23 -pix_fmt yuv420p -fps_mode vfr";
-/// How the first run of a [`Conversion`] hands over to the second: sound of one format, with its timestamps.
-const TO_SECOND_RUN: &str = "-c:a pcm_s16le -ac 2 -ar 48000 -flush_packets 1 -f nut pipe:1";
-const FROM_FIRST_RUN: &str = "-analyzeduration 1 -fpsprobesize 0 -copyts -f nut";
+/// How the first run of a [`Conversion`] hands over to the second: sound of one format, with its timestamps. The second gives
+/// no picture until it has met some sound, so it also gets the sound from before position 0. NUT has no negative times.
+const TO_SECOND_RUN: &str = "-c:a pcm_s16le -ac 2 -ar 48000 -output_ts_offset 172800 -flush_packets 1 -f nut pipe:1";
+const FROM_FIRST_RUN: &str = "-analyzeduration 1 -fpsprobesize 0 -copyts -itsoffset -172800 -f nut";
 const FILM_SIZE: &str = "scale=-2:'2*trunc(min(720,ih)/2)':flags=fast_bilinear";
 /// How far before a position a key frame is sought, in turn. After that, the file is read from its beginning.
 const LEADS_S: [i64; 5] = [0, 2, 8, 32, 128];
@@ -351,6 +352,11 @@ impl ProbedFile {
             *(if of_picture > of_sound { &mut picture } else { &mut sound }) = None;
             ends = (format!(",trim=end={length_s:.3}"), format!(",atrim=end={length_s:.3}"));
         }
+        // ffmpeg would wait for a sound that has ended, too. The margin covers its last packet.
+        let last_ms = sound.and_then(|track| track.late.as_ref()?.last_ms).filter(|_| !self.tracks.may_have_more);
+        if picture.is_some() && last_ms.is_some_and(|last_ms| from_s > last_ms as f64 / 1000.0 + 1.0) {
+            sound = None;
+        }
         let pictures = picture.map(|_| self.pictures_from(from, self.rate(), &format!("{FILM_SIZE}{}", ends.0)));
         let pictures = pictures.map(|pictures| format!("{pictures} {FILM_PICTURES}")).unwrap_or_default();
         let input = self.seek(from, ffmpeg).await + &late::reaching(sound.into_iter().chain(picture));
@@ -405,7 +411,7 @@ impl ProbedFile {
         let Some(track) = sound else {
             return Conversion { first: Options { input, output: format!("{pictures} {output}") }, second: None };
         };
-        let timed = format!("{pictures} -map 0:{} -af asettb=AVTB,a{},atrim=start=0", track.index, timed_from(from));
+        let timed = format!("{pictures} -map 0:{} -af asettb=AVTB,a{}", track.index, timed_from(from));
         let filled = format!("{}{filters} {output}", sound::filled());
         if !self.tracks.is_stream() {
             return Conversion { first: Options { input, output: format!("{timed},{filled}") }, second: None };

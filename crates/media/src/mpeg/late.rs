@@ -27,6 +27,8 @@ pub struct LateTrack {
     pub within_bytes: u64,
     /// None where it has no time, or the clock has jumped back.
     pub begins_ms: Option<u64>,
+    /// When its last packet so far begins.
+    pub last_ms: Option<u64>,
 }
 
 struct FirstPacket {
@@ -35,6 +37,8 @@ struct FirstPacket {
     payload: Vec<u8>,
     within_bytes: u64,
     after_ticks: Option<u64>,
+    /// The same of the track's latest packet.
+    last_ticks: Option<u64>,
     is_late: bool,
 }
 
@@ -54,15 +58,18 @@ impl LateTrackSearch {
         note_types(&mut self.types, listed);
         for Packet { stream, id, ticks, payload, .. } in packets {
             self.first_ticks = self.first_ticks.or(ticks);
-            if self.begun.len() < STREAMS_MAX && self.begun.iter().all(|first| first.stream != stream) {
-                let after_ticks = ticks.zip(self.first_ticks).map(|(ticks, first)| (ticks + WRAP - first) % WRAP);
-                let after_ticks = after_ticks.filter(|after| *after < WRAP / 2);
+            let after_ticks = ticks.zip(self.first_ticks).map(|(ticks, first)| (ticks + WRAP - first) % WRAP);
+            let after_ticks = after_ticks.filter(|after| *after < WRAP / 2);
+            if let Some(first) = self.begun.iter_mut().find(|first| first.stream == stream) {
+                first.last_ticks = first.last_ticks.max(after_ticks);
+            } else if self.begun.len() < STREAMS_MAX {
                 self.begun.push(FirstPacket {
                     stream,
                     id,
                     payload: payload[..payload.len().min(PAYLOAD_BYTES_MAX)].to_vec(),
                     within_bytes: self.read_bytes,
                     after_ticks,
+                    last_ticks: after_ticks,
                     is_late: !is_head || after_ticks > Some(EARLY_TICKS),
                 });
             }
@@ -84,8 +91,8 @@ impl LateTrackSearch {
     #[must_use]
     pub fn late(&self) -> Vec<LateTrack> {
         let late = |(first, track): (&FirstPacket, Track)| {
-            let begins_ms = first.after_ticks.and_then(|ticks| ms(ticks, TICKS_PER_SECOND));
-            first.is_late.then_some(LateTrack { track, within_bytes: first.within_bytes, begins_ms })
+            let [begins_ms, last_ms] = [first.after_ticks, first.last_ticks].map(|ticks| ms(ticks?, TICKS_PER_SECOND));
+            first.is_late.then_some(LateTrack { track, within_bytes: first.within_bytes, begins_ms, last_ms })
         };
         self.tracks().filter_map(late).collect()
     }

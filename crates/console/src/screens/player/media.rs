@@ -32,7 +32,9 @@ const THUMBNAIL_WIDTH: u32 = 192;
 /// The item's format. Without ffprobe, or where that does not know it, its name says what a browser may try.
 pub(super) async fn shown<'a>(v: &PageRequest, viewing: &'a Viewing) -> Result<&'a Shown, Failure> {
     let granted = &viewing.items[0];
-    if v.has(tracks::SEARCH) || viewing.searched.initialized() {
+    // A page also shows other cameras and a transcript, which nobody has asked to search.
+    let is_asked = v.has(tracks::SEARCH) && v.get("session") == viewing.session.to_string();
+    if is_asked || viewing.searched.initialized() {
         let search = async || source(v, viewing).probe(SearchDepth::WholeFile).await.map(Shown::Media);
         return viewing.searched.get_or_try_init(|| Box::pin(search())).await;
     }

@@ -120,5 +120,9 @@ async fn the_player_names_a_late_sound_and_plays_it_from_shortly_before_it() {
         assert_eq!(heard(&converted), silent_then(5, 0..6), "{path:?}");
         convert(&probed, &path, 15.0, &converted).await;
         assert_eq!(heard(&converted), silent_then(0, 3..6), "{path:?}");
+        if probed.length_s > Some(20.0) {
+            convert(&probed, &path, 20.0, &converted).await;
+            assert_eq!((probe(&converted).await.tracks.sounds.len(), seen(&converted, 0).len()), (0, 4));
+        }
     }
 }
