@@ -1338,7 +1338,7 @@ loss-restore = Restore
 loss-signed = Signed
 loss-heads = Item|State|Cases and holds|Found|Write-off signed by
 loss-help = Too few shards are left to read these items. A copy of the original from a camera, a disc or a package recovers an item: a custodian runs strongroom loss recover. Legal and the head together write off the others, which deletes nothing.
-loss-restored-note = The cluster was restored from metadata of { $state_at }, and disposal is frozen. Enter later holds, case bindings and revocations again; then legal and the head sign.
+loss-restored-note = The cluster was restored from metadata of { $state_at }, and disposal is frozen. Enter later holds, restrictions, classes, case bindings and revocations again; then legal and the head sign. Footage is then shown without a request again.
 
 ## mandate
 

@@ -66,7 +66,7 @@
 //! - No label outlasts its matter's word. A wrong binding's notice names item and case. A damaged number is no case.
 //! - Indexes are filled between ticks too, and a removal does not wait for them. A gone film's restriction reaches its companions.
 //! - A companion is not read while a restriction of its film may not have reached it.
-//! - While the freeze after a restore lasts, earlier items are read only under a request.
+//! - While the freeze after a restore lasts, footage is read only under a request.
 //! - An erasure waits only for its items' disks. A series, and whatever has many parts, is attested in one record.
 //!
 //! Versions 1, 4 and 5 were released, and never change. The newest takes every change until the next release.

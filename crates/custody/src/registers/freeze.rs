@@ -1,6 +1,6 @@
 //! The freeze after a restore (rule C4). Restored metadata may lack holds, case bindings and revocations, so nothing is
 //! disposed of until legal and the head have signed that those are entered again. It may lack restrictions too, so until
-//! then `request::reading` shows no earlier item without a request.
+//! then `request::reading` shows no footage without a request.
 
 use strongroom_types::{
     Message, RecordSeq, Rule, UnixMillis, msg,

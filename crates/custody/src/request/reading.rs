@@ -42,9 +42,11 @@ pub fn check(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> 
         refuse!(WrongState, Rule::C5, msg!("item-awaits-tie", item = id), msg!("hint-wait-for-catch-up"));
     }
     // A restore may have lost a restriction, an erasure or the reader's revocation. Grants are void then, so a new
-    // request puts the reading before people who can know of those.
+    // request puts the reading before people who can know of those. Footage that is sealed later may be a station's copy
+    // of what was lost. Only a new paper is surely none, and its attester must see it.
     if matches!(way, ReadingRight::Standing | ReadingRight::Duty)
-        && let Some(freeze) = freeze::in_force(rows)?.filter(|freeze| item.seq < freeze.restore)
+        && let Some(freeze) = freeze::in_force(rows)?
+        && !(item.description.is_paper() && item.seq > freeze.restore)
     {
         let message = msg!("item-closed-after-restore", item = id, record = freeze.restore);
         refuse!(WrongState, Rule::C5, message, msg!("hint-request-or-resume"));

@@ -270,7 +270,7 @@ fn a_station_learns_of_a_restriction_from_the_bytes_of_any_member() {
 }
 
 #[test]
-fn after_a_restore_earlier_items_are_read_only_under_a_request_until_two_offices_resume() {
+fn after_a_restore_footage_is_read_only_under_a_request_until_two_offices_resume() {
     use strongroom_custody::{
         organisation::after_restore::ResumeDisposal,
         registers::freeze::{FREEZE, FreezeRow},
@@ -285,7 +285,7 @@ fn after_a_restore_earlier_items_are_read_only_under_a_request_until_two_offices
     cluster.approve("approver", request);
     cluster.done("archivist", derived::hand_out(1, request));
     for who in ["legal", "head"] {
-        assert_eq!([1, 2].map(|it| is_open(&cluster, it)), [false, true]);
+        assert_eq!([1, 2].map(|it| is_open(&cluster, it)), [false, false], "a station may send lost footage again");
         cluster.done(who, ResumeDisposal { restore, reason: "已核对".to_owned() }.into());
     }
     assert!(is_open(&cluster, 1));
