@@ -6,11 +6,9 @@ mod new;
 use maud::{Markup, html};
 use strongroom_profile::{
     acts::{ActRule, RequestAct},
-    derived::Method,
     fields::PURPOSE,
 };
 use strongroom_proto::WireEnum as _;
-use strongroom_proto::catalog::Item;
 use strongroom_proto::convert::required;
 use strongroom_proto::identity::Person;
 use strongroom_proto::request::{Act, Approval, ListRequestsRequest, Request, RequestState, ShowRequestRequest};
@@ -110,7 +108,7 @@ async fn show(v: &PageRequest) -> Answer {
     );
     // Items are viewed one by one, so a grant may have ended for only some.
     let is_granted = [RequestState::Approved, RequestState::Ended].contains(&request.state());
-    let unchecked = unchecked_copy(v, &request, &items).await?;
+    let unchecked = unchecked_copy(v, &request).await?;
     let is_shown =
         request.act() == Act::View && is_granted || request.state() == RequestState::Pending || unchecked.is_some();
     let handed_out = super::package::handed_out(v, &request).await?;
@@ -151,9 +149,8 @@ async fn show(v: &PageRequest) -> Answer {
 }
 
 /// Why the person must watch a masked copy before handing it out, if they must.
-async fn unchecked_copy(v: &PageRequest, request: &Request, items: &[Item]) -> Result<Option<Markup>, Stop> {
-    let has_masked = items.iter().any(|item| item.derivation_method == Method::Masked.name());
-    if !has_masked || request.state() != RequestState::Approved || request.act() == Act::View {
+async fn unchecked_copy(v: &PageRequest, request: &Request) -> Result<Option<Markup>, Stop> {
+    if request.state() != RequestState::Approved || request.act() == Act::View {
         return Ok(None);
     }
     Ok(match may::verdict(v, &format!("/copy/{}", segment(&request.request_id))).await? {

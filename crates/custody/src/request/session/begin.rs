@@ -74,6 +74,7 @@ pub(super) fn begin_granted(
         reading::check(&*decision.rows, ReadingRight::Grant(&row), *item)?;
     }
     if let Some(item) = checked {
+        approval::refuse_unconfirmed(&row, &rule, decision.wall)?;
         return Ok(begin_check(decision, command.session, reader, (request, item), until));
     }
     // Before the register, so that nobody fills that in for nothing.
