@@ -281,8 +281,8 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
     if row.state != BatchState::Approved {
         return Err(wrong_state(&row, msg!("hint-batch-must-be-approved")).into());
     }
-    two_person::refuse_revoked(&*decision.rows, row.approvals.iter().map(|step| &step.by))?;
     check_person(&executor, &row)?;
+    two_person::refuse_revoked(&*decision.rows, row.approvals.iter().map(|step| &step.by))?;
     check_supervisors(decision, (&row.units, &row.proposer), &executor, &command.supervisors)?;
     let now = now(&*decision.rows)?;
     if row.list.is_some() {

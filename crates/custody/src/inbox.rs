@@ -291,6 +291,13 @@ impl<'a> Desk<'a> {
             }
             Err(Stop::Refused(refusal)) if refusal.reason == Reason::FieldMissing => entry.rule = refusal.rule,
             Err(Stop::Refused(refusal)) if viewed::is_awaited(&refusal) => entry.rule = refusal.rule,
+            // Else nobody would learn that it must be withdrawn, and a secret would stay.
+            Err(Stop::Refused(refusal))
+                if refusal.message.id() == Some("signer-revoked")
+                    && [Kind::ExecuteDisposal, Kind::HandOverRemoval, Kind::ExecuteRemoval].contains(&entry.kind) =>
+            {
+                (entry.rule, entry.concern) = (refusal.rule, refusal.message);
+            }
             Err(Stop::Refused(_)) => {
                 self.wait(entry, step.act());
                 return Ok(());

@@ -51,7 +51,7 @@
 //! - Open questions keep an item. An execution's record names the members that stay.
 //! - A removal lists the copies of members that are gone, and names their receivers.
 //! - A unit that takes a case over reaches the parts of its evidence. A proposed correction ends no view.
-//! - A waiting signature ends with its signer's access, and so does the approval of a disposal or a removal.
+//! - A waiting signature ends with its signer's access, and so does the approval of a request, a disposal or a removal.
 //! - Footage is filed under the unit that had its camera, and its holds and minimum apply. Any station serves any camera.
 //! - A register names as recorder whoever had the camera, and not the activity's first officer.
 //! - A device moves to another unit, and two people refile footage.

@@ -115,7 +115,7 @@ pub fn ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Option<Ref
         },
     };
     let people = match row.state {
-        RequestState::Approved(_) => session::check_requester(rows, row),
+        RequestState::Approved(_) => session::check_people(rows, row),
         RequestState::Pending => request::refuse_revoked(rows, row),
         RequestState::Rejected(..)
         | RequestState::Withdrawn(..)

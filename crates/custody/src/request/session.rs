@@ -23,7 +23,7 @@ use crate::{
     registers::{
         access::{self, PRINCIPALS},
         decision::{About, Decision},
-        freeze,
+        freeze, two_person,
     },
     request::{
         self, RequestRow, RequestState, duty,
@@ -310,12 +310,12 @@ pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &Se
     refuse_taken_back(rows, &request::read(rows, request)?)
 }
 
-/// Refuses a request that was revoked, or whose requester's access has ended (`GRANT_ENDED`).
+/// Refuses a request that was revoked, or whose requester or approver has lost access (`GRANT_ENDED`).
 pub fn refuse_taken_back(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
     if let RequestState::Revoked(by, why) = &request.state {
         return Err(revoked(request, by, why).into());
     }
-    check_requester(rows, request)
+    check_people(rows, request)
 }
 
 /// An approval that was taken back ends what is read under it.
@@ -325,8 +325,14 @@ fn revoked(request: &RequestRow, by: &PrincipalId, why: &str) -> Refusal {
 }
 
 /// The executor hands footage to the requester, for whom it was approved. If the requester's access has ended, nothing
-/// is handed out.
-pub(super) fn check_requester(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
+/// is handed out. Nor is it on the word of an approver whose access has ended, because that key may have been stolen.
+pub(super) fn check_people(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
+    for approval in &request.approvals {
+        if !two_person::signer_counts(rows, &approval.approver)? {
+            let message = msg!("signer-revoked", person = approval.approver);
+            refuse!(GrantEnded, Rule::C5, message, msg!("hint-resubmit-if-still-needed"));
+        }
+    }
     let ended = PRINCIPALS.read(rows, &request.requester)?.and_then(|requester| requester.revoked_at);
     let Some(at) = ended else { return Ok(()) };
     refuse!(

@@ -11,13 +11,14 @@ use strongroom_custody::{
     },
     organisation::disown::DisownDecision,
 };
-use strongroom_profile::act::Act;
+use strongroom_profile::{act::Act, acts::RequestAct, inbox::Kind};
 use strongroom_types::{BatchId, Reason};
 
 use crate::{
     disposals::{DISKS, REPLICAS, approve, erased, execute, expired, keeps, propose, sign, withdraw},
-    fixture::{Cluster, DAY, id},
+    fixture::{Cluster, DAY, id, submit},
     holds::on_items,
+    inboxes,
 };
 
 const SERIES: BatchId = BatchId(1);
@@ -96,6 +97,17 @@ fn nothing_is_erased_or_handed_over_on_the_approval_of_somebody_who_was_revoked(
     revoke(&mut removal, "secrecy");
     let executor = crate::removals::row(&removal).executor;
     removal.refused(executor.as_str(), crate::removals::begin(1), Reason::ApprovalMissing);
+    assert!(inboxes::of(&removal, executor.as_str()).entries.iter().any(|entry| entry.kind == Kind::HandOverRemoval));
+    let mut signed = crate::removals::signed(&[1]);
+    revoke(&mut signed, "head");
+    signed.refused(executor.as_str(), crate::removals::execute(), Reason::ApprovalMissing);
+
+    let mut grant = Cluster::with_items();
+    let request =
+        grant.request("recorder", submit(RequestAct::Copy, &[3], &[("reason", "诉讼"), ("produced-by", "王五")]));
+    ["legal", "approver"].into_iter().for_each(|who| _ = grant.approve(who, request));
+    revoke(&mut grant, "approver");
+    grant.refused("archivist", crate::derived::hand_out(1, request), Reason::GrantEnded);
 }
 
 #[test]

@@ -33,7 +33,7 @@ use crate::{
         different_person, duty,
         reading::{self, ReadingRight},
         register,
-        session::{BeginSession, SESSION_MS, SESSIONS, SessionRow, check_requester, granted_until, outside},
+        session::{BeginSession, SESSION_MS, SESSIONS, SessionRow, check_people, granted_until, outside},
         uses, viewed, viewlist,
     },
     rulebook::in_force::newest_profile,
@@ -56,7 +56,7 @@ pub(super) fn begin_granted(
     request::refuse_forbidden(&*decision.rows, &row)?;
     row.state = request::state(&row, &rule);
     let until = granted_until(&row, &rule, decision.wall)?;
-    check_requester(decision.rows, &row)?;
+    check_people(decision.rows, &row)?;
     if !reader.roles.iter().any(|role| rule.executors.contains(role)) {
         let what = msg!("to-execute-request", request);
         return Err(role_refused(reader, what.clone(), &rule.executors, &rule.source).into());
