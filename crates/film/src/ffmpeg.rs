@@ -90,6 +90,10 @@ struct Plan<'a> {
     /// The tracks that go into it.
     pictures: Vec<&'a Track>,
     sounds: Vec<(&'a Track, &'a Heard)>,
+    /// Whether a sound whose format changes is first made steady, so that its pauses can be filled.
+    fills_pauses: bool,
+    /// The timestamp that its runs see at position 0.
+    zero: Micros,
     /// The tracks that the result leaves out or changes.
     notes: Vec<Message>,
 }
@@ -178,7 +182,8 @@ impl<'a> Film<'a> {
         };
         // It passes over what it cannot read, as at the end of a file whose camera lost its power.
         let job = Job { to: Some(draft.path()), scripts: Some(scripts.path()), ..self.job(&input, &output) };
-        let had_errors = job.run(follow).await?;
+        let had_errors = self.make_steady(&plan, scripts.path()).await?;
+        let had_errors = job.run(follow).await? || had_errors;
         let had_errors = self.decode(work, draft.path()).await? || had_errors;
         let check::Checked { part, notes } = self.compare(work, &plan, draft.path(), had_errors).await?;
         drop(bar);
@@ -255,6 +260,8 @@ impl<'a> Film<'a> {
             end: None,
             pictures,
             sounds: sounds().zip(heard).collect(),
+            fills_pauses: method == Method::Transcript || (method != Method::Clip && self.streams.has_timeline),
+            zero: if self.streams.has_timeline { tracks.zero } else { Micros(0) },
             notes: tracks.unplayable().into_iter().chain(others).collect(),
         })
     }
@@ -303,7 +310,7 @@ impl<'a> Film<'a> {
     /// Pictures keep their times, and pauses in the sound become silence.
     async fn playable(&self) -> Result<Plan<'_>, Failure> {
         let plan = self.plan(Method::Transcode).await?;
-        Ok(Plan { output: self.encoding(&plan, "", |heard| heard.in_step("")), ..plan })
+        Ok(Plan { output: self.encoding(&plan, "", &sound::in_step("")), ..plan })
     }
 
     /// The chosen picture and the chosen sound, encoded anew from what is left, with no other data of the original.
@@ -313,13 +320,13 @@ impl<'a> Film<'a> {
         plan.sounds.retain(|(track, _)| Some(*track) == tracks.sound());
         plan.notes.extend(tracks.not_chosen());
         let (pictures, scripts) = mask.picture_filters(&self.streams, &self.ffmpeg)?;
-        let output = format!("{} -map_metadata -1", self.encoding(&plan, &pictures, |heard| mask.sound_filters(heard)));
+        let output = format!("{} -map_metadata -1", self.encoding(&plan, &pictures, &mask.sound_filters()));
         let first = self.timestamp(mask.start.unwrap_or_default());
         Ok(Plan { output, scripts, first, end: mask.end.map(Offset::micros), ..plan })
     }
 
     /// The filters see the positions that a player shows. Those of pictures each begin with a comma.
-    fn encoding(&self, plan: &Plan<'_>, of_pictures: &str, of_sound: impl Fn(&Heard) -> String) -> String {
+    fn encoding(&self, plan: &Plan<'_>, of_pictures: &str, of_sound: &str) -> String {
         let (zero, is_timed, mut options) = (self.streams.tracks.zero, self.streams.has_timeline, plan.maps());
         // Of two pictures with one time, the second would be dropped.
         let timed = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({zero})/TB){of_pictures},");
@@ -331,11 +338,8 @@ impl<'a> Film<'a> {
                 options += &self.ffmpeg.keeping_last_picture(at, (90_000 * u64::from(seconds)).div_ceil(count.into()));
             }
         }
-        for (at, (_, heard)) in plan.sounds.iter().enumerate().filter(|_| is_timed) {
-            options += &format!(" -filter:a:{at} asetpts=PTS-({zero})/TB,{}", of_sound(heard));
-            if heard.changes_format() {
-                options += &format!(" -ar:a:{at} 48000");
-            }
+        for at in (0..plan.sounds.len()).filter(|_| is_timed) {
+            options += &format!(" -filter:a:{at} asetpts=PTS-({zero})/TB,{of_sound}");
         }
         let timing = if is_timed { " -fps_mode:v passthrough -enc_time_base:v 1:90000" } else { "" };
         format!("{options}{timing} {PLAYABLE} -map_chapters -1 -write_tmcd 0")
@@ -353,11 +357,24 @@ impl<'a> Film<'a> {
 }
 
 impl Plan<'_> {
+    /// The indexes of the sounds that are read from the files of [`Film::make_steady`].
+    fn unsteady(&self) -> Vec<u64> {
+        let changing = self.sounds.iter().filter(|(_, heard)| self.fills_pauses && heard.changes_format());
+        changing.map(|(track, _)| track.index).collect()
+    }
+
+    /// The further inputs, and the tracks.
     fn maps(&self) -> String {
+        let unsteady = self.unsteady();
+        let inputs = unsteady.iter().map(|index| format!("-itsoffset {} -f nut -i {index}.nut", self.zero));
+        let map = |track: &&Track| match unsteady.iter().position(|index| *index == track.index) {
+            Some(at) => format!("-map {}:0", at + 1),
+            None => format!("-map 0:{}", track.index),
+        };
         let tracks = || self.pictures.iter().chain(self.sounds.iter().map(|(track, _)| track));
         // ffmpeg writes nothing until every track has begun, and would give up after 50 MB of the others.
         let queue = if tracks().any(|track| track.late.is_some()) { " -max_muxing_queue_size 10000000" } else { "" };
-        tracks().map(|track| format!("-map 0:{}", track.index)).collect::<Vec<_>>().join(" ") + queue
+        inputs.chain(tracks().map(map)).collect::<Vec<_>>().join(" ") + queue
     }
 }
 
@@ -367,15 +384,18 @@ pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<
     let item = Item::default();
     let (film, folder) = (Film::open(file, &item, TrackChoice::default()).await?, to.parent().unwrap_or(to));
     let plan = film.playable().await?;
-    // The same name each time, so that a run that was killed leaves nothing which the next one trips over.
-    let draft = folder.with_extension("part");
+    // The same names each time, so that a run that was killed leaves nothing which the next one trips over.
+    let (draft, sounds) = (folder.with_extension("part"), folder.with_extension("sounds"));
     let (input, output) = (
         format!("-y -abort_on empty_output {}", plan.input),
         format!("{} -maxrate 4M -bufsize 8M -bitexact -f mp4", plan.output),
     );
     let made = async {
         File::create(&draft).map_err(Failure::file("write", &draft))?;
-        let had_errors = Job { to: Some(&draft), ..film.job(&input, &output) }.run(|_| {}).await?;
+        std::fs::create_dir_all(&sounds).map_err(Failure::file("write", &sounds))?;
+        let had_errors = film.make_steady(&plan, &sounds).await?;
+        let job = Job { to: Some(&draft), scripts: Some(&sounds), ..film.job(&input, &output) };
+        let had_errors = job.run(|_| {}).await? || had_errors;
         film.compare(DerivationKind::Playable, &plan, &draft, had_errors).await?;
         if draft.metadata().map_err(Failure::file("read", &draft))?.len() > bytes_max {
             return Err(Failure::failed(msg!("playable-copy-too-large")));
@@ -384,7 +404,9 @@ pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<
         synced.and_then(|()| std::fs::rename(&draft, to)).map_err(Failure::file("write", to))?;
         Ok(film.streams.tracks.unplayable())
     };
-    made.await.inspect_err(|_| drop(std::fs::remove_file(&draft)))
+    let made = made.await.inspect_err(|_| drop(std::fs::remove_file(&draft)));
+    drop(std::fs::remove_dir_all(&sounds));
+    made
 }
 
 /// A file that was made of an original.

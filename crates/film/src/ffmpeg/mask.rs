@@ -8,7 +8,7 @@ use strongroom_client::Failure;
 use strongroom_types::message::MessageError;
 use strongroom_types::msg;
 
-use super::{InstalledFfmpeg, Offset, Tracks, run::Micros, sound::Heard, streams::Streams};
+use super::{InstalledFfmpeg, Offset, Tracks, run::Micros, sound, streams::Streams};
 
 /// ffmpeg allocates the rest of a script anew for each of its words, so a long one would pass the memory limit.
 const SCRIPT_LINES: usize = 50;
@@ -111,13 +111,13 @@ impl Mask {
         Ok((format!(",{trim},sidedata=delete,format=yuv444p{senders}{filters},setpts={shift}"), scripts))
     }
 
-    pub(super) fn sound_filters(&self, heard: &Heard) -> String {
+    pub(super) fn sound_filters(&self) -> String {
         let mute = |one: &Stretch| {
-            let (from, to) = heard.reaching(one.0.micros() - MARGIN, one.1.micros() + MARGIN);
+            let (from, to) = (one.0.micros() - MARGIN, one.1.micros() + MARGIN);
             format!("volume=0:enable=between(t\\,{from}\\,{to}),")
         };
         let mutes: String = self.muted.iter().map(mute).collect();
-        format!("{},a{},asetpts={}", heard.in_step(&mutes), self.trim(), self.shift())
+        format!("{},a{},asetpts={}", sound::in_step(&mutes), self.trim(), self.shift())
     }
 
     /// Forms read these words.

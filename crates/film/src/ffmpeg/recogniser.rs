@@ -14,7 +14,7 @@ use tempfile::NamedTempFile;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 
 use super::assistant::{self, Assistant};
-use super::{Film, Offset, run::Job};
+use super::{Film, Offset, run::Job, sound};
 use crate::transcript::{BYTES_MAX, Transcript};
 
 /// A recogniser may take this long, or five times the length of its sound.
@@ -38,19 +38,22 @@ impl Film<'_> {
         let folder = std::path::absolute(folder).map_err(Failure::file("write", folder))?;
         let file =
             tempfile::Builder::new().suffix(".wav").tempfile_in(&folder).map_err(Failure::file("write", &folder))?;
-        let plan = self.plan(Method::Transcript).await?;
-        let chosen = plan.sounds.iter().find(|(track, _)| Some(*track) == tracks.sound());
-        let (track, heard) = chosen.ok_or_else(|| Failure::failed(msg!("derive-no-sound")))?;
+        let mut plan = self.plan(Method::Transcript).await?;
+        plan.pictures.clear();
+        plan.sounds.retain(|(track, _)| Some(*track) == tracks.sound());
+        let (_, heard) = plan.sounds.first().ok_or_else(|| Failure::failed(msg!("derive-no-sound")))?;
         let length = Offset::of(heard.end_of(heard.positions.len()));
         if start >= length {
             return Err(Failure::usage(msg!("recording-position-past-end", length, position = start)));
         }
         let until = end.map(|end| format!(":end={}", end.micros())).unwrap_or_default();
         let timed =
-            format!("asetpts=PTS-({})/TB,{},atrim=start={}{until}", tracks.zero, heard.in_step(""), start.micros());
+            format!("asetpts=PTS-({})/TB,{},atrim=start={}{until}", plan.zero, sound::in_step(""), start.micros());
         let (input, output) =
-            (format!("-y {}", plan.input), format!("-map 0:{} -af {timed} -ac 1 -ar 16000 -f wav", track.index));
-        Job { to: Some(file.path()), ..self.job(&input, &output) }.run(|_| {}).await?;
+            (format!("-y {}", plan.input), format!("{} -af {timed} -ac 1 -ar 16000 -f wav", plan.maps()));
+        let sounds = tempfile::tempdir_in(&folder).map_err(Failure::file("write", &folder))?;
+        self.make_steady(&plan, sounds.path()).await?;
+        Job { to: Some(file.path()), scripts: Some(sounds.path()), ..self.job(&input, &output) }.run(|_| {}).await?;
         let size_bytes = file.path().metadata().map_err(Failure::file("read", file.path()))?.len();
         Ok(Speech { file, start, length_s: size_bytes / BYTES_PER_SECOND })
     }

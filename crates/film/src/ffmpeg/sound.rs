@@ -1,30 +1,27 @@
 //! When a track has sound, and the filters that keep it in step with the picture.
 //!
 //! Pauses become silence, because players go by samples. Where the format of the sound changes, ffmpeg sets its filters up
-//! anew, and one that fills up from position 0 would do that once more. A copy has listened to the whole track first, and
-//! tells the new filters where the sound before them has ended. A conversion cannot wait for that, so a second ffmpeg fills
-//! its pauses.
+//! anew, and one that fills up from position 0 would do that once more. So one run makes such a sound **steady**: it gives
+//! the sound one format, and keeps its times. A second run fills the pauses.
+
+use std::fs::File;
+use std::path::Path;
 
 use strongroom_client::Failure;
 
 use super::run::{Job, Micros};
 use super::tracks::{Track, Tracks};
-use super::{HALF_A_MILLISECOND, late};
+use super::{Film, Plan, late};
 
-/// Turns each gap between two frames into silence.
-const FILL: &str = "aresample=async=1:min_hard_comp=0.03";
-/// A shorter gap is jitter.
-const GAP_MIN: Micros = Micros(30_000);
-/// Their expression must fit one argument of a program. A result that lacks further ones fails its check.
-const GAPS_MAX: usize = 200;
+/// Nothing before position 0, and silence before the first frame and in each pause. A gap under 30 ms is jitter.
+pub(super) const FILLED: &str = "atrim=start=0,aresample=async=1:min_hard_comp=0.03:first_pts=0";
 
 /// A track, as it decodes.
 #[derive(Default)]
 pub(super) struct Heard {
     /// The position at which each frame begins.
     pub(super) positions: Vec<Micros>,
-    /// The frames with which another format begins.
-    changes: Vec<usize>,
+    changes_format: bool,
 }
 
 impl Heard {
@@ -36,17 +33,16 @@ impl Heard {
         let note = |line: &str| {
             let mut numbers = line.split_whitespace().map(|word| word.split_once(':')?.1.parse::<i64>().ok());
             let (Some(Some(frame)), Some(Some(at))) = (numbers.next(), numbers.next()) else { return };
-            if frame == 0 && !heard.positions.is_empty() {
-                heard.changes.push(heard.positions.len());
-            }
+            // The count of frames begins anew with the filters.
+            heard.changes_format |= frame == 0 && !heard.positions.is_empty();
             heard.positions.push(Micros(at) - tracks.zero);
         };
         Job { input: &input, output: &output, ..job }.run(note).await?;
         Ok(heard)
     }
 
-    pub(super) fn changes_format(&self) -> bool {
-        !self.changes.is_empty()
+    pub(super) const fn changes_format(&self) -> bool {
+        self.changes_format
     }
 
     /// Where the first `count` frames end. The last lasts about as long as those before it.
@@ -55,38 +51,26 @@ impl Heard {
         let step = last.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
         last.last().map_or(Micros(0), |at| *at + step)
     }
+}
 
-    /// The span in which a filter must be switched on to reach all that a result plays between two positions.
-    ///
-    /// A filter is switched on for whole frames, by their start. Where the format changes, [`Self::in_step`] cannot cut
-    /// frames into short ones.
-    pub(super) fn reaching(&self, from: Micros, to: Micros) -> (Micros, Micros) {
-        if !self.changes_format() {
-            return (from, to);
+impl Film<'_> {
+    /// Writes each sound of a plan that needs it into `folder`, in one format and with its times. Answers whether ffmpeg
+    /// reported errors.
+    pub(super) async fn make_steady(&self, plan: &Plan<'_>, folder: &Path) -> Result<bool, Failure> {
+        let (input, mut had_errors) = (format!("-y {}", plan.input), false);
+        for index in plan.unsteady() {
+            let file = folder.join(format!("{index}.nut"));
+            File::create(&file).map_err(Failure::file("write", &file))?;
+            // NUT has no negative times, which a stream can have.
+            let output = format!("-map 0:{index} -af asetpts=PTS-({})/TB -ar 48000 -c:a pcm_s16le -f nut", plan.zero);
+            had_errors |= Job { to: Some(&file), ..self.job(&input, &output) }.run(|_| {}).await?;
         }
-        let first = self.positions.iter().copied().filter(|start| *start <= from).max().unwrap_or(from);
-        (first - HALF_A_MILLISECOND, to + HALF_A_MILLISECOND)
-    }
-
-    /// The filters, for timestamps that count from position 0. `mutes` are filters too, each before a comma.
-    pub(super) fn in_step(&self, mutes: &str) -> String {
-        if !self.changes_format() {
-            // A filter is switched on for whole frames, and those of AVI and WAV can be longer than a mask's margin.
-            return format!("{},asetnsamples=256:0,{mutes}anull", filled());
-        }
-        let gaps = [0].iter().chain(&self.changes).map(|frame| (self.positions[*frame], self.end_of(*frame)));
-        let gaps = gaps.filter(|(at, before)| *at - *before > GAP_MIN).take(GAPS_MAX);
-        let gaps: String = gaps.map(|(at, before)| format!("-lt(abs(T-{at}),0.01)*{}", at - before)).collect();
-        // One silent sample marks the start of the pause, and the resampler fills what lies between it and the first frame.
-        // A filter that cuts or joins frames would lose those that it holds at the next change. `ainterleave` needs that
-        // time base, which a conversion of the samples in one branch would undo.
-        let mark = format!("atrim=end_sample=1,volume=0,asetpts='min(PTS,(T{gaps})/TB)'");
-        let marked = format!("aformat=fltp,asettb=AVTB,asplit[first][all];[first]{mark}[mark];[mark][all]ainterleave");
-        format!("{mutes}{marked},{FILL},atrim=start=0")
+        Ok(had_errors)
     }
 }
 
-/// The filters for sound of one format: nothing before position 0, and silence before its first frame and in its pauses.
-pub(super) fn filled() -> String {
-    format!("atrim=start=0,{FILL}:first_pts=0")
+/// The filters of a copy, for timestamps that count from position 0. `mutes` are filters too, each before a comma.
+pub(super) fn in_step(mutes: &str) -> String {
+    // A filter is switched on for whole frames, and those of AVI and WAV can be longer than a mask's margin.
+    format!("{FILLED},asetnsamples=256:0,{mutes}anull")
 }

@@ -412,7 +412,7 @@ impl ProbedFile {
             return Conversion { first: Options { input, output: format!("{pictures} {output}") }, second: None };
         };
         let timed = format!("{pictures} -map 0:{} -af asettb=AVTB,a{}", track.index, timed_from(from));
-        let filled = format!("{}{filters} {output}", sound::filled());
+        let filled = format!("{}{filters} {output}", sound::FILLED);
         if !self.tracks.is_stream() {
             return Conversion { first: Options { input, output: format!("{timed},{filled}") }, second: None };
         }
