@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Writes MPEG streams whose sound begins late, as after a silent pre-recording, into a folder, and prints their paths.
 
-The pictures of make.py repeat, and its six seconds of sound begin at second 12.
+The pictures of make.py repeat, and its six seconds of sound begin at second 12. In late-key-frame.ts, whose path is not
+printed, it is the picture that can be decoded only from then on.
 """
 
 import argparse
@@ -37,6 +38,12 @@ def main() -> None:
     ]:
         (folder / name).write_bytes(data)
         print(folder / name)
+    # Cut between two key frames, of which the next is at second 12.
+    whole = picture(3, FILLER)
+    cut = replace(whole, frames=[it for it in whole.frames if not it.is_key or it.ticks >= 12 * TICKS])
+    sound = replace(coded, frames=[frame for n in range(3) for frame in later(aac(), n * SECONDS)])
+    stream = transport([cut, sound], has_map=lambda frame: frame.ticks % TICKS < 4000)
+    (folder / "late-key-frame.ts").write_bytes(stream)
 
 
 if __name__ == "__main__":

@@ -43,7 +43,9 @@ def program(
     return bytes(out)
 
 
-def transport(streams: list[Stream], is_avchd: bool = False) -> bytes:
+def transport(
+    streams: list[Stream], is_avchd: bool = False, has_map: Callable[[Frame], bool] = lambda frame: frame.is_key
+) -> bytes:
     """The first stream carries the clock. AVCHD names itself in the map, and puts four bytes before each packet."""
     out, counts = bytearray(), Counter[int]()
 
@@ -66,7 +68,7 @@ def transport(streams: list[Stream], is_avchd: bool = False) -> bytes:
     table = struct.pack(">HH", 0xE000 | streams[0].pid, 0xF000 | len(about)) + about + listed
     for stream, frame in _in_order(streams):
         ticks = FIRST_TICKS + frame.ticks
-        if stream is streams[0] and frame.is_key:
+        if stream is streams[0] and has_map(frame):
             put(0, _section(0, b"\0\1\xe1\0"), ticks)
             put(0x100, _section(2, table), ticks)
         put(stream.pid, _pes(stream.stream_id, ticks, frame.data), ticks, stream is streams[0])

@@ -17,6 +17,8 @@ const QUICK_BYTES_MAX: u64 = 64 << 20;
 const QUICK_TIME_MAX: Duration = Duration::from_secs(2);
 /// ffmpeg's own limit, which it needs behind a track's first packet too.
 const PROBE_BYTES: u64 = 5_000_000;
+/// A day, so that only the bytes limit a probe.
+const ANALYZE_MICROS: u64 = 86_400_000_000;
 
 /// How far a stream is read for its tracks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,13 +38,26 @@ where
     R: Future<Output = Result<Vec<u8>, Failure>>,
     P: Future<Output = Result<Vec<u8>, Failure>>,
 {
+    // A viewer makes do with the first answer. A copy must not, because it would lack a track.
+    let or_first = |further: Result<Vec<u8>, Failure>, first| match depth {
+        SearchDepth::Quick => Ok(further.unwrap_or(first)),
+        SearchDepth::WholeFile => further,
+    };
     let mut json = ffprobe(String::new()).await?;
     let tracks = Tracks::of(&json, &[], &[]);
     if !tracks.is_mpeg() {
-        return Ok(tracks);
+        // A copy of a stream that was cut between two key frames has its header as late as the stream has.
+        let further = format!("-probesize {QUICK_BYTES_MAX} -analyzeduration {ANALYZE_MICROS}");
+        return Ok(if lacks_header(&tracks) {
+            Tracks::of(&or_first(ffprobe(further).await, json)?, &[], &[])
+        } else {
+            tracks
+        });
     }
     let head = read(0..size_bytes.min(HEAD_BYTES)).await?;
-    let (mut search, began) = (LateTrackSearch::of(&head), Instant::now());
+    // Our parser sees only the start of each packet, so it may miss a header. It looks for one only where ffprobe has none.
+    let awaits_header = lacks_header(&Tracks::of(&json, &head, &[]));
+    let (mut search, began) = (LateTrackSearch::of(&head, awaits_header), Instant::now());
     while search.read_bytes() < size_bytes {
         let from = search.read_bytes();
         let is_enough = search.has_both_kinds() || from >= QUICK_BYTES_MAX || began.elapsed() >= QUICK_TIME_MAX;
@@ -51,6 +66,7 @@ where
         }
         match read(from..size_bytes.min((from + 1).next_multiple_of(limits::CHUNK_BYTES as u64))).await {
             Ok(part) if !part.is_empty() => search.add(&part),
+            Err(failure) if depth == SearchDepth::WholeFile => return Err(failure),
             // An item whose end is lost still plays up to there. Its tracks then say that more may follow.
             Ok(_) | Err(_) => break,
         }
@@ -58,11 +74,16 @@ where
     let late = search.late();
     if let Some(within_bytes) = late.iter().map(|late| late.within_bytes).max() {
         // Without this answer the late tracks are still named, as ones that do not play.
-        json = ffprobe(probing(within_bytes)).await.unwrap_or(json);
+        json = or_first(ffprobe(probing(within_bytes)).await, json)?;
     }
     let mut tracks = Tracks::of(&json, &head, &late);
     tracks.may_have_more = search.read_bytes() < size_bytes;
     Ok(tracks)
+}
+
+/// Whether a picture has a codec that ffmpeg decodes, and ffprobe has not met the header that gives its size.
+fn lacks_header(tracks: &Tracks) -> bool {
+    tracks.pictures.iter().any(|it| !it.is_playable && ["h264", "hevc", "mpeg2video"].contains(&it.codec.as_str()))
 }
 
 /// The options before the file with which ffmpeg finds these tracks. They begin with a space, if there are any.
@@ -74,5 +95,5 @@ pub(super) fn reaching<'a>(tracks: impl IntoIterator<Item = &'a Track>) -> Strin
 /// With `nobuffer` the probed packets are not kept in memory. None is lost, because ffmpeg reads an MPEG file anew after
 /// it has looked for the length.
 fn probing(within_bytes: u64) -> String {
-    format!("-fflags +nobuffer -probesize {} -analyzeduration 86400000000", within_bytes + PROBE_BYTES)
+    format!("-fflags +nobuffer -probesize {} -analyzeduration {ANALYZE_MICROS}", within_bytes + PROBE_BYTES)
 }

@@ -2,7 +2,7 @@
 
 use super::{Packet, STREAMS_MAX, Types, WRAP, note_types, packets_of, stride, track};
 use crate::Track;
-use crate::reader::ms;
+use crate::reader::{ms, places};
 use crate::timeline::TICKS_PER_SECOND;
 
 /// A player looks for tracks in the first five seconds. This leaves room for the order in which they are stored.
@@ -10,12 +10,16 @@ const EARLY_TICKS: u64 = 3 * TICKS_PER_SECOND;
 /// Of a track's first packet, enough to tell its codec.
 const PAYLOAD_BYTES_MAX: usize = 256;
 
+/// The units with which a picture can be decoded: the parameter sets of H.264 and H.265, and MPEG-2's sequence header.
+const HEADERS: [u8; 6] = [0x27, 0x47, 0x67, 0x40, 0x42, 0xb3];
+
 /// A search through the parts of a stream, in order.
 pub struct LateTrackSearch {
     stride: Option<usize>,
     types: Types,
     first_ticks: Option<u64>,
     read_bytes: u64,
+    awaits_header: bool,
     begun: Vec<FirstPacket>,
 }
 
@@ -43,11 +47,12 @@ struct FirstPacket {
 }
 
 impl LateTrackSearch {
-    /// `head` is the first part.
+    /// `head` is the first part. With `awaits_header`, a picture begins only where it can first be decoded: a file that
+    /// was cut between two key frames has packets before that.
     #[must_use]
-    pub fn of(head: &[u8]) -> Self {
-        let mut search =
-            Self { stride: stride(head), types: Types::new(), first_ticks: None, read_bytes: 0, begun: Vec::new() };
+    pub fn of(head: &[u8], awaits_header: bool) -> Self {
+        let (types, begun) = (Types::new(), Vec::new());
+        let mut search = Self { stride: stride(head), types, first_ticks: None, read_bytes: 0, awaits_header, begun };
         search.add(head);
         search
     }
@@ -56,13 +61,17 @@ impl LateTrackSearch {
         let (is_head, (packets, listed)) = (self.read_bytes == 0, packets_of(part, self.stride));
         self.read_bytes += part.len() as u64;
         note_types(&mut self.types, listed);
-        for Packet { stream, id, ticks, payload, .. } in packets {
+        for packet in packets {
+            let Packet { stream, id, ticks, payload, .. } = packet;
+            let has_header = || {
+                places(payload, b"\0\0\x01").any(|at| payload.get(at + 3).is_some_and(|unit| HEADERS.contains(unit)))
+            };
             self.first_ticks = self.first_ticks.or(ticks);
             let after_ticks = ticks.zip(self.first_ticks).map(|(ticks, first)| (ticks + WRAP - first) % WRAP);
             let after_ticks = after_ticks.filter(|after| *after < WRAP / 2);
             if let Some(first) = self.begun.iter_mut().find(|first| first.stream == stream) {
                 first.last_ticks = first.last_ticks.max(after_ticks);
-            } else if self.begun.len() < STREAMS_MAX {
+            } else if self.begun.len() < STREAMS_MAX && (!(self.awaits_header && packet.is_video()) || has_header()) {
                 self.begun.push(FirstPacket {
                     stream,
                     id,

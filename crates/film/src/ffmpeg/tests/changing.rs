@@ -126,3 +126,39 @@ async fn the_player_names_a_late_sound_and_plays_it_from_shortly_before_it() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_picture_whose_first_key_frame_comes_late_is_played_and_copied() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    late_films(folder.path());
+    let (path, converted) = (folder.path().join("late-key-frame.ts"), folder.path().join("converted.mp4"));
+    // The second that each picture says.
+    let said = |file: &Path| seen(file, 0).iter().map(|greys| (greys[0] - 30) / 25).collect::<Vec<_>>();
+
+    let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
+    let copy = film.make(&Quiet, DerivationKind::Playable, folder.path()).await.expect("a copy");
+    assert_eq!(said(&copy.file)[12..], [0, 1, 2, 3, 4, 5]);
+    film.make(&Quiet, DerivationKind::Still(Offset(14_500)), folder.path()).await.expect("a still");
+
+    let probed = probe(&path).await;
+    convert(&probed, &path, 2.0, &converted).await;
+    assert_eq!(heard(&converted)[..3], [Some(2), Some(3), Some(4)]);
+    convert(&probed, &path, 14.0, &converted).await;
+    assert_eq!(said(&converted), [2, 3, 4, 5]);
+}
+
+#[tokio::test]
+async fn a_search_of_the_whole_file_fails_if_a_read_fails() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = &late_films(folder.path())[0];
+    let bytes = &std::fs::read(path).expect("reads");
+    let read = |range: std::ops::Range<u64>| async move {
+        let head = (range.start == 0).then(|| bytes[..usize::try_from(range.end).expect("fits")].to_vec());
+        head.ok_or_else(|| Failure::failed(Message::text("the line is down")))
+    };
+    let ffprobe = |_| async move { Ok(on_file("ffprobe", path, &viewing::ProbedFile::options())) };
+    let size_bytes = bytes.len() as u64;
+    let quick = late::probe((size_bytes, SearchDepth::Quick), read, ffprobe).await;
+    assert!(quick.expect("plays up to there").may_have_more);
+    assert!(late::probe((size_bytes, SearchDepth::WholeFile), read, ffprobe).await.is_err());
+}
