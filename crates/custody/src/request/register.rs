@@ -20,7 +20,10 @@ use crate::{
         rules::Rules,
         step::Stop,
     },
-    field::{activity::ACTIVITIES, known as labels},
+    field::{
+        activity::{self, ACTIVITIES},
+        known as labels,
+    },
     item::{ITEMS, ItemRow, LabelValue},
     keeping::{
         hold::{self, HOLDS, HoldScope, HoldState, PlaceHold},
@@ -175,9 +178,11 @@ fn of_recording(
     let activity = current.as_ref().map(|activity| ACTIVITIES.read(rows, activity)).transpose()?.flatten();
     let officers = activity.as_ref().map_or(&[][..], |activity| &activity.officers);
     let recorder = if Rules::read(rows)?.files_by_register() {
-        // An activity does not say which of its officers held the camera. Where nothing does, the executor fills it in.
-        let holder = crate::field::activity::times(rows, id)?.user.map(|user| user.to_string());
-        holder.or_else(|| if let [only] = officers { Some(only.name.clone()) } else { None })
+        // An activity does not say which of its officers held the camera, so the register says "A or B". An empty field would
+        // refuse a hand-out that earlier releases made.
+        let holder = activity::times(rows, id)?.user.filter(|user| !activity::is_disowned(item, user));
+        let names: Vec<_> = officers.iter().map(|officer| officer.name.as_str()).collect();
+        holder.map(|user| user.to_string()).or_else(|| (!names.is_empty()).then(|| names.join("或")))
     } else {
         officers.first().map(|officer| officer.name.clone())
     };

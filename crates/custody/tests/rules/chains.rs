@@ -11,10 +11,11 @@ use strongroom_custody::{
         self, ApproveRequest, RequestRow, rule_of_row,
         session::{BeginSession, SESSIONS, SessionRight},
         still_missing,
+        uses::{self, RegisteredUse},
     },
 };
 use strongroom_profile::acts::RequestAct;
-use strongroom_types::{Reason, RequestId, Role};
+use strongroom_types::{Reason, RecordSeq, RequestId, Role};
 
 use crate::fixture::{Cluster, DAY, created, fields, id, item, key, session, small, submit};
 
@@ -286,15 +287,16 @@ fn r_000_23_the_register_does_not_guess_which_officer_filmed() {
     let mut cluster = five();
     cluster.done("recorder", crate::activities::open("A-7", "Q1"));
     let request = cluster.request("legal", submit(RequestAct::Copy, &[QIDONG], &[("reason", "附卷")]));
-    let asks_for_recorder = |cluster: &Cluster| {
+    let recorder = |cluster: &Cluster| {
         let row = request::read(&cluster.rows, request).expect("reads");
-        let rule = rule_of_row(&cluster.rows, &row).expect("reads");
-        let missing = request::register::missing(&cluster.rows, &row, &rule, &fields(&[])).expect("reads");
-        missing.contains(&"recorder".to_owned())
+        let (seq, at, registered, items) = (RecordSeq(0), cluster.wall, &fields(&[]), &[item(QIDONG)]);
+        let used = RegisteredUse { seq, at, by: None, registered, entered: None, items, sees_restricted: true };
+        let line = uses::line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
+        line.fields.into_iter().find(|field| field.name == "recorder").expect("Qidong asks for it").text
     };
-    assert!(asks_for_recorder(&cluster));
+    assert_eq!(recorder(&cluster), "张三或李四");
     strongroom_custody::base::rules::VERSION.write(&mut cluster.rows, &(), &5);
-    assert!(!asks_for_recorder(&cluster), "earlier rules name the first officer");
+    assert_eq!(recorder(&cluster), "张三", "earlier rules name the first officer");
 }
 
 pub(crate) fn keeper(unit: &str) -> Command {
