@@ -560,6 +560,20 @@ def copy_out(life: Life, granted: Request) -> bool:
 
 
 @event
+def dismiss_the_approver(life: Life, film: Film) -> None:
+    if not (asked := submit(life, film)):
+        return
+    name = life.new_name("approver")
+    life.world.add_principal(name, "--role approver", life.number)
+    asked.is_approved = bool(life.do(name, f"request approve {asked.name}"))
+    life.must("security", f"principal revoke {name} --reason r")
+    if asked.is_approved:
+        asked.is_open = False
+        require(not copy_out(life, asked), "a grant ends with its approver's access", asked.name)
+        life.do("legal", f"request revoke {asked.name} --reason r")
+
+
+@event
 def copy(life: Life, film: Film) -> None:
     if (granted := grant(life, film)) and not film.damage.has_rotted:
         copy_out(life, granted)

@@ -63,6 +63,7 @@ fn the_laws_find_each_cause_of_the_faults_of_rules_5() {
     let mut unseen = vec![
         ("a hold matches other things than the search", found::SHOWN),
         ("what waits counts wrongly", proposals::DOUBT),
+        ("an approval outlives its approver's access", proposals::APPROVER),
         ("a restriction is one slot", adding::RESTRICTIONS_ADD_UP),
         ("parts are kept one by one", content::KEPT),
         ("parts are restricted one by one", content::RESTRICTED),

@@ -42,6 +42,7 @@ macro_rules! deed {
 const PROCEDURES: &[(usize, &[Deed])] = &[
     (5, deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal ExecuteDisposal SweepDisposed)),
     (2, deeds!(200 ProposeSeries 8 ApproveDisposal ApproveDisposal ExecuteDisposal CarryOutSeries)),
+    (1, deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal RevokePrincipal ExecuteDisposal)),
     (3, deeds!(ProposeRemoval StepRemoval StepRemoval BeginSession EndSession StepRemoval ExecuteRemoval)),
     (5, deeds!(SubmitRequest ApproveRequest BeginSession SealOriginal EndSession)),
     (2, deeds!(OpenUpload CommitProgress Seal)),

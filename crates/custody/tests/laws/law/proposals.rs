@@ -32,6 +32,7 @@ const SUSPICION: Clause = Clause { law: LAW, says: "a suspected secret is kept" 
 const INSPECTION: Clause = Clause { law: LAW, says: "the inspection of a complaint keeps its items" };
 const SIGNATURE: Clause = Clause { law: LAW, says: "a revoked or lapsed signature releases no hold" };
 const PROPOSER: Clause = Clause { law: LAW, says: "a revoked person's signature corrects nothing" };
+pub(crate) const APPROVER: Clause = Clause { law: LAW, says: "a revoked person's approval erases nothing" };
 
 pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
     if change.effect == Effect::Proposes {
@@ -91,6 +92,11 @@ fn check_signatures(Change { world, step, answer, .. }: &Change<'_>, faults: &mu
     if let Command::ApproveCorrection(approve) = &step.command {
         let first = granted(correction::read(&world.rows, approve.correction)).expect("it was approved").proposed;
         faults.require(PROPOSER, !world.diary.revoked.contains(&first.by), || format!("{first:?} counted"));
+    }
+    if let (Command::ExecuteDisposal(_), Answer::Disposal(row)) = (&step.command, answer) {
+        for approval in &row.approvals {
+            faults.require(APPROVER, !world.diary.revoked.contains(&approval.by), || format!("{approval:?} counted"));
+        }
     }
 }
 
