@@ -179,6 +179,13 @@ fn a_series_of_more_than_a_batch_takes_six_acts_and_spares_what_is_held_meanwhil
     wait_for("the certificates", || {
         cluster.run(&["disposal", "certificate", "DSP-1", "--to", &certificates]).status.success()
     });
+    let paper = cluster.path("paper");
+    say(&format!("--as archivist form fill disposal-certificate DSP-2 --draft --no-pdf --to {}", paper.display()));
+    let printed = fs::read_dir(paper).expect("lists").map(|file| fs::read_to_string(file.expect("a file").path()));
+    assert!(
+        printed.flatten().any(|text| text.contains("各批次的合计")),
+        "a batch's paper has the counts of its series"
+    );
     let verified = say(&format!("verify {certificates}"));
     assert_eq!([0, 1, 2, 3, 4].map(|index| verified[index]["disposed"].as_u64()), [249, 250, 250, 250, 1].map(Some));
     assert_eq!(fs::read(cluster.copy_out(held, "out")).expect("reads").len(), 100);

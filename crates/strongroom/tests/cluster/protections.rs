@@ -25,13 +25,45 @@ fn those_who_decide_see_what_protects_an_item() {
     run(&world, "hold release H --reason 办结");
     run(&world, &format!("correction propose binding K-1 {other} --reason 误关联"));
     run(&world, "--as head correction approve COR-3");
+    run(&world, "takeover open old --system 原采集平台 --custodian custodian");
+    run(&world, "takeover backdate old --reason 按录制时间");
+    run(&world, "--as security passkey set-consoles --rp-id a.example --console console=https://a.example");
+    assert_eq!(first_signatures(&world), json!([["legal"], "security"]));
     world.let_pass(200);
+    assert_eq!(first_signatures(&world), json!([[], null]), "they have lapsed");
     assert_eq!(corrections(&world, &other), json!(["COR-3", null]));
     assert_eq!(run(&world, "hold show H")["state"], "standing", "the signature has lapsed");
 
     an_open_question_is_no_term(&world, &marked);
     a_disposal_names_what_stays(&world, &due);
     a_preview_counts_what_has_returned(&world, &first);
+    an_explanation_keeps_the_case_of_another_unit_to_itself(&world);
+}
+
+/// Who has signed for the backdating of the takeover, and for the list of consoles.
+fn first_signatures(world: &World) -> Value {
+    json!([run(world, "takeover list")[0]["backdated_by"], run(world, "passkey consoles")["proposed_by"]])
+}
+
+fn an_explanation_keeps_the_case_of_another_unit_to_itself(world: &World) {
+    run(world, "--as security unit add U2 --name 二中队 --profile dev");
+    run(world, "--as custodian device add D2 --unit U2 --type bwc");
+    add_person(world, "legal-1", "--role legal --unit U1");
+    add_person(world, "station-2", "--role station --unit U2");
+    let times = "--recorded-start 2026-02-03T09:30:00 --recorded-end 2026-02-03T09:31:00";
+    let [ours, theirs] = [("station", 1), ("station-2", 2)].map(|(who, n)| {
+        let file = world.cluster.path(&format!("same-{n}.mp4")).display().to_string();
+        std::fs::write(&file, strongroom_testkit::bytes(20_000, 3)).expect("writes");
+        let sent =
+            run(world, &format!("--as {who} ingest {file} --device D{n} --unit U{n} {times} --state {file}.state"));
+        sent[0]["item"].as_str().expect("an item").to_owned()
+    });
+    run(world, "case open K-2 --unit U2 --title 内部调查");
+    run(world, &format!("case bind K-2 --item {theirs}"));
+
+    says(world, &format!("item explain {ours}"), &["K-2"]);
+    says(world, &format!("--as legal-1 item explain {ours}"), &["an item of another unit"]);
+    assert!(!run(world, &format!("--as legal-1 item explain {ours}")).to_string().contains("K-2"));
 }
 
 fn a_correction_changes_nothing_before_it_is_in_force(world: &World, item: &str) {
@@ -123,9 +155,7 @@ fn a_search_becomes_a_hold(world: &World, item: &str) {
 }
 
 fn a_hold_that_names_no_unit_reaches_the_system_of_one(world: &World) {
-    let dir = world.cluster.dir();
-    says(world, &format!("pki issue-client cases --authorities {dir}/pki --to {dir}/identities"), &[]);
-    run(world, &format!("principal register cases --certificate {dir}/identities/cases.pem --role system --unit U1"));
+    add_person(world, "cases", "--role system --unit U1");
     let feed = run(world, "--as cases event list");
     assert!(list(&feed["events"]).iter().any(|it| it["kind"] == "held" && it["subject"] == "H"), "{feed:#}");
     assert!(!feed.to_string().contains("xinhe"));
@@ -178,6 +208,12 @@ fn same_film_on(world: &World, day: &str) -> String {
     let times = format!("--recorded-start {day}T09:30:00 --recorded-end {day}T09:31:00");
     let sent = run(world, &format!("ingest {file} --device D1 --unit U1 {times} --state {file}.state"));
     sent[0]["item"].as_str().expect("an item").to_owned()
+}
+
+fn add_person(world: &World, name: &str, options: &str) {
+    let dir = world.cluster.dir();
+    says(world, &format!("pki issue-client {name} --authorities {dir}/pki --to {dir}/identities"), &[]);
+    run(world, &format!("principal register {name} --certificate {dir}/identities/{name}.pem {options}"));
 }
 
 fn film_with_log(world: &World, stem: &str) -> [String; 2] {
