@@ -15,6 +15,8 @@ use strongroom_types::{Joint, Message, Refusal, Role, limits, msg};
 pub const VERDICT: &str = "review.";
 /// The label with which whoever had a camera says that a recording is not theirs, and why.
 pub const DISOWNED: &str = "not_mine";
+/// What forms and registers print after the name of a holder who set [`DISOWNED`].
+pub const DISOWNED_NOTE: &str = "（持有人称非本人摄录）";
 /// The label that names the disc on which an item is kept for good.
 pub const DISC: &str = "long_term_disc";
 

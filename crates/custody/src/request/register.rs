@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strongroom_profile::{
     acts::{ActRule, RequestAct},
     fields::{LETTER_NO, RECIPIENT_KIND},
-    words::check_label_name,
+    words::{DISOWNED_NOTE, check_label_name},
 };
 use strongroom_types::{
     ItemId, Joint, Message, Refusal, Rule, limits, msg,
@@ -50,6 +50,9 @@ const STAMPED: [&str; 10] = [
 /// Fields that the cluster fills in unless people say something else: an office numbers its slips, and somebody may ask or copy
 /// for another.
 pub(super) const UNLESS_SAID: [&str; 5] = ["slip_no", "applicant", "applicant_unit", "produced_by", "extracted_by"];
+
+/// The field 摄录人员.
+pub(super) const RECORDER: &str = "recorder";
 
 /// Fields that name whoever asks.
 const APPLICANTS: [&str; 2] = ["applicant", "applicant_unit"];
@@ -176,17 +179,12 @@ fn of_recording(
         about.activity.clone()
     };
     let activity = current.as_ref().map(|activity| ACTIVITIES.read(rows, activity)).transpose()?.flatten();
-    let officers = activity.as_ref().map_or(&[][..], |activity| &activity.officers);
-    let recorder = if Rules::read(rows)?.files_by_register() {
-        // An activity does not say which of its officers held the camera, so the register says "A or B". An empty field would
-        // refuse a hand-out that earlier releases made.
-        let holder = activity::times(rows, id)?.user.filter(|user| !activity::is_disowned(item, user));
-        let names: Vec<_> = officers.iter().map(|officer| officer.name.as_str()).collect();
-        holder.map(|user| user.to_string()).or_else(|| (!names.is_empty()).then(|| names.join("或")))
-    } else {
-        officers.first().map(|officer| officer.name.clone())
-    };
-    fields.extend(recorder.map(|name| ("recorder", name)));
+    let holder = if Rules::read(rows)?.files_by_register() { activity::times(rows, id)?.user } else { None };
+    let holder =
+        holder.map(|user| format!("{user}{}", if activity::is_disowned(item, &user) { DISOWNED_NOTE } else { "" }));
+    // The screen that opens an activity asks for the recording officer first.
+    let first_officer = || Some(activity.as_ref()?.officers.first()?.name.clone());
+    fields.extend(holder.or_else(first_officer).map(|name| (RECORDER, name)));
     fields.extend(activity.map(|activity| ("place", activity.place)));
     Ok(fields)
 }
@@ -260,7 +258,11 @@ pub(crate) fn refuse_known(
     row: &RequestRow,
     given: &BTreeMap<String, String>,
 ) -> Result<(), Stop> {
-    let known = known(rows, row)?;
+    let mut known = known(rows, row)?;
+    // Earlier releases did not know the camera's holder, and asked for this field. The register shows both names.
+    if Rules::read(rows)?.files_by_register() {
+        known.remove(RECORDER);
+    }
     let is_fixed = |name: &&String| known.contains(*name) && !UNLESS_SAID.contains(&name.as_str());
     let Some(name) = given.keys().find(is_fixed) else { return Ok(()) };
     let message = msg!("use-register-field-automatic", field = Message::quoted(name));

@@ -17,7 +17,7 @@ use crate::{
     request::{
         self, RequestRow,
         package::PACKAGE_PLANS,
-        register::{self, AutomaticEntries, UNLESS_SAID},
+        register::{self, AutomaticEntries, RECORDER, UNLESS_SAID},
     },
     rulebook::in_force::PROFILES,
 };
@@ -94,8 +94,13 @@ pub fn line(
             true => Some(used.stamped(rows, entered, &field.name)?),
             false => known.get(field.name.as_str()).cloned(),
         };
-        let said = used.said(row, &field.name).filter(|_| text.is_none() || UNLESS_SAID.contains(&field.name.as_str()));
-        let text = said.cloned().or(text).unwrap_or_default();
+        let text = match (used.said(row, &field.name), text) {
+            (Some(said), Some(known)) if field.name == RECORDER && *said != known && !said.trim().is_empty() => {
+                format!("{said}（据填写；登记为{known}）")
+            }
+            (Some(said), text) if text.is_none() || UNLESS_SAID.contains(&field.name.as_str()) => said.clone(),
+            (_, text) => text.unwrap_or_default(),
+        };
         Ok(FilledField { name: field.name.clone(), words: field.words.clone(), text })
     };
     let papers = rule.papers.iter().filter_map(|paper| profile.forms.get(paper));

@@ -2,6 +2,8 @@
 
 use strongroom_custody::{
     Command,
+    field::activity::{ITEM_TIMES, row::ItemTimesRow},
+    item::{ITEMS, LabelValue},
     keeping::{
         Class, ClassifyItem,
         hold::{HoldScope, PlaceHold, ReleaseHold},
@@ -14,7 +16,7 @@ use strongroom_custody::{
         uses::{self, RegisteredUse},
     },
 };
-use strongroom_profile::acts::RequestAct;
+use strongroom_profile::{acts::RequestAct, words::DISOWNED};
 use strongroom_types::{Reason, RecordSeq, RequestId, Role};
 
 use crate::fixture::{Cluster, DAY, created, fields, id, item, key, session, small, submit};
@@ -281,22 +283,41 @@ fn r_000_22_papers_are_asked_for_without_a_register_too() {
     cluster.done("keeper U5", copy(&paper));
 }
 
-/// R-000-23: 摄录人员 is whoever filmed, and an activity of two officers does not say who that was.
+/// R-000-23: 摄录人员 is whoever filmed.
 #[test]
-fn r_000_23_the_register_does_not_guess_which_officer_filmed() {
-    let mut cluster = five();
-    cluster.done("recorder", crate::activities::open("A-7", "Q1"));
-    let request = cluster.request("legal", submit(RequestAct::Copy, &[QIDONG], &[("reason", "附卷")]));
-    let recorder = |cluster: &Cluster| {
+fn r_000_23_the_register_names_who_had_the_camera_and_hides_no_other_claim() {
+    let recorder = |cluster: &mut Cluster, said: &[(&str, &str)]| {
+        let form = [&[("reason", "附卷")], said].concat();
+        let request = cluster.request("legal", submit(RequestAct::Copy, &[QIDONG], &form));
         let row = request::read(&cluster.rows, request).expect("reads");
         let (seq, at, registered, items) = (RecordSeq(0), cluster.wall, &fields(&[]), &[item(QIDONG)]);
         let used = RegisteredUse { seq, at, by: None, registered, entered: None, items, sees_restricted: true };
         let line = uses::line(&cluster.rows, &row, &used).expect("reads").expect("a register is named");
         line.fields.into_iter().find(|field| field.name == "recorder").expect("Qidong asks for it").text
     };
-    assert_eq!(recorder(&cluster), "张三或李四");
+    let held = |mut cluster: Cluster| {
+        let times = ItemTimesRow { user: Some(id("recorder")), ..ItemTimesRow::default() };
+        ITEM_TIMES.write(&mut cluster.rows, &item(QIDONG), &times);
+        cluster
+    };
+    let mut cluster = five();
+    cluster.replay = None;
+    // Version 0.2.0 asks for the field where no activity is known, so programs send it.
+    let mut alone = held(cluster.clone());
+    assert_eq!(recorder(&mut alone, &[("recorder", "王五")]), "王五（据填写；登记为recorder）");
+    assert_eq!(recorder(&mut alone, &[("recorder", "recorder")]), "recorder");
+
+    cluster.done("recorder", crate::activities::open("A-7", "Q1"));
+    assert_eq!(recorder(&mut cluster, &[]), "张三", "the screen asks for the recording officer first");
+    let mut cluster = held(cluster);
+    assert_eq!(recorder(&mut cluster, &[]), "recorder");
+    let mut row = cluster.item(QIDONG);
+    let word = LabelValue { value: "借给了李四".to_owned(), by: id("recorder"), seq: RecordSeq(0) };
+    row.labels.insert(DISOWNED.to_owned(), vec![word]);
+    ITEMS.write(&mut cluster.rows, &item(QIDONG), &row);
+    assert_eq!(recorder(&mut cluster, &[]), "recorder（持有人称非本人摄录）");
     strongroom_custody::base::rules::VERSION.write(&mut cluster.rows, &(), &5);
-    assert_eq!(recorder(&cluster), "张三", "earlier rules name the first officer");
+    assert_eq!(recorder(&mut cluster, &[]), "张三", "earlier rules name the first officer");
 }
 
 pub(crate) fn keeper(unit: &str) -> Command {

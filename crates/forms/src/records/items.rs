@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use strongroom_i18n::chinese;
-use strongroom_profile::words::{DISOWNED, Of, VERDICT};
+use strongroom_profile::words::{DISOWNED, DISOWNED_NOTE, Of, VERDICT};
 use strongroom_proto::{
     activity::{ActivityReport, ShowActivityRequest},
     admin::{Device, ListDevicesRequest},
@@ -148,7 +148,7 @@ fn recorder(item: &Item, officers: &[&str]) -> String {
     let only = if let [only] = officers { *only } else { "" };
     let by = or(&item.recorded_by, only);
     let is_disowned = !by.is_empty() && !first(&item.labels, &[DISOWNED]).is_empty();
-    let by = if is_disowned { format!("{by}（持有人称非本人摄录）") } else { by.to_owned() };
+    let by = if is_disowned { format!("{by}{DISOWNED_NOTE}") } else { by.to_owned() };
     let by = match first(&item.labels, &[strongroom_types::takeover::OFFICER]) {
         claimed if by.is_empty() && !claimed.is_empty() => format!("{claimed}（据原系统记载）"),
         _ => by,
