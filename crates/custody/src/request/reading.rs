@@ -43,10 +43,12 @@ pub fn check(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> 
     }
     // A restore may have lost a restriction, an erasure or the reader's revocation. Grants are void then, so a new
     // request puts the reading before people who can know of those. Footage that is sealed later may be a station's copy
-    // of what was lost. Only a new paper is surely none, and its attester must see it.
+    // of what was lost. A new paper is closed too, except to its attester, without whom no paper approval would work.
+    let about = &item.description;
+    let is_filed_paper = about.is_paper() && about.derived.is_none() && !about.is_companion();
     if matches!(way, ReadingRight::Standing | ReadingRight::Duty)
         && let Some(freeze) = freeze::in_force(rows)?
-        && !(item.description.is_paper() && item.seq > freeze.restore)
+        && !(matches!(way, ReadingRight::Duty) && is_filed_paper && item.seq > freeze.restore)
     {
         let message = msg!("item-closed-after-restore", item = id, record = freeze.restore);
         refuse!(WrongState, Rule::C5, message, msg!("hint-request-or-resume"));

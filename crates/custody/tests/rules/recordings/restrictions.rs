@@ -10,7 +10,7 @@ use strongroom_custody::{
     search::Query,
 };
 use strongroom_profile::{acts::RequestAct, inbox::Kind};
-use strongroom_types::{Reason, RecordSeq, limits};
+use strongroom_types::{MediaType, Reason, RecordSeq, limits};
 
 use super::{dispose, file, film, is_open, log, loose, send, sent};
 use crate::{
@@ -278,7 +278,9 @@ fn after_a_restore_footage_is_read_only_under_a_request_until_two_offices_resume
     let mut cluster = sent([film(1, 1)]);
     let restore = RecordSeq(cluster.records.len() as u64);
     FREEZE.write(&mut cluster.rows, &(), &FreezeRow { restore, state_at: cluster.wall, signatures: Vec::new() });
-    send(&mut cluster, [film(2, 2)]);
+    send(&mut cluster, [film(2, 2), file(3, 3, 1000, |about| about.media_type = Some(MediaType::Document))]);
+    let is_for_attester = reading::check(&cluster.rows, reading::ReadingRight::Duty, item(3)).is_ok();
+    assert_eq!((is_for_attester, is_open(&cluster, 3)), (true, false), "a new paper");
     let form = [("reason", "诉讼"), ("produced-by", "王五")];
     let request = cluster.request("legal", submit(RequestAct::Copy, &[1], &form));
     assert!(reading::check(&cluster.rows, reading::ReadingRight::Duty, item(1)).is_err());
