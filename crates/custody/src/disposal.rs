@@ -282,7 +282,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
         return Err(wrong_state(&row, msg!("hint-batch-must-be-approved")).into());
     }
     check_person(&executor, &row)?;
-    two_person::refuse_revoked(&*decision.rows, row.approvals.iter().map(|step| &step.by))?;
+    two_person::refuse_revoked_approvers(&*decision.rows, &row.approvals)?;
     check_supervisors(decision, (&row.units, &row.proposer), &executor, &command.supervisors)?;
     let now = now(&*decision.rows)?;
     if row.list.is_some() {

@@ -185,7 +185,7 @@ pub(crate) fn grant(
 }
 
 fn refuse_revoked(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<(), Stop> {
-    two_person::refuse_revoked(rows, row.approvals.iter().map(|approval| &approval.approver))
+    two_person::refuse_revoked(rows, row.approvals.iter().flat_map(ApprovalRow::vouchers))
 }
 
 fn grant_if_complete(decision: &mut Decision<'_>, row: &mut RequestRow, rule: &ActRule, facts: &mut Facts) {

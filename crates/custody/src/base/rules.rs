@@ -51,9 +51,9 @@
 //! - Open questions keep an item. An execution's record names the members that stay.
 //! - A removal lists the copies of members that are gone, and names their receivers.
 //! - A unit that takes a case over reaches the parts of its evidence. A proposed correction ends no view.
-//! - A waiting signature ends with its signer's access, and so does the approval of a request, a disposal or a removal.
+//! - A waiting signature ends with its signer's access. A revocation ends the approvals of requests, disposals and removals too.
 //! - Footage is filed under the unit that had its camera, and its holds and minimum apply. Any station serves any camera.
-//! - A register names as recorder whoever had the camera, and not the activity's first officer.
+//! - A register names as recorder whoever had the camera, if that is known. People may enter another name beside it.
 //! - A device moves to another unit, and two people refile footage.
 //! - A password at the OpenID provider opens one login. Two people can admit a provider without `auth_time`.
 //! - A hold beyond the limit is a recorded refusal. A small upload that is tried again with its shards is none.

@@ -332,7 +332,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
         return Err(too_early(&row, msg!("hint-removal-must-be-signed")).into());
     };
     only_executor(&row, &executor, msg!("to-execute-removal"))?;
-    two_person::refuse_revoked(&*decision.rows, row.approvals.iter().map(|step| &step.by))?;
+    two_person::refuse_revoked_approvers(&*decision.rows, &row.approvals)?;
     let among = (&row.units[..], &row.proposer);
     disposal::check_supervisors(decision, among, &executor, &command.supervisors)?;
     let mut listed = items(&*decision.rows, row.id)?;
@@ -472,7 +472,7 @@ pub(crate) fn handing_over(
     if row.state != RemovalState::Approved {
         return Err(too_early(&row, msg!("hint-removal-handover-window")).into());
     }
-    two_person::refuse_revoked(rows, row.approvals.iter().map(|step| &step.by))?;
+    two_person::refuse_revoked_approvers(rows, &row.approvals)?;
     let items: Vec<_> = items(rows, id)?.into_iter().map(|(item, _)| item).collect();
     items.iter().try_for_each(|item| refuse_not_secret(rows, *item))?;
     Ok((row, items))
@@ -497,7 +497,7 @@ pub(crate) fn refuse_ended(rows: &(impl Rows + ?Sized), id: RemovalId, reader: &
         refuse!(GrantEnded, Rule::B10, message, Message::none());
     }
     if matches!(row.state, RemovalState::Approved | RemovalState::Signed) {
-        return two_person::refuse_revoked(rows, row.approvals.iter().map(|step| &step.by));
+        return two_person::refuse_revoked_approvers(rows, &row.approvals);
     }
     let message = msg!("removal-handover-not-allowed", removal = id, state = Message::term(row.state.name()));
     refuse!(GrantEnded, Rule::B10, message, msg!("hint-propose-another-removal"))

@@ -159,7 +159,7 @@ fn execute(
     // A restore takes approvals back, and a revoked approver's key may have been stolen.
     let mut is_approved = batch.state == BatchState::Approved;
     for approval in &batch.approvals {
-        is_approved &= crate::registers::two_person::signer_counts(&*decision.rows, &approval.by)?;
+        is_approved &= crate::registers::two_person::approver_counts(&*decision.rows, &approval.by)?;
     }
     if !is_approved {
         return spare(decision, batch, Reason::ApprovalMissing);

@@ -23,10 +23,10 @@ use crate::{
         cluster::newest_first,
         record::Facts,
         rules::Rules,
-        step::{RoleStepRow, Stop},
+        step::{DisposalStepRow, RoleStepRow, Stop},
     },
     registers::{
-        access::{PRINCIPALS, PrincipalRow, different_person, role_refused},
+        access::{LEAVES, PRINCIPALS, PrincipalRow, different_person, role_refused},
         decision::Decision,
     },
 };
@@ -117,6 +117,25 @@ pub(crate) fn refuse_revoked<'a>(
     for person in signers {
         if !signer_counts(rows, person)? {
             refuse!(ApprovalMissing, Rule::C5, msg!("signer-revoked", person), msg!("hint-withdraw-and-begin-again"));
+        }
+    }
+    Ok(())
+}
+
+/// Whether this person's part in a complete approval counts. It outlasts an orderly leave, which casts no doubt on a key.
+pub(crate) fn approver_counts(rows: &(impl Rows + ?Sized), approver: &PrincipalId) -> Result<bool, RowError> {
+    if signer_counts(rows, approver)? {
+        return Ok(true);
+    }
+    let left_at = LEAVES.read(rows, approver)?.and_then(|leave| leave.left).map(|left| left.at);
+    Ok(PRINCIPALS.read(rows, approver)?.is_some_and(|row| row.revoked_at == left_at))
+}
+
+/// Refuses to act on a complete approval that a revoked person gave.
+pub(crate) fn refuse_revoked_approvers(rows: &(impl Rows + ?Sized), approvals: &[DisposalStepRow]) -> Result<(), Stop> {
+    for step in approvals {
+        if !approver_counts(rows, &step.by)? {
+            return refuse_revoked(rows, [&step.by]);
         }
     }
     Ok(())

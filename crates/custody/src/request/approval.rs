@@ -164,6 +164,13 @@ impl ApprovalRow {
         std::iter::once(&self.approver).chain(self.lent_by()).chain(oral).collect()
     }
 
+    /// The people on whose keys it rests. If one of those keys was stolen, the approval may be forged.
+    pub(crate) fn vouchers(&self) -> impl Iterator<Item = &PrincipalId> {
+        let attester = self.paper.as_ref().map(|paper| &paper.attested_by);
+        let oral = self.oral.as_ref().map(|oral| oral.confirmed.as_ref().map_or(&oral.entered_by, |step| &step.by));
+        std::iter::once(&self.approver).chain(self.lent_by()).chain(attester).chain(oral)
+    }
+
     /// Whose right it was given in, where that was delegated.
     #[must_use]
     pub fn lent_by(&self) -> Option<&PrincipalId> {

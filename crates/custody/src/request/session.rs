@@ -325,11 +325,11 @@ fn revoked(request: &RequestRow, by: &PrincipalId, why: &str) -> Refusal {
 }
 
 /// The executor hands footage to the requester, for whom it was approved. If the requester's access has ended, nothing
-/// is handed out. Nor is it on the word of an approver whose access has ended, because that key may have been stolen.
+/// is handed out. Nor is it on the word of an approver who was revoked, because that key may have been stolen.
 pub(super) fn check_people(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
-    for approval in &request.approvals {
-        if !two_person::signer_counts(rows, &approval.approver)? {
-            let message = msg!("signer-revoked", person = approval.approver);
+    for person in request.approvals.iter().flat_map(super::ApprovalRow::vouchers) {
+        if !two_person::approver_counts(rows, person)? {
+            let message = msg!("signer-revoked", person);
             refuse!(GrantEnded, Rule::C5, message, msg!("hint-resubmit-if-still-needed"));
         }
     }

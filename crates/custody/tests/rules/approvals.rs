@@ -5,7 +5,7 @@ use strongroom_custody::{
     base::step::Stop,
     field::notice::{AcknowledgeNotice, NOTICES, NoticeRow},
     keeping::{Class, ClassifyItem},
-    organisation::register::{AddDevice, AddUnit},
+    organisation::register::{AddDevice, AddUnit, RevokePrincipal},
     request::{
         self, ApproveRequest, RequestRow, RequestState, RevokeRequest, WithdrawRequest,
         approval::{AttestPaper, ConfirmOral, EnterOral, FilePaper},
@@ -386,6 +386,29 @@ fn what_was_said_counts_for_a_day_and_then_waits_for_its_confirmation() {
     assert_eq!(cluster.last_record().text(Fact::Finding), Some("ORAL_CONFIRMED_LATE"));
     cluster.refused("approver", confirm(request), Reason::WrongState);
     cluster.done("archivist", view(2, request, 7));
+}
+
+#[test]
+fn a_grant_ends_with_the_key_of_whoever_attested_or_entered_its_approval() {
+    let dismiss = |cluster: &mut Cluster, name: &str| {
+        cluster.done("security", RevokePrincipal { principal: id(name), reason: "密钥被盗".to_owned() }.into());
+    };
+    let (mut cluster, request) = with_form();
+    let paper = cluster.requested("legal-2", file(request, 8, "head")).paper.expect("it waits").seq;
+    cluster.requested("archivist", attest(request, paper));
+    dismiss(&mut cluster, "archivist");
+    cluster.refused("keeper Q1", view(1, request, QIDONG), Reason::GrantEnded);
+
+    let (mut cluster, request) = urgent();
+    cluster.requested("legal-2", enter(&cluster.clone(), request, "approver", "unit-head"));
+    dismiss(&mut cluster, "legal-2");
+    cluster.refused("custodian", view(1, request, 7), Reason::GrantEnded);
+
+    let (mut cluster, request) = urgent();
+    cluster.requested("legal-2", enter(&cluster.clone(), request, "approver", "unit-head"));
+    cluster.requested("approver", confirm(request));
+    dismiss(&mut cluster, "legal-2");
+    cluster.done("custodian", view(1, request, 7));
 }
 
 #[test]

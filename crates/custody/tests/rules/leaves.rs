@@ -305,6 +305,33 @@ fn b10_what_cannot_be_is_refused_with_what_would_mend_it() {
 }
 
 #[test]
+fn what_somebody_approved_stands_when_they_leave_and_not_if_they_were_revoked_first() {
+    let mut grant = Cluster::with_items();
+    let form = [("reason", "诉讼"), ("produced-by", "王五")];
+    let request = grant.request("recorder", submit(RequestAct::Copy, &[3], &form));
+    ["legal", "approver"].into_iter().for_each(|who| _ = grant.approve(who, request));
+    grant.done("security", leave("legal", "legal-2", Some(grant.wall.plus_ms(DAY / 2))));
+    grant.pass(DAY / 2);
+    assert!(!has_access(&grant, "legal"));
+    grant.done("archivist", crate::derived::hand_out(1, request));
+
+    for is_revoked in [false, true] {
+        let mut batch = crate::disposals::approved(&[1]);
+        batch.done("security", leave("legal", "legal-2", Some(batch.wall.plus_ms(DAY))));
+        if is_revoked {
+            batch.done("security", RevokePrincipal { principal: id("legal"), reason: "密钥被盗".to_owned() }.into());
+        }
+        batch.pass(DAY);
+        assert!(!has_access(&batch, "legal"));
+        if is_revoked {
+            batch.refused("custodian", crate::disposals::execute(), Reason::ApprovalMissing);
+        } else {
+            batch.done("custodian", crate::disposals::execute());
+        }
+    }
+}
+
+#[test]
 fn b10_an_office_that_decides_is_never_left_empty() {
     let mut cluster = staffed();
     cluster.done(

@@ -228,6 +228,19 @@ fn what_makes_no_mandate_is_refused() {
 }
 
 #[test]
+fn a_grant_ends_with_the_key_of_whoever_lent_the_right_to_approve_it() {
+    let mut cluster = five();
+    let lent = delegation("unit-head", &cluster);
+    give(&mut cluster, "head", lent);
+    let request = internal(&mut cluster);
+    cluster.approve("unit-head", request);
+    cluster.done("security", RevokePrincipal { principal: id("head"), reason: "密钥被盗".to_owned() }.into());
+    let row = strongroom_custody::request::read(&cluster.rows, request).expect("reads");
+    let ended = strongroom_custody::request::reading::ended(&cluster.rows, &row).expect("reads");
+    assert_eq!(ended.map(|refusal| refusal.reason), Some(Reason::GrantEnded));
+}
+
+#[test]
 fn a_mandate_ends_when_it_is_revoked_or_its_giver_has_gone() {
     for how in ["by its giver", "by legal", "by security", "its giver has gone"] {
         let mut cluster = five();
