@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -461,12 +462,17 @@ class Reader:
     def __init__(self, office, other):
         self.office, self.other = office, other
         self.runs, self.differences, self.no_lists = [], [], set()
+        self.stopped_node = threading.Lock()
 
     def run_with(self, binary, reading, line):
         if (path := self.office.folder / f"out/{reading.number}").is_dir():
             shutil.rmtree(path)
         path.unlink(missing_ok=True)
-        return execute(self.office, binary, line)
+        if "c/nodes/n4" not in line:
+            return execute(self.office, binary, line)
+        # `fsck` locks the disks, and `doctor` beside it cannot tell that the node is stopped.
+        with self.stopped_node:
+            return execute(self.office, binary, line)
 
     def run(self, reading, form, lang):
         line = f"--output {form} --lang {lang} {reading}"
