@@ -68,7 +68,9 @@ class Feed:
             require(it.kind != "removed" or not (it.subject or it.cases), "an event of a removal has only items", it)
         for role, kinds in KINDS_OF_ROLES.items():
             seen = [it for it in listed(self.world, who=role)[0] if it.record <= whole[-1].record]
-            require_same("a role gets the events that it may see", seen, [it for it in whole if it.kind in kinds])
+            # These roles do not read corrections, so they hear neither of one nor of its withdrawal, which is `bound`.
+            wanted = [it for it in whole if it.kind in kinds and not it.subject.startswith("COR-")]
+            require_same("a role gets the events that it may see", seen, wanted)
         # The names of holds are known in the whole agency.
         told = [it for it in listed(self.world, who="outsider")[0] if it.items or it.cases]
         require(not told, "no event tells of another unit's items or cases", told[:3])
