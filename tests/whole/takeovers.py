@@ -6,7 +6,7 @@ from pathlib import Path
 
 from cells import at
 from model import FLOOR_DAYS, GRACE_DAYS, Film, Life, Route
-from world import require
+from world import World, require
 
 # When the old system says that each film began: 2022-03-04, 10:00 in Beijing.
 RECORDED = 1646359200
@@ -83,13 +83,21 @@ def contents(store: Path) -> dict[Path, object]:
     return {path: path.is_file() and (path.read_bytes(), path.stat().st_mtime_ns) for path in store.rglob("*")}
 
 
+def check_past_report(world: World) -> None:
+    """A station may send an old film too, and that upload counts as late."""
+    report = f"report month {at(RECORDED, '%Y-%m')}"
+    for figure in {it["figure"] for it in world.look("head", report) if it["count"]}:
+        for entry in world.look("head", f"{report} --list {figure}"):
+            shown = world.run("head", f"item show {entry['item']}", lang="en").out if entry["item"] else None
+            require(shown is not None and "TAKEN_OVER" not in shown, "a takeover changes no past report", entry)
+
+
 def check_item(life: Life, film: Film, is_backdated: bool) -> None:
     row, world = film.row, life.world
     film.retention.floor_days = GRACE_DAYS if is_backdated else FLOOR_DAYS
     require(not life.is_late(row) and not row["recorded_by"], "what is taken over is not late, and nobody's", row)
     require(film.has_returned or not row["quarantined"], "a takeover needs no registered camera", row)
-    figures = world.look("head", f"report month {at(RECORDED, '%Y-%m')}")
-    require(not any(it["count"] for it in figures), "a takeover changes no past report", figures)
+    check_past_report(world)
     start, sealed = (datetime.fromisoformat(it).timestamp() for it in (row["retention"]["start"], row["sealed_at"]))
     # What was disposed of before counts from its first seal.
     if not film.has_returned:
