@@ -40,7 +40,7 @@ DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test t
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev test test-rest test-all test-slow check soak slowest long stores only crate console pictures whole lives laws flips faults crashes disasters upgrade build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper faces ceph bench lines \
+.PHONY: help demo dev test test-rest test-all test-slow check soak slowest long stores only crate console pictures whole lives laws flips faults crashes disasters upgrade build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -200,11 +200,6 @@ station: root deb ## an ingest station in QEMU, from the package to cleared FAT3
 whisper: build ## a model pack with the smallest Whisper drafts a transcript through the binary
 	@scripts/bootstrap.sh --whisper
 	tests/machines/whisper.sh "$(RELEASE)/strongroom"
-
-faces: ## the model pack's face finder is measured on four public films
-	@scripts/bootstrap.sh --whisper
-	python3 deploy/models/pack.py "$(CARGO_TARGET_DIR)/models" --only faces $(ARGS)
-	benches/models.py "$(CARGO_TARGET_DIR)/models" --only faces
 
 ceph: build ## the test of an archive in a bucket, against Ceph's gateway in place of MinIO
 	@scripts/bootstrap.sh --ceph
