@@ -24,6 +24,8 @@ SAME_BYTES := --locked --package strongroom-codec --package strongroom-engine --
 # Trial clusters run their long timers three times as fast.
 # With glibc's setting in place, the binary need not start itself again on AMD (crates/strongroom/src/memory.rs).
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000 cargo nextest run $(ALL)
+# The tests of `make test` get only the programs that it installs.
+DECLARED := --config "target.'cfg(all())'.runner=['$$(scripts/declared.sh quick)']"
 # The tests of clusters only drive a binary, so their own build serves for the one that we ship too.
 WITH_SHIPPED := STRONGROOM_TEST_BINARY="$(RELEASE)/strongroom"
 LONG := $(WITH_SHIPPED) cargo nextest run $(ALL) --profile soak
@@ -48,7 +50,8 @@ help: ## this menu
 
 ## Try and test
 demo: dev ## the whole story on this machine, told as it goes
-	"$(CARGO_TARGET_DIR)/debug/strongroom" demo
+	@if [ -t 0 ] && [ -t 1 ]; then tier=console; else tier=base; fi; \
+		launcher=$$(scripts/declared.sh $$tier) && "$$launcher" "$(CARGO_TARGET_DIR)/debug/strongroom" demo
 
 # `--examples` builds nothing. It makes cargo choose the features that the tests need, as `cargo check --all-targets` does.
 dev: ## the binary for work, in target/debug/strongroom
@@ -57,7 +60,7 @@ dev: ## the binary for work, in target/debug/strongroom
 
 test: ## the tests that run in process, and one through the binary for each promise of the README
 	@scripts/bootstrap.sh --quick
-	$(NEXTEST) --profile quick; $(KEEP_DURATIONS)
+	$(NEXTEST) $(DECLARED) --profile quick; $(KEEP_DURATIONS)
 
 test-rest: ## the other tests of CI, with Chromium, ffmpeg, MinIO, Java and more; without micromamba, add WITHOUT=minio
 	@scripts/bootstrap.sh --test
@@ -72,7 +75,7 @@ test-slow: ## the tests that CI has no time for, from .config/slow-tests.txt; a 
 
 check: lint ## lints, and the tests that run in process
 	@scripts/bootstrap.sh --quick
-	$(NEXTEST) --profile quick --status-level fail --filterset 'not binary_id(strongroom::cluster)'
+	$(NEXTEST) $(DECLARED) --profile quick --status-level fail --filterset 'not binary_id(strongroom::cluster)'
 
 soak: root ## before a release, as root: the parts that have not passed on this code; PARTS="docs flips", or PARTS=--list
 	@scripts/soak.sh $(PARTS)

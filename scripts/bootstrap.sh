@@ -9,7 +9,7 @@
 #                                  footage that plays and, if it need not be compiled, Typst with its font
 #   scripts/bootstrap.sh --forms   also Typst and a Chinese font, which print forms as PDF
 #   scripts/bootstrap.sh --lint    as --dev, and the linters of scripts
-#   scripts/bootstrap.sh --quick   as --dev, and cargo-nextest, curl, jq, openssl, procps and Python, for `make test`
+#   scripts/bootstrap.sh --quick   as --dev, and cargo-nextest and the programs that scripts/programs.txt declares for `make test`
 #   scripts/bootstrap.sh --check   as --quick and --lint
 #   scripts/bootstrap.sh --test    as --quick and --forms, and what all other tests run: Chromium, axe-core, ffmpeg, Go, Java and more;
 #                                  MinIO needs micromamba, unless WITHOUT=minio leaves its tests out
@@ -129,14 +129,13 @@ if needs lint || needs test; then
     if ! has npm; then missing+=(npm); fi
     if ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
 fi
-if needs quick; then
-    if ! has openssl; then missing+=(openssl); fi
-    if ! has curl; then missing+=(curl); fi
-    if ! has jq; then missing+=(jq); fi
-    if ! has python3; then missing+=(python3); fi
-    # Tests start the program, and `has` would find the shell's own command.
-    if ! type -P kill >/dev/null; then missing+=(procps); fi
-fi
+while read -r tier package programs; do
+    [ "$tier" = base ] || { [ "$tier" = quick ] && needs quick; } || continue
+    for program in $programs; do
+        # Tests start the program, and `has` would find the shell's own command.
+        if ! type -P "$program" >/dev/null && [[ " ${missing[*]} " != *" $package "* ]]; then missing+=("$package"); fi
+    done
+done <scripts/programs.txt
 
 # The checker of accessibility; crates/strongroom/tests/cluster/console/chromium.rs names the same file.
 axe_version=4.14.1
