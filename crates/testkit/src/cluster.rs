@@ -54,6 +54,13 @@ impl Shape {
     pub fn three() -> Self {
         Self { nodes: 3, scheme: "1+2", ..Self::default() }
     }
+
+    /// Three voters and `n4`, which does not vote. As in the default shape, a chunk has a shard on every node, and goes to
+    /// a narrower volume while one is away.
+    #[must_use]
+    pub fn four() -> Self {
+        Self { nodes: 4, districts: 4, scheme: "3+1", ..Self::default() }
+    }
 }
 
 /// A local cluster with one identity for each role, unit `U1` and device `D1`.
@@ -194,6 +201,12 @@ impl Cluster {
     #[must_use]
     pub fn names(&self) -> Vec<String> {
         (1..=self.shape.nodes).map(|number| format!("n{number}")).collect()
+    }
+
+    /// The scheme that the cluster began with.
+    #[must_use]
+    pub const fn scheme(&self) -> &'static str {
+        self.shape.scheme
     }
 
     /// The binary with `words`, ready to run against this cluster.

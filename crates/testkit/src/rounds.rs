@@ -168,7 +168,7 @@ fn play_on(
 /// is cut, and the item is looked for.
 #[must_use]
 pub fn is_kept_through_cut(binary: &Path, syncs_count: bool) -> bool {
-    let mut stage = Stage::new(binary);
+    let mut stage = Stage::with_shape(binary, Shape { scheme: "2+1", ..Shape::three() });
     if !syncs_count {
         stage.shim.set_rules(&[Rule::IgnoreSync]);
     }
@@ -206,11 +206,11 @@ struct Errand {
 
 impl Stage {
     pub(crate) fn new(binary: &Path) -> Self {
-        Self::with_shape(binary, Shape::default())
+        Self::with_shape(binary, Shape { nodes: NODES, ..Shape::default() })
     }
 
     fn with_storage_nodes(binary: &Path) -> Self {
-        Self::with_shape(binary, Shape { storage_nodes: STORAGE_NODES, ..Shape::default() })
+        Self::with_shape(binary, Shape { nodes: NODES, storage_nodes: STORAGE_NODES, ..Shape::default() })
     }
 
     pub(crate) fn with_shape(binary: &Path, shape: Shape) -> Self {
@@ -219,7 +219,7 @@ impl Stage {
         let profile = folder.path().join("profile.toml");
         let text = include_str!("../../../profiles/dev.toml").replace("uses = 10", "uses = 1");
         fs::write(&profile, text).expect("writes");
-        let shape = Shape { nodes: NODES, profile: Some(profile), ..shape };
+        let shape = Shape { profile: Some(profile), ..shape };
         let cluster = Cluster::up_in(folder, binary, shape, shim.environment(Some("node run")));
         Self { history: History::default(), cluster, shim, network: None, rounds: 0 }
     }

@@ -136,7 +136,7 @@ impl Station {
 
 impl Dock {
     fn new(binary: &Path) -> Self {
-        let cluster = Cluster::up(binary, Shape::default());
+        let cluster = Cluster::up(binary, Shape { scheme: "2+1", ..Shape::three() });
         let stations = cluster.path(STATIONS);
         fs::create_dir_all(&stations).expect("a folder for the stations");
         let shim = Shim::new(&cluster.path("shim"), &stations);

@@ -26,10 +26,15 @@ const NODE_MEMORY_KIB_MAX: u64 = 512 << 10;
 const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The limits are those of one node. With this scheme every read and write still crosses the network.
 fn up() -> (Cluster, Shim) {
+    up_as(Shape { scheme: "2+1", ..Shape::three() })
+}
+
+fn up_as(shape: Shape) -> (Cluster, Shim) {
     let folder = tempfile::tempdir().expect("a folder");
     let shim = Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes"));
-    let cluster = Cluster::up_in(folder, BINARY, Shape::default(), shim.environment(Some("node run")));
+    let cluster = Cluster::up_in(folder, BINARY, shape, shim.environment(Some("node run")));
     (cluster, shim)
 }
 
@@ -105,7 +110,7 @@ fn connections_and_clients_that_go_wrong_take_nothing_from_the_others() {
     // Connections that say nothing, a word, or a megabyte of nonsense, and stay as long as they are let.
     let nonsense = bytes(MIB, 5);
     let mut connections = Vec::new();
-    for number in 0..600 {
+    for number in 0..100 * addresses.len() {
         let Ok(mut stream) = TcpStream::connect(&addresses[number % addresses.len()]) else { continue };
         stream.set_write_timeout(Some(POLL_INTERVAL)).expect("a deadline");
         // The node may have closed it by now: that is its right.
@@ -116,7 +121,7 @@ fn connections_and_clients_that_go_wrong_take_nothing_from_the_others() {
         };
         connections.push(stream);
     }
-    assert!(connections.len() > 300, "hardly anything was connected");
+    assert!(connections.len() > 50 * addresses.len(), "hardly anything was connected");
 
     // Clients that end, and clients that stand still, in the middle of what they send.
     let long = bytes(48 * MIB, 6);

@@ -259,7 +259,7 @@ fn a_disk_that_comes_back_emptied_is_filled_again_without_anybody_asking() {
 
 #[test]
 fn operators_let_a_scrub_rest_and_it_goes_on_by_itself() {
-    let cluster = up();
+    let cluster = Cluster::up(BINARY, Shape::three());
     let rest = ["cluster", "scrub", "pause", "--for", "20s", "--reason", "a test"];
     let said = cluster.refused(2, &["cluster", "scrub", "pause", "--for", "8d", "--reason", "a test"]);
     assert!(said.contains("at most 7 days"), "{said}");

@@ -6,9 +6,11 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use strongroom_testkit::shim::{Call, Rule};
-use strongroom_testkit::{Cluster, bytes, damage};
+use strongroom_testkit::{Cluster, Shape, bytes, damage};
 
-use crate::overload::{MIB, POLL_INTERVAL, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up};
+use crate::overload::{
+    MIB, POLL_INTERVAL, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up_as,
+};
 
 const ENOSPC: i32 = 28;
 /// Longer than a disk or node is avoided after it was well again.
@@ -56,7 +58,7 @@ impl Kept {
     }
 }
 
-/// Ingests until an upload goes to a volume of all six nodes, and not by way of a narrower one.
+/// Ingests until an upload goes to a volume of all nodes, and not by way of a narrower one.
 fn is_used_again(cluster: &Cluster, what: &str, seed: u64) {
     let (begun, length) = (Instant::now(), 40_000);
     for attempt in 0.. {
@@ -71,14 +73,14 @@ fn is_used_again(cluster: &Cluster, what: &str, seed: u64) {
 
 #[test]
 fn a_full_disk_is_waited_for_and_used_again_without_a_restart() {
-    let (cluster, shim) = up();
+    let (cluster, shim) = up_as(Shape::four());
     let pids = pids_of(&cluster);
     // The index lives in the reserve that puts leave alone and is written seldom, so only segments meet the end of the
     // disk; unless somebody else fills the file system, then both do. One disk is full: chunks go to narrower volumes
     // without it.
-    for (what, path, seed) in [("segments", "/n5/disk0/segments/", 100), ("file-system", "/n5/disk0/", 300)] {
+    for (what, path, seed) in [("segments", "/n4/disk0/segments/", 100), ("file-system", "/n4/disk0/", 300)] {
         shim.set_rules(&[Rule::Fail { call: Call::Write, error: ENOSPC, path }]);
-        let kept = ingest_without(&cluster, "n5", &format!("full-{what}"), 9 * MIB, seed);
+        let kept = ingest_without(&cluster, "n4", &format!("full-{what}"), 9 * MIB, seed);
         shim.set_rules(&[]);
         is_used_again(&cluster, &format!("again-{seed}"), seed + 1);
         kept.comes_back(&cluster);
@@ -98,7 +100,7 @@ fn a_full_disk_is_waited_for_and_used_again_without_a_restart() {
 
 #[test]
 fn a_slow_disk_or_a_node_that_stands_still_is_avoided_for_a_while_and_used_again() {
-    let (cluster, shim) = up();
+    let (cluster, shim) = up_as(Shape::default());
     let pids = pids_of(&cluster);
     // A little slower than the others: lived with.
     shim.set_rules(&[
