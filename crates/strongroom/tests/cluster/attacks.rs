@@ -35,7 +35,7 @@ use tonic::transport::Channel;
 use crate::BINARY;
 
 /// The node whose shards people try to reach. It is no voter.
-const TRIED: &str = "n6";
+const TRIED: &str = "n4";
 /// One is disposed of, one comes under a hold after its disposal was approved, one is copied out once, one is left alone.
 const ITEMS: [(&str, usize); 4] = [("disposed", 100_000), ("held", 5 << 20), ("copied", 70_000), ("quiet", 9 << 20)];
 /// The batches, in the order of their proposal.
@@ -79,7 +79,7 @@ impl Stage {
         let dev = include_str!("../../../../profiles/dev.toml");
         let short = dev.replace("months = 6", "months = 1").replace("uses = 10", "uses = 1");
         fs::write(profile.path(), short).expect("writes");
-        let shape = Shape { profile: Some(profile.path().to_owned()), ..Shape::default() };
+        let shape = Shape { profile: Some(profile.path().to_owned()), ..Shape::four() };
         let cluster = Cluster::up(BINARY, shape);
         let network = Network::between(&cluster);
         let mut items = BTreeMap::new();
@@ -375,7 +375,7 @@ fn shards_are_reached_by_nodes_alone_and_replaced_by_nobody(stage: &Stage) {
             let put = shards.put(put_again(&shard, vec![0; 1000])).await;
             assert!(matches!(put, Err(PutError::Unavailable { .. })), "a shard was put: {put:?}");
         }
-        let of_node = Caller::Holder("nodes/n5/tls/peer");
+        let of_node = Caller::Holder("nodes/n3/tls/peer");
         let node = shards_for(&stage.cluster, &of_node);
         let (_, payload) = node.get(disk, &address).await.expect("nodes read each other's shards").into_parts();
         let original = fs::read(&stage.items["held"].0).expect("reads");
@@ -414,9 +414,9 @@ struct Batch {
     items: Vec<ByteVec>,
 }
 
-/// What the leader answers to a command that n6 brings.
+/// What the leader answers to a command that n4 brings.
 async fn propose(cluster: &Cluster, leader: &str, envelope: CommandEnvelope) -> Outcome {
-    let channel = connect_to(cluster, leader, &Caller::Holder("nodes/n6/tls/peer"));
+    let channel = connect_to(cluster, leader, &Caller::Holder("nodes/n4/tls/peer"));
     let batch = Batch { items: vec![minicbor::to_vec(envelope).expect("encodes").into()] };
     let batch_cbor = minicbor::to_vec(batch).expect("encodes").into();
     let answer = MetaServiceClient::new(channel).propose(ProposeRequest { batch_cbor }).await;
@@ -436,7 +436,7 @@ fn a_node_decides_nothing_in_anybodys_name(stage: &Stage) {
         (own, key_hash_of_certificate(&pem).expect("a key"), public_key_of_certificate(&pem).expect("a key"))
     };
     let (head, by_head, key_of_head) = identity("identities/head");
-    let (node, _, key_of_node) = identity("nodes/n6/tls/peer");
+    let (node, _, key_of_node) = identity("nodes/n4/tls/peer");
     let rows = Genesis::from_bytes(&fs::read(cluster.file("genesis.cbor")).expect("reads")).expect("a genesis");
     let cluster_id = rows.create.cluster.cluster;
     let release = |reason: &str| ReleaseHold { hold: "H1".parse().expect("a name"), reason: reason.to_owned() };
@@ -474,10 +474,10 @@ fn a_node_decides_nothing_in_anybodys_name(stage: &Stage) {
         assert_eq!(refusal.reason, Reason::AssentMissing, "{name}: {refusal:?}");
     }
     // Nor does it say who votes, which would be worth more than any decision.
-    let alone = topology::Command::SetVoters { voters: vec![NodeId(6)] };
+    let alone = topology::Command::SetVoters { voters: vec![NodeId(4)] };
     let envelope = CommandEnvelope {
         command: alone.into(),
-        actor: Actor::Node(NodeId(6)),
+        actor: Actor::Node(NodeId(4)),
         wall: stage.now(),
         seed: [8; 32],
         idempotency: None,
@@ -511,7 +511,7 @@ fn what_may_go_goes_once_and_for_good(stage: &Stage) {
     assert!(said.contains("is already disposed of"), "{said}");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
-        let node = shards_for(cluster, &Caller::Holder("nodes/n5/tls/peer"));
+        let node = shards_for(cluster, &Caller::Holder("nodes/n3/tls/peer"));
         for shard in stolen {
             let address = shard.address;
             assert_eq!(node.put(shard).await, Err(PutError::Erased { address }), "a shard was put where it was erased");

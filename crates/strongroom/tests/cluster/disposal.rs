@@ -39,7 +39,7 @@ fn pending(cluster: &Cluster) -> usize {
 #[test]
 fn an_item_is_disposed_of_only_when_it_may_be_and_then_everywhere() {
     let profile = profile();
-    let shape = Shape { profile: Some(profile.path().to_owned()), ..Shape::default() };
+    let shape = Shape { profile: Some(profile.path().to_owned()), ..Shape::four() };
     let cluster = Cluster::up(BINARY, shape);
     let (_, gone) = cluster.ingest_wide("gone", 6 << 20, 1);
     let (kept_file, kept) = cluster.ingest_bytes("kept", &bytes(100_000, 2));
@@ -72,22 +72,22 @@ fn an_item_is_disposed_of_only_when_it_may_be_and_then_everywhere() {
     cluster.done(&approve("head"));
     let backups = cluster.path("backups").display().to_string();
     cluster.done(&["backup", "write", &backups]);
-    cluster.on("kill", &["n6"]);
+    cluster.on("kill", &["n4"]);
     cluster.done(&execute);
     let said = cluster.refused(3, &["item", "show", gone]);
     assert!(said.contains("is already disposed of"), "{said}");
 
     // Everybody else erases; the node that is away is waited for, its disk and its replica.
-    wait_for("the erasure on the five nodes that run", || pending(&cluster) <= 2);
+    wait_for("the erasure on the three nodes that run", || pending(&cluster) <= 2);
     let sign = |who| vec!["--as", who, "disposal", "sign", "DSP-1"];
     let said = cluster.refused(3, &sign("inspector"));
     assert!(said.contains("is not gone yet"), "{said}");
     cluster.refused(3, &["disposal", "certificate", "DSP-1"]);
-    cluster.on("start", &["n6"]);
+    cluster.on("start", &["n4"]);
     wait_for("the erasure on the node that was away", || pending(&cluster) == 0);
     let erased: u64 =
         shown(&cluster)["parts"].as_array().expect("parts").iter().filter_map(|part| part["shards"].as_u64()).sum();
-    assert_eq!(erased, 12, "two chunks of six shards each");
+    assert_eq!(erased, 8, "two chunks of four shards each");
 
     cluster.done(&sign("inspector"));
     cluster.done(&sign("unit-head"));
@@ -98,7 +98,7 @@ fn an_item_is_disposed_of_only_when_it_may_be_and_then_everywhere() {
     let verified = cluster.json(&["verify", &path]);
     let verdict = &verified[0];
     assert_eq!((text(verdict, "kind"), text(verdict, "trust")), ("certificate", "trusted"), "{verdict:#}");
-    assert_eq!((verdict["disposed"].as_u64(), verdict["replicas_clean"].as_u64()), (Some(1), Some(6)));
+    assert_eq!((verdict["disposed"].as_u64(), verdict["replicas_clean"].as_u64()), (Some(1), Some(4)));
     assert!(text(verdict, "backups").contains(&backups), "a backup still holds the key: {verdict:#}");
     let mut forged = fs::read_to_string(&path).expect("reads");
     forged = forged.replace("retention has run out", "retention had run out");

@@ -86,7 +86,8 @@ pub(crate) fn images(cluster: &Cluster, nodes: &[&str], back: bool) {
         let context = cluster.context_of(&[node["name"].as_str().expect("a name")]);
         wait_for("the widest scheme", || {
             let status = cluster.run_in(&context, &["cluster", "status", "--output", "json"]).stdout;
-            serde_json::from_slice::<Value>(&status).is_ok_and(|status| status["risks"][0]["new_scheme"] == "4+2")
+            serde_json::from_slice::<Value>(&status)
+                .is_ok_and(|status| status["risks"][0]["new_scheme"] == cluster.scheme())
         });
     }
 }
@@ -265,16 +266,16 @@ fn g1_the_console_shows_losses_and_two_offices_write_off_what_they_tick() {
 
 #[test]
 fn c4_an_old_disk_image_erases_again() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape::four());
     let [gone, kept] = ["gone", "kept"].map(|name| Film::ingest(&cluster, name, 30_000));
     cluster.wait_until_repaired();
-    images(&cluster, &["n5"], false);
+    images(&cluster, &["n4"], false);
     approve_disposal(&cluster, &[&gone]);
     execute(&cluster);
-    wait_for("six shards", || shards(&cluster) == 6);
-    images(&cluster, &["n5"], true);
+    wait_for("four shards", || shards(&cluster) == 4);
+    images(&cluster, &["n4"], true);
     wait_for("the record", || cluster.json(&["ledger", "records"]).to_string().contains("disposal.erase-again"));
-    wait_for("six shards again", || shards(&cluster) == 6);
+    wait_for("four shards again", || shards(&cluster) == 4);
     assert!(!damage::has_bytes_of(&cluster, &gone.item) && damage::has_bytes_of(&cluster, &kept.item));
     assert!(kept.is_readable(&cluster));
 }

@@ -67,9 +67,9 @@ fn all_are_kept(cluster: &Cluster, kept: &[(PathBuf, Value)]) {
 
 #[test]
 fn a_leader_that_is_cut_off_promises_nothing_and_shows_nothing_old() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape::four());
     let network = Network::between(&cluster);
-    assert!(network.connections() > 10, "the nodes do not speak through the relay");
+    assert!(network.connections() > 4, "the nodes do not speak through the relay");
     let (_, item) = cluster.ingest_bytes("before", &bytes(5 * MIB, 1));
     let granted = cluster.submit(id(&item));
     cluster.done(&["--as", "approver", "request", "approve", &granted]);
@@ -128,7 +128,7 @@ fn a_leader_that_is_cut_off_promises_nothing_and_shows_nothing_old() {
 
 #[test]
 fn a_leader_that_is_heard_and_hears_nobody_does_not_hold_the_cluster() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape::four());
     let network = Network::between(&cluster);
     let (leader, others) = cluster.leader_and_others();
     network.set(&texts(&others), &[&leader], Link::Silent);

@@ -13,10 +13,12 @@ pub(super) const ALL: [&str; 6] = ["n1", "n2", "n3", "n4", "n5", "n6"];
 
 /// Loses all metadata, and restores the backup that is on the stick.
 pub(super) fn restore_backup(cluster: &Cluster, machines: &Machines<'_>) {
-    lose_metadata(machines, &ALL);
+    let names = cluster.names();
+    let all: Vec<_> = names.iter().map(String::as_str).collect();
+    lose_metadata(machines, &all);
     for Step { place, commands } in steps("All metadata is gone") {
         match &place[..2] {
-            "1." | "4." => ALL.iter().for_each(|machine| machines.done(machine, &commands)),
+            "1." | "4." => all.iter().for_each(|machine| machines.done(machine, &commands)),
             "2." => machines.done("n1", &commands),
             "3." => ["ops", "security"].iter().for_each(|person| machines.at_desk(person, &commands)),
             _ => {}
@@ -27,7 +29,7 @@ pub(super) fn restore_backup(cluster: &Cluster, machines: &Machines<'_>) {
 
 #[test]
 fn c4_a_restore_that_loses_a_hold_erases_nothing_until_both_offices_have_signed() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape::four());
     let machines = Machines::of(&cluster);
     let [held, due] = ["held", "due"].map(|name| Film::ingest(&cluster, name, 30_000));
     approve_disposal(&cluster, &[&held, &due]);
