@@ -74,7 +74,7 @@ strongroom() {
             cat "$folder/attempt" >&3
             return 1
         fi
-        sleep 0.2
+        sleep 0.5
     done
     if [[ /dev/stdout -ef $printed ]]; then cat "$folder/attempt"; else cat "$folder/attempt" >&2; fi
 }

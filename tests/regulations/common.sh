@@ -291,10 +291,10 @@ dispose() {
     refused custodian SAME_PERSON B10 disposal execute "$batch" --supervisor inspector --supervisor inspector
     run custodian "${execute[@]}"
     step "  legal, then the head approved; executed under two supervisors (C4)"
-    for _ in $(seq 1200); do
+    for _ in $(seq 480); do
         run legal disposal show "$batch"
         if [ "$(value disks_pending)" = 0 ] && [ "$(value replicas_pending)" = 0 ]; then break; fi
-        sleep 0.2
+        sleep 0.5
     done
     refused archivist ROLE_NOT_ALLOWED C4 disposal sign "$batch"
     run inspector disposal sign "$batch"

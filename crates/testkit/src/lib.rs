@@ -34,4 +34,4 @@ pub use powercut::Loss;
 pub use random::Random;
 pub use shim::Shim;
 pub use uplink::{Relay, Uplink};
-pub use wait::{comes_about, timing, wait_for};
+pub use wait::{comes_about, pause, timing, wait_for};

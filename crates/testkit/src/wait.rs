@@ -30,7 +30,7 @@ pub fn comes_about(mut is_so: impl FnMut() -> bool) -> bool {
 }
 
 /// Sleeps between two questions of a wait that began at `start`. Most questions start a process, so the pause grows.
-pub(crate) fn pause(start: Instant) {
+pub fn pause(start: Instant) {
     thread::sleep((start.elapsed() / 5).clamp(Duration::from_millis(100), Duration::from_secs(1)));
 }
 

@@ -11,6 +11,7 @@ use serde_json::Value;
 use strongroom_testkit::{
     Cluster, Shape,
     damage::{StoredShard, present_shards_of},
+    pause,
 };
 
 use crate::BINARY;
@@ -46,7 +47,7 @@ fn wait<T: PartialEq + std::fmt::Debug>(expected: &T, what: &str, found: impl Fn
             return;
         }
         assert!(begun.elapsed() < DEADLINE, "{what}: expected {expected:?}, found {now:?}");
-        std::thread::sleep(Duration::from_millis(100));
+        pause(begun);
     }
 }
 

@@ -3,7 +3,6 @@
 
 use std::fmt::Debug;
 use std::fs;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -14,6 +13,7 @@ use strongroom_proto::rpc::Paged;
 use strongroom_testkit::{
     Cluster, Shape, bytes,
     damage::{StoredShard, shards_of},
+    pause,
 };
 use strongroom_types::UnixMillis;
 
@@ -386,7 +386,7 @@ fn b10_a_state_secret_leaves_for_a_carrier_and_no_byte_of_it_stays(cluster: &Clu
     let start = Instant::now();
     while show()["disks_pending"] != 0 || show()["replicas_pending"] != 0 {
         assert!(start.elapsed() < TIMEOUT, "it was not erased: {:#}", show());
-        thread::sleep(Duration::from_millis(200));
+        pause(start);
     }
     // Of each record its header stays, and of what it held nothing.
     assert!(shards_of(cluster, item).iter().chain(&before).all(is_gone), "a shard stayed");
@@ -427,7 +427,7 @@ fn b10_a_state_secret_leaves_for_a_carrier_and_no_byte_of_it_stays(cluster: &Clu
     let start = Instant::now();
     while !cluster.run(&fetch).status.success() {
         assert!(start.elapsed() < TIMEOUT, "there is no certificate");
-        thread::sleep(Duration::from_millis(200));
+        pause(start);
     }
     let verified = cluster.json(&["verify", &certificate]);
     assert_eq!((&verified[0]["kind"], &verified[0]["trust"]), (&"removal-certificate".into(), &"trusted".into()));
