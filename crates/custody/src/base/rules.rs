@@ -69,7 +69,9 @@
 //! - While the freeze after a restore lasts, footage is read only under a request.
 //! - An erasure waits only for its items' disks. A series, and whatever has many parts, is attested in one record.
 //!
-//! Versions 1, 4 and 5 were released, and never change. The newest takes every change until the next release.
+//! Version 7 decides as version 6 does.
+//!
+//! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -92,7 +94,7 @@ impl Rules {
     }
 
     /// The newest version that this program knows.
-    pub const NEWEST: Self = Self(6);
+    pub const NEWEST: Self = Self(7);
 
     /// Whether these rules store a recording's dark and silent stretches.
     #[must_use]

@@ -1,8 +1,11 @@
-//! The upgrade to rules version 6 only adds protection.
+//! The upgrade from rules version 5 only adds protection.
 
 use strongroom_custody::{
     Answer, Fact,
-    base::{rules::VERSION, step::Stop},
+    base::{
+        rules::{Rules, VERSION},
+        step::Stop,
+    },
     command::ReleaseQuarantine,
     indexes::{self, FillIndex},
     item::{ITEMS, query::HoldQuery},
@@ -41,7 +44,7 @@ fn of_version_5(mut cluster: Cluster) -> Cluster {
 }
 
 fn upgrade(cluster: &mut Cluster) {
-    VERSION.write(&mut cluster.rows, &(), &6);
+    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
     cluster.store_ledger();
     cluster.refused("archivist", disposals::propose(&[1]), Reason::Overloaded);
     cluster.pass(1000);
@@ -243,7 +246,7 @@ fn nobody_reads_a_companion_that_an_earlier_restriction_may_not_have_reached() {
         Ok(()) | Err(Stop::Rows(_)) => false,
     };
 
-    VERSION.write(&mut cluster.rows, &(), &6);
+    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
     assert_eq!([2, 3, 4, 5, 7].map(|it| awaits(&cluster, it)), [true, false, false, true, true]);
     cluster.refused("archivist", derived::hand_out(1, request), Reason::WrongState);
     let row = request::read(&cluster.rows, request).expect("reads");
@@ -334,7 +337,7 @@ fn a_restriction_reaches_a_log_under_another_spelling_of_its_camera_at_once() {
         super::as_log(about, None);
     });
     send(&mut cluster, [super::file(1, 1, 1000, |about| about.device = crate::fixture::id("A123456")), log]);
-    VERSION.write(&mut cluster.rows, &(), &6);
+    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
     restrict(&mut cluster, 1, SuspectedSecret, "疑似");
     assert_eq!(kinds(&cluster, 2), [SuspectedSecret]);
 }
@@ -347,7 +350,7 @@ fn a_secret_is_removed_before_any_index_is_filled_and_the_copy_that_it_missed_is
     let elsewhere = super::file(4, 1, 1000, |about| about.device = crate::fixture::id("D4"));
     send(&mut cluster, [film(1, 1), log(2, 2, 1), super::loose(3, 1), elsewhere, film(5, 5)]);
     restrict(&mut cluster, 1, SuspectedSecret, "疑似");
-    VERSION.write(&mut cluster.rows, &(), &6);
+    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
     cluster.refused("archivist", disposals::propose(&[5]), Reason::Overloaded);
     for incomplete in [[1, 2], [1, 3]] {
         cluster.refused("legal", removals::propose(&incomplete), Reason::WrongState);
@@ -379,7 +382,7 @@ fn indexes_are_filled_in_turn_without_a_tick_and_tell_how_far_they_are() {
         Vec::from_iter(unfilled.map(|(index, at)| (index.name, (at.millionths.expect("a share") + 5000) / 10_000)))
     };
     assert_eq!(shown(&cluster), []);
-    VERSION.write(&mut cluster.rows, &(), &6);
+    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
     for expected in
         [&[("recordings", 0), ("namesakes", 0)][..], &[("namesakes", 0)], &[("namesakes", 40)], &[("namesakes", 80)]]
     {
