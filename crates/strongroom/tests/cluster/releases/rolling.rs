@@ -19,9 +19,9 @@ use super::{RELEASES, all, command, open, replicas_agree, say};
 use crate::BINARY;
 use crate::upgrades::Ends;
 
-const RELEASE: &str = "6ccf61a";
+const RELEASE: &str = "3cae7d9";
 /// The rules that it knows.
-const ITS_RULES: u32 = 5;
+const ITS_RULES: u32 = 6;
 const CLIP_BYTES: usize = 300_000;
 pub(super) const TIMES: &str = "--recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:31:00";
 
@@ -140,11 +140,14 @@ impl World {
     fn try_and_go_back(&self, work: &mut dyn FnMut()) {
         let (old, new, nodes) = (self.old.as_path(), Path::new(BINARY), self.cluster.names());
         work();
+        // The last release takes the hold, and today's has to find it.
+        self.say(old, "cluster rules hold");
         for node in nodes.iter().rev() {
             self.restart(node, "stop", new, &mut || ());
-            assert_eq!(self.say(new, "cluster rules hold")["rules_version"], ITS_RULES);
         }
         work();
+        let shown = self.say(new, "cluster rules");
+        assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([ITS_RULES, true]));
         self.dispose_and_archive(new, "DSP-2");
         self.say(new, "backup write backups");
         assert_eq!(self.say(new, "cluster rules")["rules_held_back_by"], json!([]));
@@ -152,9 +155,12 @@ impl World {
             self.restart(node, end, old, &mut || ());
         }
         work();
-        assert_eq!(self.say(old, "cluster status")["rules_version"], ITS_RULES);
+        let shown = self.say(old, "cluster rules");
+        assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([ITS_RULES, true]), "the hold stays");
         self.dispose_and_archive(old, "DSP-3");
         self.say(old, "backup write backups");
+        // No node supports newer rules, so this only ends the hold.
+        assert_eq!(self.say(old, "cluster rules commit")["rules_version"], ITS_RULES);
     }
 
     /// Answers the rules version of a node that was stopped in order.

@@ -24,10 +24,13 @@ pub(super) struct Unfinished<'a> {
     cards: u32,
     /// The command that makes a set of two discs, and the digest of the first disc, which is finished.
     package: (String, String),
+    /// The command that refiles an item, which legal has signed.
+    refiling: String,
 }
 
 impl<'a> Unfinished<'a> {
-    /// Adds an archive and a station, and leaves a disposal without its signatures, a disc set half made and an upload open.
+    /// Adds an archive and a station, and leaves a disposal without its signatures, a refiling with one of two, a disc set
+    /// half made and an upload open.
     pub(super) fn begin(world: &'a World) -> Self {
         let say = |line: &str| world.say(&world.old, line);
         fs::create_dir(world.cluster.path("nas")).expect("a folder");
@@ -36,12 +39,13 @@ impl<'a> Unfinished<'a> {
         say(&format!("archive approve {}", proposal["record"]));
         say("device add D2 --unit U1 --type bwc");
         let dock = Dock::new(&world.cluster, "old", 1, "");
-        let mut begun = Self { world, dock, cards: 0, package: Default::default() };
+        let mut begun = Self { world, dock, cards: 0, package: Default::default(), refiling: String::new() };
         begun.dock.start();
         // Two of the disposals are executed while the rules are held, and after the way back.
         (0..3).for_each(|_| begun.dock_a_card());
         world.approve_disposals(&world.old, 3);
         world.execute(&world.old, "DSP-1");
+        begun.refiling = begun.sign_a_refiling();
         begun.package = begun.break_off_a_package();
         begun.break_off_an_upload();
         begun
@@ -62,6 +66,10 @@ impl<'a> Unfinished<'a> {
     /// Today's program finishes it all, and the last release's verifies what comes of it. Answers how many items it leaves.
     pub(super) fn finish(self) -> usize {
         let (world, new) = (self.world, Path::new(BINARY));
+        // The first signature lapses when months pass further on.
+        assert_eq!(world.say(new, &format!("--as head {}", self.refiling))["refiled"], true);
+        assert_eq!(all(&world.say(&world.old, "--as legal item list --unit U2")).len(), 1);
+
         let resumed = world.say(new, &upload());
         let copy = world.cluster.copy_out(resumed[0]["item"].as_str().expect("an item"), "copy-long");
         assert!(fs::read(copy).expect("reads") == fs::read(world.cluster.path("long")).expect("reads"));
@@ -84,7 +92,22 @@ impl<'a> Unfinished<'a> {
             world.say(&world.old, "archive status")["archives"][0]["archived"] == kept
         });
         assert_eq!(world.say(&world.old, "archive verify nas")["damaged"], 0);
-        docked + 3
+        docked + 4
+    }
+
+    /// The item is misfiled because its camera is registered late, and with another unit.
+    fn sign_a_refiling(&self) -> String {
+        let world = self.world;
+        let say = |line: &str| world.say(&world.old, line);
+        fs::write(world.cluster.path("misfiled"), bytes(3000, 4_000_000)).expect("writes");
+        let sealed = say(&format!("ingest misfiled --device D3 --unit U1 {TIMES}"));
+        let item = sealed[0]["item"].as_str().expect("an item");
+        say(&format!("item release-quarantine {item} --reason 已核实"));
+        say("unit add U2 --name 二队 --profile dev");
+        say("device add D3 --unit U2 --type bwc");
+        let refiling = format!("item refile {item} --to U2 --reason 登记有误");
+        assert_eq!(say(&format!("--as legal {refiling}"))["refiled"], false);
+        refiling
     }
 
     /// The run fails at the first image, when the first of two discs is recorded.
