@@ -22,6 +22,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use strongroom_client::{Client, Context};
+use strongroom_machine::rules;
 use strongroom_metastore::MetastoreConfig;
 use strongroom_metastore::catalog::MachineApplier;
 use strongroom_metastore::offline::Replica;
@@ -40,6 +41,10 @@ use crate::console::world::block_on;
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases");
 const NODES: [&str; 4] = ["n1", "n2", "n3", "n4"];
 const KEPT: [&str; 6] = ["held", "evidence", "attached", "form", "statement", "late"];
+/// The further items in the clusters of 0.3.0 and later.
+const FURTHER: [&str; 3] = ["restricted", "worded", "refiled"];
+/// Their hold by text.
+const TEXT_HOLD: &str = "T1";
 
 #[test]
 fn a_cluster_of_ce1cbef_is_migrated_and_goes_on() {
@@ -75,12 +80,19 @@ fn a_cluster_of_9df72f9_goes_on() {
 
 #[test]
 fn a_cluster_of_f714812_goes_on_with_its_archive_and_its_station() {
-    goes_on_with_its_archive_and_its_station("f714812");
+    goes_on_with_its_archive_and_its_station("f714812").is_whole();
 }
 
 #[test]
 fn a_cluster_of_6ccf61a_goes_on_with_its_archive_and_its_station() {
-    goes_on_with_its_archive_and_its_station("6ccf61a");
+    goes_on_with_its_archive_and_its_station("6ccf61a").is_whole();
+}
+
+#[test]
+fn a_cluster_of_3cae7d9_goes_on_with_its_archive_its_station_and_the_rows_of_rules_6() {
+    let stored = goes_on_with_its_archive_and_its_station("3cae7d9");
+    stored.rows_of_rules_6_count();
+    stored.is_whole();
 }
 
 #[test]
@@ -93,7 +105,12 @@ fn an_archive_of_6ccf61a_passes_a_drill_restores_onto_new_machines_and_goes_on()
     its_archive_passes_a_drill_restores_and_goes_on("6ccf61a");
 }
 
-fn goes_on_with_its_archive_and_its_station(commit: &str) {
+#[test]
+fn an_archive_of_3cae7d9_passes_a_drill_restores_onto_new_machines_and_goes_on() {
+    its_archive_passes_a_drill_restores_and_goes_on("3cae7d9");
+}
+
+fn goes_on_with_its_archive_and_its_station(commit: &str) -> Stored {
     let stored = Stored::up(unpack(commit));
     stored.reads();
     stored.say("verify out/package/REQ-4 --policy cluster/policy.tlog-policy");
@@ -102,7 +119,7 @@ fn goes_on_with_its_archive_and_its_station(commit: &str) {
     stored.station_goes_on();
     stored.archive_goes_on();
     stored.goes_on();
-    stored.is_whole();
+    stored
 }
 
 fn its_archive_passes_a_drill_restores_and_goes_on(commit: &str) {
@@ -110,12 +127,13 @@ fn its_archive_passes_a_drill_restores_and_goes_on(commit: &str) {
 
     let (stored, untouched) = (Stored::up(unpack(commit)), extract(commit));
     let (cluster, nas) = (&stored.cluster, format!("{}/nas", untouched.path().display()));
+    let archived = stored.archived_count();
     cluster.on("kill", &NODES);
     let shares = "--share cluster/recovery-shares/share-1.txt --share cluster/recovery-shares/share-2.txt";
-    assert_eq!(stored.say(&format!("archive drill {nas} {shares} --to drill.json"))["checked"], KEPT.len() + 1);
+    assert_eq!(stored.say(&format!("archive drill {nas} {shares} --to drill.json"))["checked"], archived);
     let mut site = Site::new(cluster, 5..=8);
     let plan = cluster.json(&words(&site.planning(&nas, "restore")));
-    assert_eq!((&plan["items"], &plan["archives"][0]["items"]), (&json!(KEPT.len() + 1), &plan["items"]), "{plan:#}");
+    assert_eq!((&plan["items"], &plan["archives"][0]["items"]), (&json!(archived), &plan["items"]), "{plan:#}");
     site.start(&plan);
     let moved = stored.say(&format!("archive add nas {nas} --every 2s --key-lock 1h --reason 火灾"));
     stored.say(&format!("archive approve {}", moved["record"]));
@@ -124,7 +142,7 @@ fn its_archive_passes_a_drill_restores_and_goes_on(commit: &str) {
         assert!(fs::read(copy).expect("reads") == stored.file(&format!("files/{name}")), "{name} differs");
     }
     let _ = cluster.ingest_bytes("after", &bytes(90_000, 9));
-    wait_for("a new item in the archive", || stored.say("archive status")["archives"][0]["archived"] == KEPT.len() + 2);
+    wait_for("a new item in the archive", || stored.say("archive status")["archives"][0]["archived"] == archived + 1);
     assert_eq!(stored.say("archive status")["archives"][0]["forks"], json!([]));
 }
 
@@ -156,7 +174,9 @@ impl Stored {
     fn reads(&self) {
         let listed = self.say("item list --device D1");
         assert_eq!(all(&listed).len(), KEPT.len(), "{listed:#}");
-        assert_eq!(column(&self.say("--as legal hold list"), "hold"), ["H1", "H2"]);
+        let holds = self.say("--as legal hold list");
+        let holds: Vec<_> = column(&holds, "hold").into_iter().filter(|hold| *hold != TEXT_HOLD).collect();
+        assert_eq!(holds, ["H1", "H2"]);
         assert_eq!(column(&self.say("--as legal case items C1"), "item"), [self.item("evidence")]);
         for (request, item) in [("REQ-1", "held"), ("REQ-2", "evidence"), ("REQ-3", "attached")] {
             self.says(&format!("--as legal request show {request}"), self.item(item));
@@ -212,6 +232,37 @@ impl Stored {
         self.recomputes();
     }
 
+    /// It comes after [`Self::goes_on`], when the minimum retention has passed.
+    fn rows_of_rules_6_count(&self) {
+        assert_eq!(self.say("cluster rules")["rules_version"], rules::NEWEST);
+
+        let restricted = self.item("restricted");
+        let kinds = || {
+            let shown = self.say(&format!("--as legal item show {restricted}"));
+            let mut kinds: Vec<String> =
+                column(&shown["restrictions"], "kind").into_iter().map(str::to_owned).collect();
+            kinds.sort();
+            kinds
+        };
+        assert_eq!(kinds(), ["non-duty", "personal-information"]);
+        self.say(&format!("--as legal item unrestrict {restricted} --kind non-duty --reason 已核实"));
+        assert_eq!(kinds(), ["personal-information"]);
+
+        assert_eq!(self.say(&format!("--as legal hold show {TEXT_HOLD}"))["queries"][0]["text"], "张三");
+        assert_eq!(["worded", "refiled"].map(|name| self.may_go(name)), [false, true], "the words keep one item");
+
+        assert_eq!(self.say(&format!("--as legal item show {}", self.item("refiled")))["unit"], "U2");
+        assert_eq!(self.say("--as legal item misfiled"), json!([]));
+
+        assert_eq!(all(&self.say("--as auditor report show 2026-03")["editions"]).len(), 2);
+        self.say("--as auditor report show 2026-03 --to 2026-03.tsv");
+        assert!(self.file("2026-03.tsv") == self.file("out/2026-03.tsv"), "an issued report stays as it was sealed");
+
+        wait_for("the limit of a line", || {
+            all(&self.say("cluster line")).iter().any(|line| line["district"] == "d2" && line["limited"] == true)
+        });
+    }
+
     /// The spool has the only copy of one recording.
     fn station_goes_on(&self) {
         let digests =
@@ -229,7 +280,7 @@ impl Stored {
 
     fn archive_goes_on(&self) {
         wait_for("the spooled recording in the archive", || {
-            self.say("archive status")["archives"][0]["archived"] == KEPT.len() + 2
+            self.say("archive status")["archives"][0]["archived"] == self.archived_count() + 1
         });
         let verified = self.say("archive verify nas");
         let names = KEPT.into_iter().chain(["cleared", "spooled"]);
@@ -268,6 +319,11 @@ impl Stored {
         let report = self.say("fsck cluster/nodes/n1 cluster/nodes/n2 cluster/nodes/n3 cluster/nodes/n4");
         assert_eq!((all(&report["disks"]).len(), &report["damaged_items"]), (NODES.len(), &json!([])), "{report:#}");
         replicas_agree(&self.cluster);
+    }
+
+    /// The items that the release has archived. The station's cleared recording is one.
+    fn archived_count(&self) -> usize {
+        KEPT.len() + 1 + FURTHER.into_iter().filter(|name| self.items[*name].is_string()).count()
     }
 
     fn may_go(&self, name: &str) -> bool {
