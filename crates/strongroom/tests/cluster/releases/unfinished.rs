@@ -102,7 +102,9 @@ impl<'a> Unfinished<'a> {
         fs::write(world.cluster.path("misfiled"), bytes(3000, 4_000_000)).expect("writes");
         let sealed = say(&format!("ingest misfiled --device D3 --unit U1 {TIMES}"));
         let item = sealed[0]["item"].as_str().expect("an item");
-        say(&format!("item release-quarantine {item} --reason 已核实"));
+        for office in ["custodian", "unit-head"] {
+            say(&format!("--as {office} item release-quarantine {item} --reason 已核实"));
+        }
         say("unit add U2 --name 二队 --profile dev");
         say("device add D3 --unit U2 --type bwc");
         let refiling = format!("item refile {item} --to U2 --reason 登记有误");
