@@ -42,7 +42,7 @@ DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test t
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev test test-rest test-all test-slow check soak slowest long stores only crate console pictures whole lives laws flips faults crashes disasters upgrade build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
+.PHONY: help demo dev test test-rest test-all test-slow check gate soak slowest long bare only crate console pictures whole lives laws flips faults crashes disasters upgrade build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -64,12 +64,12 @@ test: ## the tests that run in process, and one through the binary for each prom
 
 test-rest: ## the other tests of CI, with Chromium, ffmpeg, MinIO, Java and more; without micromamba, add WITHOUT=minio
 	@scripts/bootstrap.sh --test
-	scripts/soak-test.sh
+	scripts/parts-test.sh
 	$(NEXTEST) $(call REST,$(WANTED) and not $(SLOW)); $(KEEP_DURATIONS)
 
 test-all: test test-rest ## both, as CI runs them
 
-test-slow: ## the tests that CI has no time for, from .config/slow-tests.txt; a part of the soak
+test-slow: ## the tests that CI has no time for, from .config/slow-tests.txt; the gate runs them too
 	@scripts/bootstrap.sh --test
 	$(NEXTEST) --filterset '$(WANTED) and $(SLOW)'
 
@@ -77,8 +77,11 @@ check: lint ## lints, and the tests that run in process
 	@scripts/bootstrap.sh --quick
 	$(NEXTEST) $(DECLARED) --profile quick --status-level fail --filterset 'not binary_id(strongroom::cluster)'
 
-soak: root ## before a release, as root: the parts that have not passed on this code; PARTS="docs flips", or PARTS=--list
-	@scripts/soak.sh $(PARTS)
+gate: root ## before a release, as root: each kind of check that has not passed on this code; PARTS="kills bare", or PARTS=--list
+	@scripts/parts.sh gate $(PARTS)
+
+soak: root ## further seeds and other platforms, in the same way; no release waits for it
+	@scripts/parts.sh soak $(PARTS)
 
 slowest: ## the longest tests of the last `make test` and `make test-rest`; of `make only` with OF=default
 	@sed -nE 's/.*<testcase name="([^"]*)".* time="([0-9.]*)".*/\2 \1/p' $(or $(DURATIONS),$(error run the tests first)) | sort -nr | head -n 40
@@ -111,11 +114,7 @@ whole: ## random lives of the whole product, 60 for each seed: make whole WORLDS
 
 long: build ## tests of clusters with the binary that we ship and production timers: make long TESTS='test(voters::)'
 	@scripts/bootstrap.sh --test
-	$(LONG) --filterset 'binary_id(strongroom::cluster) and ($(or $(TESTS),all()))' $(ARGS)
-
-stores: bootstrap ## the tests of the metadata store, with the RocksDB that we ship
-	@scripts/bootstrap.sh --quick
-	$(SHIPPED) CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/stores" cargo nextest run --locked --package strongroom-metastore --profile soak
+	$(LONG) --filterset '$(or $(TESTS),binary_id(strongroom::cluster))' $(ARGS)
 
 lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
 	$(SHIPPED) LIVES=$(or $(LIVES),0..10000) cargo test $(ALL) --release --test rules -- no_life_of
@@ -142,7 +141,7 @@ disasters: build ## losses beyond the policy, restores and old disk images: make
 
 upgrade: ## a cluster of the last release, built from the history, is upgraded node by node under load
 	@scripts/bootstrap.sh --dev
-	tests/releases/build.sh 6ccf61a
+	tests/releases/build.sh 3cae7d9
 	$(MAKE) --no-print-directory long TESTS='test(releases::rolling::)' ARGS='--run-ignored only'
 
 ## What we ship, and its tests
@@ -186,6 +185,10 @@ java8: build ## the tests of the Java library on a real Java 8; others only comp
 
 ffmpegs: ## the tests of films with other versions of ffmpeg: make ffmpegs VERSIONS="4.4 7.1"
 	tests/machines/ffmpegs.sh $(or $(VERSIONS),4.2 9.0)
+
+bare: root ## both commands of the README on a minimal Debian 12; as root
+	@scripts/bootstrap.sh --machines
+	tests/machines/bare.sh
 
 installed: root deb ## the package on a minimal Debian 12: demo, form, disc and clip as an unprivileged user; as root
 	@scripts/bootstrap.sh --machines

@@ -15,7 +15,7 @@
 #                                  MinIO needs micromamba, unless WITHOUT=minio leaves its tests out
 #   scripts/bootstrap.sh --dist    as --forms, and rpm, QEMU and Perl for the offline bundle
 #   scripts/bootstrap.sh --machines  for building, and debootstrap, iproute2 and poppler for the tests of the package
-#   scripts/bootstrap.sh --browser | --station | --ceph | --whisper | --deny   what these parts of the soak need, such as QEMU
+#   scripts/bootstrap.sh --browser | --station | --ceph | --whisper | --deny   what these parts of the soak and the gate need, such as QEMU
 #   scripts/bootstrap.sh --bench   as --test, and Valgrind and iproute2 for the benchmarks
 #   scripts/bootstrap.sh --soak    all of it
 set -euo pipefail
@@ -215,7 +215,7 @@ fi
 
 # Cargo judges our crates by the times of their files, so it would take what another checkout has built for this one's.
 if [ -n "${CARGO_TARGET_DIR:-}" ] && [ "$(cat "$CARGO_TARGET_DIR/checkout" 2>/dev/null)" != "$(pwd -P)" ]; then
-    rm -rf "$CARGO_TARGET_DIR"/{,*/,stores/*/}{debug,release}/.fingerprint/{strongroom,xtask}-*
+    rm -rf "$CARGO_TARGET_DIR"/{,*/}{debug,release}/.fingerprint/{strongroom,xtask}-*
     pwd -P >"$CARGO_TARGET_DIR/checkout"
 fi
 

@@ -1,18 +1,20 @@
 #!/usr/bin/env bash
-# Tests scripts/soak.sh in a repository of its own, with three parts that only note that they ran.
+# Tests scripts/parts.sh in a repository of its own, with three parts that only note that they ran.
 set -euo pipefail
 
-script=$(realpath "$(dirname "${BASH_SOURCE[0]}")/soak.sh")
+script=$(realpath "$(dirname "${BASH_SOURCE[0]}")/parts.sh")
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 # In a hook, git's variables name the real repository.
 unset "${!GIT_@}"
 git init --quiet "$folder/repository"
 cd "$folder/repository"
-install -D "$script" scripts/soak.sh
-mkdir -p tests/soak docs/{operate,formats}
-touch tests/soak/passed.txt
-for part in a b c; do echo "$part  printf $part >>../ran; . ../$part"; done >tests/soak/parts.txt
+install -D "$script" scripts/parts.sh
+list=gate
+mkdir -p tests/{gate,soak} docs/{operate,formats}
+touch tests/gate/passed.txt
+for part in a b c; do echo "$part  printf $part >>../ran; . ../$part"; done >tests/gate/parts.txt
+echo "s  printf s >>../ran" >tests/soak/parts.txt
 touch ../{a,b,c}
 
 commit() { echo "$RANDOM" >>"$1" && git add . && git -c user.name=test -c user.email=test commit --quiet -m "$1"; }
@@ -21,9 +23,9 @@ commit() { echo "$RANDOM" >>"$1" && git add . && git -c user.name=test -c user.e
 expect() {
     local report status=0
     : >../ran
-    report=$(scripts/soak.sh "${@:4}" 2>&1) || status=$?
+    report=$(scripts/parts.sh "$list" "${@:4}" 2>&1) || status=$?
     [ "$status $(cat ../ran)" = "$2 $3" ] && return
-    printf '%s\n' "$report" "soak-test: it is not true that $1 (exit code $status, ran '$(cat ../ran)')" >&2
+    printf '%s\n' "$report" "parts-test: it is not true that $1 (exit code $status, ran '$(cat ../ran)')" >&2
     exit 1
 }
 
@@ -34,6 +36,9 @@ expect "a failure stops no other part" 1 abc
 expect "a second run goes on with what failed" 0 b
 commit STYLE.md
 expect "neither the passes nor the manual count as code" 0 ''
+list=soak expect "the soak has parts of its own" 0 s
+expect "the soak's passes take none from the gate" 0 ''
+list=other expect "an unknown list is refused" 2 ''
 commit code
 expect "a named part runs alone" 0 a a
 commit docs/operate/install.md
@@ -59,20 +64,20 @@ FOR=aarch64 STRONGROOM_COMMIT='' expect "all builds of a part are for x86-64, an
 : >../a
 echo 'false | cat' >../c
 expect "a failure in a pipe counts" 1 c c
-rm tests/soak/passed.txt
+rm tests/gate/passed.txt
 : >../c
 expect "without a list of passes, every part runs" 0 abc
 expect "and is noted" 0 ''
-sed -i 's/^b [0-9a-f]*/b 12345678/' tests/soak/passed.txt
+sed -i 's/^b [0-9a-f]*/b 12345678/' tests/gate/passed.txt
 expect "a pass on a commit that is gone does not count" 0 b
 commit docs/formats/archive.md
 expect "a page that the binary contains counts as code" 0 abc
-echo 'b 12345678 1' >>tests/soak/passed.txt
+echo 'b 12345678 1' >>tests/gate/passed.txt
 expect "a part that a merge names twice is refused" 2 ''
 expect "the help needs no sound list" 0 '' --help
-sed -i '$d' tests/soak/passed.txt
+sed -i '$d' tests/gate/passed.txt
 for line in 'Big true' ' indented true' 'under_score true' $'tabbed\ttrue and more' alone 'a true'; do
-    echo "$line" >>tests/soak/parts.txt
+    echo "$line" >>tests/gate/parts.txt
     expect "the part '$line' is refused" 2 '' --list
-    sed -i '$d' tests/soak/parts.txt
+    sed -i '$d' tests/gate/parts.txt
 done

@@ -1,26 +1,32 @@
 #!/usr/bin/env bash
-# Runs the parts in tests/soak/parts.txt, and notes each pass with its commit in tests/soak/passed.txt. Commit that file,
-# and a run on any machine goes on from there. A failed part does not stop the others.
+# Runs the parts of the gate or of the soak, from tests/LIST/parts.txt, and notes each pass with its commit in
+# tests/LIST/passed.txt. Commit that file, and a run on any machine goes on from there. A failed part does not stop the others.
 #
-#   scripts/soak.sh           the parts that have not passed on this code; those that have waited longest go first
-#   scripts/soak.sh PART...   these parts, also if they have passed
-#   scripts/soak.sh --list    where each part stands
+#   scripts/parts.sh gate|soak           the parts that have not passed on this code; those that have waited longest go first
+#   scripts/parts.sh gate|soak PART...   these parts, also if they have passed
+#   scripts/parts.sh gate|soak --list    where each part stands
 set -euo pipefail
 shopt -s inherit_errexit
 trap 'exit 130' INT
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-parts=tests/soak/parts.txt
-passed=tests/soak/passed.txt
-# A pass stays valid while only the list of passes and the manual change. But parts follow these pages, or the binary has them.
-code=(. ":!$passed" ':!*.md')
+help() { sed -n '2,/^set/s/^# \?//p' scripts/parts.sh; }
+
+if [[ " $* " =~ \ (-h|--help)\  ]]; then help && exit; fi
+if [[ ! ${1:-} =~ ^(gate|soak)$ ]]; then help >&2 && exit 2; fi
+list=$1
+shift
+parts=tests/$list/parts.txt
+passed=tests/$list/passed.txt
+# A pass stays valid while only the lists of passes and the manual change. But parts follow these pages, or the binary has them.
+code=(. ':!tests/*/passed.txt' ':!*.md')
 followed=(README.md README.zh-CN.md docs/{formats/archive.md,guide,operate,reference/commands.md,use,verify.md})
 # With one of these, a part would do less than its line says. Make exports what its command line sets.
-narrowing=(MAKEFLAGS TESTS ARGS VERSIONS ROUNDS SEED WITHOUT STRONGROOM_TRIAL_SPEED)
+narrowing=(MAKEFLAGS TESTS ARGS VERSIONS ROUNDS SEED WITHOUT STRONGROOM_TRIAL_SPEED LAWS_SEED)
 # Parts test the binary that we ship for x86-64, unless they name another.
 export FOR=x86_64
 
-say() { printf 'soak: %s\n' "$*" >&2; }
+say() { printf '%s: %s\n' "$list" "$*" >&2; }
 names() { awk '/^[a-z]/ { print $1 }' "$parts"; }
 command_of() { awk -v part="$1" '$1 == part { sub(/^[^ ]+ +/, ""); print }' "$parts"; }
 commit_of() { awk -v part="$1" '$1 == part { print $2 }' "$passed"; }
@@ -89,10 +95,6 @@ is_committed() {
     return 1
 }
 
-if [[ ${1:-} =~ ^(-h|--help)$ ]]; then
-    sed -n '2,/^set/s/^# \?//p' scripts/soak.sh
-    exit
-fi
 [ -e "$passed" ] || : >"$passed"
 check "$parts" '[^ ].*' "Give each part a name of small letters, digits and hyphens, then spaces and its command"
 check "$passed" '[0-9a-f]+ [0-9]+' "After a merge, keep one line for each part"
