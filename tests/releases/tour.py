@@ -29,6 +29,8 @@ MAPS = {"labels", "known_labels", "fields", "facts", "details"}
 KINDS = {str: "string", int: "number", float: "number", bool: "boolean", list: "array", dict: "object"}
 # Flags with which a command answers in another shape.
 SHAPES = {"--dry-run", "--check", "--proposed", "--statement", "--people", "--rows", "--since", "--apply"}
+# Values that are there or not by the timing of a run, and so promise only their key.
+UNSETTLED = {"station list: [].room_hours number", "cluster status: .days_until_full number"}
 DAY = "2026-03-01T"
 
 seen: set[str] = set()
@@ -61,12 +63,16 @@ def main() -> None:
                 archive(items[0])
             if has("takeover"):
                 since_6ccf61a()
+            if has("cluster line"):
+                since_3cae7d9()
             ledger()
             machines(items[0])
+            if has("cluster set-kind"):
+                storage_node()
         finally:
             run("dev down --dir c --delete")
             reaper.communicate()
-            print(*sorted(seen), sep="\n")
+            print(*sorted({line.replace(" number", " any") if line in UNSETTLED else line for line in seen}), sep="\n")
             print(*wrong, sep="\n", file=sys.stderr)
     sys.exit(bool(wrong))
 
@@ -355,6 +361,41 @@ def since_6ccf61a() -> None:
         run(line)
 
 
+def since_3cae7d9() -> None:
+    Path("late.bin").write_bytes(os.urandom(3000))
+    times = f"--recorded-start {DAY}11:00:00 --recorded-end {DAY}11:02:00"
+    item = run(f"ingest late.bin --device D5 --unit U1 {times} --label party=张三丰", name="ingest small")[0]["item"]
+    for line in [
+        *[f"--as {office} item release-quarantine {item} --reason x" for office in ["custodian", "unit-head"]],
+        *["device add D5 --unit U3 --type bwc", "--as legal item misfiled"],
+        *[f"--as {office} item refile {item} --to U3 --reason x" for office in ["legal", "head"]],
+        "--as custodian device move D5 --to U1 --reason x",
+        *[f"--as legal item restrict {item} --kind {kind} --reason x" for kind in ["non-duty", "personal-information"]],
+    ]:
+        run(line)
+    run(f"--as legal item show {item}", name="item show restricted")
+    run(f"--as legal item unrestrict {item} --kind non-duty --reason x")
+    run("hold place T --authority x --reason x --text 张三", name="hold place --text")
+    run("hold show T", name="hold show of a text")
+
+    issued = run("--as inspector report issue 2026-03")
+    run("activity correct A-3 --field started_at --value 2026-02-27T09:00:00+08:00 --reason x")
+    run("report show 2026-03")
+    run(f"--as inspector report issue 2026-03 --corrects {issued['record']} --reason x")
+    run("report show 2026-03")
+    run("report show 2026-03 --people")
+    run("--as auditor report show 2026-03 --to report.tsv", name="report show --to")
+
+    run("cluster line limit d2 20mbit --hours 08:00-18:00 --reason x")
+    for line in [
+        *["cluster line", "cluster line unlimit d2 --reason x", "cluster work", "cluster size --cameras 500"],
+        *["cluster span set 3 --dry-run", "cluster span set 3 --reason x", "cluster span"],
+        *["cluster span set all --reason x", "cluster rules hold", "cluster rules", "cluster rules commit"],
+    ]:
+        run(line)
+    await_metrics(["strongroom_line_full", "strongroom_rules_held"])
+
+
 def station() -> None:
     Path("card/DCIM").mkdir(parents=True)
     with wave.open("card/DCIM/A3_00000120260301090000_0001.WAV", "wb") as sound:
@@ -443,6 +484,14 @@ def machines(item: str) -> None:
     # These are the last to appear.
     await_metrics(["shard_faults_total", *["shards_mended_total", "scrub_age_seconds"] * has("cluster scrub")])
     run("dev kill n3 --dir c")
+
+
+def storage_node() -> None:
+    run("dev start n3 --dir c")
+    run("cluster set-kind storage n4 --last-in-district --dry-run", until=lambda plan: plan["possible"])
+    run("cluster set-kind storage n4 --last-in-district --reason x")
+    run("dev add-node --dir c --storage")
+    await_metrics(["strongroom_storage_node"])
 
 
 def await_metrics(awaited: list[str]) -> None:
