@@ -8,11 +8,13 @@ Run it once for each release. It overwrites no archive, because the tests have t
     cluster/         four nodes that stopped at different entries; the voter n3 was killed
     files/           originals with their receipts
     profiles/        the profiles of the release
-    items.json       the item of each original
+    items.json       the item of each original; since 0.3.0 one has two restrictions, one a hold by text, and
+                     one was refiled
     out/             a copy-out, a certificate of disposal, a checkpoint, a proof of a draw, a package; since
-                     0.2.0 also an auditor's exports of records and rows
+                     0.2.0 also an auditor's exports of records and rows, and since 0.3.0 a month's corrected report
     backups/, passkey/, station-state/    where the release had them
-    nas/             an archive in a folder, which n1 writes through the link cluster/nodes/n1/nas
+    nas/             an archive in a folder, which n1 writes through the link cluster/nodes/n1/nas; since
+                     0.3.0 it has format 2
     dock/            a station that was killed: it has cleared one card, and holds the only copy of another
 """
 
@@ -66,9 +68,9 @@ def has(command):
     return run(f"{command} --help").returncode == 0
 
 
-def ingest(name, size):
+def ingest(name, size, about="--device D1 --label place=gate"):
     Path("files", name).write_bytes(random.Random(name).randbytes(size))
-    ITEMS[name] = say(f"ingest files/{name} --device D1 --unit U1 --label place=gate {TIMES}")[0]["item"]
+    ITEMS[name] = say(f"ingest files/{name} --unit U1 {about} {TIMES}")[0]["item"]
 
 
 def let_pass(days):
@@ -133,6 +135,31 @@ def hand_out():
         say("--as legal request submit --act copy --item {evidence} --reason 移送")
         say("--as approver request approve REQ-4")
         say("--as archivist package make REQ-4 --no-forms --to out/package")
+
+
+def use_rules_6():
+    say("device add D3 --unit U1 --type bwc")
+    ingest("restricted", 2000, "--device D3")
+    for kind in ["personal-information", "non-duty"]:
+        say(f"--as legal item restrict {{restricted}} --kind {kind} --reason 当事人申请")
+    ingest("worded", 2000, "--device D3 --label party=张三丰")
+    say("--as legal hold place T1 --authority 市信访局 --reason 投诉 --text 张三")
+    say("--as inspector report issue 2026-03")
+    first = say("--as inspector report show 2026-03")["edition"]["record"]
+
+    # Its camera is registered late, and with another unit.
+    ingest("refiled", 2000, "--device D4")
+    for office in ["custodian", "unit-head"]:
+        say(f"--as {office} item release-quarantine {{refiled}} --reason 已核实")
+    say("unit add U2 --name 二队 --profile dev")
+    say("device add D4 --unit U2 --type bwc")
+    for office in ["legal", "head"]:
+        say(f"--as {office} item refile {{refiled}} --to U2 --reason 登记有误")
+    say("--as custodian device move D3 --to U2 --reason 调拨")
+
+    say(f"--as inspector report issue 2026-03 --corrects {first} --reason 补录")
+    say("--as auditor report show 2026-03 --to out/2026-03.tsv")
+    say("cluster line limit d2 500mbit --reason 与办公共用线路")
 
 
 class Browser:
@@ -267,6 +294,8 @@ def main():
             keep()
             dispose()
             hand_out()
+            if has("item refile"):
+                use_rules_6()
             if has("passkey"):
                 enrol(places["consoles"][0])
             if has("backup"):
