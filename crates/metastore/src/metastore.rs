@@ -18,7 +18,7 @@ use openraft::{
     raft::ClientWriteResponse,
 };
 use strongroom_proto::peer::ProposeRequest;
-use strongroom_types::{ErrorKind, NodeId, msg};
+use strongroom_types::{ErrorKind, NodeId, ThreadSafe, msg};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -133,7 +133,7 @@ pub struct MetastoreMetrics {
 /// One node's replica. Cheap to clone; the last clone dropped stops it.
 #[derive(Clone)]
 pub struct Metastore {
-    inner: Arc<Inner>,
+    inner: Arc<ThreadSafe<Inner>>,
 }
 
 struct Inner {
@@ -235,7 +235,7 @@ impl Metastore {
             doubts_logged: Mutex::default(),
             runtime: tokio::runtime::Handle::current(),
         };
-        Ok(Self { inner: Arc::new(inner) })
+        Ok(Self { inner: Arc::new(ThreadSafe::new(inner)) })
     }
 
     /// Stops Raft and waits until it has. Acknowledged commands are on disk either way.

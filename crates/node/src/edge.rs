@@ -308,20 +308,22 @@ impl Caller {
     }
 
     /// Not generic: tokio compiles two kinds of task for each closure that `block_in_place` is given.
-    async fn look_with(&self, reading: Reading, look: Look<'_>) -> Result<(), Stop> {
-        // The block drops the snapshot before the wait to queue a refusal's record.
-        let looked = {
-            let rows = self.rows().await?;
-            // A search may scan thousands of rows. `block_in_place` moves Raft's tasks to another thread meanwhile.
-            tokio::task::block_in_place(|| {
-                let principal = access::authorize(&*rows, &self.key, reading.act)?;
-                look(&ReadContext { rows: &*rows, principal, node: &self.edge.node })
-            })
-        };
-        match looked {
-            Ok(()) => Ok(()),
-            Err(stop) => Err(self.refuse(reading, refusal_of(stop)).await),
-        }
+    fn look_with<'a>(&'a self, reading: Reading, look: Look<'a>) -> BoxFuture<'a, Result<(), Stop>> {
+        Box::pin(async move {
+            // The block drops the snapshot before the wait to queue a refusal's record.
+            let looked = {
+                let rows = self.rows().await?;
+                // A search may scan thousands of rows. `block_in_place` moves Raft's tasks to another thread meanwhile.
+                tokio::task::block_in_place(|| {
+                    let principal = access::authorize(&*rows, &self.key, reading.act)?;
+                    look(&ReadContext { rows: &*rows, principal, node: &self.edge.node })
+                })
+            };
+            match looked {
+                Ok(()) => Ok(()),
+                Err(stop) => Err(self.refuse(reading, refusal_of(stop)).await),
+            }
+        })
     }
 
     /// Queues a record for a refusal that a handler decided rather than `apply`.

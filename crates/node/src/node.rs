@@ -18,7 +18,7 @@ use strongroom_metastore::{Metastore, RaftRole, catalog::RaftCatalog};
 use strongroom_proto::peer::{KnownVoters, PingResponse, Voter, VoterSet};
 use strongroom_topology::{NodeRow, read};
 use strongroom_types::{
-    DiskId, NodeId, UnixMillis,
+    DiskId, NodeId, ThreadSafe, UnixMillis,
     rows::{RowError, Rows},
 };
 use tonic::Status;
@@ -36,7 +36,9 @@ use crate::{
     steward::Wards,
 };
 
-pub(crate) struct Node {
+pub(crate) struct Node(ThreadSafe<NodeParts>);
+
+pub(crate) struct NodeParts {
     pub(crate) member: Arc<Member>,
     /// Whether this node was a voter before a restore, and starts without its old metadata.
     pub(crate) begins_anew: bool,
@@ -68,6 +70,14 @@ pub(crate) struct Node {
 }
 
 impl std::ops::Deref for Node {
+    type Target = NodeParts;
+
+    fn deref(&self) -> &NodeParts {
+        &self.0
+    }
+}
+
+impl std::ops::Deref for NodeParts {
     type Target = Member;
 
     fn deref(&self) -> &Member {
@@ -106,6 +116,10 @@ impl Settled {
 }
 
 impl Node {
+    pub(crate) fn new(parts: NodeParts) -> Self {
+        Self(ThreadSafe::new(parts))
+    }
+
     pub(crate) fn leads(&self) -> bool {
         self.metastore.metrics().role == RaftRole::Leader
     }

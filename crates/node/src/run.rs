@@ -52,7 +52,7 @@ use crate::{
     member::{self, Member},
     metadata_space::{Door, MetadataSpace, VotersSpace},
     metrics,
-    node::{History, Node},
+    node::{History, Node, NodeParts},
     offline,
     peer::{self, Gate},
     progress::Progress,
@@ -312,7 +312,7 @@ async fn open(config: &Config) -> anyhow::Result<Opened> {
     let door = Door { catalog: Arc::clone(&catalog) as Arc<dyn Catalog>, room: voters_room.clone() };
     let engine = Engine::new(config.node, Arc::new(door), Arc::clone(&shards), system.clone(), Arc::default());
     rules::refuse_unknown(&*metastore.view().rows())?;
-    let node = Arc::new(Node {
+    let node = Arc::new(Node::new(NodeParts {
         member: Arc::clone(&member),
         begins_anew: was_told_of_restore && is_empty,
         metastore,
@@ -334,7 +334,7 @@ async fn open(config: &Config) -> anyhow::Result<Opened> {
         arrivals: Arc::default(),
         key_place: watch::Sender::new(""),
         is_volume_encrypted: strongroom_host::volume::is_encrypted(&config.meta_dir),
-    });
+    }));
     node.directory.refresh(&*node.metastore.view().rows()).context("could not read the rows of nodes")?;
     node.connect_shards();
     node.follow_clocks();
