@@ -233,13 +233,13 @@ lines: build ## three districts behind slow lines, beside MinIO: make lines ARGS
 ## Tidy up
 verify: lint doc tidy ## lints, documentation and tidiness; changes no source
 
-# In the profile of the tests, clippy shares their macros and C libraries, which take minutes to compile.
+# Clippy shares the macros and C libraries of the tests, which take minutes to compile.
 lint: ## rustfmt, clippy and the linters of scripts; a warning is an error
 	@scripts/bootstrap.sh --lint
 	cargo fmt --all --check
 	scripts/lint.sh
 	cc -fsyntax-only -Wall -Wextra -Werror benches/copies.c
-	cargo clippy $(ALL) --all-targets --profile test -- -D warnings
+	cargo clippy $(ALL) --all-targets -- -D warnings
 
 doc: ## the crates' documentation, where a broken link is an error, and its examples
 	@scripts/bootstrap.sh --dev
@@ -248,7 +248,7 @@ doc: ## the crates' documentation, where a broken link is an error, and its exam
 
 tidy: ## layers, module openings, links, leftovers, wire style
 	@scripts/bootstrap.sh --dev
-	cargo build $(ALL) --profile test --quiet --bin xtask --examples
+	cargo build $(ALL) --quiet --bin xtask --examples
 	"$(CARGO_TARGET_DIR)/debug/xtask" tidy
 
 fmt: ## formats the code
@@ -256,7 +256,7 @@ fmt: ## formats the code
 
 fix: fmt ## formats, and applies clippy's own fixes
 	@scripts/bootstrap.sh --dev
-	cargo clippy $(ALL) --all-targets --profile test --fix --allow-dirty --allow-staged
+	cargo clippy $(ALL) --all-targets --fix --allow-dirty --allow-staged
 
 bootstrap: ## installs what a bare Debian lacks; quiet where nothing does
 	@scripts/bootstrap.sh
