@@ -25,7 +25,8 @@ SAME_BYTES := --locked --package strongroom-codec --package strongroom-engine --
 # With glibc's setting in place, the binary need not start itself again on AMD (crates/strongroom/src/memory.rs).
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000 cargo nextest run $(ALL)
 # The tests of `make test` get only the programs that it installs.
-DECLARED := --config "target.'cfg(all())'.runner=['$$(scripts/declared.sh quick)']"
+QUICK := launcher=$$(scripts/declared.sh quick) && \
+	$(NEXTEST) --profile quick --config "target.$$(rustc --print host-tuple).runner=['$$launcher']"
 # The tests of clusters only drive a binary, so their own build serves for the one that we ship too.
 WITH_SHIPPED := STRONGROOM_TEST_BINARY="$(RELEASE)/strongroom"
 LONG := $(WITH_SHIPPED) cargo nextest run $(ALL) --profile soak
@@ -60,10 +61,11 @@ dev: ## the binary for work, in target/debug/strongroom
 
 test: ## the tests that run in process, and one through the binary for each promise of the README
 	@scripts/bootstrap.sh --quick
-	$(NEXTEST) $(DECLARED) --profile quick; $(KEEP_DURATIONS)
+	$(QUICK); $(KEEP_DURATIONS)
 
 test-rest: ## the other tests of CI, with Chromium, ffmpeg, MinIO, Java and more; without micromamba, add WITHOUT=minio
 	@scripts/bootstrap.sh --test
+	scripts/declared-test.sh
 	scripts/parts-test.sh
 	$(NEXTEST) $(call REST,$(WANTED) and not $(SLOW)); $(KEEP_DURATIONS)
 
@@ -75,7 +77,7 @@ test-slow: ## the tests that CI has no time for, from .config/slow-tests.txt; th
 
 check: lint ## lints, and the tests that run in process
 	@scripts/bootstrap.sh --quick
-	$(NEXTEST) $(DECLARED) --profile quick --status-level fail --filterset 'not binary_id(strongroom::cluster)'
+	$(QUICK) --status-level fail --filterset 'not binary_id(strongroom::cluster)'
 
 gate: root ## before a release, as root: each kind of check that has not passed on this code; PARTS="kills bare", or PARTS=--list
 	@scripts/parts.sh gate $(PARTS)

@@ -33,6 +33,11 @@ programs() {
 # A virtual environment has none of the machine's packages. Debian ships parts of the standard library apart, too.
 make_python() {
     python3 -I -m venv --without-pip "$folder"
+    # Debian has the name python3 alone.
+    local python
+    python=$(realpath "$folder/bin/python3")
+    rm "$folder"/bin/*
+    ln -s "$python" "$folder/bin/python3"
     local packages=("$folder"/lib/python3*/site-packages)
     echo "import sys; sys.modules.update(dict.fromkeys(['distutils', 'ensurepip', 'lib2to3', 'tkinter']))" \
         >"${packages[0]}/apart.pth"
@@ -48,7 +53,7 @@ make_home() {
 }
 
 make_launcher() {
-    echo '#!/bin/sh'
+    printf '#!%s\n' "$BASH"
     printf 'export PATH=%s\n' "${folder@Q}/bin"
     # The console may use Typst, which lies below the home folder or is named by a variable.
     if [ "$tier" != console ]; then
