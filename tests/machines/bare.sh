@@ -55,7 +55,7 @@ inside root "$(declare -f prepare); prepare" || fail "could not prepare the syst
 
 say "make demo"
 inside clerk 'cd strongroom && make demo | tee ../demo.txt' || fail "make demo failed"
-grep 'copied out, identical to the original' "$system/srv/clerk/demo.txt" || fail "the demo did not tell its whole story"
+grep 'Where to look next' "$system/srv/clerk/demo.txt" || fail "the demo did not tell its whole story"
 say "make test"
 inside clerk 'cd strongroom && make test' || fail "make test failed"
 say "both pass, and leave $(du -sh "$system/srv/clerk" | cut -f1) in the home folder"
