@@ -2,17 +2,14 @@
 //! scripts read it. The name on the wire says what a field holds: `_unix_ms` is a time, `_id` names something. Bytes
 //! are hex digits, and an empty field is `null`.
 
-use std::sync::LazyLock;
+mod descriptors;
 
 use prost::{Message, Name};
 use prost_reflect::{
-    DescriptorPool, DynamicMessage, EnumValueDescriptor, FieldDescriptor, Kind, MapKey, ReflectMessage, Value as Field,
+    DynamicMessage, EnumValueDescriptor, FieldDescriptor, Kind, MapKey, ReflectMessage, Value as Field,
 };
 use serde_json::{Map, Value};
 use strongroom_types::{NodeId, UnixMillis};
-
-static DESCRIPTORS: LazyLock<DescriptorPool> =
-    LazyLock::new(|| DescriptorPool::decode(strongroom_proto::DESCRIPTORS).expect("the build wrote them"));
 
 /// Fields whose name in JSON is another than their name on the wire gives. One with a point is within a part; where there is no
 /// name, the fields of the part are those of the whole.
@@ -118,8 +115,7 @@ const NAMES: &[(&str, &str)] = &[
 
 /// A message as JSON.
 pub fn of<M: Message + Name>(message: &M) -> Value {
-    let descriptor = DESCRIPTORS.get_message_by_name(&M::full_name()).expect("every message is described");
-    let message = DynamicMessage::decode(descriptor, message.encode_to_vec().as_slice());
+    let message = DynamicMessage::decode(descriptors::of::<M>(), message.encode_to_vec().as_slice());
     object(&message.expect("it was encoded just now"))
 }
 
@@ -211,9 +207,11 @@ fn word_of(value: &EnumValueDescriptor) -> String {
 
 /// The words of all enumerations.
 pub fn words() -> impl Iterator<Item = String> {
-    let values =
-        DESCRIPTORS.all_enums().flat_map(|all| all.values().skip(1).map(|value| word_of(&value)).collect::<Vec<_>>());
-    values.into_iter()
+    let mut words = Vec::new();
+    for enumeration in descriptors::all().all_enums() {
+        words.extend(enumeration.values().skip(1).map(|value| word_of(&value)));
+    }
+    words.into_iter()
 }
 
 /// The key of a field in JSON, with a point if it lies within a part. Empty if its fields stand in its place.
