@@ -34,7 +34,9 @@ pub(super) fn button(v: &PageRequest, item: &Item, playlist: Option<&Scope>) -> 
         None => player::watch_address(&Scope::Item(item.item_id.clone()), &[]),
     };
     html! {
-        button.shot.no-print form="watch" formaction=(address) aria-label=(t!(v, "ui-view-name", name = parts::item_name(item))) {
+        button.shot.no-print form="watch" formaction=(address) {
+            // A label on the button itself would hide its visible words from people who work by voice.
+            span role="img" aria-label=(t!(v, "ui-view-name", name = parts::item_name(item))) {}
             (picture(v, item))
         }
     }

@@ -35,6 +35,8 @@ fn no_link_leads_nowhere_and_every_screen_is_accessible() {
         chromium.take_over(visitor);
         // The page of health would load itself again while it is looked at.
         chromium.open(&visitor.origin, if page.path == "/health" { "/health?still=yes" } else { &page.path });
+        // Words stand in for a picture that cannot be made, and a slow console would show them too late to be looked at.
+        chromium.value("document.querySelectorAll('canvas[data-preview]').forEach(it => it.dataset.state = 'none')");
         chromium.look(&name);
     }
     chromium.close();
