@@ -135,7 +135,7 @@ while read -r tier package programs; do
         # Tests start the program, and `has` would find the shell's own command.
         if ! type -P "$program" >/dev/null && [[ " ${missing[*]} " != *" $package "* ]]; then missing+=("$package"); fi
     done
-done <scripts/programs.txt
+done < <(grep . scripts/programs.txt)
 
 # The checker of accessibility; crates/strongroom/tests/cluster/console/chromium.rs names the same file.
 axe_version=4.14.1

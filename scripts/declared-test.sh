@@ -30,4 +30,17 @@ succeeds quick python --version && untrue "tests lack the name python, as Debian
 succeeds quick python3 -c 'import cv2' && untrue "tests lack Python's packages"
 succeeds quick python3 -c 'import ensurepip' && untrue "tests lack what Debian ships apart from Python"
 succeeds quick bash -c 'ls ~/.cache/strongroom/typst' && untrue "tests lack the tools below the home folder"
-exit 0
+
+# In a copy, with a line more in the list and no line feed after it.
+with_line() {
+    install -D -t "$folder/copy/scripts" scripts/{declared.sh,programs.txt}
+    printf %s "$1" >>"$folder/copy/scripts/programs.txt"
+    (cd "$folder/copy" && succeeds quick ffmpeg) 2>/dev/null
+}
+
+with_line 'quick ffmpeg ffmpeg kill' || untrue "a last line counts, and may repeat a program"
+for line in 'test ffmpeg ffmpeg' 'quick ffmpeg' 'quick ffmpeg ffmpeg # why'; do
+    with_line "$line" || true
+    said=$("$folder/copy/scripts/declared.sh" quick 2>&1) && untrue "the line '$line' is refused"
+    [[ $said == *"$line"* ]] || untrue "the refusal shows the line '$line'"
+done

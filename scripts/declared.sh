@@ -14,7 +14,12 @@ cd "$(dirname "$script")/.."
 fail() { printf 'declared: %s\n' "$*" >&2 && exit 1; }
 
 tier=${1:-}
-[[ $tier =~ ^(base|quick|console)$ ]] || fail "usage: scripts/declared.sh base | quick | console"
+help() { sed -n '2,/^set/s/^# \?//p' "$script"; }
+if [[ $tier =~ ^(-h|--help)$ ]]; then help && exit; fi
+if [[ ! $tier =~ ^(base|quick|console)$ ]]; then help >&2 && exit 2; fi
+if grep -nvE '^(#.*|(base|quick|console)( +[[:alnum:]._+-]+){2,} *)?$' scripts/programs.txt >&2; then
+    fail "these lines of scripts/programs.txt are malformed. Write base, quick or console, then the Debian package, then its programs"
+fi
 cache=$HOME/.cache/strongroom
 
 # Prints the path of each program of the tier.
@@ -25,7 +30,7 @@ programs() {
         for name in $names; do
             type -P "$name" || [ "$of" = console ] || fail "$name is missing: run scripts/bootstrap.sh --quick"
         done
-    done <scripts/programs.txt
+    done < <(grep . scripts/programs.txt)
     # The README asks for Rust, and a test reads cargo's metadata.
     if [ "$tier" = quick ]; then printf '%s\n' "$(rustc --print sysroot)"/bin/{cargo,rustc}; fi
 }
@@ -63,7 +68,7 @@ make_launcher() {
     echo 'exec "$@"'
 }
 
-paths=$(programs)
+paths=$(programs | sort -u)
 # Another list, or a program in another place, gets another folder, so a run never loses the one that it uses.
 folder=$cache/declared-$tier-$(cat "$script" - <<<"$paths" | cksum | cut -d' ' -f1)
 mkdir -p "$cache"/{test-ports,test-shims}
