@@ -14,6 +14,7 @@ CROSS := $(if $(FOR),scripts/cross.sh $(FOR))
 # What we ship has RocksDB from source and aws-lc as it comes, whatever .cargo/local.toml says.
 SHIPPED := rocksdb=$$($(CROSS) scripts/rocksdb.sh source) && ROCKSDB_LIB_DIR=$$rocksdb AWS_LC_SYS_NO_JITTER_ENTROPY=0 $(CROSS) env
 OPEN := (
+ROOT_TO_RUN := $(if $(filter --list --help,$(PARTS)),,root)
 CRATES := $(notdir $(wildcard crates/*)) benches xtask
 RELEASE := $(CARGO_TARGET_DIR)/$(if $(FOR),$(FOR)-unknown-linux-gnu/)release
 # What runs only on systems like this one stays out of the bundle.
@@ -25,8 +26,8 @@ SAME_BYTES := --locked --package strongroom-codec --package strongroom-engine --
 # With glibc's setting in place, the binary need not start itself again on AMD (crates/strongroom/src/memory.rs).
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000 cargo nextest run $(ALL)
 # The tests of `make test` get only the programs that it installs.
-QUICK := launcher=$$(scripts/declared.sh quick) && \
-	$(NEXTEST) --profile quick --config "target.$$(rustc --print host-tuple).runner=['$$launcher']"
+DECLARED := launcher=$$(scripts/declared.sh quick) && \
+	$(NEXTEST) --config "target.$$(rustc --print host-tuple).runner=['$$launcher']"
 # The tests of clusters only drive a binary, so their own build serves for the one that we ship too.
 WITH_SHIPPED := STRONGROOM_TEST_BINARY="$(RELEASE)/strongroom"
 LONG := $(WITH_SHIPPED) cargo nextest run $(ALL) --profile soak
@@ -61,7 +62,7 @@ dev: ## the binary for work, in target/debug/strongroom
 
 test: ## the tests that run in process, and one through the binary for each promise of the README
 	@scripts/bootstrap.sh --quick
-	$(QUICK); $(KEEP_DURATIONS)
+	$(DECLARED) --profile quick; $(KEEP_DURATIONS)
 
 test-rest: ## the other tests of CI, with Chromium, ffmpeg, MinIO, Java and more; without micromamba, add WITHOUT=minio
 	@scripts/bootstrap.sh --test
@@ -77,12 +78,12 @@ test-slow: ## the tests that CI has no time for, from .config/slow-tests.txt; th
 
 check: lint ## lints, and the tests that run in process
 	@scripts/bootstrap.sh --quick
-	$(QUICK) --status-level fail --filterset 'not binary_id(strongroom::cluster)'
+	$(DECLARED) --profile quick --status-level fail --filterset 'not binary_id(strongroom::cluster)'
 
-gate: root ## before a release, as root: each kind of check that has not passed on this code; PARTS="kills bare", or PARTS=--list
+gate: $(ROOT_TO_RUN) ## before a release, as root: each kind of check that has not passed on this code; PARTS="kills bare", or PARTS=--list
 	@scripts/parts.sh gate $(PARTS)
 
-soak: root ## further seeds and other platforms, in the same way; no release waits for it
+soak: $(ROOT_TO_RUN) ## further seeds and other platforms, in the same way; no release waits for it
 	@scripts/parts.sh soak $(PARTS)
 
 slowest: ## the longest tests of the last `make test` and `make test-rest`; of `make only` with OF=default
@@ -91,8 +92,9 @@ slowest: ## the longest tests of the last `make test` and `make test-rest`; of `
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
 	$(if $(findstring $(OPEN),$(TESTS)),,$(error give a nextest filter, as in: make only TESTS='test(voters::)'))
 	@scripts/bootstrap.sh --quick
-	@rest=$$(cargo nextest list $(ALL) --message-format oneline $(call REST,$(TESTS))) && { [ -z "$$rest" ] || scripts/bootstrap.sh --test; }
-	$(NEXTEST) --filterset '($(TESTS)) and $(WANTED)'
+	@rest=$$(cargo nextest list $(ALL) --message-format oneline $(call REST,$(TESTS))) && \
+		set -- --filterset '($(TESTS)) and $(WANTED)' && \
+		if [ -z "$$rest" ]; then $(DECLARED) "$$@"; else scripts/bootstrap.sh --test && $(NEXTEST) "$$@"; fi
 
 crate: ## the tests of one crate: make crate NAME=engine
 	$(if $(filter $(CRATES),$(NAME)),,$(error NAME is one of: $(CRATES)))

@@ -58,6 +58,7 @@ expect "an uncommitted page that parts follow is refused" 2 ''
 (cd docs/operate && rm new.md)
 expect "an unknown part is refused" 2 '' a d
 expect "the list runs nothing" 0 '' --list
+expect "the list takes no part" 2 '' --list a
 # shellcheck disable=SC2016 # The part expands these.
 echo '[ "$FOR $STRONGROOM_COMMIT" = "x86_64 $(git rev-parse --short=7 HEAD)" ]' >../a
 FOR=aarch64 STRONGROOM_COMMIT='' expect "all builds of a part are for x86-64, and name one commit" 0 a a

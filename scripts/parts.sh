@@ -98,7 +98,7 @@ is_committed() {
 [ -e "$passed" ] || : >"$passed"
 check "$parts" '[^ ].*' "Give each part a name of small letters, digits and hyphens, then spaces and its command"
 check "$passed" '[0-9a-f]+ [0-9]+' "After a merge, keep one line for each part"
-if [ "${1:-}" = --list ]; then
+if [ "$*" = --list ]; then
     states | cut -d' ' -f2-
     exit
 fi
