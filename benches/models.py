@@ -1,8 +1,9 @@
 #!/usr/bin/env -S python3 -B
 """Measures the programs of a pack made by deploy/models/pack.py, and exits with 1 where an aim is missed.
 
-It needs ffmpeg. Characters are compared without punctuation, spaces, case or width, and with numbers spelt out
-on both sides. A traditional character in a draft counts as wrong, so labels must be simplified.
+It needs ffmpeg. For faces, the aims are that 98 % are hidden, and that the search takes no longer than the films.
+For speech, characters are compared without punctuation, spaces, case or width, and with numbers spelt out on both
+sides. A traditional character in a draft counts as wrong, so labels must be simplified.
 """
 
 import argparse
@@ -39,7 +40,7 @@ class Run(NamedTuple):
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("pack", type=Path)
+    parser.add_argument("pack", type=Path, help="the folder of the model pack")
     parser.add_argument("--only", choices=["speech", "noise", "faces"])
     parser.add_argument("--speech", type=Path, metavar="FOLDER", help="your own NAME.wav, each with its NAME.txt")
     parser.add_argument(
@@ -177,6 +178,8 @@ def cover(track: list[Key], label: Key) -> float:
 
 
 def own(folder: Path, pattern: str) -> dict[Path, str]:
+    if not folder.is_dir():
+        sys.exit(f"{folder} is no folder")
     labels = {file: file.with_suffix(".txt") for file in sorted(folder.glob(pattern))}
     if not labels or not all(label.is_file() and label.read_text().strip() for label in labels.values()):
         sys.exit(f"{folder} needs files {pattern}, each with its labels in a .txt of the same name")
