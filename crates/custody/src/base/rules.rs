@@ -69,7 +69,10 @@
 //! - While the freeze after a restore lasts, footage is read only under a request.
 //! - An erasure waits only for its items' disks. A series, and whatever has many parts, is attested in one record.
 //!
-//! Version 7 decides as version 6 does.
+//! Version 7:
+//!
+//! - A restriction is known by its record alone, and classes add up. What earlier rules overwrote is restored.
+//! - The holds and terms of a removed item go on keeping the rest of its recording.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -280,6 +283,18 @@ impl Rules {
     #[must_use]
     pub const fn erases_by_placement(self) -> bool {
         self.0 >= 6
+    }
+
+    /// Whether classes are a set, and two restrictions with the same words stay two.
+    #[must_use]
+    pub const fn adds_protections_up(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether all that kept a removed item goes on keeping the rest of its recording.
+    #[must_use]
+    pub const fn keeps_beyond_removal(self) -> bool {
+        self.0 >= 7
     }
 
     /// Whether a hold beyond the limit leaves a refusal's record, and a small upload that only lacks its shards leaves none.

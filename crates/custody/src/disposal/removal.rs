@@ -65,20 +65,18 @@ use crate::{
     },
 };
 
+pub use crate::keeping::gone::{InheritedObligation, REMOVAL_ITEMS, RemovalItemRow};
 pub use obligation::{obligations, obligations_digest};
 
 pub(super) use checks::check_successor;
 
 pub use row::{
-    CopyLocation, CopyRow, DestroyedCopyRow, ExecuteRemoval, InheritedObligation, ProposeRemoval, ReceiverSignatureRow,
-    RemovalForm, RemovalItemRow, RemovalRow, RemovalState, RemovalStep, StepRemoval,
+    CopyLocation, CopyRow, DestroyedCopyRow, ExecuteRemoval, ProposeRemoval, ReceiverSignatureRow, RemovalForm,
+    RemovalRow, RemovalState, RemovalStep, StepRemoval,
 };
 
 /// Removals by number, newest first. They share the numbers of [`DISPOSALS`](crate::disposal::DISPOSALS): a number is of one or of the other.
 pub const REMOVALS: Table<u64, RemovalRow> = Table::new(96, "removals");
-
-/// The items of each removal.
-pub const REMOVAL_ITEMS: Table<(RemovalId, ItemId), RemovalItemRow> = Table::new(97, "removal_items");
 
 /// Copies that each removal lists, by position.
 pub const SECRET_COPIES: Table<(RemovalId, u64), CopyRow> = Table::new(98, "secret_copies");

@@ -1,19 +1,70 @@
-//! Lists that name an item which is gone. A hold or a binding keeps the others all the same, because a series may reach them next.
+//! What still counts of an item that is gone, and lists that name one.
+//!
+//! A hold or a binding keeps the others all the same, because a series may reach them next.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ActivityId, ItemId, Refusal, limits,
-    rows::{RowError, Rows},
+    ActivityId, ItemId, RecordSeq, Refusal, RemovalId, UnitId, UnixMillis, limits,
+    rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{rules::Rules, scan},
-    item::tombstone::{self, Tombstone},
+    item::{
+        ReceivedOriginal,
+        tombstone::{self, Tombstone},
+    },
     keeping::{hold::HoldScope, shared::ACTIVITIES_BY_ITEM},
     registers::{access::PrincipalRow, decision::Decision},
 };
+
+/// The items of each removal.
+pub const REMOVAL_ITEMS: Table<(RemovalId, ItemId), RemovalItemRow> = Table::new(97, "removal_items");
+
+/// One item of a removal. Kept for good.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RemovalItemRow {
+    #[n(0)]
+    pub unit: UnitId,
+    /// Length and digests.
+    #[n(1)]
+    pub original: ReceivedOriginal,
+    /// The obligations that kept it when it went, and go with it; empty before.
+    #[n(2)]
+    pub obligations: Vec<InheritedObligation>,
+}
+
+/// Something that kept an item when it was removed, and follows the bytes.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct InheritedObligation {
+    /// Its name, such as `hold 专案一`.
+    #[n(0)]
+    pub by: String,
+    /// Rule or article id.
+    #[n(1)]
+    pub rule: String,
+    #[n(2)]
+    pub text_zh: String,
+    #[n(3)]
+    pub text_en: String,
+    /// Until when; none where it has no end.
+    #[n(4)]
+    pub until: Option<UnixMillis>,
+    /// Record that set it.
+    #[n(5)]
+    pub seq: RecordSeq,
+}
+
+/// What kept an item when it was removed. None if it was not removed.
+pub(crate) fn obligations(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+) -> Result<Option<Vec<InheritedObligation>>, RowError> {
+    let Some(Tombstone::Removed(was)) = tombstone::tombstone(rows, id)? else { return Ok(None) };
+    Ok(REMOVAL_ITEMS.read(rows, &(was.removal, id))?.map(|listed| listed.obligations))
+}
 
 /// Those of these items that were disposed of or removed, each with what became of it.
 pub fn among(rows: &(impl Rows + ?Sized), items: &[ItemId]) -> Result<BTreeMap<ItemId, Refusal>, RowError> {

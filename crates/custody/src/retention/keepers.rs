@@ -1,6 +1,8 @@
 //! Gathers all reasons to keep an item: its own, those of its recording, and those of the footage that a paper is
 //! about.
 
+mod earlier;
+
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet},
@@ -18,11 +20,12 @@ use crate::{
     item::{
         ITEMS, ItemRow,
         recording::{MemberRelation, Recording},
-        trace,
+        trace::{self, ItemForReports},
     },
     keeping::{
         self,
         case::{self, BindingRow, CASES, CaseRow},
+        gone::{self, InheritedObligation},
         hold::{self, HoldRow},
         paper, protection,
         shared::{self, ACTIVITY_ITEMS, NAMED_BY_ACTIVITY, ONLY_THIS},
@@ -71,16 +74,8 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
     /// Everything that keeps an item: first its own reasons, beginning with the floor. Terms that have ended are listed
     /// too.
     pub fn of(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
-        let mut kept = if self.rules.protects_recordings() {
-            self.of_recording(id, item)?
-        } else {
-            let mut kept = [self.terms(id, item)?, waiting::first(self.rows, id, item)?].concat();
-            for asked in [id].into_iter().chain(paper::footage(self.rows, id)?).filter(|_| self.rules.knows_standings())
-            {
-                kept.extend(waiting::asked(self.rows, asked)?);
-            }
-            kept
-        };
+        let mut kept =
+            if self.rules.keeps_beyond_removal() { self.of_recording(id, item)? } else { self.earlier_of(id, item)? };
         kept.retain(|one| !one.is_waiting() || one.until.is_none_or(|until| self.now < until));
         Ok(kept)
     }
@@ -111,10 +106,15 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
         Ok(self.last_recording.borrow().clone())
     }
 
-    /// An item's own terms and holds and, for a paper, the strongest reason that keeps its footage. Before rules
-    /// version 6, no other terms or holds counted.
+    /// An item's own terms and holds and, for a paper, the strongest reason that keeps its footage.
     pub(super) fn terms(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
-        let own = |id, item: &ItemRow| Ok(self.own(id, item, true)?.into_iter().filter(|one| !one.is_waiting()));
+        let own = |id, item: &ItemRow| {
+            let all = match self.rules.keeps_beyond_removal() {
+                true => self.of_stored(id, item)?,
+                false => self.earlier_own(id, item, true)?,
+            };
+            Ok(all.into_iter().filter(|one| !one.is_waiting()))
+        };
         let mut longest = None::<KeptUntil>;
         for footage in self.footage([id])? {
             let Some(row) = ITEMS.read(self.rows, &footage)? else { continue };
@@ -129,29 +129,14 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
 
     fn of_recording(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
         let recording = self.recording(id)?;
-        let mut kept = remembered(&self.of_items, &id, || self.own(id, item, true))?.to_vec();
-        let own = protection::within(self.rows, &recording)?;
-        kept.extend(own.suspicions().map(|seq| OpenQuestion::Secret.of(id, seq)));
-        for (seq, other) in protection::suspected_beside(self.rows, &recording, &own)? {
-            let waits = OpenQuestion::Secret.of(other, seq);
-            kept.push(KeptUntil { by: ReasonToKeep::Recording(other, Box::new(waits.by)), ..waits });
-        }
+        let mut kept = remembered(&self.of_items, &id, || self.of_stored(id, item))?.to_vec();
+        kept.extend(self.suspicions(id, &recording)?);
 
-        let mut others: BTreeSet<_> = recording.members().collect();
-        // Skip parts, although they are filed as papers too: following a part to its footage could join two recordings.
-        let papers = recording.iter().filter(|(_, member)| member.kin != MemberRelation::Part).map(|(paper, _)| paper);
-        for footage in self.footage(papers)?.into_iter().filter(|footage| recording.member(*footage).is_none()) {
-            others.extend(self.recording(footage)?.members());
-        }
-        others.remove(&id);
         // Each reason is listed once, with the item for which it lasts longest.
         let lasts = |one: &KeptUntil| (one.until.is_none(), one.until);
         let mut longest = BTreeMap::<ReasonToKeep, (ItemId, KeptUntil)>::new();
-        for other in others {
-            let read = || {
-                trace::read(self.rows, other)?.map_or(Ok(Vec::new()), |it| self.own(other, &it.item, it.gone.is_none()))
-            };
-            for one in remembered(&self.of_items, &other, read)?.iter() {
+        for other in self.others(id, &recording)? {
+            for one in remembered(&self.of_items, &other, || self.of_member(other))?.iter() {
                 let is_new = |known: &KeptUntil| known.by.root() != one.by.root() || lasts(known) < lasts(one);
                 if kept.iter().chain(longest.get(one.by.root()).map(|(_, known)| known)).all(is_new) {
                     longest.insert(one.by.root().clone(), (other, one.clone()));
@@ -164,6 +149,29 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
             kept.push(KeptUntil { by: through(other, Box::new(one.by)), ..one });
         }
         Ok(kept)
+    }
+
+    /// The suspected secrets that keep an item. One that it was released from keeps it with the member that stays suspect.
+    fn suspicions(&self, id: ItemId, recording: &Recording) -> Result<Vec<KeptUntil>, RowError> {
+        let own = protection::within(self.rows, recording)?;
+        let mut kept: Vec<_> = own.suspicions().map(|seq| OpenQuestion::Secret.of(id, seq)).collect();
+        for (seq, other) in protection::suspected_beside(self.rows, recording, &own)? {
+            let waits = OpenQuestion::Secret.of(other, seq);
+            kept.push(KeptUntil { by: ReasonToKeep::Recording(other, Box::new(waits.by)), ..waits });
+        }
+        Ok(kept)
+    }
+
+    /// The items whose reasons count for this one: the rest of its recording and, for a paper, the recordings that it is about.
+    fn others(&self, id: ItemId, recording: &Recording) -> Result<BTreeSet<ItemId>, RowError> {
+        let mut others: BTreeSet<_> = recording.members().collect();
+        // Skip parts, although they are filed as papers too: following a part to its footage could join two recordings.
+        let papers = recording.iter().filter(|(_, member)| member.kin != MemberRelation::Part).map(|(paper, _)| paper);
+        for footage in self.footage(papers)?.into_iter().filter(|footage| recording.member(*footage).is_none()) {
+            others.extend(self.recording(footage)?.members());
+        }
+        others.remove(&id);
+        Ok(others)
     }
 
     /// The items that these papers are about. A paper may be about a paper.
@@ -179,43 +187,82 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
         Ok(found)
     }
 
-    /// The reasons that apply to the item itself. An erased item has no minimum retention and no open questions of its
-    /// own, but its holds and cases still count, so that they keep the footage if it is uploaded again.
-    fn own(&self, id: ItemId, item: &ItemRow, is_stored: bool) -> Result<Vec<KeptUntil>, RowError> {
+    /// The reasons that apply to one item itself, whether it is stored or gone.
+    fn of_member(&self, id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
+        let Some(ItemForReports { item, gone }) = trace::read(self.rows, id)? else { return Ok(Vec::new()) };
+        if gone.is_none() {
+            return self.of_stored(id, &item);
+        }
+        match gone::obligations(self.rows, id)? {
+            Some(obligations) => self.of_removed(id, &item, &obligations),
+            None => self.of_disposed(id, &item),
+        }
+    }
+
+    fn of_stored(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
+        let mut kept = self.decided(id, item)?;
+        kept.extend(waiting::first(self.rows, id, item)?);
+        kept.extend(waiting::asked(self.rows, id)?);
+        kept.extend(waiting::of_item(self.rows, id, item)?);
+        Ok(kept)
+    }
+
+    /// Its minimum retention has run out. Its holds and cases still count, so that they keep the footage if that comes again.
+    fn of_disposed(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
+        let mut kept = self.decided(id, item)?;
+        kept.retain(|one| !matches!(one.by, ReasonToKeep::Floor | ReasonToKeep::Taken(..)));
+        Ok(kept)
+    }
+
+    /// A removal waits for nothing, so all that kept the item still stands. Its name and labels have gone with it, and
+    /// only its obligations tell which holds had matched those.
+    fn of_removed(
+        &self,
+        id: ItemId,
+        item: &ItemRow,
+        obligations: &[InheritedObligation],
+    ) -> Result<Vec<KeptUntil>, RowError> {
+        let mut kept = self.decided(id, item)?;
+        let had_matched = |hold: &&KeptUntil| obligations.iter().any(|obligation| obligation.seq == hold.seq);
+        kept.extend(self.by_query.iter().filter(had_matched).cloned());
+        kept.extend(waiting::for_head(self.rows, id)?);
+        Ok(kept)
+    }
+
+    /// The terms and holds of an item, and the open questions of its activities and cases.
+    fn decided(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
         let rows = self.rows;
         let mut activities = shared::activities_of(rows, id, item)?;
         activities.extend(paper::activities(rows, id)?);
         let mut cases = case::ever_of_item(rows, id)?;
         cases.extend(self.claimed_case(item)?);
-        let mut kept =
-            terms::of(rows, (id, item), &self.selector.owners(rows, id, item)?, &activities, &cases, self.t)?;
-        kept.retain(|one| is_stored || !matches!(one.by, ReasonToKeep::Floor | ReasonToKeep::Taken(..)));
+        let owners = self.selector.owners(rows, id, item)?;
 
+        let mut kept = terms::of(rows, (id, item), &owners, &activities, &cases, self.t)?;
+        kept.extend(self.held((id, item), &activities, &cases)?);
+        kept.extend(waiting::around(rows, id, &activities, &cases)?);
+        Ok(kept)
+    }
+
+    fn held(
+        &self,
+        (id, item): (ItemId, &ItemRow),
+        activities: &BTreeSet<ActivityId>,
+        cases: &[(CaseRow, BindingRow)],
+    ) -> Result<Vec<KeptUntil>, RowError> {
         // A hold on a case covers what was ever bound to it: correcting a binding takes nothing out of a hold.
-        let mut holds: Vec<_> =
-            hold::naming(rows, id, &activities, cases.iter().map(|(case, _)| &case.id))?.iter().map(held).collect();
-        let selecting = self.selector.selecting(rows, (id, item), &activities)?;
+        let naming = hold::naming(self.rows, id, activities, cases.iter().map(|(case, _)| &case.id))?;
+        let mut holds: Vec<_> = naming.iter().map(held).collect();
+        let selecting = self.selector.selecting(self.rows, (id, item), activities)?;
         holds.extend(selecting.into_iter().map(|index| self.by_query[index].clone()));
-        for activity in activities.iter().filter(|_| self.rules.protects_recordings()) {
+        for activity in activities {
             let later = remembered(&self.of_activities, activity, || self.named_before(activity))?;
-            holds.extend(
-                later.iter().filter(|one| !matches!(one.by, ReasonToKeep::Recording(of, _) if of == id)).cloned(),
-            );
+            let is_own = |one: &KeptUntil| matches!(one.by, ReasonToKeep::Recording(of, _) if of == id);
+            holds.extend(later.iter().filter(|one| !is_own(one)).cloned());
         }
         holds.sort_by(|one, other| one.by.cmp(&other.by));
         holds.dedup();
-        kept.extend(holds);
-
-        if self.rules.protects_recordings() {
-            kept.extend(waiting::around(rows, id, &activities, &cases)?);
-            if is_stored {
-                kept.extend(
-                    [waiting::first(rows, id, item)?, waiting::asked(rows, id)?, waiting::of_item(rows, id, item)?]
-                        .concat(),
-                );
-            }
-        }
-        Ok(kept)
+        Ok(holds)
     }
 
     /// The holds and triggers that were put on items before those items were known to belong to this activity.
@@ -248,7 +295,7 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
     /// The case that an imported item had in the old system. The item is bound to the case only on leaving quarantine,
     /// but the case must keep the item meanwhile.
     fn claimed_case(&self, item: &ItemRow) -> Result<Option<(CaseRow, BindingRow)>, RowError> {
-        let waits = item.quarantined && item.description.is_taken_over() && self.rules.protects_recordings();
+        let waits = item.quarantined && item.description.is_taken_over();
         let number = item.description.labels.get(takeover::CASE).filter(|_| waits);
         let Some(number) = number.and_then(|number| number.parse::<CaseId>().ok()) else { return Ok(None) };
         let number = case::number::current(self.rows, &names::registered(self.rows, &CASES, &number)?)?;

@@ -66,6 +66,13 @@ pub(super) fn first(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> 
     Ok(quarantine.into_iter().chain(mark::open(rows, id)?.map(|notice| OpenQuestion::Mark.of(id, notice))).collect())
 }
 
+/// The questions about an item that its unit's head can answer after the item is gone.
+pub(super) fn for_head(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
+    let mark = mark::open(rows, id)?.map(|notice| OpenQuestion::Mark.of(id, notice));
+    let prompts = long_term::unanswered(rows, None, Some(id))?.into_iter();
+    Ok(mark.into_iter().chain(prompts.map(|notice| OpenQuestion::Prompt.of(id, notice))).collect())
+}
+
 /// Its requests and then its viewing lists, each with the one that lasts longest first.
 pub(super) fn asked(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
     let (mut requests, mut lists) = (scan::values(&ASKED, rows, &id)?, scan::values(&ON_LISTS, rows, &id)?);

@@ -7,8 +7,8 @@ use strongroom_types::{
 
 use crate::{
     base::check,
-    disposal::removal::row::InheritedObligation,
     item::ItemRow,
+    keeping::gone::InheritedObligation,
     retention::{self, ExplainedReasonToKeep, ReasonToKeep},
 };
 

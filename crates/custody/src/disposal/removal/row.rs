@@ -8,7 +8,6 @@ use strongroom_types::{
 use crate::{
     base::step::DisposalStepRow,
     disposal::{DiskOfNode, ExecutionRow},
-    item::ReceivedOriginal,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -199,40 +198,6 @@ impl RemovalState {
             Self::Withdrawn(..) => "withdrawn",
         }
     }
-}
-
-/// One item of a removal. Kept for good.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct RemovalItemRow {
-    #[n(0)]
-    pub unit: UnitId,
-    /// Length and digests.
-    #[n(1)]
-    pub original: ReceivedOriginal,
-    /// The obligations that kept it when it went, and go with it; empty before.
-    #[n(2)]
-    pub obligations: Vec<InheritedObligation>,
-}
-
-/// Something that kept an item when it was removed, and follows the bytes.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct InheritedObligation {
-    /// Its name, such as `hold 专案一`.
-    #[n(0)]
-    pub by: String,
-    /// Rule or article id.
-    #[n(1)]
-    pub rule: String,
-    #[n(2)]
-    pub text_zh: String,
-    #[n(3)]
-    pub text_en: String,
-    /// Until when; none where it has no end.
-    #[n(4)]
-    pub until: Option<UnixMillis>,
-    /// Record that set it.
-    #[n(5)]
-    pub seq: RecordSeq,
 }
 
 /// A copy that a removal lists.
