@@ -3,6 +3,7 @@
 pub mod bytes;
 pub(crate) mod companion;
 pub mod derived;
+pub(crate) mod history;
 pub mod index;
 pub mod loss;
 pub mod manifest;

@@ -5,6 +5,7 @@
 
 pub(crate) mod asked;
 pub mod case;
+pub mod class;
 pub mod confidentiality;
 pub mod correction;
 pub mod gone;
@@ -36,13 +37,11 @@ use crate::{
     },
     item::{ItemRow, sealed},
     keeping::transfer::within_item,
-    registers::{
-        access::{self, PrincipalRow},
-        decision::Decision,
-    },
+    registers::{access::PrincipalRow, decision::Decision},
     rulebook::in_force::newest_profile,
 };
 
+pub use class::ClassifyItem;
 pub use protection::{RestrictionsAndClass, in_effect};
 pub use restriction::{LiftRestriction, RestrictItem};
 
@@ -62,7 +61,8 @@ pub struct KeepingRow {
     /// rules version 6, it was the only restriction.
     #[n(2)]
     pub last_restriction: Option<RestrictionRow>,
-    /// Its class; none was set where absent.
+    /// What the newest record about its classes says under `after`. Auditors of every release recompute this. Before rules
+    /// version 7, it was the only class.
     #[n(3)]
     pub class: Option<ConfidentialityRow>,
     /// Present once a derived item is withdrawn.
@@ -80,6 +80,18 @@ impl KeepingRow {
         let only =
             || restriction::Restrictions { own: self.last_restriction.iter().cloned().collect(), ..Default::default() };
         self.restrictions.clone().unwrap_or_else(only)
+    }
+
+    /// The item's own classes, whichever rules stored them. [`in_effect`] gives all that count for it.
+    #[must_use]
+    pub fn classed(&self) -> class::Classes {
+        let restricted = self.restricted();
+        let lowered = restricted.class_lowered.iter().flat_map(|seq| Class::ALL.map(|class| (class, *seq)));
+        restricted.classes.unwrap_or_else(|| class::Classes {
+            own: self.class.iter().filter(|only| only.class != Class::Open).cloned().collect(),
+            lifted: lowered.collect(),
+            restored: Vec::new(),
+        })
     }
 }
 
@@ -200,17 +212,6 @@ pub struct TriggerItem {
     pub whole_activity: bool,
 }
 
-/// Sets the class of an item.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct ClassifyItem {
-    #[n(0)]
-    pub item: ItemId,
-    #[n(1)]
-    pub class: Class,
-    #[n(2)]
-    pub basis: String,
-}
-
 /// The keeping of an item; empty if nothing was set.
 pub fn read(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow, RowError> {
     Ok(KEEPING.read(rows, &item)?.unwrap_or_default())
@@ -277,29 +278,6 @@ pub(crate) fn check_trigger(profile: &Profile, code: &str, basis: &str) -> Resul
         msg!("trigger-unknown", profile = profile.name, trigger = Message::quoted(code)),
         msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known))
     )
-}
-
-/// Sets a class. Only the legal office lowers one.
-pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> Result<RecordSeq, Stop> {
-    let (by, _, mut row) = subject(decision, Act::ItemClassify, command.item)?;
-    check_given(msg!("the-basis"), &command.basis, Rule::G11)?;
-    let before = in_effect(&*decision.rows, command.item)?.class.map_or(Class::Open, |set| set.class);
-    if command.class < before && !by.roles.contains(&strongroom_types::Role::Legal) {
-        let what = msg!("to-lower-item-class", item = command.item, class = Message::term(before.name()));
-        return Err(access::role_refused(&by, what.clone(), &[strongroom_types::Role::Legal], Rule::G11).into());
-    }
-    let facts = facts!(Before = before.name(), After = command.class.name(), Basis = &command.basis);
-    let seq = decision.record(Act::ItemClassify, Rule::G11, vec![command.item], facts);
-    if command.class < before && decision.rules.protects_recordings() {
-        restriction::within_copies(&*decision.rows, &by, command.item)?;
-        row.restrictions = Some(restriction::Restrictions { class_lowered: Some(seq), ..row.restricted() });
-    }
-    row.class = Some(ConfidentialityRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
-    KEEPING.write(decision.rows, &command.item, &row);
-    if command.class == Class::StateSecret {
-        twins::share_secret(decision, command.item, &by.id)?;
-    }
-    Ok(seq)
 }
 
 /// Refuses what no lawful chain asks for on an item that is restricted (`RESTRICTED`).

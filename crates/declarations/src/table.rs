@@ -263,7 +263,7 @@ declare! {
         => 511 keeping::restriction::{LiftRestriction, lift} since 6 about [item];
     /// Sets the confidentiality of an item.
     45 ItemClassify "item.classify" [Custodian UnitHead Legal Secrecy]
-        => 24 keeping::{ClassifyItem, classify} since 1 about [item];
+        => 24 keeping::class::{ClassifyItem, classify} since {set => set.first_rules()} about [item];
     /// Takes one of the two steps that release an item from quarantine.
     46 QuarantineRelease "quarantine.release" [Custodian UnitHead]
         => 25 ingest::quarantine::{ReleaseQuarantine, release_quarantine} since 1 about [item]

@@ -187,7 +187,8 @@ const fn bears_on_reading(row: &KeepingRow) -> bool {
 fn list(rows: &mut dyn Rows, id: ItemId) -> Result<(), RowError> {
     let said = keeping::read(rows, id)?;
     let set = said.restricted();
-    if !set.restored.is_empty() || set.own.iter().any(|own| own.kind == RestrictionKind::SuspectedSecret) {
+    let is_restored = !set.restored.is_empty() || !said.classed().restored.is_empty();
+    if is_restored || set.own.iter().any(|own| own.kind == RestrictionKind::SuspectedSecret) {
         TO_DECIDE.write(rows, id, &id);
     } else if said.restrictions.is_some() {
         TO_DECIDE.remove(rows, id);

@@ -1,4 +1,4 @@
-//! The class 密级 of an item governs requests for it (G11): it adds approvals to every act and forbids some. Both are
+//! The classes 密级 of an item govern requests for it (G11): each adds approvals to every act and forbids some. Both are
 //! asked for when the request is decided and again when it is carried out, because a class may be set in between.
 
 use strongroom_profile::{
@@ -24,9 +24,10 @@ pub(crate) fn raised(
     items: &[ItemId],
 ) -> Result<ActRule, RowError> {
     for item in items {
-        let class = class_of(rows, *item)?;
-        if let Some(added) = stated(profile, class).and_then(|stated| stated.approvers.clone()) {
-            rule.approvers = rule.approvers.and(added);
+        for class in classes_of(rows, *item)? {
+            if let Some(added) = stated(profile, class).and_then(|stated| stated.approvers.clone()) {
+                rule.approvers = rule.approvers.and(added);
+            }
         }
     }
     Ok(rule)
@@ -42,12 +43,12 @@ pub(crate) fn refuse_forbidden(
 ) -> Result<(), Stop> {
     for item in items {
         keeping::withdrawal::refuse(rows, *item)?;
-        let class = class_of(rows, *item)?;
-        let cite = match stated(profile, class) {
-            Some(stated) if stated.refuses.contains(&act) => Cite::from(&stated.source),
-            None if class != Class::Open && act == RequestAct::Publish => Rule::G11.into(),
-            Some(_) | None => continue,
+        let forbidding = |class: Class| match stated(profile, class) {
+            Some(stated) if stated.refuses.contains(&act) => Some((class, Cite::from(&stated.source))),
+            None if class != Class::Open && act == RequestAct::Publish => Some((class, Rule::G11.into())),
+            Some(_) | None => None,
         };
+        let Some((class, cite)) = classes_of(rows, *item)?.into_iter().find_map(forbidding) else { continue };
         refuse!(
             Restricted,
             cite,
@@ -64,8 +65,10 @@ pub(crate) fn refuse_forbidden(
     Ok(())
 }
 
-fn class_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Class, RowError> {
-    Ok(keeping::in_effect(rows, item)?.class.map_or(Class::Open, |set| set.class))
+/// The strongest first. An item without any is open.
+fn classes_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<Class>, RowError> {
+    let classes: Vec<_> = keeping::in_effect(rows, item)?.classes.iter().map(|set| set.class).collect();
+    Ok(if classes.is_empty() { vec![Class::Open] } else { classes })
 }
 
 /// A profile's rule for a class. Profiles write its code with an underscore.

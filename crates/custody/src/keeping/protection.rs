@@ -1,6 +1,8 @@
-//! The restrictions and the class that count for an item: its own, and those of its whole recording.
+//! The restrictions and the classes that count for an item: its own, and those of its whole recording.
 //!
 //! They are looked up and never copied, so the order in which items and decisions arrive does not matter.
+
+pub(super) mod earlier;
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -12,25 +14,29 @@ use strongroom_types::{
 use crate::{
     base::rules::Rules,
     item::{
-        ITEMS, derived,
         recording::{Member, MemberRelation, Recording},
         tombstone::{self, Tombstone},
     },
-    keeping::{self, Class, ConfidentialityRow, KEEPING, KeepingRow, RestrictionKind, RestrictionRow},
+    keeping::{
+        Class, ConfidentialityRow, KEEPING, RestrictionKind, RestrictionRow, class::Classes, restriction::Restrictions,
+    },
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RestrictionsAndClass {
     /// Each with the item that it was set on. A refusal cites the first.
     pub restrictions: Vec<(ItemId, RestrictionRow)>,
+    /// The strongest class. It is `open` only if somebody has said so.
     pub class: Option<ConfidentialityRow>,
+    /// Every class but `open`, each once, the strongest first.
+    pub classes: Vec<ConfidentialityRow>,
     is_removed: bool,
     /// The records of restrictions in its recording that do not reach it.
     released_from: Vec<RecordSeq>,
 }
 
 impl RestrictionsAndClass {
-    /// Whether what people wrote about the item is only for those who pass [`keeping::sees_restricted`].
+    /// Whether what people wrote about the item is only for those who pass [`super::sees_restricted`].
     #[must_use]
     pub fn is_guarded(&self) -> bool {
         let is_secret = self.class.as_ref().is_some_and(|set| set.class == Class::StateSecret);
@@ -55,7 +61,7 @@ impl RestrictionsAndClass {
 /// The protection of an item, also of one that is gone.
 pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<RestrictionsAndClass, RowError> {
     if !Rules::read(rows)?.protects_recordings() {
-        return with_original(rows, item);
+        return earlier::with_original(rows, item);
     }
     let recording = Recording::of(rows, item)?;
     let is_stored = recording.member(item).is_some_and(|own| own.is_stored);
@@ -64,35 +70,71 @@ pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Restrictio
 
 /// The protection of the item whose recording this is.
 pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<RestrictionsAndClass, RowError> {
-    let mut said = Vec::<(ItemId, Member, KeepingRow)>::new();
+    let mut decided = Vec::new();
     for (id, member) in recording.iter() {
-        said.extend(KEEPING.read(rows, &id)?.map(|row| (id, member, row)));
+        let Some(row) = KEEPING.read(rows, &id)? else { continue };
+        decided.push(Decided {
+            id,
+            member,
+            restrictions: row.restricted(),
+            classes: row.classed(),
+            last_class: row.class,
+        });
     }
+    if decided.is_empty() {
+        return Ok(RestrictionsAndClass::default());
+    }
+    if !Rules::read(rows)?.adds_protections_up() {
+        return earlier::within(rows, recording);
+    }
+
     let (mut restrictions, mut released_from, mut classes) = (Vec::new(), Vec::new(), Vec::new());
-    for (id, source, row) in &said {
-        // Only a decision about a copy of the source, or an item between it and this one, narrows what comes from it.
-        let is_between = |other: &Member| other.copy_of == source.copy_of || other.kin < source.kin;
-        let between = || said.iter().filter(|(_, other, _)| is_between(other)).map(|(.., row)| row);
-        for restriction in row.restricted().own {
-            if between().any(|row| row.restricted().released_from.contains(&restriction.seq)) {
+    for source in &decided {
+        let between = || decided.iter().filter(|other| other.may_narrow(source));
+        for restriction in &source.restrictions.own {
+            if between().any(|other| other.restrictions.released_from.contains(&restriction.seq)) {
                 released_from.push(restriction.seq);
             } else {
-                restrictions.push((*id, restriction));
+                restrictions.push((source.id, restriction.clone()));
             }
         }
-        let mut lowered = between().filter_map(|row| row.restricted().class_lowered).max();
-        // Earlier rules did not note a lowering. They knew one only as the later class of a part.
-        for (part, _, row) in said.iter().filter(|(_, other, _)| row.class.is_some() && other.kin < source.kin) {
-            let original = ITEMS.read(rows, part)?.map(|part| derived::source(rows, &part.description)).transpose()?;
-            lowered = lowered.max(row.class.as_ref().filter(|_| original == Some(Some(*id))).map(|set| set.seq));
+        for set in &source.classes.own {
+            let reaches = source.member.kin != MemberRelation::Part || set.class == Class::StateSecret;
+            if reaches && !between().any(|other| other.classes.overrules(set)) {
+                classes.push(in_force_since(set, &decided));
+            }
         }
-        let is_overruled = |set: &ConfidentialityRow| lowered > Some(set.seq);
-        let reaches = |set: &ConfidentialityRow| source.kin != MemberRelation::Part || set.class == Class::StateSecret;
-        classes.extend(row.class.iter().filter(|set| reaches(set) && !is_overruled(set)));
     }
     restrictions.sort_by_key(|(_, restriction)| Reverse((restriction.kind, restriction.seq)));
-    let class = classes.into_iter().max_by_key(|set| (set.class, set.seq)).cloned();
-    Ok(RestrictionsAndClass { restrictions, class, is_removed: false, released_from })
+    classes.sort_by_key(|set| Reverse((set.class, set.seq)));
+    classes.dedup_by_key(|set| set.class);
+    let said =
+        decided.iter().filter(|one| one.member.kin != MemberRelation::Part).filter_map(|one| one.last_class.as_ref());
+    let open = said.filter(|set| set.class == Class::Open).max_by_key(|set| set.seq);
+    let class = classes.first().or(open).cloned();
+    Ok(RestrictionsAndClass { restrictions, class, classes, is_removed: false, released_from })
+}
+
+/// What people have decided about one member of a recording.
+struct Decided {
+    id: ItemId,
+    member: Member,
+    restrictions: Restrictions,
+    classes: Classes,
+    last_class: Option<ConfidentialityRow>,
+}
+
+impl Decided {
+    /// Only a decision about a copy of the source, or about an item nearer than it, narrows what comes from it.
+    fn may_narrow(&self, source: &Self) -> bool {
+        self.member.copy_of == source.member.copy_of || self.member.kin < source.member.kin
+    }
+}
+
+/// A class that an upgrade has restored counts from that record, because approvers could not know of it before.
+fn in_force_since(set: &ConfidentialityRow, decided: &[Decided]) -> ConfidentialityRow {
+    let restored = decided.iter().flat_map(|one| &one.classes.restored).filter(|(class, ..)| *class == set.class);
+    ConfidentialityRow { seq: restored.map(|(_, seq, _)| *seq).fold(set.seq, RecordSeq::max), ..set.clone() }
 }
 
 /// The suspicions that the item has been released from, each with a stored member that it still concerns.
@@ -107,20 +149,6 @@ pub(crate) fn suspected_beside(
         found.extend(theirs.suspicions().filter(|seq| own.released_from.contains(seq)).map(|seq| (seq, other)));
     }
     Ok(found)
-}
-
-/// Before rules version 6, only a stored part had anything from another item, and only from its original.
-fn with_original(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<RestrictionsAndClass, RowError> {
-    let (own, stored) = (keeping::read(rows, item)?, ITEMS.read(rows, &item)?);
-    let is_removed = stored.is_none() && is_removed(rows, item)?;
-    let source = stored.map(|row| derived::source(rows, &row.description)).transpose()?.flatten();
-    let original = source.map(|source| keeping::read(rows, source)).transpose()?.unwrap_or_default();
-    let wins = |theirs: &ConfidentialityRow| {
-        own.class.as_ref().is_none_or(|own| own.seq < theirs.seq && own.class < theirs.class)
-    };
-    let class = original.class.filter(wins).or(own.class);
-    let restrictions = Some(item).zip(own.last_restriction).into_iter().chain(source.zip(original.last_restriction));
-    Ok(RestrictionsAndClass { restrictions: restrictions.collect(), class, is_removed, released_from: Vec::new() })
 }
 
 fn is_removed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<bool, RowError> {

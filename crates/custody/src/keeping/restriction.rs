@@ -2,6 +2,7 @@
 //!
 //! [`keeping::in_effect`] says which of them reach an item.
 
+pub(crate) mod merged;
 pub(crate) mod overwritten;
 
 use strongroom_profile::{act::Act, derived::Method};
@@ -20,14 +21,16 @@ use crate::{
         recording::{Member, MemberRelation, Recording},
         sealed,
     },
-    keeping::{self, KEEPING, RestrictionKind, RestrictionRow, protection, transfer::within_item, twins},
+    keeping::{
+        self, KEEPING, RestrictionKind, RestrictionRow, class::Classes, protection, transfer::within_item, twins,
+    },
     registers::{
         access::{self, PrincipalRow},
         decision::Decision,
     },
 };
 
-/// Items with a suspicion of their own, or with a restriction that an upgrade has restored.
+/// Items with a suspicion of their own, or with a restriction or class that an upgrade has restored.
 pub(crate) const TO_DECIDE: Subtable<ItemId, ItemId> =
     Subtable::new(Number::RestrictionsToDecide, "restrictions_to_decide");
 
@@ -45,9 +48,12 @@ pub struct Restrictions {
     /// The records by which an upgrade has put overwritten ones in force again, and when.
     #[n(2)]
     pub restored: Vec<(RecordSeq, UnixMillis)>,
-    /// The last record that lowered its class, and so overrules the earlier classes of other members.
+    /// The last record that lowered its class under rules version 6, and so overrules the earlier classes of other members.
     #[n(3)]
     pub class_lowered: Option<RecordSeq>,
+    /// Absent until its classes change under rules version 7. They lie here because the retention digest leaves this out.
+    #[n(4)]
+    pub classes: Option<Classes>,
 }
 
 /// Restricts an item, or ends its restriction.
@@ -107,10 +113,12 @@ pub(crate) fn restrict(decision: &mut Decision<'_>, command: &RestrictItem) -> R
     Ok(seq)
 }
 
-/// Restricts an item by a rule as a suspected state secret, unless it is already.
+/// Restricts an item by a rule as a suspected state secret, unless it has that suspicion already.
 pub(crate) fn suspect(decision: &mut Decision<'_>, id: ItemId, reason: &str, by: &PrincipalId) -> Result<(), Stop> {
     let kind = RestrictionKind::SuspectedSecret;
-    if keeping::read(&*decision.rows, id)?.restricted().own.iter().all(|own| own.kind != kind) {
+    let adds_up = decision.rules.adds_protections_up();
+    let is_same = |own: &RestrictionRow| own.kind == kind && (own.reason == reason || !adds_up);
+    if !keeping::read(&*decision.rows, id)?.restricted().own.iter().any(is_same) {
         // The record of a tick has no person of its own.
         add(decision, id, kind, Said { by, reason, rule: Rule::B10, facts: facts!(Principal = by) })?;
     }
@@ -207,11 +215,12 @@ struct Said<'a> {
     facts: Facts,
 }
 
-/// The same kind for the same reason is one restriction, said again.
 fn add(decision: &mut Decision<'_>, id: ItemId, kind: RestrictionKind, said: Said<'_>) -> Result<RecordSeq, Stop> {
     let mut set = keeping::read(&*decision.rows, id)?.restricted();
     let before = set.own.iter().map(|own| own.kind).max();
-    set.own.retain(|own| own.kind != kind || own.reason != said.reason);
+    if !decision.rules.adds_protections_up() {
+        set.own.retain(|own| own.kind != kind || own.reason != said.reason);
+    }
     set.own.push(RestrictionRow {
         kind,
         reason: said.reason.to_owned(),

@@ -532,8 +532,9 @@ fn a_profile_that_does_not_ask_to_whom_footage_goes_is_asked_by_g8_all_the_same(
 
 #[test]
 fn a_class_forbids_publishing_and_asks_for_the_head_besides_g11_r_004_17_r_004_19_r_000_24() {
-    let classify =
-        |of: u8, class| Command::ClassifyItem(ClassifyItem { item: item(of), class, basis: "配方".to_owned() });
+    let classify = |of: u8, class| {
+        Command::ClassifyItem(ClassifyItem { item: item(of), class, basis: "配方".to_owned(), lifts: false })
+    };
     let publish = |of: u8| {
         let form = [
             ("reason", "宣传"),

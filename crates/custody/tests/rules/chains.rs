@@ -327,7 +327,7 @@ pub(crate) fn keeper(unit: &str) -> Command {
 }
 
 fn classify(of: u8, class: Class) -> Command {
-    Command::ClassifyItem(ClassifyItem { item: item(of), class, basis: "定密".to_owned() })
+    Command::ClassifyItem(ClassifyItem { item: item(of), class, basis: "定密".to_owned(), lifts: false })
 }
 
 fn approve(request: RequestId) -> Command {

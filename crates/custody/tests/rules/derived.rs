@@ -98,7 +98,8 @@ fn g1_an_item_is_derived_only_from_an_original_that_its_maker_was_given() {
 fn g8_only_a_masked_copy_is_published_and_only_legal_frees_it_of_the_class_of_its_original() {
     let mut cluster = with_derived();
     let publish = |items: &[u8]| submit(RequestAct::Publish, items, &FORM[..1]);
-    let classify = |of, class| Command::from(ClassifyItem { item: item(of), class, basis: "人脸".to_owned() });
+    let classify =
+        |of, class| Command::from(ClassifyItem { item: item(of), class, basis: "人脸".to_owned(), lifts: false });
     for items in [&[7][..], &[3, 8]] {
         cluster.refused("legal", publish(items).into(), Reason::OutsideGrant);
     }
@@ -131,7 +132,7 @@ fn g8_each_approver_opens_a_masked_copy_first_unless_none_may() {
 
     let mut cluster = with_derived();
     let basis = "人脸".to_owned();
-    cluster.done("legal", ClassifyItem { item: item(3), class: Class::PersonalPrivacy, basis }.into());
+    cluster.done("legal", ClassifyItem { item: item(3), class: Class::PersonalPrivacy, basis, lifts: false }.into());
     let request = asked(&mut cluster);
     cluster.refused("legal", view(20, request), Reason::ApprovalMissing);
     cluster.approve("legal", request);
@@ -148,7 +149,7 @@ fn g8_each_approver_opens_a_masked_copy_first_unless_none_may() {
 fn g8_the_executor_opens_a_masked_copy_that_no_approver_has() {
     let mut cluster = with_derived();
     let basis = "人脸".to_owned();
-    cluster.done("legal", ClassifyItem { item: item(3), class: Class::PersonalPrivacy, basis }.into());
+    cluster.done("legal", ClassifyItem { item: item(3), class: Class::PersonalPrivacy, basis, lifts: false }.into());
     let request = cluster.request("recorder", submit(RequestAct::Copy, &[3, 8], FORM));
     cluster.refused("custodian", view(20, request), Reason::ApprovalMissing);
     ["legal", "approver"].into_iter().for_each(|who| _ = cluster.approve(who, request));

@@ -65,7 +65,7 @@ fn restrict(number: u8, kind: Option<RestrictionKind>) -> Command {
 }
 
 fn classify(number: u8, class: Class) -> Command {
-    Command::ClassifyItem(ClassifyItem { item: item(number), class, basis: "a face".to_owned() })
+    Command::ClassifyItem(ClassifyItem { item: item(number), class, basis: "a face".to_owned(), lifts: false })
 }
 
 #[test]

@@ -341,7 +341,8 @@ fn b10_what_is_no_restricted_state_secret_is_refused() {
     cluster.done("legal", restrict(1, RestrictionKind::PersonalInformation));
     let private = cluster.refused("legal", propose(&[1]), Reason::WrongState);
     assert!(private.message.english().contains("restricted as personal-information and classed open"), "{private:?}");
-    let classify = |class| Command::ClassifyItem(ClassifyItem { item: item(1), class, basis: "鉴定".to_owned() });
+    let classify =
+        |class| Command::ClassifyItem(ClassifyItem { item: item(1), class, basis: "鉴定".to_owned(), lifts: false });
     cluster.done("legal", classify(Class::TradeSecret));
     cluster.refused("legal", propose(&[1]), Reason::WrongState);
     cluster.done("legal", classify(Class::StateSecret));

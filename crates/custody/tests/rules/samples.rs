@@ -219,7 +219,12 @@ pub(crate) fn written_out() -> Vec<Command> {
             record: Some(RecordSeq(9)),
             reason: "on duty".to_owned(),
         }),
-        Command::ClassifyItem(ClassifyItem { item: item(8), class: Class::TradeSecret, basis: "recipe".to_owned() }),
+        Command::ClassifyItem(ClassifyItem {
+            item: item(8),
+            class: Class::TradeSecret,
+            basis: "recipe".to_owned(),
+            lifts: false,
+        }),
         Command::CorrectItem(CorrectItem {
             item: item(8),
             start: Some(START),

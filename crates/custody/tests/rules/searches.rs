@@ -264,7 +264,10 @@ fn the_words_of_restricted_and_secret_items_find_them_only_for_the_lawful_chains
     let mut cluster = street();
     let restrict = |kind| Command::from(RestrictItem { item: item(3), kind, reason: "申请".to_owned() });
     cluster.done("legal", restrict(Some(RestrictionKind::ALL[0])));
-    cluster.done("legal", ClassifyItem { item: item(30), class: Class::StateSecret, basis: "定密".to_owned() }.into());
+    cluster.done(
+        "legal",
+        ClassifyItem { item: item(30), class: Class::StateSecret, basis: "定密".to_owned(), lifts: false }.into(),
+    );
     assert_eq!(found(&cluster, "legal", &words("鑫禾")), [3, 30]);
     for text in ["鑫禾", "xhcy", "mov3.mp4"] {
         assert_eq!(found(&cluster, "inspector", &words(text)), NONE, "{text}");

@@ -105,7 +105,12 @@ fn the_important_mark_keeps_a_film_whoever_brings_it() {
 
 #[test]
 fn b10_a_secret_ends_what_was_begun_or_granted_before_it() {
-    let classify = Command::from(ClassifyItem { item: item(1), class: Class::StateSecret, basis: "定密".to_owned() });
+    let classify = Command::from(ClassifyItem {
+        item: item(1),
+        class: Class::StateSecret,
+        basis: "定密".to_owned(),
+        lifts: false,
+    });
     for secret in [removals::restrict(1, RestrictionKind::SuspectedSecret), classify] {
         let mut cluster = Cluster::with_items();
         let granted = ask(&mut cluster, 1);
@@ -268,7 +273,10 @@ fn g11_a_class_reaches_twins_and_bytes_that_come_back_after_their_disposal() {
         keeping::in_effect(&cluster.rows, item(number)).expect("reads").class.map(|set| set.class)
     };
     let mut cluster = disposals::approved(&[1]);
-    cluster.done("legal", ClassifyItem { item: item(1), class: Class::StateSecret, basis: "定密".to_owned() }.into());
+    cluster.done(
+        "legal",
+        ClassifyItem { item: item(1), class: Class::StateSecret, basis: "定密".to_owned(), lifts: false }.into(),
+    );
     cluster.done("custodian", disposals::execute());
     cluster.done("station", again(1, 9, |_| {}));
     cluster.done("station", again(1, 8, |about| about.device = id("D8")));

@@ -76,6 +76,7 @@ service! { catalog_service_server::CatalogService, caller, asked;
         item: item_id(&asked.item_id)?,
         class: convert::one_of("class", &asked.class, Class::from_name, &Class::ALL.map(Class::name))?,
         basis: asked.basis,
+        lifts: false,
     };
     list_misfiled(ListMisfiledRequest) => caller.look(Act::RefilingList, asked, super::refiling::list).await?;
     refile_items(RefileItemsRequest) => super::refiling::sign(caller, asked).await?;

@@ -4,16 +4,15 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{ItemId, PrincipalId, RecordSeq, Rule};
+use strongroom_types::{ItemId, RecordSeq, Rule};
 
 use super::{Said, add};
 use crate::{
     base::{
         record::{Fact, Record, Value},
-        scan,
         step::Stop,
     },
-    item::{ITEMS, RECORDS_BY_ITEM, derived},
+    item::{ITEMS, derived, history},
     keeping::{self, KEEPING, RestrictionKind},
     registers::decision::Decision,
 };
@@ -21,9 +20,7 @@ use crate::{
 /// Doing it again changes nothing.
 pub(crate) fn restore(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Stop> {
     let (mut unlifted, mut whole) = (BTreeMap::new(), None);
-    for listed in scan::keyed(&RECORDS_BY_ITEM, &*decision.rows, &id) {
-        let seq = RecordSeq(listed?.0.last_chunk().map_or(0, |seq| u64::from_be_bytes(*seq)));
-        let Some(record) = (decision.ledger)(&*decision.rows, seq)?.filter(|it| it.refused.is_none()) else { continue };
+    for (seq, record) in history::of(decision, id, &[Act::ItemSeal, Act::ItemRestrict, Act::ItemUnrestrict])? {
         let kind = |fact| record.text(fact).and_then(RestrictionKind::from_name);
         if record.act == Act::ItemSeal {
             whole = whole_of(&record);
@@ -40,16 +37,23 @@ pub(crate) fn restore(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Sto
     let own = keeping::read(&*decision.rows, id)?.restricted().own;
     unlifted.retain(|kind, _| own.iter().all(|own| own.kind != *kind));
 
-    for (kind, (first, record)) in unlifted {
-        let named = record.text(Fact::Principal).and_then(|by| by.parse::<PrincipalId>().ok());
-        let Some(by) = record.stamp.principal.clone().or(named) else { continue };
-        let (reason, facts) =
-            (record.text(Fact::ReasonGiven).unwrap_or_default(), facts!(Principal = &by, Entry = first.0));
-        let seq = add(decision, id, kind, Said { by: &by, reason, rule: Rule::B10, facts })?;
-        let mut row = keeping::read(&*decision.rows, id)?;
-        row.restrictions.get_or_insert_default().restored.push((seq, decision.wall));
-        KEEPING.write(decision.rows, &id, &row);
-    }
+    unlifted.into_iter().try_for_each(|(kind, (first, record))| put_back(decision, id, kind, (first, &record)))
+}
+
+/// Sets the restriction of an earlier record again, in the name of its author.
+pub(super) fn put_back(
+    decision: &mut Decision<'_>,
+    id: ItemId,
+    kind: RestrictionKind,
+    (first, record): (RecordSeq, &Record),
+) -> Result<(), Stop> {
+    let Some(by) = history::author(record) else { return Ok(()) };
+    let (reason, facts) =
+        (record.text(Fact::ReasonGiven).unwrap_or_default(), facts!(Principal = &by, Entry = first.0));
+    let seq = add(decision, id, kind, Said { by: &by, reason, rule: Rule::B10, facts })?;
+    let mut row = keeping::read(&*decision.rows, id)?;
+    row.restrictions.get_or_insert_default().restored.push((seq, decision.wall));
+    KEEPING.write(decision.rows, &id, &row);
     Ok(())
 }
 

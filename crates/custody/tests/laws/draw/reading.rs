@@ -38,7 +38,7 @@ pub(crate) fn lift_restriction(hand: &mut Hand<'_>) -> Option<Step> {
 
 pub(crate) fn classify_item(hand: &mut Hand<'_>) -> Option<Step> {
     let class = hand.dice.of(&[Class::Open, Class::TradeSecret, Class::StateSecret]);
-    by(hand.dice.of(&["legal", "secrecy"]), ClassifyItem { item: hand.item()?, class, basis: why() })
+    by(hand.dice.of(&["legal", "secrecy"]), ClassifyItem { item: hand.item()?, class, basis: why(), lifts: false })
 }
 
 pub(crate) fn submit_request(hand: &mut Hand<'_>) -> Option<Step> {

@@ -38,7 +38,7 @@ pub(super) fn kinds(cluster: &Cluster, number: u8) -> Vec<RestrictionKind> {
 }
 
 pub(super) fn classify(number: u8, class: Class) -> Command {
-    ClassifyItem { item: item(number), class, basis: "审查意见".to_owned() }.into()
+    ClassifyItem { item: item(number), class, basis: "审查意见".to_owned(), lifts: false }.into()
 }
 
 pub(super) fn class(cluster: &Cluster, number: u8) -> Class {

@@ -43,7 +43,7 @@ pub(super) const DRAFTS: Drafts = &[
     (Act::ItemUnrestrict, unrestrict),
     (Act::ItemClassify, |it| {
         any([Class::Open, Class::StateSecret], |class| {
-            it.each(|item| ClassifyItem { item, class, basis: typed_text() })
+            it.each(|item| ClassifyItem { item, class, basis: typed_text(), lifts: false })
         })
     }),
     (Act::ItemCorrect, |it| {

@@ -1,0 +1,163 @@
+//! Classes 密级 add up: giving an item one takes none away. Only the legal office ends one, or with `open` all.
+//!
+//! [`keeping::in_effect`] says which of them reach an item.
+
+mod earlier;
+pub(crate) mod overwritten;
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{ItemId, Joint, Message, PrincipalId, RecordSeq, Role, Rule, UnixMillis, msg, rows::Rows};
+
+use crate::{
+    base::{
+        check::{check_given, form},
+        record::{Fact, Facts},
+        rules::Rules,
+        step::Stop,
+    },
+    keeping::{
+        self, Class, ConfidentialityRow, KEEPING,
+        restriction::{self, Restrictions},
+    },
+    registers::{access, decision::Decision},
+};
+
+/// What people have decided about the classes of one item.
+#[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Classes {
+    /// Those that were set on this item and stand, each once.
+    #[n(0)]
+    pub own: Vec<ConfidentialityRow>,
+    /// For each class, the last record that ended it here. That overrules what other members were given before.
+    #[n(1)]
+    pub lifted: Vec<(Class, RecordSeq)>,
+    /// Those that an upgrade has put in force again, by which record and when.
+    #[n(2)]
+    pub restored: Vec<(Class, RecordSeq, UnixMillis)>,
+}
+
+/// Gives an item a class, or ends one.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ClassifyItem {
+    #[n(0)]
+    pub item: ItemId,
+    /// [`Class::Open`] ends all.
+    #[n(1)]
+    pub class: Class,
+    #[n(2)]
+    pub basis: String,
+    /// Whether it ends this class, and leaves the others.
+    #[n(3)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub lifts: bool,
+}
+
+impl ClassifyItem {
+    pub(crate) const fn first_rules(&self) -> Rules {
+        Rules(if self.lifts { 7 } else { 1 })
+    }
+}
+
+impl Classes {
+    /// Whether a class that another member was given by this row has been ended here since.
+    pub(crate) fn overrules(&self, set: &ConfidentialityRow) -> bool {
+        self.lifted.iter().any(|(class, seq)| *class == set.class && *seq > set.seq)
+    }
+
+    fn add(&mut self, set: ConfidentialityRow) {
+        self.own.retain(|own| own.class != set.class);
+        self.own.push(set);
+    }
+
+    fn lift(&mut self, class: Class, seq: RecordSeq) {
+        self.own.retain(|own| own.class != class);
+        self.restored.retain(|(restored, ..)| *restored != class);
+        self.lifted.retain(|(lifted, _)| *lifted != class);
+        self.lifted.push((class, seq));
+    }
+}
+
+pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> Result<RecordSeq, Stop> {
+    if !decision.rules.adds_protections_up() {
+        return earlier::classify(decision, command);
+    }
+    let id = command.item;
+    let (by, ..) = keeping::subject(decision, Act::ItemClassify, id)?;
+    check_given(msg!("the-basis"), &command.basis, Rule::G11)?;
+    // The upgrade may not have reached this item, and would pass over it afterwards.
+    overwritten::restore(decision, id)?;
+
+    let before = of(&*decision.rows, id)?;
+    let ended = ended(command, &before)?;
+    if let Some(strongest) = ended.first() {
+        if !by.roles.contains(&Role::Legal) {
+            let what = msg!("to-lower-item-class", item = id, class = Message::term(strongest.name()));
+            return Err(access::role_refused(&by, what, &[Role::Legal], Rule::G11).into());
+        }
+        restriction::within_copies(&*decision.rows, &by, id)?;
+    }
+
+    let (mut set, seq) = (keeping::read(&*decision.rows, id)?.classed(), decision.next_seq());
+    ended.iter().for_each(|class| set.lift(*class, seq));
+    if command.class != Class::Open && !command.lifts {
+        set.add(ConfidentialityRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
+    }
+    write(decision.rows, id, set)?;
+    record(decision, id, &before, (&by.id, &command.basis), Facts::new())
+}
+
+/// The classes that count for an item, the strongest first.
+fn of(rows: &dyn Rows, id: ItemId) -> Result<Vec<Class>, Stop> {
+    Ok(keeping::in_effect(rows, id)?.classes.iter().map(|set| set.class).collect())
+}
+
+/// Which of an item's classes a command ends.
+fn ended(command: &ClassifyItem, before: &[Class]) -> Result<Vec<Class>, Stop> {
+    if !command.lifts {
+        return Ok(if command.class == Class::Open { before.to_vec() } else { Vec::new() });
+    }
+    if !before.contains(&command.class) {
+        let has = if before.is_empty() { &[Class::Open] } else { before };
+        let classes = Joint::Comma.terms(has.iter().map(|class| class.name()));
+        let message =
+            msg!("item-lacks-class", item = command.item, class = Message::term(command.class.name()), classes);
+        refuse!(WrongState, Rule::G11, message, msg!("hint-name-class-of-item"));
+    }
+    Ok(vec![command.class])
+}
+
+fn write(rows: &mut dyn Rows, id: ItemId, set: Classes) -> Result<(), Stop> {
+    let mut row = keeping::read(rows, id)?;
+    row.restrictions = Some(Restrictions { classes: Some(set), ..row.restricted() });
+    KEEPING.write(rows, &id, &row);
+    Ok(())
+}
+
+/// Records a change that is written already. `before` and `after` name the strongest class, so that a reader who knows
+/// only one class takes no addition for a lowering. The form has them all where there are several.
+fn record(
+    decision: &mut Decision<'_>,
+    id: ItemId,
+    before: &[Class],
+    (by, basis): (&PrincipalId, &str),
+    more: Facts,
+) -> Result<RecordSeq, Stop> {
+    let after = of(&*decision.rows, id)?;
+    let strongest = |classes: &[Class]| classes.first().copied().unwrap_or(Class::Open);
+    let mut facts = facts!(..more, Before = strongest(before).name(), After = strongest(&after).name(), Basis = basis);
+    if before.len() > 1 || after.len() > 1 {
+        let names = |classes: &[Class]| classes.iter().map(|class| class.name()).collect::<Vec<_>>().join(" ");
+        let lines =
+            [("classes.before", before), ("classes.after", &after)].into_iter().filter(|(_, it)| !it.is_empty());
+        let lines: BTreeMap<_, _> = lines.map(|(name, classes)| (name.to_owned(), names(classes))).collect();
+        facts.extend(Fact::Form.optional(form(&lines)));
+    }
+    let seq = decision.record(Act::ItemClassify, Rule::G11, vec![id], facts);
+
+    let mut row = keeping::read(&*decision.rows, id)?;
+    row.class = Some(ConfidentialityRow { class: strongest(&after), basis: basis.to_owned(), by: by.clone(), seq });
+    KEEPING.write(decision.rows, &id, &row);
+    Ok(seq)
+}
