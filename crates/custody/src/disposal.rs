@@ -11,6 +11,7 @@
 //! tombstones. Its record commits to the list of what goes: it is the permit that each disk verifies for itself
 //! ([`crate::disposal::erasure`]). More items than a batch holds make a [`series`], which takes the same steps.
 
+mod earlier;
 pub mod erasure;
 pub mod removal;
 pub mod replacement;
@@ -558,11 +559,12 @@ pub(crate) fn take_out(
     item: &ItemRow,
     tombstone: &Tombstone,
 ) -> Result<(), Stop> {
-    // Leave the trace first, while the item's rows can still be read.
-    if decision.rules.leaves_traces() {
-        let going = report::going(&*decision.rows, id, item, decision.wall)?;
-        trace::leave(decision.rows, id, item, &going);
+    if !decision.rules.ties_by_every_name() {
+        return earlier::take_out(decision, id, item, tombstone);
     }
+    // Leave the trace first, while the item's rows can still be read.
+    let going = report::going(&*decision.rows, id, item, decision.wall)?;
+    trace::leave(decision.rows, id, item, &going);
     ITEMS.remove(decision.rows, &id);
     // `fix_number` reads the row that the next line removes.
     naming::fix_number(decision.rows, id)?;
@@ -584,17 +586,10 @@ pub(crate) fn take_out(
     ITEM_KEYS.remove(decision.rows, &id);
     DISPOSAL_BY_ITEM.remove(decision.rows, &id);
     tombstone::bury(decision.rows, id, tombstone);
-    if decision.rules.knows_standings() {
-        strays::forget(decision.rows, id, item)?;
-        if let Some(recording) = derived::recording_of(&item.description) {
-            derived::COMPANIONS.remove(decision.rows, &(recording, id));
-        }
-        item.description.activity.iter().for_each(|activity| tombstone::SENT_WITH.write(decision.rows, &id, activity));
-        decision.gone.insert(id, (item.original.size_bytes, item.original.blake3));
-    }
-    if let Some(whole) =
-        derived::source(&*decision.rows, &item.description)?.filter(|_| decision.rules.protects_recordings())
-    {
+    item.description.activity.iter().for_each(|activity| tombstone::SENT_WITH.write(decision.rows, &id, activity));
+    decision.gone.insert(id, (item.original.size_bytes, item.original.blake3));
+    // Its description goes, and with it the only word of its film or original.
+    if let Some(whole) = derived::source(&*decision.rows, &item.description)? {
         derived::tie(decision.rows, whole, id);
     }
     let mut counters = COUNTERS.read(&*decision.rows, &())?.unwrap_or_default();

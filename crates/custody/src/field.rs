@@ -28,6 +28,10 @@ pub mod long_term;
 
 pub mod notice;
 
+pub(crate) mod ties;
+
+pub(crate) mod envelope;
+
 pub(crate) mod strays;
 
 pub mod naming;

@@ -7,6 +7,7 @@
 mod mergers;
 mod progress;
 mod recordings;
+mod review;
 
 use std::collections::BTreeMap;
 
@@ -160,7 +161,7 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         since: Rules(6),
         rows: &[(SHARED.id, &[Number::NamesakesFiled as u8])],
         follow: None,
-        fill: |decision| Ok(companion::catch_up(decision.rows)?),
+        fill: |decision| Ok(companion::earlier::catch_up(decision.rows)?),
         progress: |rows| companion::FILED.read(rows, ()).map(progress::of_items),
     },
     Index {
@@ -170,6 +171,23 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
         follow: Some(mergers::follow),
         fill: |decision| Ok(mergers::fill(decision.rows)?),
         progress: |_| Ok(None),
+    },
+    Index {
+        name: "protections",
+        since: Rules(7),
+        rows: &[(SHARED.id, &[Number::DecisionsReviewed as u8])],
+        follow: None,
+        fill: review::decisions,
+        progress: |rows| bytes::REVIEWED.read(rows, ()).map(progress::of_items),
+    },
+    Index {
+        name: "ties",
+        since: Rules(7),
+        rows: &[(SHARED.id, &[Number::TiesFiled as u8])],
+        // The index of recordings files a changed item again, because it must know of the new ties.
+        follow: None,
+        fill: review::ties,
+        progress: |rows| bytes::TIES_FILED.read(rows, ()).map(progress::of_items),
     },
 ];
 

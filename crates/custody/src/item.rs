@@ -3,6 +3,8 @@
 pub mod bytes;
 pub(crate) mod companion;
 pub mod derived;
+mod earlier;
+pub(crate) mod ending;
 pub(crate) mod history;
 pub mod index;
 pub mod loss;
@@ -323,25 +325,25 @@ pub fn is_quarantined(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -
 /// The refusal for the quarantine of an item's film, or of a copy whose erasure a restore has undone. An unknown camera's
 /// copy of admitted footage does not count: any sender could shut evidence away with it.
 pub(crate) fn quarantine_beside(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Refusal>, RowError> {
-    if !Rules::read(rows)?.protects_recordings() {
-        return Ok(None);
+    if !Rules::read(rows)?.ties_by_every_name() {
+        return earlier::quarantine_beside(rows, id);
     }
     let own = trace::read(rows, id)?.map(|own| derived::wholes(rows, id, &own)).transpose()?.unwrap_or_default();
-    let (mut shut, mut is_admitted) = (None, false);
-    for (other, _) in
-        Recording::of(rows, id)?.iter().filter(|(other, it)| *other != id && it.kin != MemberRelation::Part)
-    {
-        let Some(row) = ITEMS.read(rows, &other)? else { continue };
+    let (mut waiting, mut admitted) = (Vec::new(), Vec::new());
+    for (other, member) in Recording::of(rows, id)?.iter() {
+        let is_above = other != id && member.kin != MemberRelation::Part;
+        let Some(row) = is_above.then(|| ITEMS.read(rows, &other)).transpose()?.flatten() else { continue };
         if row.was_erased() {
             return Ok(Some(quarantine_refusal(other, &row)));
         }
         match (own.contains(&other), row.quarantined) {
-            (true, true) => shut = Some(quarantine_refusal(other, &row)),
-            (true, false) => is_admitted = true,
+            (true, true) => waiting.push((other, row)),
+            (true, false) => admitted.push(row.original),
             (false, _) => {}
         }
     }
-    Ok(shut.filter(|_| !is_admitted))
+    let shut = waiting.iter().find(|(_, film)| !admitted.contains(&film.original));
+    Ok(shut.map(|(film, row)| quarantine_refusal(*film, row)))
 }
 
 pub(crate) fn quarantine_refusal(id: ItemId, item: &ItemRow) -> Refusal {

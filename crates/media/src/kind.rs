@@ -1,12 +1,11 @@
 //! Which files of a card are evidence. A card also has players, and settings that can hold passwords.
 
-use strongroom_types::MediaType;
+use strongroom_types::{MediaType, media_facts::COMPANION_ENDINGS};
 
 use crate::Content;
 
 /// An unknown file above this size may be a film in a maker's own format.
 const UNKNOWN_BYTES_MAX: u64 = 1 << 20;
-const COMPANIONS: [&str; 8] = ["gps", "gpx", "log", "lrv", "nmea", "srt", "thm", "txt"];
 const SETTINGS_AND_PROGRAMS: [&str; 18] = [
     "apk", "bat", "cab", "cfg", "cmd", "conf", "db", "dll", "dmg", "exe", "ico", "inf", "ini", "lnk", "msi", "pem",
     "so", "sys",
@@ -63,7 +62,7 @@ pub fn kind(path: &str, size_bytes: u64, content: &Content) -> Kind {
         || (ending == "txt" && SETTINGS_WORDS.iter().any(|word| name.contains(word)))
     {
         Kind::Other
-    } else if COMPANIONS.contains(&ending) {
+    } else if COMPANION_ENDINGS.contains(&ending) {
         Kind::Companion
     } else if MediaType::of_name(&name).is_some() || size_bytes > UNKNOWN_BYTES_MAX {
         Kind::Recording

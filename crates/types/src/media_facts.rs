@@ -5,6 +5,9 @@ use std::fmt;
 
 use crate::{ItemId, named};
 
+/// The endings of logs, tracks and previews. The rules tie files by them, so a change needs a new rules version.
+pub const COMPANION_ENDINGS: [&str; 8] = ["gps", "gpx", "log", "lrv", "nmea", "srt", "thm", "txt"];
+
 /// Most tracks whose codec is named.
 pub const CODECS_MAX: usize = 16;
 /// Longest name of a container or a codec.

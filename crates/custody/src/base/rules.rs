@@ -72,6 +72,8 @@
 //! Version 7:
 //!
 //! - A restriction is known by its record alone, and classes add up. What earlier rules overwrote is restored.
+//! - The cluster ties a companion to every film that fits any camera, name and time that either has had, whatever its sender said.
+//! - A camera's seal restricts what is filed under it later, and outlasts a report of its loss.
 //! - The holds and terms of a removed item go on keeping the rest of its recording.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
@@ -294,6 +296,18 @@ impl Rules {
     /// Whether all that kept a removed item goes on keeping the rest of its recording.
     #[must_use]
     pub const fn keeps_beyond_removal(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether the cluster decides what a companion is, and ties it by all that it learns.
+    #[must_use]
+    pub const fn ties_by_every_name(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a camera's seal reaches footage that is filed under the camera later.
+    #[must_use]
+    pub const fn looks_up_camera_seals(self) -> bool {
         self.0 >= 7
     }
 

@@ -29,6 +29,10 @@ pub(crate) enum Number {
     BindingsDue = 15,
     MattersToReview = 16,
     FillingSince = 40,
+    Siblings = 41,
+    TiesFiled = 42,
+    DecisionsReviewed = 43,
+    SealsApplied = 44,
 }
 
 pub(crate) struct Subtable<K, V> {

@@ -46,9 +46,10 @@ use crate::{
             statement::{StatedItem, Statement, is_signed},
         },
     },
+    field::ties,
     holders,
     item::{
-        ItemRow, bytes, companion, derived,
+        ItemRow, bytes,
         recording::Recording,
         sealed,
         tombstone::{RemovedItem, Tombstone},
@@ -56,7 +57,6 @@ use crate::{
     keeping::{
         self, Class, RestrictionKind,
         standing::{self, AllowedReaders},
-        twins,
     },
     registers::{
         access::{PrincipalRow, different_person, role_refused, within_unit},
@@ -115,31 +115,18 @@ pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), 
 /// An item that was made of a secret, or has its bytes, shows it too, and must not be forgotten here. Another removal
 /// or a disposal that is only pending does not count: it can be withdrawn.
 pub fn refuse_derived_left(rows: &dyn Rows, named: &[ItemId], original: ItemId) -> Result<(), Stop> {
-    if Rules::read(rows)?.protects_recordings() {
-        let mut omitted = Vec::new();
-        for member in Recording::of(rows, original)?.stored() {
-            if !named.contains(&member) && matches!(standing::limit(rows, member)?, AllowedReaders::Secret(_)) {
-                omitted.push(Message::text(member));
-            }
-        }
-        if !omitted.is_empty() {
-            let message = msg!("removal-members-omitted", item = original, others = Joint::Comma.of(omitted));
-            refuse!(WrongState, Rule::B10, message, msg!("hint-include-or-release-members"));
-        }
-        return Ok(());
+    if !Rules::read(rows)?.protects_recordings() {
+        return disposal::earlier::refuse_derived_left(rows, named, original);
     }
-    for made in derived::showing(rows, original)? {
-        if !named.contains(&made) {
-            let message = msg!("removal-derived-item-omitted", derived_item = made, original_item = original);
-            let remedy = msg!("hint-include-derived-item");
-            refuse!(WrongState, Rule::B10, message, remedy);
+    let mut omitted = Vec::new();
+    for member in Recording::of(rows, original)?.stored() {
+        if !named.contains(&member) && matches!(standing::limit(rows, member)?, AllowedReaders::Secret(_)) {
+            omitted.push(Message::text(member));
         }
     }
-    for (twin, _) in twins::with(rows, original)? {
-        if !named.contains(&twin) {
-            let (message, remedy) = (msg!("removal-twin-omitted", twin, item = original), msg!("hint-include-twin"));
-            refuse!(WrongState, Rule::B10, message, remedy);
-        }
+    if !omitted.is_empty() {
+        let message = msg!("removal-members-omitted", item = original, others = Joint::Comma.of(omitted));
+        refuse!(WrongState, Rule::B10, message, msg!("hint-include-or-release-members"));
     }
     Ok(())
 }
@@ -148,7 +135,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeRemoval) -> 
     let proposer = decision.authorize(Act::SecretPropose)?;
     check_form(command)?;
     check_executor(&*decision.rows, &proposer.id, &command.executor)?;
-    companion::tie_for_removal(decision, &command.items)?;
+    ties::complete(decision, &command.items)?;
     let id = RemovalId(erasure::next_number(&*decision.rows)?);
     let mut units = BTreeSet::new();
     for item in &command.items {
@@ -325,7 +312,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     if !decision.rules.protects_recordings() {
         bytes::refuse_behind(&*decision.rows)?;
     }
-    companion::tie_for_removal(decision, &named)?;
+    ties::complete(decision, &named)?;
     let Some(signed) = row.signed.clone().filter(|_| row.state == RemovalState::Signed) else {
         return Err(too_early(&row, msg!("hint-removal-must-be-signed")).into());
     };

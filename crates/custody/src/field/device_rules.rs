@@ -24,7 +24,7 @@ use crate::{
             },
             tie, write, wrong_place,
         },
-        keeper, notice_list, strays,
+        envelope, keeper, notice_list, strays,
     },
     registers::{
         access::{self, PrincipalRow, different_person, within_unit},
@@ -267,20 +267,20 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
     let (device, mut row) = own(decision, &custodian, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceFault)?;
     required(msg!("the-device-note"), &command.note, &rule)?;
-    match row.place {
+    let is_sealed = matches!(row.place, DeviceLocation::Sealed(..))
+        || (decision.rules.looks_up_camera_seals()
+            && envelope::sealed_before(&*decision.rows, &command.device, decision.next_seq())?.is_some());
+    if is_sealed {
         // Only the secrecy office decides whether it holds a secret.
-        DeviceLocation::Sealed(..) if custodian.roles.contains(&Role::Secrecy) => {}
-        DeviceLocation::Sealed(..) => {
+        if !custodian.roles.contains(&Role::Secrecy) {
             let message = msg!("device-unseal-needs-secrecy-office", device = command.device);
             return Err(not_yours(message, msg!("hint-ask-secrecy-office"), Rule::B10).into());
         }
-        DeviceLocation::Store | DeviceLocation::Person(_) | DeviceLocation::Repair(_) | DeviceLocation::Lost(_) => {
-            if !custodian.roles.contains(&Role::Custodian) {
-                let message = msg!("device-restore-needs-custodian", device = command.device);
-                return Err(not_yours(message, msg!("hint-ask-device-custodian"), &rule).into());
-            }
-            keeper::require(decision.rows, &custodian, &device.unit, &row, decision.wall)?;
-        }
+    } else if custodian.roles.contains(&Role::Custodian) {
+        keeper::require(decision.rows, &custodian, &device.unit, &row, decision.wall)?;
+    } else {
+        let message = msg!("device-restore-needs-custodian", device = command.device);
+        return Err(not_yours(message, msg!("hint-ask-device-custodian"), &rule).into());
     }
     match row.place {
         DeviceLocation::Repair(_) => row.fault = None,

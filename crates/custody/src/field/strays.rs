@@ -13,15 +13,17 @@ use crate::{
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
         device::{history, numbers},
+        envelope, ties,
     },
     item::{
         Description, ITEMS, ItemRow, bytes, companion, index,
         recording::{self, RECORDINGS},
+        sealed,
     },
     registers::{decision::Decision, equipment::DEVICES},
 };
 
-/// Items of unregistered devices, by the number as it would be registered.
+/// Items of unregistered devices, by the number as it would be registered. From rules version 7 on, also those that are gone.
 const STRAYS: Table<(DeviceId, ItemId), ItemId> = Table::new(198, "items_by_unknown_number");
 /// Registered numbers that have such items, each with the last of them that is done.
 const TO_REFILE: Table<DeviceId, (DeviceId, Option<ItemId>)> = Table::new(199, "numbers_to_refile");
@@ -89,9 +91,12 @@ pub(crate) fn refuse_waiting(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
 }
 
 fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId), items: &[ItemId]) -> Result<(), Stop> {
-    let (rows, mut refiled) = (&mut *decision.rows, Vec::new());
+    let (rows, mut refiled, mut gone) = (&mut *decision.rows, Vec::new(), Vec::new());
     for id in items {
-        let Some(mut item) = ITEMS.read(rows, id)? else { continue };
+        let Some(mut item) = ITEMS.read(rows, id)? else {
+            gone.push(*id);
+            continue;
+        };
         let is_filed = item.description.device == *device || item.filed_before.len() >= FILINGS_MAX;
         if is_filed || meant(rows, sealed_with(&item))? != *device {
             continue;
@@ -114,14 +119,23 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
         let times = activity::times(rows, *id)?.remembering(decision.rules, &item.description);
         let user = history::holder_at(rows, device, times.corrected(item.description.recorded_start))?;
         ITEM_TIMES.write(rows, id, &ItemTimesRow { user: user.filter(|_| !item.description.is_taken_over()), ..times });
-        if decision.rules.protects_recordings() {
-            companion::tie(rows, *id, &Description { device: device.clone(), ..item.as_sealed() }, None)?;
+        if decision.rules.protects_recordings() && !decision.rules.ties_by_every_name() {
+            companion::earlier::tie(rows, *id, &Description { device: device.clone(), ..item.as_sealed() }, None)?;
         }
         refiled.push(*id);
     }
     if !refiled.is_empty() {
         let facts = facts!(Before = number, Device = device);
-        decision.record(Act::ItemRefile, Rule::C1, refiled, facts);
+        decision.record(Act::ItemRefile, Rule::C1, refiled.clone(), facts);
+    }
+    if decision.rules.looks_up_camera_seals() {
+        for id in refiled {
+            let item = sealed(&*decision.rows, id)?;
+            envelope::restrict(decision, (id, &item), device)?;
+        }
+    }
+    if decision.rules.ties_by_every_name() {
+        gone.into_iter().try_for_each(|id| ties::file_gone(decision, id, Some(device)))?;
     }
     Ok(())
 }

@@ -16,13 +16,14 @@ use super::{Changes, Update};
 use crate::{
     archive::copies,
     base::{record::Fact, rules::Rules, step::Stop, subtable::SHARED},
+    field::{activity::ITEM_TIMES, ties},
     holders,
     inspection::draw::{TARGETS, TARGETS_BY_ITEM, row::TargetedInspectionRow},
     item::{
         ITEMS,
         bytes::{BackfillPosition, CAUGHT_UP, FILLED, Filled},
         companion,
-        derived::{COMPANIONS, DERIVED_ITEMS},
+        derived::{COMPANIONS, DERIVED_ITEMS, SIBLINGS},
         recording::Recording,
     },
     keeping::{
@@ -65,12 +66,22 @@ enum Reach {
 struct Touched {
     items: BTreeMap<ItemId, Reach>,
     targets: Vec<TargetedInspectionRow>,
+    /// Stored items that may have got another camera, name or time.
+    changed: BTreeSet<ItemId>,
 }
 
-pub(super) fn follow(_: &dyn Rows, changes: &Changes, _: Rules) -> Result<Update, RowError> {
+pub(super) fn follow(before: &dyn Rows, changes: &Changes, rules: Rules) -> Result<Update, RowError> {
     let mut touched = Touched::default();
     for ((table, key), value) in changes {
         value.iter().try_for_each(|value| touched.note(*table, key, value))?;
+        // A seal has tied its new item already.
+        if rules.ties_by_every_name()
+            && [ITEMS.id, ITEM_TIMES.id].contains(table)
+            && let Some(item) = key.first_chunk()
+            && before.read(ITEMS.id, key)?.is_some()
+        {
+            touched.changed.insert(ItemId::new(*item));
+        }
     }
     Ok(Box::new(|rows, entry| touched.file(rows, (entry.seq, entry.wall))))
 }
@@ -92,7 +103,7 @@ pub(super) fn fill(decision: &mut Decision<'_>) -> Result<(), Stop> {
                 overwritten::restore(decision, ItemId::new(*item))?;
                 if bears_on_reading(&keeping::read(&*decision.rows, ItemId::new(*item))?) {
                     left = left.saturating_sub(ROWS_PER_RESTRICTED);
-                    companion::tie_gone(decision, ItemId::new(*item))?;
+                    companion::earlier::tie_gone(decision, ItemId::new(*item))?;
                 }
             }
             if table == ACTIVITY_KEEPING.id {
@@ -130,7 +141,8 @@ fn trace_triggers(decision: &mut Decision<'_>, triggers: &[TriggerRow]) -> Resul
 
 impl Touched {
     fn note(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), RowError> {
-        let (item, reach) = if [KEEPING.id, COMPANIONS.id, DERIVED_ITEMS.id].contains(&table) {
+        let is_sibling = table == SHARED.id && key.first() == Some(&(SIBLINGS.number as u8));
+        let (item, reach) = if is_sibling || [KEEPING.id, COMPANIONS.id, DERIVED_ITEMS.id].contains(&table) {
             (key.last_chunk(), Reach::Recording)
         } else if table == ITEMS.id {
             (key.first_chunk(), Reach::Itself)
@@ -149,7 +161,14 @@ impl Touched {
         Ok(())
     }
 
-    fn file(self, rows: &mut dyn Rows, now: (RecordSeq, UnixMillis)) -> Result<(), RowError> {
+    fn file(mut self, rows: &mut dyn Rows, now: (RecordSeq, UnixMillis)) -> Result<(), RowError> {
+        for id in &self.changed {
+            if let Some(item) = ITEMS.read(rows, id)?
+                && ties::file(rows, *id, &item)?
+            {
+                self.items.insert(*id, Reach::Recording);
+            }
+        }
         for row in &self.targets {
             row.items.iter().for_each(|item| TARGETS_BY_ITEM.write(rows, (*item, row.seq), &row.seq));
         }
@@ -163,7 +182,7 @@ impl Touched {
                 }
                 while is_decided
                     && reach != Reach::Nobody
-                    && let Some(grown) = companion::tie_ahead(rows, id, &recording)?
+                    && let Some(grown) = ties::grow(rows, id, &recording)?
                 {
                     (recording, reach) = (grown, Reach::Recording);
                 }
@@ -179,7 +198,7 @@ impl Touched {
     }
 }
 
-const fn bears_on_reading(row: &KeepingRow) -> bool {
+pub(super) const fn bears_on_reading(row: &KeepingRow) -> bool {
     row.restrictions.is_some() || row.last_restriction.is_some() || row.class.is_some()
 }
 

@@ -7,7 +7,7 @@ use strongroom_types::{ItemId, PrincipalId, Refusal, UnixMillis};
 
 use crate::{
     base::step::Stop,
-    field::device::{self, row::DeviceLocation},
+    field::envelope,
     holders::report,
     item::{
         Description, ITEMS, ItemRow, ReceivedOriginal, bytes, companion, derived,
@@ -17,7 +17,6 @@ use crate::{
     keeping::{
         restriction,
         standing::{self, ItemStatus},
-        twins,
     },
     registers::decision::Decision,
 };
@@ -36,31 +35,23 @@ pub(super) fn turn_away(
     Ok(Some(was.refusal(item)))
 }
 
-/// Restricts a new item if its bytes are a secret's or wait for the secrecy office, if its camera is sealed, or if it was sent as
-/// the companion of a `film` that is removed.
+/// Restricts a new item if its bytes wait for the secrecy office, if its camera is sealed, or if it was sent as the companion
+/// of a `film` that is removed.
 pub(super) fn restrict_if_suspect(
     decision: &mut Decision<'_>,
     (id, item): (ItemId, &ItemRow),
     film: Option<ItemId>,
 ) -> Result<(), Stop> {
-    if !decision.rules.knows_standings() {
-        return Ok(());
+    if let Some(film) = film
+        && let Some(ItemStatus::Removed(_)) = standing::of(&*decision.rows, film)?
+    {
+        restriction::suspect(decision, id, &format!("= {film}"), &item.sent_by)?;
     }
-    let (rows, camera) = (&*decision.rows, &item.description.device);
-    let is_suspect = match bytes::SUSPECT.read(rows, &item.original.blake3)? {
-        Some(is_suspect) => is_suspect,
-        None => matches!(device::custody(rows, camera)?.place, DeviceLocation::Sealed(..)) && !was_here(decision, id)?,
-    };
-    let reason = match film.map(|film| standing::of(rows, film)).transpose()?.flatten().zip(film) {
-        Some((ItemStatus::Removed(_), film)) => Some(format!("= {film}")),
-        Some((ItemStatus::Disposed(_) | ItemStatus::Stored(_) | ItemStatus::Lost(_), _)) | None => {
-            is_suspect.then(|| format!("= {camera}"))
-        }
-    };
-    if let Some(reason) = reason {
-        restriction::suspect(decision, id, &reason, &item.sent_by)?;
+    let camera = &item.description.device;
+    if bytes::SUSPECT.read(&*decision.rows, &item.original.blake3)? == Some(true) {
+        restriction::suspect(decision, id, &format!("= {camera}"), &item.sent_by)?;
     }
-    twins::share_secret(decision, id, &item.sent_by)
+    envelope::restrict(decision, (id, item), camera)
 }
 
 /// When the retention of these bytes began, if they were disposed of and no first copy of the footage is left. It begins `now`
@@ -120,12 +111,6 @@ pub(super) fn with_film(
         }
     }
     Ok(start)
-}
-
-/// Whether a new item only repeats a stored one. By most roads such bytes make no item, so their camera's seal changes nothing.
-fn was_here(decision: &Decision<'_>, id: ItemId) -> Result<bool, Stop> {
-    let recording = Recording::of(&*decision.rows, id)?;
-    Ok(decision.rules.protects_recordings() && recording.stored().any(|other| other != id && recording.is_of(other)))
 }
 
 fn is_known_by_bytes(decision: &Decision<'_>, about: &Description, original: &ReceivedOriginal) -> bool {

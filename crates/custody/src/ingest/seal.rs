@@ -1,8 +1,10 @@
 //! The seal: an item, its retention and its record in one entry.
 
+mod earlier;
+
 use std::{collections::BTreeMap, sync::Arc};
 
-use strongroom_profile::act::Act;
+use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{
     ItemId, RecordSeq, UnixMillis,
     media_facts::{Finding, MediaFacts, Pause},
@@ -20,7 +22,7 @@ use crate::{
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
         device::units,
-        intake, long_term, mark, naming, owner, strays, undated,
+        intake, long_term, mark, naming, owner, strays, ties, undated,
     },
     ingest::{derivation, returned, takeover, upload::count},
     item::{
@@ -48,6 +50,9 @@ pub(super) fn seal_item(
     original: ReceivedOriginal,
     station: &PrincipalRow,
 ) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
+    if !decision.rules.ties_by_every_name() {
+        return earlier::seal_item(decision, item, description, original, station);
+    }
     let clock = clock::read(decision.rows)?;
     let sealed_at = decision.wall;
     let (version, profile) = profile_of(decision.rows, &description)?;
@@ -75,12 +80,11 @@ pub(super) fn seal_item(
         }
     }
     findings.extend(description.blanks().filter(|(_, found)| !found.is_empty()).map(|(name, _)| name.to_owned()));
-    if decision.rules.files_by_register() {
-        units::remember(decision.rows, &description.device)?;
-        let is_uncertain = owner::is_uncertain(&*decision.rows, &description, &station.id, sealed_at)?;
-        findings.extend(is_uncertain.then(|| owner::UNCERTAIN.to_owned()));
-    }
-    let film = derived::recording_of(&description);
+    units::remember(decision.rows, &description.device)?;
+    let is_uncertain = owner::is_uncertain(&*decision.rows, &description, &station.id, sealed_at)?;
+    findings.extend(is_uncertain.then(|| owner::UNCERTAIN.to_owned()));
+
+    let said = description.clone();
     tie_companion(decision.rows, item, &mut description)?;
     let is_marked = mark::is_on(&description, decision.rules);
     let mut row = ItemRow {
@@ -102,12 +106,6 @@ pub(super) fn seal_item(
     }
     derivation::note_seal(decision.rows, station, item, &row)?;
     ITEMS.write(decision.rows, &item, &row);
-    RECORDINGS.write(decision.rows, &recording(&row.description, &row.original), &item);
-    if let Some(content) = recording::content(&row.description, &row.original).filter(|_| decision.rules.knows_media())
-        && RECORDINGS.read(&*decision.rows, &content)?.is_none()
-    {
-        RECORDINGS.write(decision.rows, &content, &item);
-    }
     intake::note_seal(decision.rows, item, &row, &profile.profile)?;
     if let Some(undated) = undated {
         let times = activity::times(&*decision.rows, item)?;
@@ -117,32 +115,44 @@ pub(super) fn seal_item(
             &ItemTimesRow { user: undated.user, undated_at: Some(sealed_at), ..times },
         );
     }
-    if decision.rules.knows_standings() {
-        bytes::add_sealed(decision.rows, item, &row);
-        strays::note(decision.rows, item, &row)?;
-    }
-    if decision.rules.protects_recordings() {
-        companion::tie(decision.rows, item, &row.description, film)?;
-        let numbers = crate::field::device::numbers::of(&*decision.rows, &row.description.device)?;
-        companion::tie_under(decision.rows, item, &row.description, numbers)?;
-    }
-    naming::number(decision.rows, item, &row, &profile.profile)?;
-    ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);
-    index::add(decision.rows, item, &row);
-    quota::note_sealed(decision.rows, item, &row)?;
-    if let Some(source) = &profile.profile.sm3 {
-        sm3::queue(decision.rows, item, &source.rule);
-    }
-    count(decision.rows, |counters| counters.items += 1)?;
+    file(decision.rows, (item, &row), &said, &profile.profile)?;
+
     let floor = profile.profile.floor.as_ref();
     let rule = floor.map_or_else(|| profile.profile.open_floor_rule(), |floor| (&floor.source).into());
     let facts = seal_facts(decision, &row)?;
     let texts: Vec<_> = row.description.labels.values().map(String::as_str).collect();
     long_term::look_at_item(decision, (item, &row), &texts, &profile.profile)?;
     decision.record(Act::ItemSeal, rule, vec![item], facts);
-    returned::restrict_if_suspect(decision, (item, &row), film)?;
+    returned::restrict_if_suspect(decision, (item, &row), derived::recording_of(&said))?;
     takeover.map_or(Ok(()), |takeover| takeover::note_seal(decision, takeover, (item, &row)))?;
     Ok((item, seq, sealed_at))
+}
+
+/// Enters a new item in the indexes that do not follow by themselves. `said` is its description as it was sent.
+fn file(
+    rows: &mut dyn Rows,
+    (id, item): (ItemId, &ItemRow),
+    said: &Description,
+    profile: &Profile,
+) -> Result<(), Stop> {
+    RECORDINGS.write(rows, &recording(&item.description, &item.original), &id);
+    if let Some(content) = recording::content(&item.description, &item.original)
+        && RECORDINGS.read(rows, &content)?.is_none()
+    {
+        RECORDINGS.write(rows, &content, &id);
+    }
+    bytes::add_sealed(rows, id, item);
+    strays::note(rows, id, item)?;
+    ties::hear(rows, (id, item), said)?;
+    naming::number(rows, id, item, profile)?;
+    ITEMS_BY_UNIT.write(rows, &(item.description.unit.clone(), newest_first(item.seq.0)), &id);
+    index::add(rows, id, item);
+    quota::note_sealed(rows, id, item)?;
+    if let Some(source) = &profile.sm3 {
+        sm3::queue(rows, id, &source.rule);
+    }
+    count(rows, |counters| counters.items += 1)?;
+    Ok(())
 }
 
 fn profile_of(rows: &dyn Rows, description: &Description) -> Result<(u64, Arc<ProfileRow>), Stop> {

@@ -18,7 +18,7 @@ use crate::{
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
         device::units::Camera,
-        mark, naming,
+        mark, naming, ties,
     },
     item::{
         DEVICE_TIME_MIN, Description, EarlierDescription, ITEMS, ItemRow, ReceivedOriginal, bytes, companion, index,
@@ -180,21 +180,22 @@ pub(super) fn note_repeat(
     said: &Description,
     by: &PrincipalId,
 ) -> Result<(), Stop> {
-    if decision.rules.protects_recordings() {
-        companion::tie_repeated(decision.rows, id, said)?;
-    }
     let (is_known, brings_mark) = (is_known(&item, said), mark::is_on(said, decision.rules) && !mark::is_set(&item));
-    if is_known && !brings_mark {
-        return Ok(());
+    if !is_known || brings_mark {
+        let mut facts = facts!(..facts(said), FileName = said.file_name.as_str());
+        if brings_mark {
+            mark::set(decision, (id, &mut item))?;
+            facts.insert(Fact::Finding, mark::FINDING.into());
+        }
+        let seq = decision.record(Act::ItemRepeat, Rule::C1, vec![id], facts);
+        item.statements.extend((!is_known).then(|| statement(said, by, seq)));
+        ITEMS.write(decision.rows, &id, &item);
     }
-    let mut facts = facts!(..facts(said), FileName = said.file_name.as_str());
-    if brings_mark {
-        mark::set(decision, (id, &mut item))?;
-        facts.insert(Fact::Finding, mark::FINDING.into());
+    if decision.rules.ties_by_every_name() {
+        ties::hear(decision.rows, (id, &item), said)?;
+    } else if decision.rules.protects_recordings() {
+        companion::earlier::tie_repeated(decision.rows, id, said)?;
     }
-    let seq = decision.record(Act::ItemRepeat, Rule::C1, vec![id], facts);
-    item.statements.extend((!is_known).then(|| statement(said, by, seq)));
-    ITEMS.write(decision.rows, &id, &item);
     Ok(())
 }
 

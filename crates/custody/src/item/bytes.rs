@@ -12,7 +12,7 @@ use crate::{
         step::Stop,
         subtable::{Number, Subtable},
     },
-    item::derived,
+    item::{derived, index::IndexCoverage},
 };
 
 /// No row is removed. Empty items have none.
@@ -24,6 +24,12 @@ pub const CAUGHT_UP: Table<(), BackfillPosition> = Table::new(196, "caught_up");
 
 /// The same for the index of recordings, of rules version 6.
 pub(crate) const FILLED: Subtable<(), Filled> = Subtable::new(Number::Filled, "recordings_filled");
+
+/// The same for the review of restrictions and classes, of rules version 7.
+pub(crate) const REVIEWED: Subtable<(), IndexCoverage> = Subtable::new(Number::DecisionsReviewed, "decisions_reviewed");
+
+/// The same for the ties of that version, which are filled last.
+pub(crate) const TIES_FILED: Subtable<(), IndexCoverage> = Subtable::new(Number::TiesFiled, "ties_filed");
 
 /// Bytes that a station has withheld as a suspected state secret: true until the secrecy office releases them. They stay
 /// suspect when that copy is erased.
@@ -103,7 +109,13 @@ pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, original: &super::ReceivedO
 pub(crate) fn is_behind(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
     let rules = Rules::read(rows)?;
     Ok((rules.knows_standings() && CAUGHT_UP.read(rows, &())? != Some(BackfillPosition::All))
-        || (rules.protects_recordings() && FILLED.read(rows, ())? != Some(Filled::All)))
+        || (rules.protects_recordings() && FILLED.read(rows, ())? != Some(Filled::All))
+        || lacks_ties(rows)?)
+}
+
+/// Whether items from before rules version 7 may still lack a tie.
+pub(crate) fn lacks_ties(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
+    Ok(Rules::read(rows)?.ties_by_every_name() && TIES_FILED.read(rows, ())? != Some(IndexCoverage::All))
 }
 
 /// Refuses an erasure meanwhile.

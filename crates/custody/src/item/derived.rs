@@ -15,7 +15,10 @@ use crate::{
         scan,
         subtable::{Number, Subtable},
     },
-    item::{Description, trace::ItemForReports},
+    item::{
+        Description, ending,
+        trace::{self, ItemForReports},
+    },
 };
 
 /// The items derived from each original, as long as it is kept.
@@ -26,6 +29,9 @@ pub(crate) const COMPANIONS: Table<(ItemId, ItemId), ItemId> = Table::new(216, "
 
 /// The film or original of a part whose description does not name it: it was tied after its seal, or is gone.
 const WHOLES: Subtable<(ItemId, ItemId), ItemId> = Subtable::new(Number::Wholes, "wholes");
+
+/// Companions of one name that met while one of them had no film. Each is listed under the other.
+pub(crate) const SIBLINGS: Subtable<(ItemId, ItemId), ItemId> = Subtable::new(Number::Siblings, "siblings");
 
 /// Of what an item was made, and how. Method and tool are its maker's word.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -80,10 +86,44 @@ pub(crate) fn wholes(
     counted: &ItemForReports,
 ) -> Result<Vec<ItemId>, RowError> {
     let about = &counted.item.description;
-    // A correction can have made a companion an ordinary item.
-    let may_be_tied = about.is_companion() || counted.gone.is_some() || !counted.item.statements.is_empty();
-    let tied = if may_be_tied { WHOLES.values(rows, &id)? } else { Vec::new() };
+    let tied = if may_be_tied(counted) { WHOLES.values(rows, &id)? } else { Vec::new() };
     Ok(source(rows, about)?.into_iter().chain(tied).collect())
+}
+
+/// Those of a part's [`wholes`] that it most likely belongs to: the one that its sender named, or else the nearest in
+/// time, with all that began then. A doubtful tie protects, and must open nothing.
+pub(crate) fn likely_wholes(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    counted: &ItemForReports,
+) -> Result<Vec<ItemId>, RowError> {
+    let (about, mut starts) = (&counted.item.description, Vec::new());
+    for whole in wholes(rows, id, counted)? {
+        starts.extend(trace::read(rows, whole)?.map(|it| (whole, it.item.description.recorded_start)));
+    }
+    let named = source(rows, about)?;
+    let best =
+        starts.iter().min_by_key(|(whole, start)| (Some(*whole) != named, start.0.abs_diff(about.recorded_start.0)));
+    let best = best.map(|(_, start)| *start);
+    Ok(starts.into_iter().filter(|(_, start)| Some(*start) == best).map(|(whole, _)| whole).collect())
+}
+
+/// The companions that share a name with this one, where there may be no film to join them.
+pub(super) fn siblings(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    counted: &ItemForReports,
+) -> Result<Vec<ItemId>, RowError> {
+    if may_be_tied(counted) { SIBLINGS.values(rows, &id) } else { Ok(Vec::new()) }
+}
+
+/// What is gone has no name to tell by.
+fn may_be_tied(counted: &ItemForReports) -> bool {
+    counted.gone.is_some() || ending::may_be_companion(&counted.item)
+}
+
+pub(crate) fn is_tied(rows: &dyn Rows, whole: ItemId, part: ItemId) -> Result<bool, RowError> {
+    Ok(COMPANIONS.read(rows, &(whole, part))?.is_some())
 }
 
 /// Ties a part to its film or original for good.

@@ -5,6 +5,8 @@
 pub(crate) mod merged;
 pub(crate) mod overwritten;
 
+use std::collections::BTreeSet;
+
 use strongroom_profile::{act::Act, derived::Method};
 use strongroom_types::{
     ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Role, Rule, UnixMillis, msg, rows::Rows,
@@ -18,8 +20,10 @@ use crate::{
         subtable::{Number, Subtable},
     },
     item::{
+        ItemRow, derived, ending,
         recording::{Member, MemberRelation, Recording},
         sealed,
+        trace::ItemForReports,
     },
     keeping::{
         self, KEEPING, RestrictionKind, RestrictionRow, class::Classes, protection, transfer::within_item, twins,
@@ -144,7 +148,7 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
         let what = msg!("to-lift-restriction", kind = Message::term(lifted.kind.name()));
         return Err(access::role_refused(&by, what, lifted.kind.lifted_by(), Rule::B10).into());
     }
-    let is_masked = item.description.derived.is_some_and(|derived| derived.method == Method::Masked);
+    let may_differ = may_differ(decision, (id, item), &recording)?;
     let (on, set) = match recording.member(source).expect("a restriction comes from a member") {
         Member { kin: MemberRelation::Same, is_stored: true, .. } => {
             within_item(&*decision.rows, &by, source, &sealed(&*decision.rows, source)?)?;
@@ -153,7 +157,7 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
             set.restored.retain(|(seq, _)| *seq != lifted.seq);
             (source, set)
         }
-        Member { kin: MemberRelation::Whole(_), is_stored: true, .. } if !is_masked => {
+        Member { kin: MemberRelation::Whole(_), is_stored: true, .. } if !may_differ => {
             let message = msg!("restriction-is-of-original", item = id, original = source);
             refuse!(WrongState, Rule::C1, message, msg!("hint-lift-on-original", original = source));
         }
@@ -167,6 +171,18 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
     };
     let step = (Act::ItemUnrestrict, Some(lifted.kind), set.own.iter().map(|own| own.kind).max());
     save(decision, on, set, step, Said { facts: facts!(Entry = lifted.seq.0), ..said })
+}
+
+/// Whether a part may not show what its film does: it is masked, or the cluster has tied it in doubt.
+fn may_differ(decision: &Decision<'_>, (id, item): (ItemId, ItemRow), recording: &Recording) -> Result<bool, Stop> {
+    if let Some(derived) = &item.description.derived {
+        return Ok(derived.method == Method::Masked);
+    }
+    let is_plain = ending::is_plain_companion(&item);
+    let wholes = derived::wholes(&*decision.rows, id, &ItemForReports { item, gone: None })?;
+    let films: BTreeSet<_> =
+        wholes.into_iter().filter_map(|whole| recording.member(whole)).map(|it| it.copy_of).collect();
+    Ok(decision.rules.ties_by_every_name() && !films.is_empty() && (!is_plain || films.len() > 1))
 }
 
 /// A decision that narrows an item's protection counts for its copies too, so it takes rights over all of them.

@@ -322,8 +322,13 @@ pub fn reaches_item(
 fn handles(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) -> Result<bool, RowError> {
     let t = clock::read(rows)?.t;
     let mut cases = case::ever_of_item(rows, id)?;
-    if let (true, Some(counted)) = (Rules::read(rows)?.protects_recordings(), trace::read(rows, id)?) {
-        for whole in derived::wholes(rows, id, &counted)? {
+    let rules = Rules::read(rows)?;
+    if let (true, Some(counted)) = (rules.protects_recordings(), trace::read(rows, id)?) {
+        let wholes = match rules.ties_by_every_name() {
+            true => derived::likely_wholes(rows, id, &counted)?,
+            false => derived::wholes(rows, id, &counted)?,
+        };
+        for whole in wholes {
             cases.extend(case::ever_of_item(rows, whole)?);
         }
     }

@@ -11,7 +11,7 @@ use crate::{
         step::Stop,
     },
     item::{
-        bytes::{BackfillPosition, CAUGHT_UP, FILLED, Filled},
+        bytes::{BackfillPosition, CAUGHT_UP, FILLED, Filled, REVIEWED, TIES_FILED},
         companion,
         index::{INDEXED, IndexCoverage},
         quota,
@@ -61,6 +61,10 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
         CAUGHT_UP.write(decision.rows, &(), &BackfillPosition::All);
         crate::pending::FILED.write(decision.rows, &(), &crate::pending::BackfillProgress::ALL);
         crate::starts::FILED.write(decision.rows, &(), &IndexCoverage::All);
+    }
+    if decision.rules.ties_by_every_name() {
+        REVIEWED.write(decision.rows, (), &IndexCoverage::All);
+        TIES_FILED.write(decision.rows, (), &IndexCoverage::All);
     }
     if decision.rules.protects_recordings() {
         FILLED.write(decision.rows, (), &Filled::All);

@@ -54,6 +54,9 @@ impl Recording {
             }
             wholes.into_iter().try_for_each(|whole| walk.add(rows, whole, MemberRelation::Whole(steps)))?;
         }
+        std::mem::take(&mut walk.siblings)
+            .into_iter()
+            .try_for_each(|other| walk.add(rows, other, MemberRelation::Part))?;
         while let Some(whole) = walk.unopened.pop() {
             derived::parts(rows, whole)?.into_iter().try_for_each(|part| walk.add(rows, part, MemberRelation::Part))?;
         }
@@ -92,6 +95,8 @@ struct Walk {
     digests: BTreeSet<ItemDigest>,
     /// The next step up.
     wholes: Vec<ItemId>,
+    /// Those of the item itself, if it is a companion.
+    siblings: Vec<ItemId>,
     /// Members whose parts are not found yet.
     unopened: Vec<ItemId>,
 }
@@ -120,6 +125,9 @@ impl Walk {
             }
             self.found.0.insert(id, Member { kin, is_stored: counted.gone.is_none(), copy_of: first });
             self.wholes.extend(wholes);
+            if kin == MemberRelation::Same {
+                self.siblings.extend(derived::siblings(rows, id, &counted)?);
+            }
             self.unopened.push(id);
         }
         Ok(())

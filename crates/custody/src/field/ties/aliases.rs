@@ -1,0 +1,135 @@
+//! Every camera, name and time that an item has had. A tie by any of them counts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    DeviceId, ItemId, UnitId, UnixMillis,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::record::Fact,
+    field::{activity, device::numbers},
+    item::{
+        DEVICE_TIME_MIN, ItemRow,
+        companion::{APART_MS_MAX, Kind, Shelf, stem},
+        derived,
+        ending::Ending,
+        history,
+        index::RecordedItem,
+        trace,
+    },
+    registers::decision::Decision,
+};
+
+pub(super) struct Aliases {
+    pub(super) item: ItemId,
+    /// With the numbers that they have now: what came under a number and went is filed under that alone.
+    pub(super) cameras: BTreeSet<DeviceId>,
+    pub(super) names: BTreeSet<String>,
+    /// Whether a sender has called it a companion.
+    pub(super) is_called_companion: bool,
+    has_named_film: bool,
+    unit: UnitId,
+    /// Each start with its latest end.
+    spans: BTreeMap<UnixMillis, UnixMillis>,
+    arrived_at: UnixMillis,
+}
+
+impl Aliases {
+    pub(super) fn of_stored(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Self, RowError> {
+        let about = &item.description;
+        let mut aliases = Self {
+            item: id,
+            cameras: BTreeSet::new(),
+            names: item.statements.iter().map(|it| it.file_name.clone()).chain([about.file_name.clone()]).collect(),
+            is_called_companion: about.is_companion(),
+            has_named_film: derived::recording_of(about).is_some(),
+            unit: about.unit.clone(),
+            spans: BTreeMap::new(),
+            arrived_at: item.sealed_at,
+        };
+        for camera in item.filed_before.iter().chain([&about.device]) {
+            aliases.add_camera(rows, camera)?;
+        }
+        let times = activity::times(rows, id)?;
+        let stated = item.statements.iter().map(|statement| [statement.start, statement.end]);
+        for span in stated.chain([[about.recorded_start, about.recorded_end]]) {
+            aliases.add_span(span);
+            aliases.add_span(span.map(|at| times.corrected(at)));
+        }
+        times.earlier.iter().for_each(|(_, span)| aliases.add_span(*span));
+        Ok(aliases)
+    }
+
+    /// Only its records still have the names of an item that is gone. None for a derived item, and for a stored one.
+    pub(super) fn of_gone(decision: &Decision<'_>, id: ItemId) -> Result<Option<Self>, RowError> {
+        let rows = &*decision.rows;
+        let Some(gone) = trace::read(rows, id)?.filter(|it| it.gone.is_some()) else { return Ok(None) };
+        let mut aliases = Self::of_stored(rows, id, &gone.item)?;
+        aliases.names.clear();
+        for (_, record) in history::of(decision, id, &[Act::ItemSeal, Act::ItemRepeat, Act::ItemCorrect])? {
+            if record.facts.contains_key(&Fact::DerivedFrom) {
+                return Ok(None);
+            }
+            aliases.names.extend(record.text(Fact::FileName).map(str::to_owned));
+            if let Some(camera) = record.text(Fact::Device).and_then(|camera| camera.parse().ok()) {
+                aliases.add_camera(rows, &camera)?;
+            }
+            if let Some((start, end)) = record.time(Fact::RecordedStart).zip(record.time(Fact::RecordedEnd)) {
+                aliases.add_span([start, end]);
+            }
+        }
+        Ok(Some(aliases))
+    }
+
+    pub(super) fn add_camera(&mut self, rows: &dyn Rows, camera: &DeviceId) -> Result<(), RowError> {
+        self.cameras.insert(camera.clone());
+        self.cameras.extend(numbers::of(rows, camera)?);
+        Ok(())
+    }
+
+    /// Whether the item may be of this kind under one of its names. In doubt it is both.
+    pub(super) fn may_be(&self, kind: Kind, name: &str) -> bool {
+        // People name their files freely, so at a desk an unknown ending says nothing.
+        let is_of_camera = !self.cameras.iter().any(DeviceId::is_desk);
+        match (kind, Ending::of(name)) {
+            (Kind::Film, Ending::Footage) | (Kind::Companion, Ending::Companion) => true,
+            (Kind::Film, Ending::Companion) => false,
+            (Kind::Film, Ending::Other) => !self.is_called_companion,
+            (Kind::Companion, Ending::Footage) => self.is_called_companion,
+            (Kind::Companion, Ending::Other) => self.is_called_companion || is_of_camera,
+        }
+    }
+
+    /// Where the namesakes of this kind lie. Every unit has a desk of its own.
+    pub(super) fn shelves(&self, name: &str, kind: Kind) -> Vec<Shelf> {
+        let place = |camera: &DeviceId| match camera.is_desk() {
+            true => format!("{camera} {}", self.unit),
+            false => camera.to_string(),
+        };
+        self.cameras.iter().map(|camera| Shelf::of(&place(camera), &stem(name), kind)).collect()
+    }
+
+    /// A companion often has only the time at which it was copied or sent, so a film is known by its arrival too. A
+    /// companion is if its own time cannot be true.
+    pub(super) fn times(&self, kind: Kind) -> Vec<RecordedItem> {
+        let mut spans = self.spans.clone();
+        let is_plausible =
+            |start: &UnixMillis| (DEVICE_TIME_MIN..=self.arrived_at.plus_ms(APART_MS_MAX)).contains(start);
+        if kind == Kind::Film || !spans.keys().all(is_plausible) {
+            spans.entry(self.arrived_at).or_insert(self.arrived_at);
+        }
+        // A clock that was never set shows the same day for years, and would join all that the camera has ever named so.
+        if kind == Kind::Companion && self.has_named_film {
+            spans.retain(|start, _| *start >= DEVICE_TIME_MIN);
+        }
+        spans.into_iter().map(|(start, end)| RecordedItem { item: self.item, start, end }).collect()
+    }
+
+    fn add_span(&mut self, [start, end]: [UnixMillis; 2]) {
+        let latest = self.spans.entry(start).or_insert(end);
+        *latest = end.max(*latest);
+    }
+}

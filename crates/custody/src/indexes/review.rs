@@ -1,0 +1,82 @@
+//! The upgrade to rules version 7 goes through what earlier rules decided, and only adds protection.
+//!
+//! First come the few items with a restriction or a class, and then the ties of the whole catalogue. Nothing is disposed
+//! of until the end, because any film may have a held companion that nobody has tied to it.
+
+use strongroom_types::{
+    ItemId,
+    rows::{RowError, Rows},
+};
+
+use super::recordings::bears_on_reading;
+use crate::{
+    base::step::Stop,
+    disposal::erasure::last_item,
+    field::{envelope, ties},
+    item::{
+        bytes::{FILLED, Filled, REVIEWED, TIES_FILED},
+        index::{self, IndexCoverage},
+    },
+    keeping::{KEEPING, class, restriction},
+    registers::decision::Decision,
+};
+
+const ROWS_PER_TICK: usize = 500;
+
+/// Each of these takes all its records, and the whole list of its camera.
+const RESTRICTED_PER_TICK: usize = 20;
+
+/// Restores what was overwritten on the next page of items, and ties their recordings.
+pub(super) fn decisions(decision: &mut Decision<'_>) -> Result<(), Stop> {
+    let after = match REVIEWED.read(&*decision.rows, ())? {
+        Some(IndexCoverage::All) => return Ok(()),
+        Some(IndexCoverage::Through(key)) => Some(Vec::from(key)),
+        None => None,
+    };
+    // The upgrade to version 6 restores restrictions too, and must not find them restored.
+    if FILLED.read(&*decision.rows, ())? != Some(Filled::All) {
+        return Ok(());
+    }
+    let page = KEEPING.scan(&*decision.rows, &(), after.as_deref(), ROWS_PER_TICK)?;
+    let mut last = page.get(ROWS_PER_TICK - 1).map(|(key, _)| key);
+    let restricted = page.iter().filter(|(_, row)| bears_on_reading(row));
+    for ((key, _), count) in restricted.zip(1..) {
+        review(decision, last_item(KEEPING.name, key)?)?;
+        if count == RESTRICTED_PER_TICK {
+            last = Some(key);
+            break;
+        }
+    }
+    REVIEWED.write(
+        decision.rows,
+        (),
+        &last.map_or(IndexCoverage::All, |key| IndexCoverage::Through(key.clone().into())),
+    );
+    Ok(())
+}
+
+/// Ties the next page of the catalogue.
+pub(super) fn ties(decision: &mut Decision<'_>) -> Result<(), Stop> {
+    if !is_reviewed(&*decision.rows)? {
+        return Ok(());
+    }
+    for (id, item) in index::next_page(decision.rows, &TIES_FILED.table, &(TIES_FILED.number, ()))? {
+        ties::file(decision.rows, id, &item)?;
+        // Earlier rules asked only about the camera that an item came under.
+        for camera in item.filed_before.iter().chain([&item.description.device]).skip(1) {
+            envelope::restrict(decision, (id, &item), camera)?;
+        }
+    }
+    Ok(())
+}
+
+fn review(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Stop> {
+    restriction::merged::restore(decision, id)?;
+    class::overwritten::restore(decision, id)?;
+    ties::file_gone(decision, id, None)?;
+    Ok(ties::complete(decision, &[id])?)
+}
+
+fn is_reviewed(rows: &dyn Rows) -> Result<bool, RowError> {
+    Ok(REVIEWED.read(rows, ())? == Some(IndexCoverage::All))
+}

@@ -1,0 +1,37 @@
+//! The quarantine of a part under rules versions 1 to 6. Frozen: the replayed logs depend on it.
+
+use strongroom_types::{
+    ItemId, Refusal,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::rules::Rules,
+    item::{
+        ITEMS, derived, quarantine_refusal,
+        recording::{MemberRelation, Recording},
+        trace,
+    },
+};
+
+pub(super) fn quarantine_beside(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Refusal>, RowError> {
+    if !Rules::read(rows)?.protects_recordings() {
+        return Ok(None);
+    }
+    let own = trace::read(rows, id)?.map(|own| derived::wholes(rows, id, &own)).transpose()?.unwrap_or_default();
+    let (mut shut, mut is_admitted) = (None, false);
+    for (other, _) in
+        Recording::of(rows, id)?.iter().filter(|(other, it)| *other != id && it.kin != MemberRelation::Part)
+    {
+        let Some(row) = ITEMS.read(rows, &other)? else { continue };
+        if row.was_erased() {
+            return Ok(Some(quarantine_refusal(other, &row)));
+        }
+        match (own.contains(&other), row.quarantined) {
+            (true, true) => shut = Some(quarantine_refusal(other, &row)),
+            (true, false) => is_admitted = true,
+            (false, _) => {}
+        }
+    }
+    Ok(shut.filter(|_| !is_admitted))
+}
