@@ -29,7 +29,12 @@ use crate::{
         step::Stop,
     },
     item::{index::IndexCoverage, loss},
-    registers::{access, decision::Decision, freeze},
+    registers::{
+        access,
+        decision::Decision,
+        freeze,
+        validity::{self, Stage, Step},
+    },
 };
 
 /// One row, because every seal reads it.
@@ -387,7 +392,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
     let mut register = ArchiveRegister::read(&*decision.rows)?;
     let Proposal { seq, by: proposer, said } = register.take_proposal(command.proposal)?;
     access::different_person(&by.id, &proposer, msg!("archive-approve-same-person"))?;
-    crate::registers::two_person::refuse_revoked(&*decision.rows, [&proposer])?;
+    validity::refuse_ended(&*decision.rows, Stage::Incomplete, [Step { by: &proposer, seq }])?;
     register.check(&said)?;
     refuse_needed(decision, &register, &said)?;
     let next = said.settings.as_ref().map(|settings| &settings.place);

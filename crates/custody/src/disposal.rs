@@ -51,11 +51,13 @@ use crate::{
         tombstone::{self, Tombstone},
         trace,
     },
+    keeping::{self, Given},
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         backups,
         decision::Decision,
-        freeze, two_person,
+        freeze,
+        validity::{self, Stage},
     },
     retention::ReasonsToKeep,
 };
@@ -220,7 +222,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
         return Err(role_refused(&approver, what.clone(), &[role], Rule::C4).into());
     }
     check_person(&approver, &row)?;
-    two_person::refuse_revoked(&*decision.rows, row.approvals.iter().map(|step| &step.by))?;
+    validity::refuse_ended(&*decision.rows, Stage::Incomplete, &row.approvals)?;
     freeze::refuse_frozen(&*decision.rows)?;
     let now = now(&*decision.rows)?;
     if now < row.not_before {
@@ -283,13 +285,13 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
         return Err(wrong_state(&row, msg!("hint-batch-must-be-approved")).into());
     }
     check_person(&executor, &row)?;
-    two_person::refuse_revoked_approvers(&*decision.rows, &row.approvals)?;
+    validity::refuse_ended(&*decision.rows, Stage::Complete, &row.approvals)?;
     check_supervisors(decision, (&row.units, &row.proposer), &executor, &command.supervisors)?;
     let now = now(&*decision.rows)?;
     if row.list.is_some() {
         series::order(decision, &mut row, executor.id, &command.supervisors);
     } else {
-        let judged = judge(decision, row.id, now)?;
+        let judged = judge(decision, &row, now)?;
         execute_now(decision, (&mut row, None), judged, executor.id, command)?;
     }
     Ok(row)
@@ -538,11 +540,14 @@ struct Judged {
     dropped: Vec<(ItemId, BatchItemRow, Refusal)>,
 }
 
-fn judge(decision: &Decision<'_>, batch: BatchId, now: UnixMillis) -> Result<Judged, Stop> {
+fn judge(decision: &Decision<'_>, batch: &BatchRow, now: UnixMillis) -> Result<Judged, Stop> {
     let mut judged = Judged { going: Vec::new(), dropped: Vec::new() };
     let keepers = ReasonsToKeep::load(&*decision.rows)?;
-    for (id, listed) in items(&*decision.rows, batch)? {
-        let checked = sealed(&*decision.rows, id).and_then(|item| keepers.refuse(id, &item, now).map(|()| item));
+    for (id, listed) in items(&*decision.rows, batch.id)? {
+        let checked = sealed(&*decision.rows, id).and_then(|item| {
+            keepers.refuse(id, &item, now)?;
+            refuse_restricted_since(decision, batch, id).map(|()| item)
+        });
         match checked {
             Ok(item) => judged.going.push((id, item, listed)),
             Err(Stop::Refused(refusal)) => judged.dropped.push((id, listed, refusal)),
@@ -550,6 +555,20 @@ fn judge(decision: &Decision<'_>, batch: BatchId, now: UnixMillis) -> Result<Jud
         }
     }
     Ok(judged)
+}
+
+/// The approvers of a disposal see each item's restrictions, so theirs does not count for one that came afterwards.
+fn refuse_restricted_since(decision: &Decision<'_>, batch: &BatchRow, id: ItemId) -> Result<(), Stop> {
+    let Some(first) = batch.approvals.first().filter(|_| decision.rules.ends_decisions_alike()) else { return Ok(()) };
+    let Some(record) = keeping::in_effect(&*decision.rows, id)?.unknown_to(id, Given::In(first.seq)) else {
+        return Ok(());
+    };
+    refuse!(
+        Restricted,
+        Rule::C4,
+        msg!("item-restricted-after-approval", item = id, record),
+        msg!("hint-propose-item-again")
+    )
 }
 
 /// Takes an item out of the catalogue, with its key. Its manifest is swept later: it can have thousands of rows.

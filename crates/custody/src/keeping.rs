@@ -42,7 +42,7 @@ use crate::{
 };
 
 pub use class::ClassifyItem;
-pub use protection::{RestrictionsAndClass, in_effect};
+pub use protection::{Given, RestrictionsAndClass, in_effect};
 pub use restriction::{LiftRestriction, RestrictItem};
 
 /// The keeping of each item.
@@ -230,7 +230,7 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
         false => BTreeSet::new(),
     };
     if activities.is_empty() {
-        if !command.whole_activity && decision.rules.protects_recordings() {
+        if !command.whole_activity && decision.rules.reaches_later_activities() {
             shared::ONLY_THIS.write(decision.rows, (command.item, trigger.seq), &());
         }
         shared::add_trigger(&mut row.triggers, trigger, msg!("the-item", item = command.item))?;
@@ -238,7 +238,7 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
     } else {
         let set = shared::set_triggers(decision.rows, activities, &trigger)?;
         facts.insert(Fact::Activity, shared::lines(&set).into());
-        if let Some(activity) = set.first().filter(|_| decision.rules.protects_recordings()) {
+        if let Some(activity) = set.first().filter(|_| decision.rules.reaches_later_activities()) {
             shared::TRIGGERED_THROUGH.write(
                 decision.rows,
                 (command.item, trigger.seq),

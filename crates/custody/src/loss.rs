@@ -186,7 +186,7 @@ pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Resu
             let message = msg!("write-off-beside-other-history", item = id, archive);
             refuse!(WrongState, Rule::G1, message, msg!("hint-write-off-other-history"));
         }
-        two_person::drop_revoked(&*decision.rows, &mut row.signatures)?;
+        two_person::drop_ended(&*decision.rows, &mut row.signatures)?;
         if row.signatures.is_empty() {
             row.reason.clone_from(&command.reason);
         }

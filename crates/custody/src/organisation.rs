@@ -25,4 +25,5 @@ pub mod rotation;
 pub mod scrub;
 pub mod sign_on;
 pub mod unit_change;
+pub(crate) mod voiding;
 pub mod voters;

@@ -132,7 +132,7 @@ impl OpenTaskKey {
 /// Whether every open row of a table is listed. If not, readers go through the table itself.
 pub(crate) fn is_whole(rows: &dyn Rows, table: TableId) -> Result<bool, RowError> {
     let done = FILED.read(rows, &())?.unwrap_or_default().tables;
-    Ok(TABLES.iter().take(done.into()).any(|done| *done == table) && Rules::read(rows)?.knows_standings())
+    Ok(TABLES.iter().take(done.into()).any(|done| *done == table) && Rules::read(rows)?.indexes_tasks())
 }
 
 /// The requests that may be a task. None until all are listed, or if they are too many to be read at once.

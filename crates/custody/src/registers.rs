@@ -15,4 +15,5 @@ pub(crate) mod sponsor;
 pub mod time_stamps;
 pub mod two_person;
 pub mod unit;
+pub mod validity;
 pub mod witnesses;

@@ -51,11 +51,11 @@ use crate::{
         step::Stop,
     },
     item::{sealed, unit_of},
-    keeping::{confidentiality, transfer::reaches_item},
+    keeping::{confidentiality, protection, transfer::reaches_item},
     registers::{
         access::{self, PrincipalRow, role_refused},
         decision::Decision,
-        two_person,
+        validity::{self, Stage},
     },
     request::{
         approval::ApprovalRow,
@@ -112,6 +112,7 @@ pub(crate) fn submit(decision: &mut Decision<'_>, command: &SubmitRequest) -> Re
         uses: 0,
         steps: Vec::new(),
         paper: None,
+        known: protection::known_now(&*decision.rows, &command.items)?,
     };
     register::refuse_outsider(&*decision.rows, &row, &rule, &row.fields)?;
     register::refuse_known(&*decision.rows, &row, &row.fields)?;
@@ -159,6 +160,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveRequest) -> 
         mandate: office.mandate,
         paper: None,
         oral: None,
+        known: protection::known_now(&*decision.rows, &row.items)?,
     };
     grant(decision, &mut row, &rule, Act::RequestApprove, approval)?;
     Ok(row)
@@ -172,7 +174,11 @@ pub(crate) fn grant(
     act: Act,
     approval: ApprovalRow,
 ) -> Result<RecordSeq, Stop> {
-    refuse_revoked(&*decision.rows, row)?;
+    refuse_ended(&*decision.rows, row)?;
+    if decision.rules.ends_decisions_alike() {
+        // One more approval would succeed and give nothing.
+        reading::ended(&*decision.rows, row)?.map_or(Ok(()), Err)?;
+    }
     let mut facts = facts(row);
     approval.tell(act, &mut facts);
     let items = row.items.iter().copied().chain(approval.paper.as_ref().map(|paper| paper.form)).collect();
@@ -184,8 +190,13 @@ pub(crate) fn grant(
     Ok(decision.record(act, &rule.source.rule, items, facts))
 }
 
-fn refuse_revoked(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<(), Stop> {
-    two_person::refuse_revoked(rows, row.approvals.iter().flat_map(ApprovalRow::vouchers))
+/// Refuses a pending request with an approval that no longer counts.
+fn refuse_ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<(), Stop> {
+    if row.approvals.is_empty() {
+        return Ok(());
+    }
+    validity::refuse_ended(rows, Stage::Incomplete, row.approvals.iter().flat_map(ApprovalRow::steps))?;
+    validity::refuse_ended(rows, Stage::Complete, &mandate::beneath(rows, row)?)
 }
 
 fn grant_if_complete(decision: &mut Decision<'_>, row: &mut RequestRow, rule: &ActRule, facts: &mut Facts) {

@@ -102,7 +102,7 @@ impl QueryMatcher {
         activities: &BTreeSet<ActivityId>,
     ) -> Result<Vec<usize>, RowError> {
         let mut found = Vec::new();
-        if self.queries.is_empty() || !self.rules.protects_recordings() {
+        if self.queries.is_empty() || !self.rules.holds_all_that_was_shown() {
             for (index, one) in self.queries.iter().enumerate() {
                 found.extend(one.query.covers_within(rows, item, activities)?.then_some(index));
             }

@@ -74,6 +74,9 @@
 //! - A restriction is known by its record alone, and classes add up. What earlier rules overwrote is restored.
 //! - The cluster ties a companion to every film that fits any camera, name and time that either has had, whatever its sender said.
 //! - A camera's seal restricts what is filed under it later, and outlasts a report of its loss.
+//! - One test ends every decision: a revoked signer or key, a disowned signature, a restore, or a later restriction. A view ends with its right.
+//! - Binding an item again withdraws the correction that waits. An extension is compared with the terms that will stay.
+//! - A unit goes on reaching the evidence of its own case after a refiling.
 //! - The holds and terms of a removed item go on keeping the rest of its recording.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
@@ -309,6 +312,102 @@ impl Rules {
     #[must_use]
     pub const fn looks_up_camera_seals(self) -> bool {
         self.0 >= 7
+    }
+
+    /// Whether [`crate::registers::validity`] ends every kind of decision, and every read asks for its right again.
+    #[must_use]
+    pub const fn ends_decisions_alike(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a binding or an extension is not defeated by a correction that waits.
+    #[must_use]
+    pub const fn yields_to_later_acts(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a unit reaches the evidence of its own case that was refiled to another.
+    #[must_use]
+    pub const fn reaches_refiled_evidence(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a proposed profile is read in the form that has duty views, and by its checks.
+    #[must_use]
+    pub const fn parses_profiles_of_version_4(self) -> bool {
+        self.0 >= 4
+    }
+
+    /// Whether a correction that is only proposed leaves the view of an own case open.
+    #[must_use]
+    pub const fn keeps_views_until_corrected(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether more than 200 holds by query can stand.
+    #[must_use]
+    pub const fn allows_more_query_holds(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether a hold that a rule places is entered in the register of names.
+    #[must_use]
+    pub const fn files_names_of_rule_holds(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether a hold or a trigger on an item reaches an activity that is named later.
+    #[must_use]
+    pub const fn reaches_later_activities(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether a hold matches all that the catalogue has shown, by the search's words.
+    #[must_use]
+    pub const fn holds_all_that_was_shown(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether no camera can be registered under another's number.
+    #[must_use]
+    pub const fn keeps_numbers_from_names(self) -> bool {
+        self.0 >= 6
+    }
+
+    /// Whether footage follows its camera's number.
+    #[must_use]
+    pub const fn follows_camera_numbers(self) -> bool {
+        self.0 >= 5
+    }
+
+    /// Whether the cluster reads an important mark from a file's name.
+    #[must_use]
+    pub const fn marks_by_name(self) -> bool {
+        self.0 >= 5
+    }
+
+    /// Whether the cluster finds the recordings whose time cannot be true.
+    #[must_use]
+    pub const fn finds_undated(self) -> bool {
+        self.0 >= 5
+    }
+
+    /// Whether a derived item, or a paper about other footage, cannot pass for a signed form.
+    #[must_use]
+    pub const fn checks_signed_forms(self) -> bool {
+        self.0 >= 5
+    }
+
+    /// Whether a package loses its plan with its first item.
+    #[must_use]
+    pub const fn erases_package_plans(self) -> bool {
+        self.0 >= 5
+    }
+
+    /// Whether open tasks have an index.
+    #[must_use]
+    pub const fn indexes_tasks(self) -> bool {
+        self.0 >= 5
     }
 
     /// Whether a hold beyond the limit leaves a refusal's record, and a small upload that only lacks its shards leaves none.

@@ -42,7 +42,11 @@ use crate::{
         removal::{self, REMOVALS},
     },
     item::{manifest, tombstone::UNSWEPT},
-    registers::{access::different_person, decision::Decision},
+    registers::{
+        access::different_person,
+        decision::Decision,
+        validity::{self, Stage},
+    },
 };
 
 use attestation::{Attestation, AwaitedSites, SiteCounts};
@@ -398,7 +402,7 @@ pub(crate) fn close_lost(decision: &mut Decision<'_>, command: &CloseLost) -> Re
     }
     let row = match LOST.read(&*decision.rows, &keeper)? {
         Some(row) if row.second.is_some() => row,
-        Some(row) if crate::registers::two_person::signer_counts(&*decision.rows, &row.first.by)? => {
+        Some(row) if validity::counts(&*decision.rows, Stage::Incomplete, &row.first)? => {
             different_person(&step.by, &row.first.by, msg!("lost-closure-same-person"))?;
             LostSiteRow { second: Some(step), ..row }
         }

@@ -61,7 +61,8 @@ use crate::{
     registers::{
         access::{PrincipalRow, different_person, role_refused, within_unit},
         decision::Decision,
-        freeze, two_person,
+        freeze,
+        validity::{self, Stage},
     },
 };
 
@@ -230,7 +231,7 @@ fn approve(
         return Err(role_refused(by, what.clone(), &[role], Rule::B10).into());
     }
     check_person(&by.id, row)?;
-    two_person::refuse_revoked(&*decision.rows, row.approvals.iter().map(|step| &step.by))?;
+    validity::refuse_ended(&*decision.rows, Stage::Incomplete, &row.approvals)?;
     different_person(&by.id, &row.executor, msg!("removal-executor-is-approver"))?;
     items.iter().try_for_each(|item| refuse_not_secret(&*decision.rows, *item))?;
     row.approvals.push(decision.disposal_step(&by.id));
@@ -317,7 +318,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
         return Err(too_early(&row, msg!("hint-removal-must-be-signed")).into());
     };
     only_executor(&row, &executor, msg!("to-execute-removal"))?;
-    two_person::refuse_revoked_approvers(&*decision.rows, &row.approvals)?;
+    validity::refuse_ended(&*decision.rows, Stage::HandedOver, &row.approvals)?;
     let among = (&row.units[..], &row.proposer);
     disposal::check_supervisors(decision, among, &executor, &command.supervisors)?;
     let mut listed = items(&*decision.rows, row.id)?;
@@ -457,7 +458,7 @@ pub(crate) fn handing_over(
     if row.state != RemovalState::Approved {
         return Err(too_early(&row, msg!("hint-removal-handover-window")).into());
     }
-    two_person::refuse_revoked_approvers(rows, &row.approvals)?;
+    validity::refuse_ended(rows, Stage::Complete, &row.approvals)?;
     let items: Vec<_> = items(rows, id)?.into_iter().map(|(item, _)| item).collect();
     items.iter().try_for_each(|item| refuse_not_secret(rows, *item))?;
     Ok((row, items))
@@ -482,7 +483,7 @@ pub(crate) fn refuse_ended(rows: &(impl Rows + ?Sized), id: RemovalId, reader: &
         refuse!(GrantEnded, Rule::B10, message, Message::none());
     }
     if matches!(row.state, RemovalState::Approved | RemovalState::Signed) {
-        return two_person::refuse_revoked_approvers(rows, &row.approvals);
+        return validity::refuse_ended(rows, Stage::Complete, &row.approvals);
     }
     let message = msg!("removal-handover-not-allowed", removal = id, state = Message::term(row.state.name()));
     refuse!(GrantEnded, Rule::B10, message, msg!("hint-propose-another-removal"))

@@ -17,7 +17,11 @@ use crate::{
         step::Stop,
     },
     disposal::{self, BatchRow, BatchState, DiskOfNode, ExecuteDisposal, ExecutionRow, ProposeDisposal},
-    registers::{decision::Decision, freeze},
+    registers::{
+        decision::Decision,
+        freeze,
+        validity::{self, Stage},
+    },
 };
 
 /// Series with batches that the cluster has yet to execute or withdraw.
@@ -156,16 +160,12 @@ fn execute(
         batch.spared = Some(reason);
         disposal::withdraw_now(decision, batch, executor.clone(), reason.name())
     };
-    // A restore takes approvals back, and a revoked approver's key may have been stolen.
-    let mut is_approved = batch.state == BatchState::Approved;
-    for approval in &batch.approvals {
-        is_approved &= crate::registers::two_person::approver_counts(&*decision.rows, &approval.by)?;
-    }
-    if !is_approved {
+    let has_ended = validity::ending(&*decision.rows, Stage::Complete, &batch.approvals)?.is_some();
+    if has_ended || batch.state != BatchState::Approved {
         return spare(decision, batch, Reason::ApprovalMissing);
     }
     freeze::refuse_frozen(&*decision.rows)?;
-    let judged = disposal::judge(decision, batch.id, disposal::now(&*decision.rows)?)?;
+    let judged = disposal::judge(decision, batch, disposal::now(&*decision.rows)?)?;
     if let ([], [(.., refusal), ..]) = (&judged.going[..], &judged.dropped[..]) {
         return spare(decision, batch, refusal.reason);
     }

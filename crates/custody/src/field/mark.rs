@@ -24,7 +24,7 @@ pub const FINDING: &str = Finding::Marked.name();
 pub(crate) fn is_on(said: &Description, rules: Rules) -> bool {
     let stem = said.file_name.rsplit_once('.').map_or(said.file_name.as_str(), |(stem, _)| stem);
     let is_named_so = stem.to_ascii_uppercase().ends_with("_IMP") && !said.is_companion() && !said.device.is_desk();
-    said.findings().any(|finding| finding == Finding::Marked) || (is_named_so && rules.knows_standings())
+    said.findings().any(|finding| finding == Finding::Marked) || (is_named_so && rules.marks_by_name())
 }
 
 /// Whether a sender has brought a mark for this item before.

@@ -59,7 +59,7 @@ pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<
 
 /// Files what has come under these numbers so far.
 pub(crate) fn registered(decision: &mut Decision<'_>, numbers: &[DeviceId]) -> Result<(), Stop> {
-    if decision.rules.knows_standings() {
+    if decision.rules.follows_camera_numbers() {
         numbers.iter().for_each(|number| TO_REFILE.write(decision.rows, number, &(number.clone(), None)));
     }
     refile_page(decision)
@@ -146,7 +146,7 @@ fn sealed_with(item: &ItemRow) -> &DeviceId {
 
 /// None for a registered device and for a desk. A station puts `usb-` before a serial number.
 fn number(rows: &dyn Rows, said: &DeviceId) -> Result<Option<DeviceId>, RowError> {
-    if said.is_desk() || !Rules::read(rows)?.knows_standings() || DEVICES.read(rows, said)?.is_some() {
+    if said.is_desk() || !Rules::read(rows)?.follows_camera_numbers() || DEVICES.read(rows, said)?.is_some() {
         return Ok(None);
     }
     Ok(said.as_str().strip_prefix("usb-").unwrap_or(said.as_str()).to_ascii_uppercase().parse().ok())

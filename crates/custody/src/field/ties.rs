@@ -48,6 +48,7 @@ pub(crate) fn hear(rows: &mut dyn Rows, (id, item): (ItemId, &ItemRow), said: &D
     aliases.is_called_companion |= said.is_companion() && may_be_companion;
     if let Some(film) = derived::recording_of(said).filter(|film| *film != id && may_be_companion)
         && let Some(named) = trace::read(rows, film)?.map(|it| it.item)
+        && !named.description.is_companion()
         && is_within_reach(&aliases, said, &named)
         // A camera can write the same short log beside every film.
         && wholes(rows, id)?.len() < SAME_PARTS_MAX
@@ -173,8 +174,9 @@ fn join_siblings(rows: &mut dyn Rows, one: ItemId, other: ItemId) -> Result<bool
     Ok(is_new)
 }
 
-fn wholes(rows: &dyn Rows, id: ItemId) -> Result<Vec<ItemId>, RowError> {
-    trace::read(rows, id)?.map_or(Ok(Vec::new()), |counted| derived::wholes(rows, id, &counted))
+fn wholes(rows: &dyn Rows, id: ItemId) -> Result<BTreeSet<ItemId>, RowError> {
+    let Some(counted) = trace::read(rows, id)? else { return Ok(BTreeSet::new()) };
+    Ok(derived::wholes(rows, id, &counted)?.into_iter().collect())
 }
 
 /// A restriction on a companion closes its film, so no sender may name a film of another camera and unit.

@@ -41,7 +41,7 @@ pub(crate) fn of(
 ) -> Result<Option<Undated>, RowError> {
     let is_from_elsewhere =
         about.findings().any(|found| [Finding::ViaFolder, Finding::FoundDeleted, Finding::TakenOver].contains(&found));
-    if !Rules::read(rows)?.knows_standings() || about.is_companion() || about.is_paper() || is_from_elsewhere {
+    if !Rules::read(rows)?.finds_undated() || about.is_companion() || about.is_paper() || is_from_elsewhere {
         return Ok(None);
     }
     let camera = device::custody(rows, &about.device)?;

@@ -24,6 +24,7 @@ use crate::{
         access::{self, PrincipalRow},
         decision::Decision,
         freeze, two_person, unit,
+        validity::{self, Stage},
     },
 };
 
@@ -138,7 +139,7 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
         refuse!(WrongState, Rule::C4, message, msg!("hint-no-action-needed"));
     }
     if let [first] = &row.closed_by[..]
-        && !two_person::signer_counts(&*decision.rows, &first.by)?
+        && !validity::counts(&*decision.rows, Stage::Incomplete, first)?
     {
         row.closed_by.clear();
     }

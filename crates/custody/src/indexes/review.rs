@@ -1,7 +1,7 @@
 //! The upgrade to rules version 7 goes through what earlier rules decided, and only adds protection.
 //!
-//! First come the few items with a restriction or a class, and then the ties of the whole catalogue. Nothing is disposed
-//! of until the end, because any film may have a held companion that nobody has tied to it.
+//! It withdraws what no longer counts. Then come the few items with a restriction or a class, and last the ties of the whole
+//! catalogue. Nothing is disposed of until the end, because any film may have a held companion that nobody has tied to it.
 
 use strongroom_types::{
     ItemId,
@@ -18,6 +18,7 @@ use crate::{
         index::{self, IndexCoverage},
     },
     keeping::{KEEPING, class, restriction},
+    organisation::voiding,
     registers::decision::Decision,
 };
 
@@ -36,6 +37,9 @@ pub(super) fn decisions(decision: &mut Decision<'_>) -> Result<(), Stop> {
     // The upgrade to version 6 restores restrictions too, and must not find them restored.
     if FILLED.read(&*decision.rows, ())? != Some(Filled::All) {
         return Ok(());
+    }
+    if after.is_none() {
+        voiding::sweep(decision)?;
     }
     let page = KEEPING.scan(&*decision.rows, &(), after.as_deref(), ROWS_PER_TICK)?;
     let mut last = page.get(ROWS_PER_TICK - 1).map(|(key, _)| key);

@@ -12,7 +12,12 @@ use crate::{
         step::{RoleStepRow, Stop},
     },
     item::{ITEMS, sealed},
-    registers::{access::within_unit, decision::Decision, two_person},
+    registers::{
+        access::within_unit,
+        decision::Decision,
+        two_person,
+        validity::{self, Stage},
+    },
 };
 
 /// First of the two steps that release an item from quarantine.
@@ -71,5 +76,5 @@ pub fn release_missing(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<
 /// The first office's step, while it counts.
 pub(crate) fn first_release(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RoleStepRow>, RowError> {
     let Some(first) = QUARANTINE_RELEASES.read(rows, &item)? else { return Ok(None) };
-    Ok(two_person::signer_counts(rows, &first.by)?.then_some(first))
+    Ok(validity::counts(rows, Stage::Incomplete, &first)?.then_some(first))
 }

@@ -28,7 +28,11 @@ use crate::{
         step::Stop,
     },
     item::{refuse_quarantined, sealed},
-    keeping::{case::number::FormerNumber, correction, transfer::within_item},
+    keeping::{
+        case::number::FormerNumber,
+        correction::{self, CorrectionEffect},
+        transfer::within_item,
+    },
     registers::{
         access::{self, PrincipalRow, within_unit},
         decision::Decision,
@@ -182,6 +186,11 @@ impl CaseArchivingRow {
     #[must_use]
     pub fn end(&self, archive: CaseArchiving) -> Option<UnixMillis> {
         archive.term.end(archive.date.max(self.entered))
+    }
+
+    /// Whether it would end later with this date and term.
+    pub(crate) fn is_shorter_than(&self, other: CaseArchiving) -> bool {
+        self.end(self.archive).is_some_and(|own| self.end(other).is_none_or(|end| own < end))
     }
 }
 
@@ -358,7 +367,7 @@ pub fn own_of(rows: &(impl Rows + ?Sized), who: &PrincipalId, item: ItemId) -> R
         let case = CASES.read(rows, &id)?;
         let corrected = binding.as_ref().and_then(|binding| binding.corrected);
         let is_taken_back = corrected.is_some()
-            && (!Rules::read(rows)?.protects_recordings()
+            && (!Rules::read(rows)?.keeps_views_until_corrected()
                 || correction::in_force(rows, corrected, clock::read(rows)?.t)?);
         let bound = match binding.filter(|binding| binding.by != *who && !is_taken_back) {
             Some(binding) => !access::is_system(rows, &binding.by)?,
@@ -402,7 +411,8 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenCase) -> Result<Re
     Ok(decision.record(Act::CaseOpen, Rule::G6, Vec::new(), facts))
 }
 
-/// Binds items. One that is bound already stays as it is, so that a list can be given again.
+/// Binds items. One that is bound already stays as it is, so that a list can be given again. A correction that
+/// waits to take such a binding back is withdrawn, because it would undo this one too.
 pub(crate) fn bind(decision: &mut Decision<'_>, command: &BindCase) -> Result<RecordSeq, Stop> {
     let (by, mut row) = subject(decision, Act::CaseBind, &command.case)?;
     check_list(&command.items)?;
@@ -428,9 +438,28 @@ pub(crate) fn bind(decision: &mut Decision<'_>, command: &BindCase) -> Result<Re
     CASES.write(decision.rows, &command.case, &row);
     let count = Value::from(bound.len() as u64);
     let facts = facts(&row, &[(Fact::Count, count)]);
-    decision.record(Act::CaseBind, Rule::G6, items, facts);
+    decision.record(Act::CaseBind, Rule::G6, items.clone(), facts);
+    if decision.rules.yields_to_later_acts() {
+        items.iter().try_for_each(|item| withdraw_correction(decision, &by, (&row.id, *item), seq))?;
+    }
     super::gone::record(decision, Act::CaseBind, gone);
     Ok(seq)
+}
+
+fn withdraw_correction(
+    decision: &mut Decision<'_>,
+    by: &PrincipalRow,
+    (case, item): (&CaseId, ItemId),
+    bound_again: RecordSeq,
+) -> Result<(), Stop> {
+    let named = CASE_ITEMS.read(&*decision.rows, &(case.clone(), item))?.and_then(|binding| binding.corrected);
+    let CorrectionEffect::Proposed(waiting) = correction::effect(&*decision.rows, named)? else { return Ok(()) };
+    // Two offices have overruled what a system says.
+    if !by.is_person() {
+        return Ok(());
+    }
+    let step = decision.role_step(&by.id, by.role_for(Act::CaseBind));
+    correction::end(decision, *waiting, step, &format!("{} {bound_again}", Act::CaseBind.name()))
 }
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseCase) -> Result<RecordSeq, Stop> {

@@ -22,7 +22,7 @@ use crate::{
         rules::Rules,
         step::{RoleStepRow, Stop},
     },
-    item::{sealed, tombstone},
+    item::{ItemRow, sealed, tombstone, trace},
     keeping::{
         self, KEEPING, KeepingRow,
         case::{self, CASE_ITEMS, CASES, CaseArchiving, CaseRow},
@@ -33,6 +33,7 @@ use crate::{
         access::{self, PrincipalRow, whole_agency, within_unit},
         decision::Decision,
         two_person::{self, LEGAL_AND_HEAD},
+        validity::{self, Stage},
     },
 };
 
@@ -287,7 +288,7 @@ pub(crate) fn approve(
     if row.approved.is_some() || row.withdrawn.is_some() {
         return Err(wrong_state(decision, &row, msg!("hint-approve-only-proposed-correction"))?.into());
     }
-    two_person::refuse_revoked(&*decision.rows, [&row.proposed.by])?;
+    validity::refuse_ended(&*decision.rows, Stage::Incomplete, [&row.proposed])?;
     let offices = (&LEGAL_AND_HEAD[..], Some(&row.proposed));
     let step = two_person::office_step(decision, &by, offices, msg!("correction-approve-same-person"), |open| {
         let message = msg!("correction-approve-same-office", correction = row.id, role = row.proposed.role);
@@ -310,19 +311,36 @@ pub(crate) fn withdraw(
 ) -> Result<(CorrectionId, RecordSeq), Stop> {
     let by = decision.authorize(Act::CorrectionWithdraw)?;
     check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
-    let mut row = deciding(decision, &by, command.correction)?;
+    let row = deciding(decision, &by, command.correction)?;
     let t = clock::read(decision.rows)?.t;
     if matches!(standing(&row, t), CorrectionStatus::Withdrawn | CorrectionStatus::InForce) {
         return Err(wrong_state(decision, &row, msg!("hint-set-corrected-value-again"))?.into());
     }
-    let step = two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD);
+    let (id, step) = (row.id, two_person::any_office_step(decision, &by, &LEGAL_AND_HEAD));
     let seq = step.seq;
+    end(decision, row, step, &command.reason).map(|()| (id, seq))
+}
+
+/// Withdraws a correction that is not in force, by the record that comes next.
+pub(crate) fn end(
+    decision: &mut Decision<'_>,
+    mut row: CorrectionRow,
+    step: RoleStepRow,
+    reason: &str,
+) -> Result<(), Stop> {
     row.withdrawn = Some(step);
     write(decision.rows, &row);
     unmark(decision, &row)?;
-    let facts = facts!(..facts(&row), ReasonGiven = &command.reason);
+    let facts = facts!(..facts(&row), ReasonGiven = reason);
     record(decision, Act::CorrectionWithdraw, &row, facts);
-    Ok((row.id, seq))
+    Ok(())
+}
+
+/// Whether a correction only keeps footage for longer.
+pub(crate) fn lengthens(rows: &dyn Rows, mistake: &Mistake) -> Result<bool, RowError> {
+    let Mistake::Archive(case, seq, right) = mistake else { return Ok(false) };
+    let mut archives = CASES.read(rows, case)?.into_iter().flat_map(|case| case.archives);
+    Ok(archives.any(|archived| archived.seq == *seq && archived.is_shorter_than(*right)))
 }
 
 /// Names the correction in the row that it corrects. Returns what that row says, in words.
@@ -425,7 +443,7 @@ fn edit_trigger(
         return Ok(changed);
     }
     let (mut code, mut changed, mut standing) = (None, Vec::new(), None);
-    for activity in shared::activities_of(decision.rows, item, &sealed(decision.rows, item)?)? {
+    for activity in shared::activities_of(decision.rows, item, &named_by(decision.rows, item, change)?)? {
         let mut row = shared::read(decision.rows, &activity)?;
         let Some(one) = row.triggers.iter_mut().find(|one| one.seq == seq) else { continue };
         code = Some(one.code.clone());
@@ -445,6 +463,15 @@ fn edit_trigger(
         ),
         standing,
     ))
+}
+
+/// The item that a correction names. It may have been removed while the correction waited, which must not keep that from
+/// being withdrawn.
+fn named_by(rows: &dyn Rows, item: ItemId, change: Renamed) -> Result<ItemRow, Stop> {
+    match trace::read(rows, item)? {
+        Some(counted) if change.to.is_none() && Rules::read(rows)?.ends_decisions_alike() => Ok(counted.item),
+        Some(_) | None => sealed(rows, item),
+    }
 }
 
 fn edit_keeping<T>(
@@ -515,7 +542,11 @@ fn deciding(decision: &mut Decision<'_>, by: &PrincipalRow, id: CorrectionId) ->
     if let Some(item) = row.mistake.item() {
         decision.about(item);
     }
-    reaches(decision.rows, by, &row.mistake)?;
+    let gone = row.mistake.item().map(|item| tombstone::tombstone(&*decision.rows, item)).transpose()?.flatten();
+    match gone.filter(|_| matches!(row.mistake, Mistake::Trigger(..)) && decision.rules.ends_decisions_alike()) {
+        Some(was) => within_unit(by, was.unit())?,
+        None => reaches(decision.rows, by, &row.mistake)?,
+    }
     Ok(row)
 }
 

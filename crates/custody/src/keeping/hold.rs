@@ -267,7 +267,7 @@ pub(crate) fn place_by_rule(
     rule: Cite<'_>,
 ) -> Result<(), Stop> {
     let found = HOLDS.read(&*decision.rows, &command.hold)?;
-    if found.is_none() && decision.rules.protects_recordings() {
+    if found.is_none() && decision.rules.files_names_of_rule_holds() {
         names::change(decision.rows, names::Register::Hold, command.hold.as_str(), true)?;
     }
     let mut row = found.unwrap_or_else(|| standing(command, by, None, decision));
@@ -421,10 +421,10 @@ fn cover(
         if HOLDS_BY_ITEM.read(decision.rows, &key)?.is_none() {
             HOLDS_BY_ITEM.write(decision.rows, &key, &row.id);
             row.items += 1;
-            if !scope.whole_activities && decision.rules.protects_recordings() {
+            if !scope.whole_activities && decision.rules.reaches_later_activities() {
                 shared::ONLY_THIS.write(decision.rows, (*item, row.seq), &());
             }
-        } else if scope.whole_activities && decision.rules.protects_recordings() {
+        } else if scope.whole_activities && decision.rules.reaches_later_activities() {
             shared::ONLY_THIS.remove(decision.rows, (*item, row.seq));
         }
     }
@@ -446,7 +446,8 @@ fn cover(
     }
     if first_query && !row.queries.is_empty() {
         // `by_query` reads a limited number of holds, so a hold beyond that limit would silently keep nothing.
-        let max = if decision.rules.protects_recordings() { limits::QUERY_HOLDS_MAX } else { QUERY_HOLDS_BEFORE_6_MAX };
+        let max =
+            if decision.rules.allows_more_query_holds() { limits::QUERY_HOLDS_MAX } else { QUERY_HOLDS_BEFORE_6_MAX };
         let standing = QUERY_HOLDS.scan(decision.rows, &(), None, max)?.len();
         if standing >= max {
             let message = msg!("hold-by-query-limit", count = standing);

@@ -35,6 +35,15 @@ pub struct RestrictionsAndClass {
     released_from: Vec<RecordSeq>,
 }
 
+/// When a decision about items was given.
+#[derive(Clone, Copy, Debug)]
+pub enum Given<'a> {
+    /// While each of these items had each of these restrictions. An old restriction can reach an item later, by a new tie.
+    Knowing(&'a [(ItemId, RecordSeq)]),
+    /// In this record, where no more is known.
+    In(RecordSeq),
+}
+
 impl RestrictionsAndClass {
     /// Whether what people wrote about the item is only for those who pass [`super::sees_restricted`].
     #[must_use]
@@ -53,6 +62,21 @@ impl RestrictionsAndClass {
         self.restrictions.iter().filter(|(_, one)| one.kind == RestrictionKind::SuspectedSecret).map(|(_, one)| one.seq)
     }
 
+    /// The records of its restrictions and of its class of a state secret, which a decision about it must know of.
+    pub(crate) fn records(&self) -> impl Iterator<Item = RecordSeq> {
+        let secret = self.classes.iter().filter(|set| set.class == Class::StateSecret).map(|set| set.seq);
+        secret.chain(self.restrictions.iter().map(|(_, restriction)| restriction.seq))
+    }
+
+    /// One of those that reached the `item` after a decision was given, which ends that decision.
+    #[must_use]
+    pub fn unknown_to(&self, item: ItemId, given: Given<'_>) -> Option<RecordSeq> {
+        self.records().find(|record| match given {
+            Given::Knowing(known) => !known.contains(&(item, *record)),
+            Given::In(seq) => seq < *record,
+        })
+    }
+
     pub(crate) fn cited(&self) -> Option<&RestrictionRow> {
         self.restrictions.first().map(|(_, restriction)| restriction)
     }
@@ -66,6 +90,18 @@ pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Restrictio
     let recording = Recording::of(rows, item)?;
     let is_stored = recording.member(item).is_some_and(|own| own.is_stored);
     Ok(RestrictionsAndClass { is_removed: !is_stored && is_removed(rows, item)?, ..within(rows, &recording)? })
+}
+
+/// The restrictions that a decision about these items knows of if it is given now. None under rules that do not note that.
+pub(crate) fn known_now(rows: &dyn Rows, items: &[ItemId]) -> Result<Option<Vec<(ItemId, RecordSeq)>>, RowError> {
+    if !Rules::read(rows)?.ends_decisions_alike() {
+        return Ok(None);
+    }
+    let mut known = Vec::new();
+    for item in items {
+        known.extend(in_effect(rows, *item)?.records().map(|record| (*item, record)));
+    }
+    Ok(Some(known))
 }
 
 /// The protection of the item whose recording this is.

@@ -32,6 +32,7 @@ use crate::{
         access::{PrincipalRow, different_person, within_unit},
         decision::Decision,
         two_person, unit,
+        validity::{self, Stage},
     },
     rulebook::in_force::newest_profile,
 };
@@ -236,7 +237,7 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
         None => {
             within_unit(&who, &row.to)?;
             different_person(&who.id, &row.offered.by, msg!("case-transfer-same-person"))?;
-            two_person::refuse_revoked(&*decision.rows, [&row.offered.by])?;
+            validity::refuse_ended(&*decision.rows, Stage::Incomplete, [&row.offered])?;
             let receiver = unit::current(decision.rows, &row.to)?;
             let (version, _) = newest_profile(decision.rows, &receiver.profile)?;
             facts.insert(Fact::Count, case.items.into());
@@ -318,12 +319,14 @@ pub fn reaches_item(
     }
 }
 
-/// Whether the item, or its film or original, is evidence of a case that was handed to this person's unit.
+/// Whether the item, or its film or original, is evidence of a case that this person's unit has: one that was handed to it,
+/// or its own if the item has been refiled from there.
 fn handles(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) -> Result<bool, RowError> {
     let t = clock::read(rows)?.t;
     let mut cases = case::ever_of_item(rows, id)?;
-    let rules = Rules::read(rows)?;
+    let (rules, mut was_own) = (Rules::read(rows)?, false);
     if let (true, Some(counted)) = (rules.protects_recordings(), trace::read(rows, id)?) {
+        was_own = rules.reaches_refiled_evidence() && counted.item.units().any(|unit| principal.covers(unit));
         let wholes = match rules.ties_by_every_name() {
             true => derived::likely_wholes(rows, id, &counted)?,
             false => derived::wholes(rows, id, &counted)?,
@@ -335,7 +338,7 @@ fn handles(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) ->
     for (case, binding) in cases {
         if principal.covers(&case.unit) && !correction::in_force(rows, binding.corrected, t)? {
             let changed_hands = of_case(rows, &case.id)?.iter().any(|transfer| transfer.state.receipt().is_some());
-            if changed_hands {
+            if changed_hands || was_own {
                 return Ok(true);
             }
         }

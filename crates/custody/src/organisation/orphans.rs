@@ -23,7 +23,7 @@ use crate::{
     ingest::upload::UPLOADS,
     item::{ITEMS, tombstone::TOMBSTONES},
     organisation::restore,
-    registers::{access, decision::Decision, freeze},
+    registers::{access, decision::Decision, freeze, validity},
 };
 
 /// A node has one slot of a volume at most.
@@ -185,11 +185,7 @@ pub(super) fn sign<T: minicbor::Encode<()>>(
     let (key, digest) = (signed_key(act), sha256(&encode(&list)));
     let mut facts = facts!(ReasonGiven = reason);
     let first = match FIRST_SIGNED.read(&*decision.rows, &key)? {
-        Some((first, signed))
-            if signed == digest && crate::registers::two_person::signer_counts(&*decision.rows, &first)? =>
-        {
-            first
-        }
+        Some((first, signed)) if signed == digest && !validity::has_lost_access(&*decision.rows, &first)? => first,
         Some(_) | None => {
             FIRST_SIGNED.write(decision.rows, &key, &(by.id, digest));
             return Ok((false, facts));

@@ -24,7 +24,7 @@ use crate::{
         step::Stop,
     },
     item::ItemRow,
-    registers::{decision::Decision, two_person},
+    registers::{decision::Decision, two_person, validity::Step},
     rulebook::{
         in_force::{PROFILES, ProfileRow},
         minimum_retention::{self, PROFILE_VERSIONS, VersionRow, VersionsRow},
@@ -93,7 +93,8 @@ pub struct ProposalRow {
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> Result<RecordSeq, Stop> {
     let security = decision.authorize_agency_wide(Act::ProfilePropose)?;
-    let read = if decision.rules.knows_duty_views() { Profile::from_toml } else { Profile::from_toml_of_rules_3 };
+    let read =
+        if decision.rules.parses_profiles_of_version_4() { Profile::from_toml } else { Profile::from_toml_of_rules_3 };
     let profile = read(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()))?;
     if let Some(waiting) = PROPOSALS.read(decision.rows, &profile.name)? {
         refuse!(
@@ -150,7 +151,8 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
         );
     }
     let (by, same_person) = ((approver, Act::ProfileApprove), msg!("profile-approve-same-person"));
-    let approval = two_person::delayed_approval(decision, by, &row.proposed_by, same_person)?;
+    let approval =
+        two_person::delayed_approval(decision, by, Step { by: &row.proposed_by, seq: row.seq }, same_person)?;
     let ProposalApproval { role, seq, effective_at, .. } = *row.approval.insert(approval);
     PROPOSALS.write(decision.rows, &row.profile.name, &row);
     PROPOSALS_DUE.write(decision.rows, &(effective_at, row.profile.name.clone()), &());
@@ -166,9 +168,12 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawProfile) -
         return Err(field_missing("reason", Rule::G9).into());
     }
     let row = waiting(decision.rows, &command.profile)?;
-    remove(decision.rows, &row);
-    let facts = facts!(..facts(&row), ReasonGiven = &command.reason);
-    Ok(decision.record(Act::ProfileWithdraw, Rule::C1, Vec::new(), facts))
+    Ok(withdraw_now(decision, &row, &command.reason))
+}
+
+pub(super) fn withdraw_now(decision: &mut Decision<'_>, row: &ProposalRow, reason: &str) -> RecordSeq {
+    remove(decision.rows, row);
+    decision.record(Act::ProfileWithdraw, Rule::C1, Vec::new(), facts!(..facts(row), ReasonGiven = reason))
 }
 
 /// Puts in force what has waited long enough. Runs at every tick of the clock.

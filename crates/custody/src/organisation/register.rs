@@ -333,7 +333,7 @@ pub(crate) fn add_device(decision: &mut Decision<'_>, command: &AddDevice) -> Re
     within_unit(&custodian, &command.unit)?;
     // Its footage would be filed under two cameras, and a log would not find its film.
     let other = crate::field::strays::meant(&*decision.rows, &command.device)?;
-    if other != command.device && decision.rules.protects_recordings() {
+    if other != command.device && decision.rules.keeps_numbers_from_names() {
         let message = msg!("device-number-taken", number = command.device, device = other);
         refuse!(AlreadyExists, Rule::C1, message, msg!("hint-device-number-taken"));
     }

@@ -24,7 +24,7 @@ use crate::{
         decision::Decision,
         login::{self, LoginRow},
         provider::{self, ACCOUNTS, ACCOUNTS_BY_PERSON, AccountRow, ProvidersRow},
-        sponsor,
+        sponsor, two_person,
     },
 };
 
@@ -169,7 +169,9 @@ pub(crate) fn admit(decision: &mut Decision<'_>, command: &AdmitProvider) -> Res
     // One person always signs in the same role, so another role is another person.
     let first = row.proposed.take().filter(|(said, first)| said == command && first.role != step.role);
     match first.map(|(_, first)| first) {
-        Some(first) if first.stands(decision.wall) && is_active(decision.rows, &first.by)? => {
+        Some(first)
+            if two_person::counts(&*decision.rows, &first, decision.wall)? && is_active(decision.rows, &first.by)? =>
+        {
             sponsor::independent(decision, &first.by, &by.id)?;
             row.admitted = Some((command.clone(), [first, step]));
         }

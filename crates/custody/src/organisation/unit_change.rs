@@ -41,6 +41,7 @@ use crate::{
         equipment::DEVICES,
         two_person::{self, ProposalApproval},
         unit::{self, FormerName, UNIT_FORMERS, UNIT_NAMES, UNITS, UnitEnd},
+        validity::Step,
     },
     rulebook::in_force::newest_profile,
 };
@@ -257,7 +258,8 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) 
         refuse!(WrongState, Rule::B10, why, msg!("hint-withdraw-wrong-rename"));
     }
     let (by, same_person) = ((approver, Act::UnitApprove), msg!("unit-change-same-person"));
-    let approval = two_person::delayed_approval(decision, by, &row.proposed_by, same_person)?;
+    let approval =
+        two_person::delayed_approval(decision, by, Step { by: &row.proposed_by, seq: row.seq }, same_person)?;
     let ProposalApproval { role, effective_at, .. } = *row.approval.insert(approval);
     UNIT_CHANGES.write(decision.rows, &row.seq, &row);
     let facts = facts!(..facts(&row), Role = role.name(), EffectiveAt = effective_at.max(row.from));
@@ -268,9 +270,12 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawUnitChange
     decision.authorize_agency_wide(Act::UnitWithdraw)?;
     check_given(msg!("the-reason"), &command.reason, Rule::G9)?;
     let row = waiting(decision.rows, command.proposal)?;
+    Ok(withdraw_now(decision, &row, &command.reason))
+}
+
+pub(super) fn withdraw_now(decision: &mut Decision<'_>, row: &UnitChangeRow, reason: &str) -> RecordSeq {
     UNIT_CHANGES.remove(decision.rows, &row.seq);
-    let facts = facts!(..facts(&row), ReasonGiven = &command.reason);
-    Ok(decision.record(Act::UnitWithdraw, Rule::B10, Vec::new(), facts))
+    decision.record(Act::UnitWithdraw, Rule::B10, Vec::new(), facts!(..facts(row), ReasonGiven = reason))
 }
 
 fn waiting(rows: &(impl Rows + ?Sized), proposal: RecordSeq) -> Result<UnitChangeRow, Stop> {

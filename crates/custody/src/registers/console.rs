@@ -15,7 +15,7 @@ use crate::{
         cluster::CLUSTER,
         step::{RoleStepRow, Stop},
     },
-    registers::{access, decision::Decision, sponsor},
+    registers::{access, decision::Decision, sponsor, two_person},
 };
 
 /// The list in force.
@@ -105,7 +105,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<
     let is_second = match PROPOSED_CONSOLES.read(decision.rows, &())? {
         // One person always signs in the same role, so another role is another person.
         Some((first, proposed)) if proposed == *command && first.role != role => {
-            let stands = first.stands(decision.wall)
+            let stands = two_person::counts(&*decision.rows, &first, decision.wall)?
                 && access::principal(decision.rows, &first.by)?.is_some_and(|signer| signer.revoked_at.is_none());
             if stands {
                 sponsor::independent(decision, &first.by, &by.id)?;

@@ -22,12 +22,12 @@ use crate::{
         clock,
         cluster::newest_first,
         record::Facts,
-        rules::Rules,
-        step::{DisposalStepRow, RoleStepRow, Stop},
+        step::{RoleStepRow, Stop},
     },
     registers::{
-        access::{LEAVES, PRINCIPALS, PrincipalRow, different_person, role_refused},
+        access::{PrincipalRow, different_person, role_refused},
         decision::Decision,
+        validity::{self, Stage, Step},
     },
 };
 
@@ -93,9 +93,15 @@ pub struct ProposalApproval {
     pub effective_at: UnixMillis,
 }
 
+impl ProposalApproval {
+    pub(crate) const fn step(&self) -> Step<'_> {
+        Step { by: &self.approver, seq: self.seq }
+    }
+}
+
 /// Whether a first signature that lapses can still be followed by the second.
 pub fn counts(rows: &(impl Rows + ?Sized), first: &RoleStepRow, now: UnixMillis) -> Result<bool, RowError> {
-    Ok(first.stands(now) && signer_counts(rows, &first.by)?)
+    Ok(first.stands(now) && validity::counts(rows, Stage::Incomplete, first)?)
 }
 
 /// The first signature, if it [`counts`].
@@ -103,48 +109,10 @@ pub fn counting(rows: &dyn Rows, first: Option<RoleStepRow>, now: UnixMillis) ->
     first.map_or(Ok(None), |first| Ok(counts(rows, &first, now)?.then_some(first)))
 }
 
-/// Whether this person's waiting signature counts. A key may have been revoked because it was stolen.
-pub fn signer_counts(rows: &(impl Rows + ?Sized), signer: &PrincipalId) -> Result<bool, RowError> {
-    Ok(!Rules::read(rows)?.drops_revoked_signatures()
-        || PRINCIPALS.read(rows, signer)?.is_none_or(|row| row.revoked_at.is_none()))
-}
-
-/// Refuses to complete a decision that a revoked person has signed.
-pub(crate) fn refuse_revoked<'a>(
-    rows: &(impl Rows + ?Sized),
-    signers: impl IntoIterator<Item = &'a PrincipalId>,
-) -> Result<(), Stop> {
-    for person in signers {
-        if !signer_counts(rows, person)? {
-            refuse!(ApprovalMissing, Rule::C5, msg!("signer-revoked", person), msg!("hint-withdraw-and-begin-again"));
-        }
-    }
-    Ok(())
-}
-
-/// Whether this person's part in a complete approval counts. It outlasts an orderly leave, which casts no doubt on a key.
-pub(crate) fn approver_counts(rows: &(impl Rows + ?Sized), approver: &PrincipalId) -> Result<bool, RowError> {
-    if signer_counts(rows, approver)? {
-        return Ok(true);
-    }
-    let left_at = LEAVES.read(rows, approver)?.and_then(|leave| leave.left).map(|left| left.at);
-    Ok(PRINCIPALS.read(rows, approver)?.is_some_and(|row| row.revoked_at == left_at))
-}
-
-/// Refuses to act on a complete approval that a revoked person gave.
-pub(crate) fn refuse_revoked_approvers(rows: &(impl Rows + ?Sized), approvals: &[DisposalStepRow]) -> Result<(), Stop> {
-    for step in approvals {
-        if !approver_counts(rows, &step.by)? {
-            return refuse_revoked(rows, [&step.by]);
-        }
-    }
-    Ok(())
-}
-
-/// Drops a revoked person's first signature, so that the next one is the first again.
-pub(crate) fn drop_revoked(rows: &dyn Rows, signatures: &mut Vec<RoleStepRow>) -> Result<(), RowError> {
+/// Drops a first signature that no longer counts, so that the next one is the first again.
+pub(crate) fn drop_ended(rows: &dyn Rows, signatures: &mut Vec<RoleStepRow>) -> Result<(), RowError> {
     if let [first] = &signatures[..]
-        && !signer_counts(rows, &first.by)?
+        && !validity::counts(rows, Stage::Incomplete, first)?
     {
         signatures.clear();
     }
@@ -179,7 +147,7 @@ pub(crate) fn approve<P: Proposal>(
     let mut row: P = read(&*decision.rows, seq)?;
     row.check_open(act)?;
     different_person(&by.id, row.proposed().1, same_person)?;
-    refuse_revoked(&*decision.rows, [row.proposed().1])?;
+    validity::refuse_ended(&*decision.rows, Stage::Incomplete, [Step { by: row.proposed().1, seq }])?;
     let more = facts!(..check(&row)?, Proposal = &seq);
     row.close(ProposalOutcome { by: by.id, at: decision.wall, seq: decision.next_seq(), withdrawn: None });
     Ok(save(decision, act, &row, more))
@@ -219,11 +187,11 @@ pub(crate) fn save<P: Proposal>(decision: &mut Decision<'_>, act: Act, row: &P, 
 pub(crate) fn delayed_approval(
     decision: &Decision<'_>,
     (by, act): (PrincipalRow, Act),
-    proposer: &PrincipalId,
+    proposal: Step<'_>,
     same_person: Message,
 ) -> Result<ProposalApproval, Stop> {
-    different_person(&by.id, proposer, same_person)?;
-    refuse_revoked(&*decision.rows, [proposer])?;
+    different_person(&by.id, proposal.by, same_person)?;
+    validity::refuse_ended(&*decision.rows, Stage::Incomplete, [proposal])?;
     let (role, effective_at) = (by.role_for(act), clock::read(&*decision.rows)?.t.plus_ms(WITHDRAWABLE_MS));
     Ok(ProposalApproval { approver: by.id, role, at: decision.wall, seq: decision.next_seq(), effective_at })
 }
@@ -263,7 +231,7 @@ pub(crate) fn sign(
     by: &PrincipalRow,
     signatures: &mut Vec<RoleStepRow>,
 ) -> Result<Facts, Stop> {
-    drop_revoked(&*decision.rows, signatures)?;
+    drop_ended(&*decision.rows, signatures)?;
     let (offices, same_person) = ((&LEGAL_AND_HEAD[..], signatures.first()), msg!("decision-needs-legal-and-head"));
     let no_office = |open: &[Role]| role_refused(by, msg!("to-sign-for-other-office"), open, Rule::C5);
     signatures.push(office_step(decision, by, offices, same_person, no_office)?);

@@ -21,10 +21,12 @@ use crate::{
     },
     field::notice_list,
     item::{refuse_quarantined, sealed},
-    keeping::paper,
+    keeping::{self, paper},
     registers::{
         access::{self, PrincipalRow, role_refused, within_unit},
         decision::Decision,
+        freeze::FREEZE,
+        validity::Step,
     },
     request::{
         self, REQUESTS_DUE, RequestRow, different_person,
@@ -55,6 +57,9 @@ pub struct ApprovalRow {
     /// How it was said, where it was.
     #[n(6)]
     pub oral: Option<OralApproval>,
+    /// The restrictions that each item had when the approver signed in person, from rules version 7 on.
+    #[n(7)]
+    pub known: Option<Vec<(ItemId, RecordSeq)>>,
 }
 
 /// A signed form that somebody attested.
@@ -164,11 +169,13 @@ impl ApprovalRow {
         std::iter::once(&self.approver).chain(self.lent_by()).chain(oral).collect()
     }
 
-    /// The people on whose keys it rests. If one of those keys was stolen, the approval may be forged.
-    pub(crate) fn vouchers(&self) -> impl Iterator<Item = &PrincipalId> {
-        let attester = self.paper.as_ref().map(|paper| &paper.attested_by);
-        let oral = self.oral.as_ref().map(|oral| oral.confirmed.as_ref().map_or(&oral.entered_by, |step| &step.by));
-        std::iter::once(&self.approver).chain(self.lent_by()).chain(attester).chain(oral)
+    /// The steps on whose keys it rests. If one of those keys was stolen, the approval may be forged.
+    pub(crate) fn steps(&self) -> impl Iterator<Item = Step<'_>> {
+        let step = |by| Step { by, seq: self.seq };
+        let attester = self.paper.as_ref().map(|paper| step(&paper.attested_by));
+        let oral =
+            self.oral.as_ref().map(|oral| oral.confirmed.as_ref().map_or_else(|| step(&oral.entered_by), Step::from));
+        std::iter::once(&self.approver).chain(self.lent_by()).map(step).chain(attester).chain(oral)
     }
 
     /// Whose right it was given in, where that was delegated.
@@ -216,6 +223,7 @@ pub(crate) fn file(decision: &mut Decision<'_>, command: &FilePaper) -> Result<R
     request::check_deciding(decision, &approver, &row)?;
     let office = request::office(decision, &approver, &row, &rule)?;
     check_form(decision, &who, &row, command.form)?;
+    refuse_outdated(decision, &row)?;
     let seq = decision.next_seq();
     let (filed_by, at) = (who.id, decision.wall);
     row.paper = Some(PaperRow { form: command.form, approver: approver.id, filed_by, at, seq });
@@ -243,6 +251,7 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestPaper) -> Resu
     request::check_deciding(decision, &approver, &row)?;
     let office = request::office(decision, &approver, &row, &rule)?;
     check_form(decision, &who, &row, paper.form)?;
+    refuse_outdated(decision, &row)?;
     PAPER_FORMS.write(decision.rows, &paper.form, &row.id);
     tell_head(decision, &row, "PAPER_APPROVAL")?;
     let approval = ApprovalRow {
@@ -253,6 +262,7 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestPaper) -> Resu
         mandate: office.mandate,
         paper: Some(PaperApproval { form: paper.form, filed_by: paper.filed_by, attested_by: who.id }),
         oral: None,
+        known: None,
     };
     request::grant(decision, &mut row, &rule, Act::PaperAttest, approval)?;
     Ok(row)
@@ -277,6 +287,7 @@ pub(crate) fn enter_oral(decision: &mut Decision<'_>, command: &EnterOral) -> Re
     )?;
     request::check_deciding(decision, &approver, &row)?;
     let office = request::office(decision, &approver, &row, &rule)?;
+    refuse_outdated(decision, &row)?;
     let confirm_by = command.said_at.plus_ms(limits::ORAL_CONFIRM_MS);
     REQUESTS_DUE.write(decision.rows, &(confirm_by, row.id), &());
     tell_head(decision, &row, "ORAL_APPROVAL")?;
@@ -295,6 +306,7 @@ pub(crate) fn enter_oral(decision: &mut Decision<'_>, command: &EnterOral) -> Re
             confirm_by,
             confirmed: None,
         }),
+        known: None,
     };
     request::grant(decision, &mut row, &rule, Act::OralEnter, approval)?;
     Ok(row)
@@ -384,6 +396,34 @@ pub(crate) fn refuse_unconfirmed(row: &RequestRow, rule: &ActRule, now: UnixMill
     )
 }
 
+/// Nobody here knows when a paper was signed or a word was said. So neither counts if a restore or a restriction has come
+/// since the submission.
+fn refuse_outdated(decision: &Decision<'_>, row: &RequestRow) -> Result<(), Stop> {
+    if !decision.rules.ends_decisions_alike() {
+        return Ok(());
+    }
+    let (rows, remedy) = (&*decision.rows, msg!("hint-approve-in-person-or-resubmit"));
+    if let Some(freeze) = FREEZE.read(rows, &())?.filter(|freeze| row.submission() < freeze.restore) {
+        refuse!(
+            ApprovalMissing,
+            Rule::C5,
+            msg!("approval-may-predate-restore", request = row.id, record = freeze.restore),
+            remedy
+        );
+    }
+    for item in &row.items {
+        if let Some(record) = keeping::in_effect(rows, *item)?.unknown_to(*item, row.submitted()) {
+            refuse!(
+                Restricted,
+                Rule::C5,
+                msg!("approval-may-predate-restriction", item, record, request = row.id),
+                remedy
+            );
+        }
+    }
+    Ok(())
+}
+
 fn refuse_unless(allowed: bool, what: Message, rule: &ActRule) -> Result<(), Refusal> {
     if allowed {
         return Ok(());
@@ -432,7 +472,7 @@ fn check_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestRow, for
     let item = sealed(&*decision.rows, form)?;
     within_unit(who, &item.description.unit)?;
     refuse_quarantined(form, &item)?;
-    if item.description.derived.is_some() && decision.rules.knows_standings() {
+    if item.description.derived.is_some() && decision.rules.checks_signed_forms() {
         return Err(Refusal::invalid(msg!("paper-is-derived-item", item = form)).into());
     }
     match PAPER_FORMS.read(&*decision.rows, &form)? {

@@ -7,7 +7,7 @@ use strongroom_profile::acts::Duty;
 use strongroom_types::{ItemId, Message, Reason, Refusal, RequestId, UnixMillis, msg, rows::Rows};
 
 use crate::{
-    base::step::Stop,
+    base::{rules::Rules, step::Stop},
     field::{activity, deadline, known},
     item::{ItemRow, sealed},
     keeping::{case::CASES_BY_ITEM, paper},
@@ -21,22 +21,29 @@ pub(super) const VIEW_MS: i64 = 2 * 3600 * 1000;
 
 /// Whether the reader recorded or uploaded this item, and it never had all labels that the profile asks for.
 pub(super) fn must_label(
-    decision: &Decision<'_>,
+    rows: &(impl Rows + ?Sized),
     reader: &PrincipalRow,
     id: ItemId,
     item: &ItemRow,
 ) -> Result<bool, Stop> {
-    let rows = &*decision.rows;
-    if !decision.rules.knows_duty_views() || item.description.is_paper() || item.description.derived.is_some() {
+    if !Rules::read(rows)?.knows_duty_views() || item.description.is_paper() || item.description.derived.is_some() {
         return Ok(false);
     }
-    let (times, (_, profile)) = (activity::times(rows, id)?, newest_profile(rows, &item.retention.profile)?);
-    let is_own = item.sent_by == reader.id
-        || times.user.as_ref() == Some(&reader.id)
-        || activity::own_of(rows, &reader.id, id, item)?.is_some();
-    Ok(is_own
-        && times.labelled_at.is_none()
+    let (_, profile) = newest_profile(rows, &item.retention.profile)?;
+    Ok(is_own(rows, reader, id, item)?
+        && activity::times(rows, id)?.labelled_at.is_none()
         && !known::untyped(rows, &deadline::of_profile(&profile.profile), id, item)?.missing.is_empty())
+}
+
+pub(super) fn is_own(
+    rows: &(impl Rows + ?Sized),
+    reader: &PrincipalRow,
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<bool, Stop> {
+    Ok(item.sent_by == reader.id
+        || activity::times(rows, id)?.user.as_ref() == Some(&reader.id)
+        || activity::own_of(rows, &reader.id, id, item)?.is_some())
 }
 
 /// The duty that the reader has at a request that waits, and that is about this item.
@@ -74,7 +81,7 @@ pub(super) fn at_request(
 /// activity, one in a case, or one that somebody else brought before the request says what the attester may not know.
 fn is_form(decision: &Decision<'_>, row: &RequestRow, id: ItemId) -> Result<bool, Stop> {
     let (rows, form) = (&*decision.rows, sealed(&*decision.rows, id)?);
-    if !form.description.is_paper() || !decision.rules.knows_standings() {
+    if !form.description.is_paper() || !decision.rules.checks_signed_forms() {
         return Ok(form.description.is_paper());
     }
     let is_of_others = !paper::activities(rows, id)?.is_empty()

@@ -28,12 +28,14 @@ use crate::{
     base::{
         check::{check_given, check_text, every},
         record::{Fact, Facts},
+        rules::Rules,
         step::{RoleStepRow, Stop},
     },
     registers::{
         access::{self, PRINCIPALS, PrincipalRow, different_person, role_refused, within_unit},
         decision::Decision,
         unit::UNITS,
+        validity::Step,
     },
     request::{self, RequestRow},
     rulebook::in_force::{newest_profile, profile_of},
@@ -191,6 +193,11 @@ impl Mandate {
         }
     }
 
+    /// The steps on whose keys it rests.
+    pub(crate) fn steps(&self) -> impl Iterator<Item = Step<'_>> {
+        [Step { by: &self.given_by, seq: self.seq }].into_iter().chain(self.confirmed.iter().map(Step::from))
+    }
+
     fn under(&self) -> UnderMandate {
         UnderMandate { mandate: self.seq, kind: self.kind, given_by: self.given_by.clone() }
     }
@@ -268,18 +275,44 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmMandate) -> 
 pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeMandate) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::MandateRevoke)?;
     check_given(msg!("the-reason"), &command.reason, Rule::G9)?;
-    let (mut row, at) = find(decision.rows, &command.holder, command.mandate)?;
-    let mandate = &mut row.mandates[at];
+    let (row, at) = find(decision.rows, &command.holder, command.mandate)?;
+    let mandate = &row.mandates[at];
     let state = mandate.state_name(decision.wall);
     if matches!(state, "revoked" | "over") {
         refuse!(WrongState, Rule::C5, wrong_state(&command.holder, mandate, state), msg!("hint-no-action-needed"));
     }
     may_revoke(&who, mandate)?;
-    let facts = facts!(..facts(&command.holder, mandate), Entry = mandate.seq.0, ReasonGiven = &command.reason);
+    revoke_now(decision, (&command.holder, mandate), who.id, &command.reason)
+}
+
+/// Ends a mandate, and records that.
+pub(crate) fn revoke_now(
+    decision: &mut Decision<'_>,
+    (holder, mandate): (&PrincipalId, &Mandate),
+    by: PrincipalId,
+    reason: &str,
+) -> Result<RecordSeq, Stop> {
+    let facts = facts!(..facts(holder, mandate), Entry = mandate.seq.0, ReasonGiven = reason);
     let seq = decision.record(Act::MandateRevoke, RULE, Vec::new(), facts);
-    mandate.revoked = Some(MandateEnd { by: who.id, at: decision.wall, reason: command.reason.clone(), seq });
-    MANDATES.write(decision.rows, &command.holder, &row);
+    end(decision.rows, holder, mandate.seq, MandateEnd { by, at: decision.wall, reason: reason.to_owned(), seq })?;
     Ok(seq)
+}
+
+/// Who gave and confirmed the mandates under which a request was approved, each with the record. An approval outlasts the end
+/// of its mandate, but not a doubt about those people.
+pub(crate) fn beneath(
+    rows: &(impl Rows + ?Sized),
+    row: &RequestRow,
+) -> Result<Vec<(PrincipalId, RecordSeq)>, RowError> {
+    let (mut steps, rules) = (Vec::new(), Rules::read(rows)?);
+    for approval in row.approvals.iter().filter(|_| rules.ends_decisions_alike()) {
+        let Some(under) = &approval.mandate else { continue };
+        steps.push((under.given_by.clone(), under.mandate));
+        let held = MANDATES.read(rows, &approval.approver)?.unwrap_or_default().mandates;
+        let confirmed = held.into_iter().find(|mandate| mandate.seq == under.mandate).and_then(|it| it.confirmed);
+        steps.extend(confirmed.map(|step| (step.by, step.seq)));
+    }
+    Ok(steps)
 }
 
 /// The mandates that end when somebody leaves: those that they hold, and delegations of their own rights, each with its

@@ -239,7 +239,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenPackage) -> Result
     let seq = decision.record(Act::PackageOpen, Rule::C6, session.items.clone(), facts);
     let row = PackagePlanRow { plan: command.plan.clone(), receiver, at: decision.wall, seq, handed_over: None };
     PACKAGE_PLANS.write(decision.rows, &request.id, &row);
-    if decision.rules.knows_standings() {
+    if decision.rules.erases_package_plans() {
         file_plan(decision.rows, request.id)?;
     }
     Ok(seq)

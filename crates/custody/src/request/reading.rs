@@ -1,5 +1,7 @@
 //! The one decision on whether an item may be read now. The beginning of a session asks it, and so does every read.
 
+mod earlier;
+
 use strongroom_types::{
     ItemId, Reason, RecordSeq, Refusal, Rule, msg,
     rows::{RowError, Rows},
@@ -14,7 +16,7 @@ use crate::{
         transfer,
     },
     registers::{access, freeze},
-    request::{self, RequestRow, RequestState, session},
+    request::{self, RequestRow, RequestState, duty, session},
 };
 
 /// By what right an item is read.
@@ -32,12 +34,120 @@ pub enum ReadingRight<'a> {
 /// Refuses what the standing of an item does not allow in this way.
 /// Refuses with `DISPOSED`, `REMOVED`, `QUARANTINED`, `RESTRICTED`, `APPROVAL_MISSING`, `GRANT_ENDED` or `WRONG_STATE`.
 pub fn check(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> Result<(), Stop> {
+    if !Rules::read(rows)?.ends_decisions_alike() {
+        return earlier::check(rows, way, id);
+    }
     let item = sealed(rows, id)?;
-    check_known(rows, way, id, &item)?;
-    if !Rules::read(rows)?.protects_recordings() {
+    match way {
+        ReadingRight::Removal => return Ok(()),
+        ReadingRight::Standing | ReadingRight::Duty => {
+            refuse_quarantined(id, &item)?;
+            keeping::refuse_restricted(rows, id)?;
+            quarantine_beside(rows, id)?.map_or(Ok(()), Err)?;
+            refuse_classed(rows, way, id)?;
+        }
+        ReadingRight::Grant(row) => {
+            refuse_quarantined(id, &item)?;
+            check_grant(rows, row, id, &item)?;
+            quarantine_beside(rows, id)?.map_or(Ok(()), Err)?;
+        }
+    }
+    refuse_while_unknown(rows, way, id, &item)
+}
+
+/// Why a request that its row calls pending or approved can no longer be used. A quarantine only holds it up.
+pub fn ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Option<Refusal>, RowError> {
+    // An inbox asks this of very many requests, most of which nobody has approved yet.
+    if row.state == RequestState::Pending && row.approvals.is_empty() {
+        return Ok(None);
+    }
+    if !Rules::read(rows)?.ends_decisions_alike() {
+        return earlier::ended(rows, row);
+    }
+    let checked = match row.state {
+        RequestState::Approved(_) => session::check_people(rows, row)
+            .and_then(|()| row.items.iter().try_for_each(|id| check_grant(rows, row, *id, &sealed(rows, *id)?))),
+        RequestState::Pending => request::refuse_ended(rows, row)
+            .and_then(|()| row.items.iter().try_for_each(|id| check_approvals(rows, row, *id))),
+        RequestState::Rejected(..)
+        | RequestState::Withdrawn(..)
+        | RequestState::Revoked(..)
+        | RequestState::Lapsed(_) => return Ok(None),
+    };
+    match checked {
+        Ok(()) => Ok(None),
+        Err(Stop::Refused(refusal)) => Ok(Some(refusal)),
+        Err(Stop::Rows(error)) => Err(error),
+    }
+}
+
+/// A state secret is read only under a request, and a duty opens no item of any class.
+fn refuse_classed(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> Result<(), Stop> {
+    let Some(strongest) = keeping::in_effect(rows, id)?.classes.into_iter().next() else { return Ok(()) };
+    if matches!(way, ReadingRight::Duty) {
+        refuse!(ApprovalMissing, Rule::C5, msg!("duty-view-classified"), msg!("hint-submit-view-request"));
+    }
+    if strongest.class == Class::StateSecret {
+        let message = msg!("item-is-secret", item = id, record = strongest.seq);
+        refuse!(Restricted, Rule::B10, message, msg!("hint-request-restricted-item"));
+    }
+    Ok(())
+}
+
+/// Whether a grant still counts for one of its items.
+fn check_grant(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+    keeping::withdrawal::refuse(rows, id)?;
+    check_reach(rows, row, id, item)?;
+    check_approvals(rows, row, id)?;
+    if keeping::in_effect(rows, id)?.classes.is_empty() { Ok(()) } else { check_class(rows, row, id) }
+}
+
+/// An approval counts only for what its approver could know of. A state secret always needs one.
+fn check_approvals(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId) -> Result<(), Stop> {
+    let protection = keeping::in_effect(rows, id)?;
+    if protection.records().next().is_none() {
         return Ok(());
     }
-    // What follows passes with time, and holds while the cluster cannot know whether the item is restricted.
+    let unknown = match row.approvals.is_empty() {
+        true => protection.unknown_to(id, row.submitted()),
+        false => row.approvals.iter().find_map(|approval| protection.unknown_to(id, row.given(approval))),
+    };
+    match (standing::limit(rows, id)?, unknown) {
+        (AllowedReaders::Secret(since), _) if row.approvals.is_empty() || unknown == Some(since) => {
+            Err(older_than_secret(row, id, since).into())
+        }
+        (_, Some(record)) => {
+            let message = msg!("grant-older-than-restriction", request = row.id, item = id, record);
+            refuse!(GrantEnded, Rule::C5, message, msg!("hint-resubmit-if-still-needed"))
+        }
+        (_, None) => Ok(()),
+    }
+}
+
+/// A grant ends when its item moves out of the reach of its requester or an approver, by a refiling or with a case.
+fn check_reach(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+    for person in [&row.requester].into_iter().chain(row.approvals.iter().map(|approval| &approval.approver)) {
+        let Some(principal) = access::principal(rows, person)? else { continue };
+        if duty::passes(transfer::within_item(rows, &principal, id, item))? {
+            continue;
+        }
+        let unit = &item.description.unit;
+        let message = match item.refilings.is_empty() {
+            true => msg!("grant-out-of-reach", request = row.id, item = id, person),
+            false => msg!("grant-item-refiled", request = row.id, item = id, unit),
+        };
+        refuse!(GrantEnded, Rule::C5, message, msg!("hint-ask-unit-member", unit));
+    }
+    Ok(())
+}
+
+/// Refuses while the cluster cannot know whether the item is restricted. That passes with time.
+fn refuse_while_unknown(
+    rows: &(impl Rows + ?Sized),
+    way: ReadingRight<'_>,
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<(), Stop> {
     if !matches!(way, ReadingRight::Removal) && companion::may_lack_restriction(rows, &item.description)? {
         refuse!(WrongState, Rule::C5, msg!("item-awaits-tie", item = id), msg!("hint-wait-for-catch-up"));
     }
@@ -56,105 +166,9 @@ pub fn check(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> 
     Ok(())
 }
 
-/// By the restrictions, classes and quarantines that the rows hold.
-fn check_known(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
-    match way {
-        ReadingRight::Removal => return Ok(()),
-        ReadingRight::Standing | ReadingRight::Duty => {
-            refuse_quarantined(id, item)?;
-            keeping::refuse_restricted(rows, id)?;
-        }
-        ReadingRight::Grant(row) => {
-            refuse_quarantined(id, item)?;
-            keeping::withdrawal::refuse(rows, id)?;
-            check_refiled(rows, row, id, item)?;
-        }
-    }
-    quarantine_beside(rows, id)?.map_or(Ok(()), Err)?;
-    let has_class = keeping::in_effect(rows, id)?.class.is_some_and(|set| set.class != Class::Open);
-    if has_class && matches!(way, ReadingRight::Duty) {
-        let (message, remedy) = (msg!("duty-view-classified"), msg!("hint-submit-view-request"));
-        refuse!(ApprovalMissing, Rule::C5, message, remedy);
-    }
-    if !Rules::read(rows)?.knows_standings() {
-        return Ok(());
-    }
-    match (standing::limit(rows, id)?, way) {
-        (AllowedReaders::Secret(record), ReadingRight::Standing | ReadingRight::Duty) => {
-            let (message, remedy) = (msg!("item-is-secret", item = id, record), msg!("hint-request-restricted-item"));
-            Err(Refusal::new(Reason::Restricted, Rule::B10, message, remedy).into())
-        }
-        (AllowedReaders::Secret(since), ReadingRight::Grant(row)) if !was_approved_since(row, since) => {
-            Err(older_than_secret(row, id, since).into())
-        }
-        (AllowedReaders::None | AllowedReaders::Restricted | AllowedReaders::Secret(_), ReadingRight::Grant(row))
-            if has_class =>
-        {
-            check_class(rows, row, id)
-        }
-        (
-            AllowedReaders::None | AllowedReaders::Restricted | AllowedReaders::Secret(_),
-            ReadingRight::Standing | ReadingRight::Duty | ReadingRight::Grant(_) | ReadingRight::Removal,
-        ) => Ok(()),
-    }
-}
-
-/// Why a request that its row calls pending or approved can no longer be used. A quarantine only holds it up.
-pub fn ended(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Option<Refusal>, RowError> {
-    let usable = |id: &ItemId| match (&row.state, row.approvals.is_empty()) {
-        (RequestState::Approved(_), _) => match check_known(rows, ReadingRight::Grant(row), *id, &sealed(rows, *id)?) {
-            Err(Stop::Refused(refusal)) if refusal.reason == Reason::Quarantined => Ok(()),
-            checked => checked,
-        },
-        (_, true) => Ok(()),
-        (_, false) => match standing::limit(rows, *id)? {
-            AllowedReaders::Secret(since)
-                if !was_approved_since(row, since) && Rules::read(rows)?.knows_standings() =>
-            {
-                Err(older_than_secret(row, *id, since).into())
-            }
-            AllowedReaders::None | AllowedReaders::Restricted | AllowedReaders::Secret(_) => Ok(()),
-        },
-    };
-    let people = match row.state {
-        RequestState::Approved(_) => session::check_people(rows, row),
-        RequestState::Pending => request::refuse_revoked(rows, row),
-        RequestState::Rejected(..)
-        | RequestState::Withdrawn(..)
-        | RequestState::Revoked(..)
-        | RequestState::Lapsed(_) => return Ok(None),
-    };
-    match people.and_then(|()| row.items.iter().try_for_each(usable)) {
-        Ok(()) => Ok(None),
-        Err(Stop::Refused(refusal)) => Ok(Some(refusal)),
-        Err(Stop::Rows(error)) => Err(error),
-    }
-}
-
-/// A grant ends when its item moves out of the requester's reach.
-fn check_refiled(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
-    if item.refilings.is_empty() {
-        return Ok(());
-    }
-    let Some(requester) = access::principal(rows, &row.requester)? else { return Ok(()) };
-    match transfer::within_item(rows, &requester, id, item) {
-        Err(Stop::Refused(_)) => {
-            let unit = &item.description.unit;
-            let message = msg!("grant-item-refiled", request = row.id, item = id, unit);
-            refuse!(GrantEnded, Rule::C5, message, msg!("hint-ask-unit-member", unit))
-        }
-        checked => checked,
-    }
-}
-
 fn older_than_secret(row: &RequestRow, item: ItemId, since: RecordSeq) -> Refusal {
     let message = msg!("grant-older-than-secret", request = row.id, item, record = since);
     Refusal::new(Reason::GrantEnded, Rule::B10, message, msg!("hint-resubmit-if-still-needed"))
-}
-
-/// Whether somebody approved it, and all who did could know of the secret.
-fn was_approved_since(row: &RequestRow, since: RecordSeq) -> bool {
-    row.approvals.first().is_some_and(|first| first.seq > since)
 }
 
 /// A class that was set after a session began can forbid its act, or ask for more approvals.

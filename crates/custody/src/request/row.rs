@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{ItemId, PrincipalId, ProfileName, RecordSeq, RequestId, UnixMillis};
 
-use crate::request::approval::{ApprovalRow, PaperRow};
+use crate::{
+    keeping::Given,
+    request::approval::{ApprovalRow, PaperRow},
+};
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct SubmitRequest {
@@ -85,6 +88,9 @@ pub struct RequestRow {
     /// A signed form that waits for its attestation.
     #[n(12)]
     pub paper: Option<PaperRow>,
+    /// The restrictions that each item had at the submission, from rules version 7 on.
+    #[n(13)]
+    pub known: Option<Vec<(ItemId, RecordSeq)>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -124,4 +130,24 @@ pub enum RequestState {
     /// It was not decided in time, and lapsed at this instant.
     #[n(5)]
     Lapsed(#[n(0)] UnixMillis),
+}
+
+impl RequestRow {
+    /// When an approval of it was given. A paper is signed, and a word is said, at some time after the submission.
+    pub(crate) fn given<'a>(&'a self, approval: &'a ApprovalRow) -> Given<'a> {
+        match (&approval.known, approval.paper.is_some() || approval.oral.is_some()) {
+            (_, true) => self.submitted(),
+            (Some(known), false) => Given::Knowing(known),
+            (None, false) => Given::In(approval.seq),
+        }
+    }
+
+    pub(crate) fn submitted(&self) -> Given<'_> {
+        self.known.as_deref().map_or_else(|| Given::In(self.submission()), Given::Knowing)
+    }
+
+    /// The record of its submission. The oldest requests do not have it, and count as older than any other record.
+    pub(crate) fn submission(&self) -> RecordSeq {
+        self.steps.first().filter(|step| step.act == Act::RequestSubmit).map_or(RecordSeq(0), |step| step.seq)
+    }
 }

@@ -16,6 +16,7 @@ use crate::{
     base::{
         clock,
         record::Fact,
+        rules::Rules,
         step::{DisposalStepRow, Stop},
     },
     disposal::removal,
@@ -23,10 +24,11 @@ use crate::{
     registers::{
         access::{self, PRINCIPALS},
         decision::{About, Decision},
-        freeze, two_person,
+        freeze,
+        validity::{self, Stage, Step},
     },
     request::{
-        self, RequestRow, RequestState, duty,
+        self, RequestRow, RequestState, duty, mandate,
         reading::{self, ReadingRight},
         register::AutomaticEntries,
         session::begin::{begin_for_duty, begin_granted, begin_removal, begin_standing},
@@ -118,6 +120,10 @@ pub struct SessionRow {
     /// The grant whose masked copy its executor checks before handing it out.
     #[n(11)]
     pub checking: Option<RequestId>,
+    /// Whether the reader is to label the item, from rules version 7 on. That view goes on when the labels are saved.
+    #[n(12)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub is_labelling: bool,
 }
 
 /// The act that a beginning is recorded as.
@@ -226,7 +232,17 @@ pub(super) fn check_items(rows: &(impl Rows + ?Sized), row: &SessionRow, items: 
         (None, None, Some(_)) => ReadingRight::Duty,
         (None, None, None) => ReadingRight::Standing,
     };
-    items.iter().try_for_each(|item| reading::check(rows, way, *item))
+    items.iter().try_for_each(|item| reading::check(rows, way, *item))?;
+    if row.removal.is_some() || !Rules::read(rows)?.ends_decisions_alike() {
+        return Ok(());
+    }
+    match items.iter().try_for_each(|item| begin::check_right_again(rows, row, *item)) {
+        Err(Stop::Refused(refusal)) => {
+            let message = msg!("view-right-ended", reason = refusal.message);
+            Err(Refusal { reason: Reason::GrantEnded, message, ..refusal }.into())
+        }
+        checked => checked,
+    }
 }
 
 fn granted_until(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<UnixMillis, Refusal> {
@@ -327,11 +343,10 @@ fn revoked(request: &RequestRow, by: &PrincipalId, why: &str) -> Refusal {
 /// The executor hands footage to the requester, for whom it was approved. If the requester's access has ended, nothing
 /// is handed out. Nor is it on the word of an approver who was revoked, because that key may have been stolen.
 pub(super) fn check_people(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<(), Stop> {
-    for person in request.approvals.iter().flat_map(super::ApprovalRow::vouchers) {
-        if !two_person::approver_counts(rows, person)? {
-            let message = msg!("signer-revoked", person);
-            refuse!(GrantEnded, Rule::C5, message, msg!("hint-resubmit-if-still-needed"));
-        }
+    let mandates = mandate::beneath(rows, request)?;
+    let steps = request.approvals.iter().flat_map(super::ApprovalRow::steps);
+    if let Some(ending) = validity::ending(rows, Stage::Complete, steps.chain(mandates.iter().map(Step::from)))? {
+        refuse!(GrantEnded, Rule::C5, ending.message(), msg!("hint-resubmit-if-still-needed"));
     }
     let ended = PRINCIPALS.read(rows, &request.requester)?.and_then(|requester| requester.revoked_at);
     let Some(at) = ended else { return Ok(()) };

@@ -142,7 +142,7 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<
     check_given(msg!("the-review-result"), &command.result, Rule::C5)?;
     let key = (command.viewer.clone(), newest_first(command.list.0));
     let row = VIEW_LISTS.read(decision.rows, &key)?;
-    let mut row =
+    let row =
         row.ok_or_else(|| Refusal::not_found(msg!("the-view-list", list = command.list, viewer = command.viewer)))?;
     decision.about_all(&row.items);
     if ![&row.viewer, &row.given_by].contains(&&who.id) && !who.roles.contains(&Role::Legal) {
@@ -153,14 +153,19 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<
         let message = msg!("view-list-closed", list = row.seq);
         refuse!(WrongState, Rule::C5, message, msg!("hint-no-action-needed"));
     }
-    let facts = facts!(..facts(&row), Entry = row.seq.0, Outcome = &command.result);
+    Ok(close_now(decision, row, who.id, &command.result))
+}
+
+/// Closes an open list, and records that.
+pub(crate) fn close_now(decision: &mut Decision<'_>, mut row: ViewListRow, by: PrincipalId, result: &str) -> RecordSeq {
+    let facts = facts!(..facts(&row), Entry = row.seq.0, Outcome = result);
     let seq = decision.record(Act::ListClose, Rule::C5, row.items.clone(), facts);
-    row.closed = Some(ListClosed { by: who.id, at: decision.wall, result: command.result.clone(), seq });
-    VIEW_LISTS.write(decision.rows, &key, &row);
+    row.closed = Some(ListClosed { by, at: decision.wall, result: result.to_owned(), seq });
+    VIEW_LISTS.write(decision.rows, &(row.viewer.clone(), newest_first(row.seq.0)), &row);
     if decision.rules.knows_standings() {
         asked::list(decision.rows, &row.items, row.seq, None);
     }
-    Ok(seq)
+    seq
 }
 
 /// The newest open list that hands the item to the viewer.

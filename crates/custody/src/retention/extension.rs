@@ -15,11 +15,12 @@ pub use crate::keeping::ExtendItem;
 pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Result<RecordSeq, Stop> {
     let (by, item, mut row) = keeping::subject(decision, Act::ItemExtend, command.item)?;
     check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
-    let dated = ReasonsToKeep::load(&*decision.rows)?
-        .terms(command.item, &item)?
-        .into_iter()
-        .filter_map(|kept| kept.until)
-        .max();
+    let mut terms = ReasonsToKeep::load(&*decision.rows)?.terms(command.item, &item)?;
+    if decision.rules.yields_to_later_acts() {
+        // An extension that is being corrected will not keep the item, so it cannot stand in for this one.
+        terms.retain(|kept| !row.extensions.iter().any(|one| one.seq == kept.seq && one.corrected.is_some()));
+    }
+    let dated = terms.into_iter().filter_map(|kept| kept.until).max();
     if let Some(latest) = dated.filter(|latest| command.until <= *latest) {
         refuse!(
             RetentionShortenRefused,

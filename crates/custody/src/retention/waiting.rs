@@ -27,7 +27,7 @@ use crate::{
         case::{BindingRow, CaseRow},
         correction::{self, CorrectionEffect, Mistake},
     },
-    registers::two_person,
+    registers::validity,
     retention::{KeptUntil, ReasonToKeep},
 };
 
@@ -127,8 +127,8 @@ pub(super) fn around(
     for archived in cases.iter().flat_map(|(case, _)| &case.archives) {
         if let CorrectionEffect::Proposed(row) = correction::effect(rows, archived.corrected)?
             && let Mistake::Archive(_, _, right) = row.mistake
-            && archived.end(archived.archive).is_some_and(|was| archived.end(right).is_none_or(|end| was < end))
-            && (row.approved.is_some() || two_person::signer_counts(rows, &row.proposed.by)?)
+            && archived.is_shorter_than(right)
+            && (row.approved.is_some() || !validity::has_lost_access(rows, &row.proposed.by)?)
         {
             kept.push(KeptUntil {
                 until: archived.end(right),

@@ -556,6 +556,8 @@ fn check_refused(rules: Rules, command: &Command, refusal: &Refusal, actor: &Act
 #[track_caller]
 fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: RecordSeq, records: &[Record]) {
     let (records, followed) = split_followed(command, records);
+    let ends = [Act::CorrectionWithdraw, Act::ProfileWithdraw, Act::UnitWithdraw, Act::MandateRevoke, Act::ListClose];
+    let voided = records.iter().filter(|one| ends.contains(&one.act)).count();
     let count = match (command, answer) {
         // Only what follows from them is recorded.
         (Command::ReportCopies(_), _) | (_, Answer::TurnedAway(_)) => 0,
@@ -608,8 +610,12 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         (Command::PlaceHold(_), _) => 1 + records.iter().filter(|one| one.act == Act::HoldKeep).count(),
         // Each passkey of the person is revoked, and their account's link ends.
         (Command::RotatePrincipal(_), _) => {
-            1 + records.iter().filter(|one| matches!(one.act, Act::PasskeyRevoke | Act::SsoUnlink)).count()
+            1 + voided + records.iter().filter(|one| matches!(one.act, Act::PasskeyRevoke | Act::SsoUnlink)).count()
         }
+        // What rests on a signature that no longer counts is withdrawn, and so is the correction of what is bound again.
+        (Command::RevokePrincipal(_) | Command::RevokePasskey(_) | Command::BindCase(_), _) => 1 + voided,
+        // A camera's seal restricts what is filed under it.
+        (Command::NumberDevice(_), _) => 1 + records.iter().filter(|one| one.act == Act::ItemRestrict).count(),
         _ => 1,
     };
     assert_eq!(records.len(), count, "{command:?}: {records:?}");

@@ -465,6 +465,7 @@ fn request(state: RequestState) -> RequestRow {
         uses: 1,
         steps: Vec::new(),
         paper: None,
+        known: None,
     }
 }
 
@@ -477,6 +478,7 @@ fn approval() -> ApprovalRow {
         mandate: None,
         paper: None,
         oral: None,
+        known: None,
     }
 }
 
@@ -615,6 +617,7 @@ fn reading(ended: Option<RecordSeq>) -> SessionRow {
         removal: None,
         registered: Default::default(),
         entered: None,
+        is_labelling: false,
     }
 }
 

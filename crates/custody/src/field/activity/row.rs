@@ -238,7 +238,7 @@ impl ItemTimesRow {
     /// Notes what the catalogue shows of an item, before that changes.
     pub(crate) fn remembering(mut self, rules: Rules, about: &Description) -> Self {
         let span = [about.recorded_start, about.recorded_end].map(|at| self.corrected(at));
-        self.earlier.extend(rules.protects_recordings().then(|| (self.user.clone(), span)));
+        self.earlier.extend(rules.holds_all_that_was_shown().then(|| (self.user.clone(), span)));
         self
     }
 

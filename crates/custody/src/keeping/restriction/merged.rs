@@ -36,7 +36,11 @@ pub(crate) fn restore(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Sto
         }
     }
     for own in keeping::read(&*decision.rows, id)?.restricted().own {
-        unlifted.remove(&own.seq);
+        // The upgrade to version 6 may have restored it in this very entry, whose records cannot be read yet.
+        let is_own = |record: &Record| {
+            history::author(record).as_ref() == Some(&own.by) && record.text(Fact::ReasonGiven) == Some(&own.reason)
+        };
+        unlifted.retain(|seq, (kind, record)| *seq != own.seq && !(*kind == own.kind && is_own(record)));
     }
     unlifted.into_iter().try_for_each(|(seq, (kind, record))| overwritten::put_back(decision, id, kind, (seq, &record)))
 }

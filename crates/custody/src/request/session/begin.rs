@@ -8,13 +8,14 @@ use strongroom_profile::{
     acts::{ActRule, Duty, Over, RequestAct, StandingView},
 };
 use strongroom_types::{
-    Cite, ItemId, Message, RecordSeq, Refusal, RemovalId, RequestId, Rule, SessionId, UnitId, UnixMillis, limits, msg,
+    Cite, ItemId, Message, RecordSeq, Refusal, RemovalId, RequestId, Rule, SessionId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
 };
 
 use crate::{
     base::{
         check::form,
+        clock,
         record::{Fact, Facts},
         step::Stop,
     },
@@ -24,7 +25,7 @@ use crate::{
     item::{ItemRow, sealed},
     keeping::{case, transfer::within_item},
     registers::{
-        access::{PrincipalRow, role_refused},
+        access::{self, PrincipalRow, role_refused},
         decision::Decision,
     },
     request::{
@@ -69,7 +70,7 @@ pub(super) fn begin_granted(
         let sealed = sealed(decision.rows, *item)?;
         within_item(decision.rows, reader, *item, &sealed)?;
         if rule.owning_unit {
-            of_owning_unit(reader, &sealed.description.unit, &rule)?;
+            of_owning_unit(decision, reader, &sealed, &rule)?;
         }
         reading::check(&*decision.rows, ReadingRight::Grant(&row), *item)?;
     }
@@ -98,6 +99,7 @@ pub(super) fn begin_granted(
         deciding: None,
         preview: None,
         checking: None,
+        is_labelling: false,
         items,
         principal: reader.id.clone(),
         request: Some(request),
@@ -167,6 +169,7 @@ pub(super) fn begin_for_duty(
     let session = SessionRow {
         ends_at: decision.wall.plus_ms(duty::VIEW_MS),
         deciding,
+        is_labelling: duty == Duty::Labelling && decision.rules.ends_decisions_alike(),
         ..without_request(decision, reader, vec![item], None)
     };
     Ok((id, write(decision, id, &session, Act::ViewBegin, Rule::C5, facts)))
@@ -204,11 +207,27 @@ pub(super) fn right(decision: &Decision<'_>, reader: &PrincipalRow, item: ItemId
     let (_, profile) = newest_profile(rows, &sealed.retention.profile)?;
     match standing_view(rows, &profile.profile, reader, item, &sealed, decision.wall) {
         Err(Stop::Refused(_))
-            if reason.len() <= limits::TEXT_BYTES_MAX && duty::must_label(decision, reader, item, &sealed)? =>
+            if reason.len() <= limits::TEXT_BYTES_MAX && duty::must_label(rows, reader, item, &sealed)? =>
         {
             Ok(Right::Labelling)
         }
         found => found.map(|(view, tie)| Right::Standing(view.source.rule, tie)),
+    }
+}
+
+/// Refuses an open session whose reader no longer has the right that it began under: the list is closed, the draw is over, or
+/// the item has left their case, activity or unit.
+pub(super) fn check_right_again(rows: &(impl Rows + ?Sized), session: &SessionRow, id: ItemId) -> Result<(), Stop> {
+    let (Some(reader), item) = (access::principal(rows, &session.principal)?, sealed(rows, id)?) else { return Ok(()) };
+    within_item(rows, &reader, id, &item)?;
+    if session.request.or(session.checking).or(session.deciding).is_some() {
+        return Ok(());
+    }
+    let (_, profile) = newest_profile(rows, &item.retention.profile)?;
+    match standing_view(rows, &profile.profile, &reader, id, &item, clock::read(rows)?.now()) {
+        Err(Stop::Refused(_)) if session.is_labelling && duty::is_own(rows, &reader, id, &item)? => Ok(()),
+        Err(Stop::Refused(_)) if duty::must_label(rows, &reader, id, &item)? => Ok(()),
+        found => found.map(drop),
     }
 }
 
@@ -273,8 +292,16 @@ fn tie(
 }
 
 /// Where the text says 由使用部门, only a person of the owning unit carries it out, and nobody for the whole agency.
-fn of_owning_unit(reader: &PrincipalRow, unit: &UnitId, rule: &ActRule) -> Result<(), Refusal> {
-    if reader.unit.is_some() && reader.covers(unit) {
+/// A unit that still reaches an item after its refiling has it as evidence of its own case.
+fn of_owning_unit(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    item: &ItemRow,
+    rule: &ActRule,
+) -> Result<(), Refusal> {
+    let unit = &item.description.unit;
+    let was_own = decision.rules.reaches_refiled_evidence() && item.units().any(|unit| reader.covers(unit));
+    if reader.unit.is_some() && (reader.covers(unit) || was_own) {
         return Ok(());
     }
     refuse!(
@@ -304,6 +331,7 @@ pub(super) fn without_request(
         deciding: None,
         preview: None,
         checking: None,
+        is_labelling: false,
     }
 }
 
