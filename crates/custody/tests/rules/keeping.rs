@@ -375,6 +375,7 @@ fn g11_a_class_is_raised_by_many_and_lowered_by_the_legal_office() {
     let refusal = cluster.refused("custodian", classify(1, Class::Open), Reason::RoleNotAllowed);
     assert!(refusal.message.english().contains("trade-secret"), "{refusal:?}");
     cluster.done("custodian", classify(1, Class::StateSecret));
+    cluster.done("legal", classify(1, Class::Open));
     cluster.done("legal", classify(1, Class::PersonalPrivacy));
     let row = keeping::read(&cluster.rows, item(1)).expect("reads");
     assert_eq!(row.class.map(|set| set.class), Some(Class::PersonalPrivacy));

@@ -48,6 +48,7 @@ mod series;
 mod sessions;
 mod standings;
 mod stations;
+mod tables;
 mod uploads;
 
 mod approvals;
@@ -59,6 +60,7 @@ mod passkeys;
 mod people;
 mod sign_on;
 mod signed_decisions;
+mod validity;
 mod viewlists;
 
 mod activities;

@@ -1,15 +1,19 @@
 //! A recording is kept and restricted as a whole. The laws try this at random; these tests pin the edges.
 
+mod classes;
 mod companions;
 mod holds;
 mod questions;
 mod restrictions;
+mod ties;
 mod upgrade;
 
 use strongroom_custody::{
     Command, Fact,
+    base::rules::{Rules, VERSION},
     command::{CorrectItem, ReleaseQuarantine},
     disposal::staying::{self, Tie},
+    indexes,
     item::{self as items, Description, recording::Recording},
     request::reading::{self, ReadingRight},
     retention::{self, ReasonToKeep},
@@ -21,7 +25,7 @@ use crate::{
     cases, derived, disposals,
     fixture::{Cluster, DAY, HOUR, START, id, item, small},
     holds::{on_case, on_items},
-    removals, transfers,
+    refill, removals, transfers,
 };
 
 /// Item `number` with the bytes of item `bytes`. A label of its own makes it an item of its own.
@@ -64,6 +68,30 @@ fn send(cluster: &mut Cluster, files: impl IntoIterator<Item = Command>) {
 fn sent(files: impl IntoIterator<Item = Command>) -> Cluster {
     let mut cluster = Cluster::new();
     send(&mut cluster, files);
+    cluster
+}
+
+/// What a story comes to under rules version 6, which had the fault, and under the newest.
+pub(crate) fn before_and_now<T>(cluster: &Cluster, story: impl Fn(&mut Cluster) -> T) -> [T; 2] {
+    [6, Rules::NEWEST.0].map(|version| {
+        let mut cluster = cluster.clone();
+        cluster.pass(1);
+        VERSION.write(&mut cluster.rows, &(), &version);
+        story(&mut cluster)
+    })
+}
+
+/// Upgrades a cluster that has run under rules version 6, until its indexes are filled.
+pub(crate) fn upgrade_from_6(cluster: &mut Cluster) {
+    indexes::all().filter(|index| index.since.0 > 6).for_each(|index| refill::clear(&mut cluster.rows, index));
+    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
+    cluster.store_ledger();
+    cluster.pass(1000);
+}
+
+fn of_version_6() -> Cluster {
+    let mut cluster = Cluster::new();
+    VERSION.write(&mut cluster.rows, &(), &6);
     cluster
 }
 
@@ -160,7 +188,9 @@ fn a_log_finds_its_film_whichever_comes_first() {
         ("f1.gps", "D1", start.plus_ms(-DAY), true),
         ("F1.GPS", "D1", end.plus_ms(DAY), true),
         ("F1.GPS", "D1", start.plus_ms(-DAY - 1), false),
-        ("F1.GPS", "D1", end.plus_ms(DAY + 1), false),
+        // A log that was copied has the time of that, which is about when its film arrives.
+        ("F1.GPS", "D1", START.plus_ms(DAY), true),
+        ("F1.GPS", "D1", START.plus_ms(-4 * DAY), false),
         ("F11.GPS", "D1", start, false),
         ("F1.GPS", "D2", start, false),
     ] {

@@ -272,11 +272,15 @@ fn g11_a_class_reaches_twins_and_bytes_that_come_back_after_their_disposal() {
     let class = |cluster: &Cluster, number| {
         keeping::in_effect(&cluster.rows, item(number)).expect("reads").class.map(|set| set.class)
     };
-    let mut cluster = disposals::approved(&[1]);
+    let mut cluster = disposals::expired();
     cluster.done(
         "legal",
         ClassifyItem { item: item(1), class: Class::StateSecret, basis: "定密".to_owned(), lifts: false }.into(),
     );
+    cluster.done("archivist", disposals::propose(&[1]));
+    cluster.pass(8 * DAY);
+    cluster.done("legal", disposals::approve());
+    cluster.done("head", disposals::approve());
     cluster.done("custodian", disposals::execute());
     cluster.done("station", again(1, 9, |_| {}));
     cluster.done("station", again(1, 8, |about| about.device = id("D8")));

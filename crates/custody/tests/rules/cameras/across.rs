@@ -176,3 +176,21 @@ fn an_old_case_is_taken_over_whole_whichever_units_cameras_filmed_it() {
     assert_eq!([1, 2].map(|it| unit_of(&cluster, it)), ["U2", "U2"]);
     assert_eq!(misfiled(&cluster), ["1 U1"]);
 }
+
+#[test]
+fn a_unit_can_request_its_own_case_after_a_film_of_it_was_refiled() {
+    let mut cluster = with_misfiled();
+    register(&mut cluster, "legal-u1", Role::Legal, "U1");
+    let refusals = [false, true].map(|is_evidence| {
+        crate::recordings::before_and_now(&cluster, |cluster| {
+            cluster.done("legal", crate::cases::open("C-1", "U1"));
+            if is_evidence {
+                cluster.done("legal", crate::cases::bind("C-1", &[1]));
+            }
+            put_right(cluster);
+            let asked = submit(RequestAct::Copy, &[1], &[("reason", "诉讼"), ("produced-by", "王五")]);
+            cluster.by("legal-u1", asked.into()).err().map(|refusal| refusal.reason)
+        })
+    });
+    assert_eq!(refusals, [[Some(Reason::OutsideUnit); 2], [Some(Reason::OutsideUnit), None]]);
+}

@@ -29,14 +29,14 @@ fn a_log_that_keeps_coming_is_tied_to_sixteen_films() {
 }
 
 #[test]
-fn a_log_belongs_to_the_film_that_its_sender_names_and_to_no_namesake() {
+fn a_log_belongs_to_the_film_that_its_sender_names_and_to_its_namesake() {
     let misnamed = file(3, 3, 100, |about| {
         about.file_name = "F2.GPS".to_owned();
         as_log(about, Some(1));
     });
     let renumbered = file(4, 4, 1000, |about| about.device = id("D2"));
     let cluster = sent([film(1, 1), film(2, 2), misnamed, renumbered, log(5, 5, 4)]);
-    assert_eq!([3, 5].map(|it| members(&cluster, it)), [[1, 3], [4, 5]]);
+    assert_eq!([3, 5].map(|it| members(&cluster, it)), [vec![1, 2, 3], vec![4, 5]]);
 }
 
 #[test]

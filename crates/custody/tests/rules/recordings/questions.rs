@@ -1,7 +1,5 @@
 //! An open question keeps an item until it is answered, and is no part of its term.
 
-use std::{collections::BTreeSet, fs, path::Path};
-
 use strongroom_custody::{
     command::{AcknowledgeNotice, LabelItem, TargetInspection},
     inspection::InspectionId,
@@ -154,23 +152,6 @@ fn the_case_that_an_old_store_names_keeps_a_film_in_quarantine() {
     send(&mut cluster, [file(22, 8, 1000, |about| drop(about.labels.insert(CASE.to_owned(), "C-1".to_owned())))]);
     cluster.pass(100 * DAY);
     assert_eq!([9, 8, 22].map(|it| may_go(&cluster, it)), [false, true, true]);
-}
-
-/// A doubt once went with its film, because nobody had asked this of its table.
-#[test]
-fn every_table_says_whether_its_rows_keep_footage() {
-    let (mut open, mut tables) = (vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("src")], BTreeSet::new());
-    while let Some(path) = open.pop() {
-        let Ok(text) = fs::read_to_string(&path) else {
-            open.extend(fs::read_dir(path).expect("a folder").map(|entry| entry.expect("reads").path()));
-            continue;
-        };
-        let declared = text.split("able::new(").skip(1).filter_map(|rest| rest.split(')').next()?.split('"').nth(1));
-        tables.extend(declared.map(str::to_owned));
-    }
-    let lines = include_str!("../../../src/retention/tables.txt").lines().filter(|line| line.starts_with(' '));
-    let listed: BTreeSet<_> = lines.flat_map(str::split_whitespace).map(str::to_owned).collect();
-    assert_eq!(&tables ^ &listed, BTreeSet::new(), "say in src/retention/tables.txt whether these keep footage");
 }
 
 #[test]

@@ -12,7 +12,7 @@ use strongroom_custody::{
 use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::{MediaType, Reason, RecordSeq, limits};
 
-use super::{dispose, file, film, is_open, log, loose, send, sent};
+use super::{before_and_now, dispose, file, film, is_open, log, loose, send, sent, upgrade_from_6};
 use crate::{
     corrections, derived,
     fixture::{Cluster, DAY, id, item, submit},
@@ -53,7 +53,6 @@ fn each_restriction_is_lifted_alone_and_by_its_own_offices() {
     assert_eq!(cluster.last_record().text(Fact::Form), None);
     let first = restrict(&mut cluster, 1, PersonalInformation, "张三申请");
     assert!(cluster.last_record().text(Fact::Form).is_some_and(|all| all.contains("suspected-secret")));
-    restrict(&mut cluster, 1, PersonalInformation, "李四申请");
     restrict(&mut cluster, 1, PersonalInformation, "李四申请");
     assert_eq!(kinds(&cluster, 1), [SuspectedSecret, PersonalInformation, PersonalInformation]);
 
@@ -155,6 +154,7 @@ fn a_class_reaches_copies_and_parts_and_only_a_state_secret_goes_up() {
     cluster.done("legal", classify(1, Class::TradeSecret));
     assert_eq!(classes(&cluster), [Class::TradeSecret; 3]);
     cluster.done("legal", classify(3, Class::TradeSecret));
+    cluster.done("legal", classify(3, Class::Open));
     cluster.done("legal", classify(3, Class::PersonalPrivacy));
     assert_eq!(classes(&cluster), [Class::PersonalPrivacy; 3], "a lowering counts for all copies");
     cluster.done("legal", classify(2, Class::StateSecret));
@@ -291,4 +291,19 @@ fn after_a_restore_footage_is_read_only_under_a_request_until_two_offices_resume
         cluster.done(who, ResumeDisposal { restore, reason: "已核对".to_owned() }.into());
     }
     assert!(is_open(&cluster, 1));
+}
+
+#[test]
+fn two_offices_that_give_the_same_reason_set_two_restrictions() {
+    let is_open_after_one_lifting = before_and_now(&sent([film(1, 1)]), |cluster| {
+        cluster.done("secrecy", removals::restrict(1, SuspectedSecret));
+        let second = RecordSeq(cluster.records.len() as u64);
+        cluster.done("legal", removals::restrict(1, SuspectedSecret));
+        cluster.done("legal", lift(1, None, Some(second)));
+        let was_open = is_open(cluster, 1);
+        upgrade_from_6(cluster);
+        assert_eq!(kinds(cluster, 1), [SuspectedSecret], "the upgrade restores the first, and only once");
+        was_open
+    });
+    assert_eq!(is_open_after_one_lifting, [true, false]);
 }

@@ -383,9 +383,17 @@ fn indexes_are_filled_in_turn_without_a_tick_and_tell_how_far_they_are() {
     };
     assert_eq!(shown(&cluster), []);
     VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
-    for expected in
-        [&[("recordings", 0), ("namesakes", 0)][..], &[("namesakes", 0)], &[("namesakes", 40)], &[("namesakes", 80)]]
-    {
+    let later = [("protections", 0), ("ties", 0)];
+    for expected in [
+        [&[("recordings", 0), ("namesakes", 0)][..], &later].concat(),
+        [&[("namesakes", 0)][..], &later].concat(),
+        [&[("namesakes", 40)][..], &later].concat(),
+        [&[("namesakes", 80)][..], &later].concat(),
+        later.to_vec(),
+        vec![("ties", 0)],
+        vec![("ties", 40)],
+        vec![("ties", 80)],
+    ] {
         assert_eq!(shown(&cluster), expected);
         assert_eq!(cluster.by_node(FillIndex {}.into()), Ok(Answer::Changed(1)));
     }

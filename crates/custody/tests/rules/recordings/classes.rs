@@ -1,0 +1,90 @@
+//! Classes add up, and only legal ends one.
+
+use strongroom_custody::{
+    Command, Fact,
+    keeping::{
+        self,
+        Class::{self, Open, PersonalPrivacy, StateSecret, TradeSecret},
+        ClassifyItem,
+    },
+};
+use strongroom_profile::inbox::Kind;
+use strongroom_types::Reason;
+
+use super::{before_and_now, film, is_open, log, of_version_6, restrictions::classify, send, sent, upgrade_from_6};
+use crate::{
+    fixture::{Cluster, DAY, item},
+    inboxes::told,
+};
+
+fn classes(cluster: &Cluster, number: u8) -> Vec<Class> {
+    keeping::in_effect(&cluster.rows, item(number)).expect("reads").classes.iter().map(|set| set.class).collect()
+}
+
+fn lift(number: u8, class: Class) -> Command {
+    ClassifyItem { item: item(number), class, basis: "解密".to_owned(), lifts: true }.into()
+}
+
+#[test]
+fn a_lesser_class_ends_no_state_secret_on_any_member() {
+    for on in [1, 2, 3] {
+        let found = before_and_now(&sent([film(1, 1), log(2, 2, 1), film(3, 1)]), |cluster| {
+            cluster.done("secrecy", classify(1, StateSecret));
+            cluster.done("legal", classify(on, PersonalPrivacy));
+            (classes(cluster, on), is_open(cluster, on))
+        });
+        assert_eq!(found, [(vec![PersonalPrivacy], true), (vec![StateSecret, PersonalPrivacy], false)], "{on}");
+    }
+}
+
+#[test]
+fn the_record_of_an_addition_reads_as_no_lowering() {
+    let mut cluster = sent([film(1, 1)]);
+    cluster.done("secrecy", classify(1, StateSecret));
+    cluster.done("custodian", classify(1, PersonalPrivacy));
+    let said = [Fact::Before, Fact::After, Fact::Form].map(|fact| cluster.last_record().text(fact));
+    let form = "classes.after=state-secret personal-privacy\nclasses.before=state-secret";
+    assert_eq!(said, [Some("state-secret"), Some("state-secret"), Some(form)]);
+}
+
+#[test]
+fn legal_ends_one_class_or_all() {
+    let mut cluster = sent([film(1, 1), film(3, 1)]);
+    for class in [TradeSecret, StateSecret, PersonalPrivacy] {
+        cluster.done("custodian", classify(1, class));
+    }
+    cluster.refused("secrecy", lift(3, StateSecret), Reason::RoleNotAllowed);
+    cluster.done("legal", lift(3, StateSecret));
+    assert_eq!([1, 3].map(|it| classes(&cluster, it)), [[TradeSecret, PersonalPrivacy]; 2]);
+    let refusal = cluster.refused("legal", lift(1, StateSecret), Reason::WrongState);
+    assert!(refusal.message.english().contains("trade-secret, personal-privacy"), "{refusal:?}");
+    cluster.done("legal", classify(1, Open));
+    assert_eq!(classes(&cluster, 3), []);
+    cluster.done("secrecy", classify(1, StateSecret));
+    assert_eq!(classes(&cluster, 3), [StateSecret], "a lifting overrules only what came before it");
+}
+
+#[test]
+fn the_upgrade_restores_an_overwritten_class_and_puts_it_before_its_offices() {
+    let mut cluster = of_version_6();
+    send(&mut cluster, [film(1, 1), film(2, 2), film(3, 2), film(4, 4), film(5, 5)]);
+    let said = [(1, PersonalPrivacy), (3, TradeSecret), (4, Open), (4, PersonalPrivacy)];
+    for (number, class) in [1, 2, 4, 5].map(|it| (it, StateSecret)).into_iter().chain(said) {
+        cluster.done("legal", classify(number, class));
+    }
+    assert_eq!([1, 2, 4, 5].map(|it| is_open(&cluster, it)), [true, true, true, false]);
+    upgrade_from_6(&mut cluster);
+    let expected =
+        [vec![StateSecret, PersonalPrivacy], vec![StateSecret, TradeSecret], vec![PersonalPrivacy], vec![StateSecret]];
+    assert_eq!([1, 2, 4, 5].map(|it| classes(&cluster, it)), expected);
+
+    let is_told =
+        |cluster: &Cluster| ["legal", "secrecy"].map(|who| told(cluster, Kind::DecideRestriction).contains(who));
+    assert_eq!(is_told(&cluster), [true; 2]);
+    let mut left = cluster.clone();
+    left.pass(91 * DAY);
+    assert_eq!((is_told(&left), is_open(&left, 1)), ([false; 2], false));
+    cluster.done("legal", lift(1, StateSecret));
+    cluster.done("legal", lift(2, StateSecret));
+    assert_eq!((is_told(&cluster), is_open(&cluster, 1)), ([false; 2], true));
+}

@@ -1,0 +1,217 @@
+//! The cluster decides what belongs to a recording, by all that it ever learns.
+
+use strongroom_custody::{
+    Command,
+    command::{CorrectItem, ReleaseQuarantine, ReportLoss, RestoreDevice},
+    item::{Description, query::HoldQuery},
+    keeping::RestrictionKind::SuspectedSecret,
+};
+use strongroom_types::{MediaType, Reason, UnixMillis};
+
+use super::{
+    as_log, before_and_now, file, film, is_held, is_open, may_go, members, of_version_6, remove,
+    restrictions::{kinds, lift, restrict},
+    send, sent, upgrade_from_6,
+};
+use crate::{
+    derived, disposals,
+    fixture::{Cluster, DAY, START, id, item},
+    holds::{on_items, on_query, release},
+    removals, stations,
+};
+
+/// A file of which its sender says only the name.
+fn named(number: u8, name: &str, change: impl FnOnce(&mut Description)) -> Command {
+    file(number, number, 5000, |about| {
+        about.file_name = name.to_owned();
+        change(about);
+    })
+}
+
+fn at(start: UnixMillis) -> impl FnOnce(&mut Description) {
+    move |about| (about.recorded_start, about.recorded_end) = (start, start)
+}
+
+fn under(number: &str) -> impl FnOnce(&mut Description) {
+    move |about| about.device = id(number)
+}
+
+fn admit(cluster: &mut Cluster, number: u8) {
+    for who in ["custodian", "unit-head"] {
+        cluster.done(who, ReleaseQuarantine { item: item(number), reason: "已登记".to_owned() }.into());
+    }
+}
+
+/// Whether item 2 is closed and held once the film, item 1, is.
+fn follows_film(cluster: &mut Cluster) -> [bool; 2] {
+    cluster.done("legal", on_items("H", &[1]));
+    restrict(cluster, 1, SuspectedSecret, "疑似");
+    [!kinds(cluster, 2).is_empty(), is_held(cluster, 2)]
+}
+
+#[test]
+fn what_a_sender_says_prevents_no_tie() {
+    let photo = named(3, "F1.JPG", |_| {});
+    for (how, companion) in [
+        ("no facts", named(2, "F1.LRV", |_| {})),
+        ("a wrong type", named(2, "f1.thm", |about| about.media_type = Some(MediaType::Photo))),
+        ("an unknown ending", named(2, "F1.idx", |_| {})),
+        ("the photo as its film", named(2, "F1.LRV", |about| as_log(about, Some(3)))),
+        ("a clock that was never set", named(2, "F1.gps", at(UnixMillis(0)))),
+    ] {
+        for files in [[film(1, 1), companion.clone()], [companion, film(1, 1)]] {
+            let found = before_and_now(&sent([photo.clone()]), |cluster| {
+                send(cluster, files.clone());
+                let found = follows_film(cluster);
+                assert!(is_open(cluster, 3), "{how}: the photo is a recording of its own");
+                found
+            });
+            assert_eq!(found, [[false; 2], [true; 2]], "{how}");
+        }
+    }
+}
+
+#[test]
+fn what_is_learnt_later_ties_as_it_would_have_at_the_seal() {
+    let long_ago = START.plus_ms(-30 * DAY);
+    let (start, reason) = (Some(START.plus_ms(-1000)), "时钟有误".to_owned());
+    let corrected = CorrectItem { item: item(2), start, end: None, media_type: None, reason }.into();
+    let again = file(9, 2, 5000, |about| {
+        about.labels.clear();
+        about.file_name = "F1.LRV".to_owned();
+    });
+    for (first, who, learnt) in [
+        (named(2, "F1.LRV", at(long_ago)), "custodian", corrected),
+        (named(2, "other.LRV", |_| {}), "station", again),
+        (named(2, "F1.LRV", under("SN4711")), "custodian", stations::number("D1", &["SN4711"])),
+    ] {
+        let found = before_and_now(&Cluster::new(), |cluster| {
+            send(cluster, [film(1, 1), first.clone()]);
+            assert_eq!(follows_film(cluster), [false; 2]);
+            cluster.done(who, learnt.clone());
+            [!kinds(cluster, 2).is_empty(), is_held(cluster, 2)]
+        });
+        assert_eq!(found, [[false; 2], [true; 2]], "{learnt:?}");
+    }
+}
+
+#[test]
+fn a_removed_secret_closes_its_preview_when_its_cameras_number_is_registered() {
+    let is_open = before_and_now(&Cluster::new(), |cluster| {
+        send(cluster, [named(1, "F1.MP4", under("SN4711")), named(2, "F1.LRV", |about| as_log(about, None))]);
+        restrict(cluster, 1, SuspectedSecret, "疑似");
+        remove(cluster, &[1]);
+        cluster.store_ledger();
+        cluster.done("custodian", stations::number("D1", &["SN4711"]));
+        is_open(cluster, 2)
+    });
+    assert_eq!(is_open, [true, false]);
+}
+
+#[test]
+fn companions_protect_each_other_until_their_film_arrives() {
+    let mut cluster = sent([named(1, "F7.LRV", |_| {}), named(2, "F7.THM", |_| {}), named(3, "F8.THM", |_| {})]);
+    assert_eq!((follows_film(&mut cluster), is_open(&cluster, 3)), ([true; 2], true));
+}
+
+#[test]
+fn a_name_that_a_camera_uses_again_joins_no_two_files_of_one_kind() {
+    let cluster = sent([
+        named(1, "A.enc", |_| {}),
+        named(2, "A.enc", |_| {}),
+        named(3, "B.MP4", |_| {}),
+        named(4, "B.WAV", |_| {}),
+    ]);
+    assert_eq!([1, 3].map(|it| members(&cluster, it)), [[1], [3]]);
+}
+
+#[test]
+fn an_office_releases_only_a_companion_that_is_tied_in_doubt() {
+    let mut cluster = sent([film(1, 1), named(2, "F1.LRV", |_| {})]);
+    let record = restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    cluster.refused("secrecy", lift(2, None, Some(record)), Reason::WrongState);
+    send(&mut cluster, [named(3, "F1.JPG", |_| {})]);
+    cluster.done("secrecy", lift(2, None, Some(record)));
+    assert_eq!([1, 2].map(|it| is_open(&cluster, it)), [false, true]);
+}
+
+#[test]
+fn a_cameras_seal_restricts_what_came_under_its_number_meanwhile() {
+    let restore = || RestoreDevice { device: id("D1"), note: "已审查".to_owned() }.into();
+    let is_suspected = before_and_now(&Cluster::new(), |cluster| {
+        send(cluster, [named(1, "F1.MP4", under("SN4711"))]);
+        cluster.done("station", removals::seal("MF-1", None));
+        send(cluster, [named(2, "F2.MP4", under("SN4711"))]);
+        cluster.done("secrecy", restore());
+        send(cluster, [named(3, "F3.MP4", under("SN4711"))]);
+        cluster.done("custodian", stations::number("D1", &["SN4711"]));
+        let found = [1, 2, 3].map(|it| !kinds(cluster, it).is_empty());
+
+        upgrade_from_6(cluster);
+        assert_eq!([1, 2, 3].map(|it| kinds(cluster, it).len()), [0, 1, 0]);
+        cluster.done("secrecy", lift(2, None, None));
+        admit(cluster, 2);
+        upgrade_from_6(cluster);
+        assert!(is_open(cluster, 2), "a suspicion that was cleared stays cleared");
+        found
+    });
+    assert_eq!(is_suspected, [[false; 3], [false, true, false]]);
+}
+
+#[test]
+fn a_sealed_camera_that_is_reported_lost_stays_sealed() {
+    let found = before_and_now(&Cluster::new(), |cluster| {
+        cluster.done("station", removals::seal("MF-1", None));
+        let lost = ReportLoss { device: id("D1"), noticed_at: cluster.wall, circumstances: "遗失".to_owned() };
+        cluster.done("custodian", lost.into());
+        send(cluster, [film(1, 1)]);
+        let restored = cluster.by("custodian", RestoreDevice { device: id("D1"), note: "找回".to_owned() }.into());
+        [is_open(cluster, 1), restored.is_ok()]
+    });
+    assert_eq!(found, [[true; 2], [false; 2]]);
+}
+
+#[test]
+fn a_hold_that_matched_a_removed_film_keeps_its_masked_copy_until_it_is_released() {
+    let is_kept = before_and_now(&derived::with_derived(), |cluster| {
+        let label = strongroom_custody::command::LabelItem {
+            item: item(3),
+            name: "party".to_owned(),
+            value: "鑫禾".to_owned(),
+        };
+        cluster.done("legal", label.into());
+        cluster.done("legal", on_query("H", HoldQuery { text: "鑫禾".to_owned(), ..HoldQuery::default() }));
+        let record = restrict(cluster, 3, SuspectedSecret, "疑似");
+        cluster.done("secrecy", lift(8, None, Some(record)));
+        cluster.done("legal", removals::propose(&[3, 7]));
+        cluster.done("secrecy", removals::approve());
+        cluster.done("head", removals::approve());
+        for step in [removals::begin(9), removals::ended(9, true), removals::signed_by(cluster, 7), removals::execute()]
+        {
+            cluster.done("archivist", step);
+        }
+        cluster.pass_months(100);
+        let was_kept = !may_go(cluster, 8);
+
+        upgrade_from_6(cluster);
+        assert!(is_held(cluster, 8), "the upgrade gives it back");
+        cluster.done("legal", release("H"));
+        cluster.done("head", release("H"));
+        assert!(may_go(cluster, 8));
+        was_kept
+    });
+    assert_eq!(is_kept, [false, true]);
+}
+
+#[test]
+fn the_upgrade_ties_what_is_stored_and_disposes_of_nothing_before() {
+    let mut cluster = of_version_6();
+    send(&mut cluster, [film(1, 1), named(2, "F1.LRV", |_| {}), film(3, 3), named(4, "F3.gps", |_| {})]);
+    assert_eq!(follows_film(&mut cluster), [false; 2]);
+    cluster.done("legal", on_items("H", &[4]));
+    cluster.pass(200 * DAY);
+    assert!(may_go(&cluster, 3));
+    upgrade_from_6(&mut cluster);
+    assert!(!is_open(&cluster, 2) && is_held(&cluster, 2));
+    cluster.refused("archivist", disposals::propose(&[3]), Reason::HoldActive);
+}
