@@ -4,6 +4,7 @@ use std::{fmt::Debug, str::FromStr};
 
 use strongroom_custody::{
     base::{
+        check::sha256,
         cluster::ClusterRow,
         rules::{Rules, VERSION},
     },
@@ -11,9 +12,10 @@ use strongroom_custody::{
     field::device::row::Way,
 };
 use strongroom_profile::equipment::DeviceType;
-use strongroom_types::{ClusterId, KeyHash, NodeId, Role, UnixMillis};
+use strongroom_types::{ClusterId, KeyHash, NodeId, PrincipalId, Role, UnixMillis};
 
 use crate::{
+    draw::ending,
     footage::Recording,
     world::{Step, World},
 };
@@ -35,6 +37,27 @@ pub(crate) const PLACES: [&str; 2] = ["南门市场", "North Gate"];
 pub(crate) const VISITS: [&str; 4] = ["A-1", "A-2", "M-1", "M-2"];
 pub(crate) const CASES: [&str; 3] = ["C-1", "C-2", "C-3"];
 pub(crate) const TAKEOVER: &str = "old";
+/// The second holders of offices. The agency can go on without them.
+pub(crate) const SECONDS: [(&str, Role); 9] = [
+    ("legal-2", Role::Legal),
+    ("head-2", Role::Head),
+    ("system-2", Role::System),
+    ("approver-2", Role::Approver),
+    ("archivist-2", Role::Archivist),
+    ("unit-head-2", Role::UnitHead),
+    ("custodian-2", Role::Custodian),
+    ("security-2", Role::Security),
+    ("secrecy-2", Role::Secrecy),
+];
+/// Each works only for the unit at the same place in [`UNITS`].
+pub(crate) const UNIT_HEADS: [&str; 2] = ["head-of-U1", "head-of-U2"];
+pub(crate) const UNIT_LEGAL: &str = "legal-of-U1";
+/// Approves requests only under a mandate.
+pub(crate) const DEPUTY: &str = "deputy";
+/// They view only what is on their lists.
+pub(crate) const LIST_VIEWERS: [&str; 2] = ["legal", "legal-2"];
+/// They have real keys, because the rules themselves check the signatures under a restore.
+pub(crate) const RESTORERS: [(&str, Role); 2] = [("restorer", Role::Security), ("operator", Role::Ops)];
 
 /// Half a day after two officers were given their cameras.
 pub(crate) fn founded(rules: Rules) -> World {
@@ -69,6 +92,19 @@ pub(crate) fn key(name: &str) -> KeyHash {
     KeyHash::new(bytes)
 }
 
+/// Everybody's name and role, and the unit of those who work for one.
+pub(crate) fn people() -> impl Iterator<Item = (&'static str, Role, Option<&'static str>)> {
+    let firsts = Role::ALL.into_iter().map(|role| (role.name(), role));
+    let others = OFFICERS.map(|name| (name, Role::Recorder)).into_iter().chain([(DEPUTY, Role::UnitHead)]);
+    let of_agency = firsts.chain(SECONDS).chain(RESTORERS).chain(others).map(|(name, role)| (name, role, None));
+    let heads = UNIT_HEADS.into_iter().zip(UNITS).map(|(name, unit)| (name, Role::UnitHead, Some(unit)));
+    of_agency.chain(heads).chain([(UNIT_LEGAL, Role::Legal, Some(UNITS[0]))])
+}
+
+pub(crate) fn name(person: &PrincipalId) -> &'static str {
+    people().map(|(name, ..)| name).find(|name| *name == person.as_str()).expect("is registered")
+}
+
 pub(crate) fn profile(name: &str, months: u32) -> String {
     include_str!("profile.toml").replace("short", name).replace("months = 6", &format!("months = {months}"))
 }
@@ -84,9 +120,11 @@ pub(crate) fn offer(camera: &str, way: Way, to: &str) -> OfferDevice {
 }
 
 fn cluster() -> CreateCluster {
-    let seconds = [("legal-2", Role::Legal), ("head-2", Role::Head), ("system-2", Role::System)];
-    let officers = OFFICERS.map(|name| (name, Role::Recorder));
-    let people = Role::ALL.into_iter().map(|role| (role.name(), role)).chain(seconds).chain(officers);
+    let register = |(name, role, unit): (&str, Role, Option<&str>)| {
+        let has_real_key = RESTORERS.contains(&(name, role));
+        let key = if has_real_key { KeyHash::new(sha256(&ending::public_key(name))) } else { key(name) };
+        RegisterPrincipal { principal: id(name), key, roles: vec![role], unit: unit.map(id) }
+    };
     let unit = |unit: &str, profile| AddUnit { unit: id(unit), full_name: unit.to_owned(), profile: id(profile) };
     CreateCluster {
         cluster: ClusterRow {
@@ -101,14 +139,7 @@ fn cluster() -> CreateCluster {
         profiles: vec![profile("short", 6), profile("long", 12)],
         units: vec![unit(UNITS[0], "short"), unit(UNITS[1], "long")],
         devices: Vec::new(),
-        principals: people
-            .map(|(name, role)| RegisterPrincipal {
-                principal: id(name),
-                key: key(name),
-                roles: vec![role],
-                unit: None,
-            })
-            .collect(),
+        principals: people().map(register).collect(),
         genesis: [0xaa; 32],
     }
 }

@@ -1,79 +1,124 @@
-//! What people remember of their own accepted commands. It predicts no answer of the product.
+//! What people remember of their own accepted commands, and what the manual lets them conclude from that.
+
+pub(crate) mod decisions;
+pub(crate) mod entries;
+pub(crate) mod envelopes;
+pub(crate) mod marks;
+pub(crate) mod readers;
+pub(crate) mod ties;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     rc::Rc,
 };
 
-use strongroom_custody::{
-    Answer, Command,
-    command::{OpenUpload, RestrictItem},
-    inspection::InspectionId,
-    keeping::{Class, RestrictionKind, correction::Mistake, hold::HoldScope},
-};
-use strongroom_types::{HoldId, PrincipalId, RecordSeq, SessionId, UnixMillis};
+use strongroom_custody::{Answer, Command, inspection::InspectionId, item::Description, keeping::hold::HoldScope};
+use strongroom_types::{HoldId, PrincipalId, RecordSeq, UnixMillis};
 
 use crate::{
-    footage::{File, Item, Recording},
+    diary::{decisions::Decisions, entries::Entries, envelopes::Envelopes, marks::Marks, readers::Readers, ties::Ties},
+    footage::{Content, Item, Recording},
     question::Question,
-    sight::Guard,
 };
 
 #[derive(Clone, Default)]
 pub(crate) struct Diary {
     /// Also those that are gone.
     pub(crate) sealed: BTreeSet<Item>,
-    pub(crate) uploading: BTreeSet<Item>,
-    /// The film that a part named when it was sent.
-    pub(crate) films: BTreeMap<Item, Item>,
+    pub(crate) uploading: BTreeMap<Item, Rc<Description>>,
     pub(crate) starts: BTreeMap<Recording, UnixMillis>,
-    pub(crate) restrictions: Vec<Restriction>,
+    pub(crate) ties: Rc<Ties>,
+    /// The last command that gave a file another member, or another copy of one.
+    tied_at: BTreeMap<Content, RecordSeq>,
+    pub(crate) envelopes: Envelopes,
+    pub(crate) marks: Marks,
+    pub(crate) entries: Entries,
+    pub(crate) decisions: Decisions,
+    pub(crate) readers: Readers,
     pub(crate) holds: Vec<(HoldId, Rc<HoldScope>)>,
     /// Searches, with all that they have ever shown.
     pub(crate) searches: Vec<(Question, BTreeSet<Item>)>,
-    /// Extensions, triggers and bindings that nobody has asked to correct.
-    pub(crate) entries: BTreeMap<RecordSeq, Mistake>,
-    /// Inspections of complaints that have no result.
-    pub(crate) inspections: BTreeSet<(RecordSeq, Item)>,
-    pub(crate) revoked: BTreeSet<PrincipalId>,
-    pub(crate) session: Option<SessionId>,
-    pub(crate) proposed_profile: Option<RecordSeq>,
-    /// The cluster restricts what comes from a camera in an envelope.
-    pub(crate) has_envelope: bool,
+    /// The items that inspections of complaints have named.
+    pub(crate) targets: BTreeSet<(RecordSeq, Item)>,
+    pub(crate) results: BTreeSet<(InspectionId, Item)>,
 }
 
-/// One that nobody has lifted.
-#[derive(Clone, Debug)]
-pub(crate) struct Restriction {
-    pub(crate) on: Item,
-    /// None for the class of a state secret.
-    pub(crate) kind: Option<RestrictionKind>,
+/// An accepted command.
+pub(crate) struct Event<'a> {
+    /// None for a node.
+    pub(crate) by: Option<PrincipalId>,
+    pub(crate) command: &'a Command,
+    pub(crate) answer: &'a Answer,
     pub(crate) seq: RecordSeq,
-    /// An office has decided that these files do not show what it is about.
-    released: BTreeSet<File>,
-}
-
-impl Restriction {
-    pub(crate) fn reaches(&self, item: Item) -> bool {
-        // Parts are tied to each other by their film.
-        let is_released = self.released.contains(&item.file) || self.released.contains(&File::Film);
-        item.has_bytes_of(self.on) || (item.recording == self.on.recording && !is_released)
-    }
-
-    pub(crate) fn guard(&self) -> Guard {
-        match self.kind {
-            None | Some(RestrictionKind::SuspectedSecret) => Guard::Secret,
-            Some(RestrictionKind::PersonalInformation | RestrictionKind::NonDuty) => Guard::Restricted,
-        }
-    }
+    pub(crate) now: UnixMillis,
 }
 
 impl Diary {
-    pub(crate) fn note(&mut self, command: &Command, answer: &Answer, seq: RecordSeq) {
-        self.note_upload(command, answer);
-        self.note_restriction(command, seq);
-        self.note_entry(command, seq);
-        match (command, answer) {
+    /// Whether a restriction or a state secret may have come to the item after a record: by being set, or by a new tie.
+    pub(crate) fn restricted_since(&self, seq: RecordSeq, item: Item) -> bool {
+        let is_tied_since = self.tied_at.get(&item.content()).is_some_and(|tied| *tied > seq);
+        is_tied_since || self.marks.since(seq, item, &self.ties).is_some()
+    }
+
+    pub(crate) fn note(&mut self, event: &Event<'_>) {
+        let known = Rc::clone(&self.ties);
+        self.note_upload(event);
+        self.note_hold(event);
+        self.envelopes.note(event, &self.ties);
+        self.marks.note(event, &self.ties);
+        self.decisions.note(event);
+        self.entries.note(event, &mut self.decisions);
+        self.readers.note(event);
+        match event.command {
+            Command::CorrectItem(correct) => Rc::make_mut(&mut self.ties).correct(correct),
+            Command::NumberDevice(numbered) => Rc::make_mut(&mut self.ties).number(numbered),
+            Command::TargetInspection(target) => {
+                self.targets.extend(target.items.iter().map(|item| (event.seq, Item::of(*item))));
+            }
+            Command::RecordResult(result) => self.results.extend([(result.of, Item::of(result.item))]),
+            _ => {}
+        }
+        if !Rc::ptr_eq(&known, &self.ties) {
+            let sent = if let Answer::Sealed(item, ..) = event.answer { Some(Item::of(*item)) } else { None };
+            let has_grown = |item: &&Item| {
+                sent.is_some_and(|sent| self.ties.joins(sent, **item))
+                    || known.members(**item) != self.ties.members(**item)
+            };
+            self.tied_at.extend(self.sealed.iter().filter(has_grown).map(|item| (item.content(), event.seq)));
+        }
+    }
+
+    fn note_upload(&mut self, event: &Event<'_>) {
+        let (sent, description) = match event.command {
+            Command::OpenUpload(open) => {
+                let item = Item::of(open.item);
+                self.starts.entry(item.recording).or_insert(open.description.recorded_start);
+                self.uploading.insert(item, open.description.clone().into());
+                return;
+            }
+            Command::SealOriginal(seal) => (Item::of(seal.open.item), Rc::new(seal.open.description.clone())),
+            Command::Seal(seal) => {
+                let Some(upload) = self.uploading.remove_entry(&Item::of(seal.item)) else { return };
+                upload
+            }
+            _ => return,
+        };
+        self.starts.entry(sent.recording).or_insert(description.recorded_start);
+        // Bytes that come again may make no new item. What their sender says is then said of the earlier one.
+        let Answer::Sealed(item, ..) = event.answer else { return };
+        let item = Item::of(*item);
+        let is_first = !self.sealed.iter().any(|other| other.has_bytes_of(item));
+        self.envelopes.arrive(
+            envelopes::Arrival { item, number: description.device.clone(), is_first },
+            event,
+            &self.ties,
+        );
+        Rc::make_mut(&mut self.ties).arrive(item, &description);
+        self.sealed.insert(item);
+    }
+
+    fn note_hold(&mut self, event: &Event<'_>) {
+        match (event.command, event.answer) {
             (Command::PlaceHold(place), _) => self.holds.push((place.hold.clone(), place.scope.clone().into())),
             (_, Answer::Hold(row, _)) if !row.stands() => self.holds.retain(|(hold, _)| *hold != row.id),
             // A case keeps its holds under its new number.
@@ -81,85 +126,7 @@ impl Diary {
                 let cases = self.holds.iter_mut().flat_map(|(_, scope)| &mut Rc::make_mut(scope).cases);
                 cases.filter(|case| **case == renumber.case).for_each(|case| case.clone_from(&renumber.number));
             }
-            (Command::BeginSession(_), Answer::SessionBegun(session, _)) => self.session = Some(*session),
-            (Command::TargetInspection(target), _) => {
-                self.inspections.extend(target.items.iter().map(|item| (seq, Item::of(*item))));
-            }
-            (Command::RecordResult(result), _) => {
-                self.inspections
-                    .retain(|(seq, item)| (InspectionId::Target(*seq), item.id()) != (result.of, result.item));
-            }
-            (Command::RevokePrincipal(revoke), _) => self.revoked.extend([revoke.principal.clone()]),
-            (Command::ProposeProfile(_), _) => self.proposed_profile = Some(seq),
-            (Command::SealDevice(_), _) => self.has_envelope = true,
             _ => {}
         }
-    }
-
-    fn note_upload(&mut self, command: &Command, answer: &Answer) {
-        match command {
-            Command::SealOriginal(seal) => self.note_description(&seal.open),
-            Command::OpenUpload(open) => {
-                self.note_description(open);
-                self.uploading.insert(Item::of(open.item));
-            }
-            Command::Seal(seal) => self.uploading.retain(|item| item.id() != seal.item),
-            _ => {}
-        }
-        if let Answer::Sealed(item, ..) = answer {
-            self.sealed.insert(Item::of(*item));
-        }
-    }
-
-    fn note_description(&mut self, OpenUpload { item, description, .. }: &OpenUpload) {
-        let item = Item::of(*item);
-        self.starts.entry(item.recording).or_insert(description.recorded_start);
-        let beside = description.facts.as_ref().and_then(|facts| facts.companion_of);
-        let film = description.derived.as_ref().map(|derived| derived.from).or(beside);
-        self.films.extend(film.map(|film| (item, Item::of(film))));
-    }
-
-    fn note_restriction(&mut self, command: &Command, seq: RecordSeq) {
-        let new = |item, kind| Restriction { on: Item::of(item), kind, seq, released: BTreeSet::new() };
-        match command {
-            Command::RestrictItem(RestrictItem { item, kind: None, .. }) => self.lift_own(Item::of(*item), None),
-            Command::LiftRestriction(lift) => match lift.record {
-                Some(record) => self.lift(Item::of(lift.item), |one| one.seq == record),
-                None => self.lift_own(Item::of(lift.item), lift.kind),
-            },
-            Command::RestrictItem(restrict) => self.restrictions.push(new(restrict.item, restrict.kind)),
-            Command::ClassifyItem(set) if set.class == Class::StateSecret => {
-                self.restrictions.push(new(set.item, None))
-            }
-            Command::ClassifyItem(set) => self.lift(Item::of(set.item), |one| one.kind.is_none()),
-            _ => {}
-        }
-    }
-
-    /// One command lifts one restriction, however many fit.
-    fn lift_own(&mut self, item: Item, kind: Option<RestrictionKind>) {
-        let fits =
-            |one: &&Restriction| one.on.has_bytes_of(item) && one.kind.is_some() && kind.or(one.kind) == one.kind;
-        let last = self.restrictions.iter().rfind(fits).map(|one| one.seq);
-        self.lift(item, |one| Some(one.seq) == last);
-    }
-
-    /// Ends what was set on the item's bytes, and releases it from what was set on another file.
-    fn lift(&mut self, item: Item, is_meant: impl Fn(&Restriction) -> bool) {
-        self.restrictions.retain(|one| !(is_meant(one) && one.on.has_bytes_of(item)));
-        for one in self.restrictions.iter_mut().filter(|one| is_meant(one) && one.on.recording == item.recording) {
-            one.released.insert(item.file);
-        }
-    }
-
-    fn note_entry(&mut self, command: &Command, seq: RecordSeq) {
-        let entry = match command {
-            Command::ExtendItem(extend) => Mistake::Extension(extend.item, seq),
-            Command::TriggerItem(trigger) => Mistake::Trigger(trigger.item, seq),
-            Command::BindCase(bind) => Mistake::Binding(bind.case.clone(), bind.items[0]),
-            Command::ProposeCorrection(propose) => return self.entries.retain(|_, entry| *entry != propose.mistake),
-            _ => return,
-        };
-        self.entries.insert(seq, entry);
     }
 }

@@ -1,17 +1,25 @@
 //! Makes commands that have a fair chance of being accepted. What is read here only steers, and no law rests on it.
 
+pub(crate) mod deciding;
+pub(crate) mod ending;
 pub(crate) mod erasing;
 pub(crate) mod field;
+pub(crate) mod inspecting;
 pub(crate) mod keeping;
 pub(crate) mod organisation;
 pub(crate) mod reading;
+pub(crate) mod restricting;
 pub(crate) mod uploads;
 
-use strongroom_custody::{Command, field::activity::ACTIVITIES};
+use strongroom_custody::{
+    Command,
+    field::activity::ACTIVITIES,
+    item::{ITEMS, RECORDS_BY_ITEM},
+};
 use strongroom_types::{ActivityId, ItemId, RecordSeq, UnixMillis};
 
 use crate::{
-    agency::{HOUR, START},
+    agency::{HOUR, SECONDS, START, UNIT_HEADS, UNITS, id, why},
     dice::Dice,
     footage::{Item, Recording},
     world::{Step, World},
@@ -54,6 +62,32 @@ impl Hand<'_> {
         let stored = || self.world.seen().keys().copied().filter(|item| fits(*item));
         let any = self.dice.among(stored());
         self.dice.among(stored().filter(|item| item.recording == self.focus)).or(any)
+    }
+
+    /// The stored item that the newest record about any speaks of.
+    pub(crate) fn last_named(&self) -> Option<Item> {
+        let records =
+            |item: &Item| RECORDS_BY_ITEM.scan(&self.world.rows, &item.id(), None, usize::MAX).expect("reads");
+        // A key is the item's id and then the record's number.
+        let newest = |item: &Item| records(item).pop().map(|(key, ())| key[item.id().as_bytes().len()..].to_vec());
+        self.world.seen().keys().copied().max_by_key(newest)
+    }
+
+    /// The first or the second holder of an office.
+    pub(crate) fn either(&mut self, office: &'static str) -> &'static str {
+        let second = SECONDS.into_iter().find(|(_, role)| role.name() == office).expect("the office has two holders").0;
+        if self.dice.one_in(2) || self.world.diary.decisions.gone.contains(&id(second)) { office } else { second }
+    }
+
+    /// The head of the item's unit, who works for no other.
+    pub(crate) fn unit_head(&self, item: Item) -> &'static str {
+        let row = ITEMS.read(&self.world.rows, &item.id()).expect("reads").expect("is stored");
+        UNIT_HEADS[usize::from(row.description.unit.as_str() == UNITS[1])]
+    }
+
+    /// Two offices will write the same.
+    pub(crate) fn reason(&mut self) -> String {
+        if self.dice.one_in(2) { why() } else { "疑似".to_owned() }
     }
 
     pub(crate) fn visit(&mut self) -> Option<ActivityId> {

@@ -1,5 +1,4 @@
-//! The six recordings and their files. An item's id says which file it is, so the product is never asked what belongs
-//! together.
+//! The six recordings and their files. An item's id says which bytes it has, so the product is never asked that.
 
 use std::fmt;
 
@@ -11,13 +10,16 @@ use strongroom_custody::{
     },
 };
 use strongroom_types::{
-    ChunkDigest, ChunkIndex, ItemDigest, ItemId, PlacementEpoch, Sha256Digest, SubtreeValue, UnixMillis, UploadEpoch,
-    VolumeId,
+    ChunkDigest, ChunkIndex, ItemDigest, ItemId, MediaType, PlacementEpoch, Sha256Digest, SubtreeValue, UnixMillis,
+    UploadEpoch, VolumeId,
     media_facts::{Finding, MediaFacts},
     takeover,
 };
 
 use crate::agency::{CAMERAS, MINUTE, NODE, OFFICERS, TAKEOVER, UNITS, id};
+
+/// Cameras use their names again, and the last is marked as important.
+pub(crate) const NAMES: [&str; 3] = ["MOV1", "MOV2", "MOV3_IMP"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Recording(pub(crate) u8);
@@ -25,11 +27,19 @@ pub(crate) struct Recording(pub(crate) u8);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum File {
     Film,
+    /// It has the name of the film, and is a recording of its own.
+    Photo,
     Log,
+    Preview,
     Clip,
     Transcript,
     Masked,
+    /// The scan of a signed approval.
+    Form,
 }
+
+/// The bytes that all uploads of a file have.
+pub(crate) type Content = (Recording, File);
 
 /// One upload of a file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -55,14 +65,41 @@ impl Recording {
         UNITS[usize::from(self.0 % 3 / 2)]
     }
 
-    /// A word that stands for its content. All its files have it in their names and labels.
+    /// Two recordings of one name are of one camera on other days, or of two cameras that may turn out to be one.
+    pub(crate) fn name(self) -> &'static str {
+        NAMES[[0, 1, 0, 2, 1, 1][usize::from(self.0)]]
+    }
+
+    /// A word that stands for its content. All its files have it in a label.
     pub(crate) fn marker(self) -> String {
         format!("marker{}", self.0)
     }
 }
 
 impl File {
-    const ALL: [Self; 5] = [Self::Film, Self::Log, Self::Clip, Self::Transcript, Self::Masked];
+    const ALL: [Self; 8] =
+        [Self::Film, Self::Photo, Self::Log, Self::Preview, Self::Clip, Self::Transcript, Self::Masked, Self::Form];
+
+    pub(crate) fn is_whole(self) -> bool {
+        matches!(self, Self::Film | Self::Photo)
+    }
+
+    pub(crate) fn is_companion(self) -> bool {
+        matches!(self, Self::Log | Self::Preview)
+    }
+
+    pub(crate) fn is_derived(self) -> bool {
+        matches!(self, Self::Clip | Self::Transcript | Self::Masked)
+    }
+
+    pub(crate) fn is_part(self) -> bool {
+        self.is_companion() || self.is_derived()
+    }
+
+    pub(crate) fn named(self, name: &str) -> String {
+        let endings = [".MP4", ".JPG", ".gps", ".LRV", "-clip.mp4", "-words.vtt", "-masked.mp4", "-form.pdf"];
+        format!("{name}{}", endings[self as usize])
+    }
 }
 
 impl Item {
@@ -78,24 +115,31 @@ impl Item {
         ItemId::new(bytes)
     }
 
-    pub(crate) fn has_bytes_of(self, other: Self) -> bool {
-        (self.recording, self.file) == (other.recording, other.file)
+    pub(crate) fn content(self) -> Content {
+        (self.recording, self.file)
     }
 
-    /// As it lies on its camera's card. A log names its film if both come in one run.
+    pub(crate) fn has_bytes_of(self, other: Self) -> bool {
+        self.content() == other.content()
+    }
+
+    /// As a station describes it. A companion names its film if both come in one run.
     pub(crate) fn described(self, start: UnixMillis, film: Option<Self>) -> Description {
-        let (marker, is_companion) = (self.recording.marker(), self.file == File::Log);
-        let important = if self.recording == Recording(3) { "_IMP" } else { "" };
-        let ending = [".MP4", ".gps", "-clip.mp4", "-words.vtt", "-masked.mp4"][self.file as usize];
+        let (marker, is_companion) = (self.recording.marker(), self.file.is_companion());
+        let media_type = match self.file {
+            File::Photo => Some(MediaType::Photo),
+            File::Form => Some(MediaType::Document),
+            _ => None,
+        };
         Description {
             device: id(self.recording.camera()),
             unit: id(self.recording.unit()),
-            file_name: format!("{marker}{important}{ending}"),
+            file_name: self.file.named(self.recording.name()),
             recorded_start: start,
             recorded_end: start.plus_ms(20 * MINUTE),
             activity: None,
             labels: [("note".to_owned(), marker)].into(),
-            media_type: None,
+            media_type,
             device_proof: None,
             file_name_bytes: None,
             derived: None,
@@ -144,7 +188,7 @@ impl fmt::Debug for Item {
 pub(crate) fn taken_over(mut description: Description) -> Description {
     description.activity = None;
     description.labels.insert(takeover::NAME.to_owned(), TAKEOVER.to_owned());
-    description.facts.as_mut().expect("every file has facts").findings.insert(Finding::TakenOver);
+    description.facts.get_or_insert_with(|| MediaFacts::UNKNOWN.into()).findings.insert(Finding::TakenOver);
     description
 }
 

@@ -1,23 +1,27 @@
-//! The eight laws. A check runs after every accepted command, and an experiment now and then, in forks of the world.
+//! The nine laws. A check runs after every accepted command, and an experiment now and then, in forks of the world.
 
 pub(crate) mod adding;
 pub(crate) mod content;
+pub(crate) mod ending;
 pub(crate) mod found;
-mod lifting;
+pub(crate) mod lifting;
 mod order;
 pub(crate) mod proposals;
-mod roads;
+pub(crate) mod roads;
 mod saying;
+pub(crate) mod upgrade;
 
 use std::collections::BTreeMap;
 
-use strongroom_custody::{Answer, Record};
+use strongroom_custody::Record;
 
 use crate::{
+    diary::Event,
     draw::Lot,
+    footage::Item,
     sight::{self, Sights},
     table::Effect,
-    world::{Step, World},
+    world::World,
 };
 
 pub(crate) const EXPERIMENTS: &[Experiment] = &[
@@ -26,10 +30,10 @@ pub(crate) const EXPERIMENTS: &[Experiment] = &[
     order::swap,
     order::swap,
     roads::send_by_each,
-    adding::upgrade,
+    upgrade::try_newest,
     proposals::propose_and_withdraw,
     lifting::add_and_lift,
-    content::look_for_markers,
+    content::look_as_outsider,
     saying::ask_then_do,
 ];
 
@@ -50,17 +54,23 @@ pub(crate) struct Faults(pub(crate) BTreeMap<Clause, String>);
 /// An accepted command, and the world after it.
 pub(crate) struct Change<'a> {
     pub(crate) world: &'a World,
-    pub(crate) step: &'a Step,
+    pub(crate) event: &'a Event<'a>,
     pub(crate) effect: Effect,
-    pub(crate) answer: &'a Answer,
     pub(crate) records: &'a [Record],
     pub(crate) before: &'a Sights,
     pub(crate) after: &'a Sights,
 }
 
 pub(crate) fn check(change: &Change<'_>, faults: &mut Faults) {
-    for check in [adding::check, proposals::check, lifting::check, content::check, saying::check] {
+    for check in [adding::check, proposals::check, lifting::check, content::check, ending::check, saying::check] {
         check(change, faults);
+    }
+}
+
+impl Change<'_> {
+    /// The items that the command has erased.
+    fn gone(&self) -> impl Iterator<Item = Item> {
+        self.before.keys().copied().filter(|item| !self.after.contains_key(item))
     }
 }
 

@@ -6,7 +6,8 @@ use strongroom_custody::command::AdvanceClock;
 use strongroom_types::RecordSeq;
 
 use crate::{
-    agency::{DAY, why},
+    agency::{DAY, id, why},
+    diary::Event,
     law::{self, Change, Clause, Faults},
     plan::{self, Deed, Move},
     table::{Effect, Name},
@@ -68,6 +69,7 @@ impl Life {
         world.next_seq = world.next_seq.max(RecordSeq(u64::from(lot.number) * RECORDS_PER_NUMBER));
         let step = match deed {
             Deed::Send(name) => name.draw(lot.hand(world)),
+            Deed::Draw(generator) => generator(&mut lot.hand(world)),
             Deed::WaitDays(days) => Some(Step::new("ops", AdvanceClock { by_ms: days * DAY, reason: why() })),
             Deed::Try(experiment) => {
                 experiment(world, lot, &mut self.faults);
@@ -75,11 +77,13 @@ impl Life {
             }
         };
         let Some(step) = step else { return };
+        let (seq, now) = (world.next_seq, world.now);
         let applied = world.apply(&step);
         let Ok(answer) = &applied.outcome else { return };
         *self.accepted.entry(Name::of(&step.command)).or_default() += 1;
         let (before, after) = (&Rc::clone(world.seen()), &world.look());
         let (effect, records) = (Effect::of(&step.command), &applied.records);
-        law::check(&Change { world, step: &step, effect, answer, records, before, after }, &mut self.faults);
+        let event = &Event { by: step.by.map(id), command: &step.command, answer, seq, now };
+        law::check(&Change { world, event, effect, records, before, after }, &mut self.faults);
     }
 }

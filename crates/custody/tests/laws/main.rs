@@ -22,7 +22,7 @@ use std::{collections::BTreeMap, str::FromStr};
 use strongroom_custody::base::rules::Rules;
 
 use crate::{
-    law::{adding, content, found, proposals},
+    law::{Clause, adding, content, ending, found, lifting, proposals, roads, upgrade},
     table::Name,
 };
 
@@ -31,14 +31,18 @@ const SLICE: u64 = 3000;
 
 #[test]
 fn no_life_breaks_a_law() {
-    let founded = agency::founded(setting("LAWS_RULES").map_or(Rules::NEWEST, Rules));
+    let rules = setting("LAWS_RULES").map_or(Rules::NEWEST, Rules);
+    let founded = agency::founded(rules);
     let (first, wanted) = (setting("LAWS_SEED").unwrap_or(1), setting("LAWS_COMMANDS").unwrap_or(SLICE));
     let (stories, words) = (setting("LAWS_STORIES").unwrap_or(1), setting::<String>("LAWS_CLAUSE").unwrap_or_default());
     let (mut seed, mut accepted, mut broken) = (first, BTreeMap::<_, u64>::new(), BTreeMap::<_, Vec<_>>::new());
     while accepted.values().sum::<u64>() < wanted {
         let life = life::play(&founded, seed);
         life.accepted.into_iter().for_each(|(name, count)| *accepted.entry(name).or_default() += count);
-        for clause in life.faults.0.into_keys() {
+        // Earlier rules keep their faults for good. They are looked at only if somebody asks for their clauses.
+        let is_asked = |clause: &Clause| !words.is_empty() && clause.says.contains(&words);
+        let counts = |clause: &Clause| rules == Rules::NEWEST || clause.law == upgrade::LAW || is_asked(clause);
+        for clause in life.faults.0.into_keys().filter(counts) {
             let seeds = broken.entry(clause).or_default();
             if seeds.len() < stories && clause.says.contains(&words) {
                 println!("{}", life::report(&founded, seed, clause));
@@ -60,18 +64,50 @@ fn no_life_breaks_a_law() {
 /// Old rules never change, so their faults show that the laws can see.
 #[test]
 fn the_laws_find_each_cause_of_the_faults_of_rules_5() {
-    let mut unseen = vec![
-        ("a hold matches other things than the search", found::SHOWN),
-        ("what waits counts wrongly", proposals::DOUBT),
-        ("an approval outlives its approver's access", proposals::APPROVER),
-        ("a restriction is one slot", adding::RESTRICTIONS_ADD_UP),
-        ("parts are kept one by one", content::KEPT),
-        ("parts are restricted one by one", content::RESTRICTED),
-    ];
-    let founded = agency::founded(Rules(5));
+    find_under(
+        Rules(5),
+        vec![
+            ("a hold matches other things than the search", found::SHOWN),
+            ("what waits counts wrongly", proposals::DOUBT),
+            ("an approval outlives its approver's access", ending::ERASURE),
+            ("a restriction is one slot", adding::RESTRICTIONS_ADD_UP),
+            ("parts are kept one by one", content::KEPT),
+            ("parts are restricted one by one", content::RESTRICTED),
+        ],
+    );
+}
+
+#[test]
+fn the_laws_find_each_cause_of_the_faults_of_rules_6() {
+    find_under(
+        Rules(6),
+        vec![
+            // What belongs to a recording is decided once, on the sender's word.
+            ("a secret film's preview stays open", content::RESTRICTED),
+            ("a held film's log is not held", content::HELD),
+            ("a dock's companions are recordings of their own", roads::AFTERWARDS),
+            ("a sealed camera's film escapes under its number", content::SEALED),
+            // Protections do not always add up.
+            ("a lesser class ends a state secret", adding::CLASSES_ADD_UP),
+            ("two restrictions with the same words are one", lifting::UNDONE),
+            ("a removal takes a hold off what stays", lifting::HOLD),
+            // No one rule says when a decision stops counting.
+            ("a correction outlives a restore, its signer or a new binding", adding::TIME),
+            ("a grant outlives a later restriction", ending::OLDER),
+            ("a view outlives its list", ending::LIST),
+            ("a disposal takes what was restricted after its approval", ending::DROPS_OUT),
+            ("a profile or a unit's change outlives its signer", ending::WAITING),
+        ],
+    );
+}
+
+/// Plays lives until each of the clauses was broken. An upgrade must loosen nothing in any of them.
+fn find_under(rules: Rules, mut unseen: Vec<(&str, Clause)>) {
+    let founded = agency::founded(rules);
     let has_seen_all = (1..200).any(|seed| {
         let faults = life::play(&founded, seed).faults;
-        assert!(!faults.0.contains_key(&adding::UPGRADE), "{}", life::report(&founded, seed, adding::UPGRADE));
+        let loosened = faults.0.keys().find(|clause| clause.law == upgrade::LAW);
+        assert!(loosened.is_none(), "{}", life::report(&founded, seed, *loosened.expect("it is broken")));
         unseen.retain(|(_, clause)| !faults.0.contains_key(clause));
         unseen.is_empty()
     });

@@ -4,13 +4,13 @@ use std::iter;
 
 use crate::{
     dice::Dice,
-    draw::Lot,
+    draw::{Lot, deciding, ending, field, keeping, reading, restricting, uploads},
     footage::Recording,
     law::{self, Experiment},
-    table::Name,
+    table::{Generator, Name},
 };
 
-const MOVES: usize = 250;
+const MOVES: usize = 300;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Move {
@@ -21,6 +21,8 @@ pub(crate) struct Move {
 #[derive(Clone, Copy)]
 pub(crate) enum Deed {
     Send(Name),
+    /// One of the things that a command can say.
+    Draw(Generator),
     WaitDays(i64),
     Try(Experiment),
 }
@@ -33,6 +35,9 @@ macro_rules! deed {
     ($name:ident) => {
         Deed::Send(Name::$name)
     };
+    (($generator:path)) => {
+        Deed::Draw($generator)
+    };
     ($days:literal) => {
         Deed::WaitDays($days)
     };
@@ -42,18 +47,22 @@ macro_rules! deed {
 const PROCEDURES: &[(usize, &[Deed])] = &[
     (5, deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal ExecuteDisposal SweepDisposed)),
     (2, deeds!(200 ProposeSeries 8 ApproveDisposal ApproveDisposal ExecuteDisposal CarryOutSeries)),
-    (1, deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal RevokePrincipal ExecuteDisposal)),
-    (3, deeds!(ProposeRemoval StepRemoval StepRemoval BeginSession EndSession StepRemoval ExecuteRemoval)),
-    (5, deeds!(SubmitRequest ApproveRequest BeginSession SealOriginal EndSession)),
+    (3, deeds!(ProposeRemoval StepRemoval StepRemoval (reading::hand_over) EndSession StepRemoval ExecuteRemoval)),
+    (4, deeds!(SubmitRequest ApproveRequest (reading::copy_out) SealOriginal EndSession)),
+    (1, deeds!(SubmitRequest (uploads::seal_form) FilePaper AttestPaper (reading::copy_out))),
+    (1, deeds!(SubmitRequest EnterOral (reading::copy_out) ConfirmOral)),
+    (1, deeds!(RecordDraw CommitDraw RevealDraw (reading::view_inspected) RecordResult)),
     (2, deeds!(OpenUpload CommitProgress Seal)),
     (2, deeds!(ReleaseQuarantine ReleaseQuarantine ReleaseQuarantine)),
     (3, deeds!(ReleaseHold ReleaseHold)),
-    (1, deeds!(ReleaseHold ProposeCorrection RevokePrincipal ReleaseHold ApproveCorrection)),
     (3, deeds!(CloseCase ArchiveCase)),
     (3, deeds!(ProposeCorrection ApproveCorrection)),
     (1, deeds!(OfferCase AnswerCase)),
     (1, deeds!(OfferDevice AnswerOffer)),
-    (1, deeds!(MoveDevice 1 SealOriginal CorrectItem NumberDevice RefileItems RefileItems)),
+    (
+        2,
+        deeds!(MoveDevice 1 SealOriginal CorrectItem NumberDevice BindCase (reading::view_in_unit) RefileItems RefileItems),
+    ),
     (1, deeds!(ProposeUnitChange ApproveUnitChange)),
     (1, deeds!(ProposeProfile ApproveProfile)),
     (1, deeds!(ProposeProfile ProposeUnitChange WithdrawProfile WithdrawUnitChange)),
@@ -61,15 +70,47 @@ const PROCEDURES: &[(usize, &[Deed])] = &[
     (2, deeds!(OpenActivity AttachItem LabelActivity)),
 ];
 
+/// Procedures that meet with something else halfway. [`ending::any`] takes a decision's ground away.
+#[rustfmt::skip]
+const MISHAPS: &[&[Deed]] = &[
+    deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal (ending::any) ResumeDisposal ResumeDisposal ExecuteDisposal),
+    deeds!(400 ProposeSeries 8 ApproveDisposal (ending::any) ApproveDisposal ExecuteDisposal (ending::any) CarryOutSeries),
+    deeds!(400 ProposeDisposal 8 ApproveDisposal (restricting::restrict_named) ApproveDisposal ExecuteDisposal),
+    deeds!((restricting::suspect_film) ProposeRemoval StepRemoval StepRemoval (reading::hand_over) (ending::any) EndSession
+        StepRemoval ExecuteRemoval),
+    deeds!((keeping::hold_by_name) (restricting::suspect_film) (restricting::release_member) ProposeRemoval StepRemoval
+        StepRemoval (reading::hand_over) EndSession StepRemoval ExecuteRemoval),
+    deeds!(RestrictItem (restricting::restrict_again) LiftRestriction ClassifyItem ClassifyItem),
+    deeds!((field::seal_first_camera) (uploads::seal_stray) (field::restore_first_camera) (field::number_first_camera)),
+    deeds!(ReleaseHold ProposeCorrection ReleaseQuarantine (ending::any) ReleaseHold ApproveCorrection ReleaseQuarantine),
+    deeds!(ExtendItem ProposeCorrection ApproveCorrection (ending::any) 8),
+    deeds!(BindCase ProposeCorrection ApproveCorrection (keeping::bind_again) 8),
+    deeds!(ProposeProfile ApproveProfile (ending::any) 8),
+    deeds!(ProposeUnitChange ApproveUnitChange (ending::any) 8),
+    deeds!(SubmitRequest ApproveRequest (reading::copy_out) (ending::any)),
+    deeds!(SubmitRequest ApproveRequest (reading::copy_out) (restricting::restrict_named) LiftRestriction),
+    deeds!((uploads::seal_form) SubmitRequest FilePaper (ending::any) AttestPaper (ending::any)),
+    deeds!((uploads::seal_form) SubmitRequest (restricting::restrict_named) FilePaper AttestPaper),
+    deeds!(SubmitRequest (restricting::restrict_named) EnterOral (ending::any) ConfirmOral),
+    deeds!(GiveMandate (ending::any) SubmitRequest (deciding::approve_as_deputy) (ending::any) RevokeMandate),
+    deeds!((deciding::appoint) ConfirmMandate (ending::any) SubmitRequest (deciding::approve_as_deputy)),
+    deeds!(GiveList (reading::view_listed) (ending::any) CloseList),
+    deeds!(RestoreCluster ResumeDisposal (ending::any) ResumeDisposal),
+];
+
+/// After a restore nothing is viewed or erased, so the offices soon resume.
+const RESUMPTION: &[Deed] = deeds!(ResumeDisposal ResumeDisposal);
+
 pub(crate) fn moves(seed: u64) -> Vec<Move> {
     let mut dice = Dice(Dice(seed).roll());
     // Each life does without some commands and recordings. With all of them, everything would soon be kept for good.
     let names = Name::ALL.iter().filter(|name| **name == Name::SealOriginal || !dice.one_in(3));
     let names: Vec<_> = names.flat_map(|name| iter::repeat_n(*name, name.weight().unwrap_or(0))).collect();
     let recordings: Vec<_> = (0..dice.of(&[2, 3, 4, 8])).map(|_| dice.of(&Recording::ALL)).collect();
-    let procedures: Vec<_> = PROCEDURES.iter().flat_map(|(weight, deeds)| iter::repeat_n(*deeds, *weight)).collect();
+    let procedures = PROCEDURES.iter().flat_map(|(weight, deeds)| iter::repeat_n(*deeds, *weight));
+    let procedures: Vec<_> = procedures.chain(MISHAPS.iter().copied()).collect();
 
-    let mut deeds: Vec<_> = (0..3).map(|_| (Deed::Send(Name::SealOriginal), dice.of(&recordings))).collect();
+    let mut deeds: Vec<_> = (0..4).map(|_| (Deed::Send(Name::SealOriginal), dice.of(&recordings))).collect();
     while deeds.len() < MOVES {
         let focus = dice.of(&recordings);
         for deed in dice.of(&procedures) {
@@ -78,6 +119,7 @@ pub(crate) fn moves(seed: u64) -> Vec<Move> {
                 deeds.push((Deed::Send(dice.of(&names)), focus));
             }
         }
+        deeds.extend(RESUMPTION.iter().map(|deed| (*deed, focus)));
         deeds.extend((0..dice.below(12)).map(|_| (Deed::Send(dice.of(&names)), dice.of(&recordings))));
         deeds.push((Deed::Try(dice.of(law::EXPERIMENTS)), focus));
     }

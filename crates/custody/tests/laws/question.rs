@@ -9,6 +9,7 @@ use strongroom_custody::{
 use crate::{
     agency::{CAMERAS, CASES, HOUR, MINUTE, OFFICERS, PARTIES, PLACES, UNITS, VISITS, id},
     draw::Hand,
+    footage::File,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,7 +72,7 @@ fn add_condition(query: &mut HoldQuery, hand: &mut Hand<'_>) {
         5 => query.device = Some(id(dice.of(&CAMERAS))),
         6 => query.activity = Some(id(dice.of(&VISITS))),
         7 => query.text = dice.of(&["lisi", "鑫禾 南门", "巡查", "C-1", "C-2", "D3", "M-1"]).to_owned(),
-        8 => query.text = hand.focus.marker() + dice.of(&["", ".mp4"]),
+        8 => query.text = if dice.one_in(2) { hand.focus.marker() } else { File::Film.named(hand.focus.name()) },
         _ => {
             let from = start.plus_ms(dice.of(&[-2, 0, 2]) * HOUR - 10 * MINUTE);
             (query.from, query.to) = (Some(from), Some(from.plus_ms(HOUR)));

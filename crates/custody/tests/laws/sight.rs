@@ -80,12 +80,22 @@ impl Answers {
 }
 
 impl Keeping {
+    /// Whether it keeps at least as long, and under the same holds.
+    pub(crate) fn includes(&self, other: &Self) -> bool {
+        other.holds.is_subset(&self.holds) && !self.ends_before(other) && (other.may_go || !self.may_go)
+    }
+
     pub(crate) fn ends_before(&self, other: &Self) -> bool {
         self.until.is_some_and(|own| other.until.is_none_or(|until| own < until))
     }
 }
 
 impl Access {
+    /// Whether it is as closed as a mark with this guard demands. A lesser class has none, and only forbids duties.
+    pub(crate) fn obeys(self, guard: Guard) -> bool {
+        self.guard >= guard && !self.is_open && (guard == Guard::None || !self.is_viewable)
+    }
+
     pub(crate) fn is_looser_than(self, other: Self) -> bool {
         self.guard < other.guard || (self.is_viewable && !other.is_viewable) || (self.is_open && !other.is_open)
     }

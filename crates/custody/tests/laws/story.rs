@@ -1,6 +1,6 @@
 //! A command in one line, without what is empty or has no bearing.
 
-use strongroom_custody::{Answer, Command, command::OpenUpload};
+use strongroom_custody::{Answer, Command, command::OpenUpload, item::Description};
 use strongroom_types::RecordSeq;
 
 use crate::{
@@ -13,8 +13,8 @@ use crate::{
 pub(crate) fn line(step: &Step, answer: &Answer, seq: RecordSeq, diary: &Diary) -> String {
     let mut text = match &step.command {
         Command::AdvanceClock(pass) => return format!("{} d {} h pass", pass.by_ms / DAY, pass.by_ms % DAY / HOUR),
-        Command::SealOriginal(seal) => format!("SealOriginal {}", upload(&seal.open, diary)),
-        Command::OpenUpload(open) => format!("OpenUpload {}", upload(open, diary)),
+        Command::SealOriginal(seal) => format!("SealOriginal {}", upload(&seal.open)),
+        Command::OpenUpload(open) => format!("OpenUpload {}", upload(open)),
         Command::CommitProgress(progress) => format!("CommitProgress {:?}", progress.item),
         Command::SubmitRequest(submit) => format!("SubmitRequest {:?}", submit.items),
         Command::ExecuteDisposal(execute) => format!("ExecuteDisposal {}", execute.batch),
@@ -22,12 +22,13 @@ pub(crate) fn line(step: &Step, answer: &Answer, seq: RecordSeq, diary: &Diary) 
         Command::StepRemoval(next) => format!("{} {}", step.command.act().name(), next.removal),
         Command::Seal(seal) => format!("Seal {:?}", seal.item),
         Command::ProposeRemoval(propose) => format!("ProposeRemoval {:?}", propose.items),
+        Command::RestoreCluster(_) => "RestoreCluster".to_owned(),
         other => format!("{other:?}").split_once('(').map(|(_, says)| says.to_owned()).unwrap_or_default(),
     };
     if let Answer::Sealed(item, ..) = answer {
         text += &format!(" as {item:?}");
     }
-    for item in diary.sealed.iter().chain(&diary.uploading) {
+    for item in diary.sealed.iter().chain(diary.uploading.keys()) {
         text = text.replace(&format!("{:?}", item.id()), &format!("{item:?}"));
     }
     format!("{} {}: {}", seq.0, step.by.unwrap_or("node"), brief(text.trim_end_matches(')')))
@@ -47,12 +48,15 @@ fn brief(text: &str) -> String {
         .fold(text.replace(", }", " }"), |text, noise| text.replace(noise, ""))
 }
 
-fn upload(OpenUpload { item, description, .. }: &OpenUpload, diary: &Diary) -> String {
+fn upload(OpenUpload { item, description, .. }: &OpenUpload) -> String {
     let (item, mut labels) = (Item::of(*item), description.labels.clone());
     labels.remove("note");
-    let (device, unit, activity) = (&description.device, &description.unit, &description.activity);
+    let Description { device, unit, file_name, recorded_start, activity, media_type, .. } = description;
+    let film = description.facts.as_ref().and_then(|facts| facts.companion_of).map(Item::of);
+    let is_unsaid = item.file.is_companion() && !description.facts.as_ref().is_some_and(|facts| facts.is_companion);
+    let facts = if is_unsaid { ", not said to be a companion" } else { "" };
     format!(
-        "{item:?} {{ {device}, {unit}, of: {:?}, activity: {activity:?}, labels: {labels:?} }}",
-        diary.films.get(&item)
+        "{item:?} {{ {device}, {unit}, {file_name}, {recorded_start:?}{facts}, type: {media_type:?}, of: {film:?}, \
+         activity: {activity:?}, labels: {labels:?} }}"
     )
 }

@@ -4,7 +4,7 @@
 use strongroom_custody::{Command, keeping::Class};
 
 use crate::{
-    draw::{Hand, erasing, field, keeping, organisation, reading, uploads},
+    draw::{Hand, deciding, ending, erasing, field, inspecting, keeping, organisation, reading, restricting, uploads},
     world::Step,
 };
 
@@ -35,7 +35,9 @@ pub(crate) enum Effect {
     Adds,
     /// An open question, such as a doubt or a request.
     Answers,
-    /// A restriction, a class or a quarantine.
+    /// A quarantine, or the freeze after a restore.
+    Admits,
+    /// A restriction or a class.
     Opens,
     /// A case's term.
     Frees,
@@ -48,13 +50,13 @@ pub(crate) enum Effect {
 }
 
 /// None where the world has nothing for the command to name.
-type Generator = fn(&mut Hand<'_>) -> Option<Step>;
+pub(crate) type Generator = fn(&mut Hand<'_>) -> Option<Step>;
 
 impl Effect {
     pub(crate) fn of(command: &Command) -> Self {
         match command {
             Command::RestrictItem(restrict) if restrict.kind.is_none() => Self::Opens,
-            Command::ClassifyItem(classify) if classify.class == Class::StateSecret => Self::Adds,
+            Command::ClassifyItem(classify) if classify.class == Class::Open => Self::Opens,
             _ => Name::of(command).part().expect("it was drawn").0,
         }
     }
@@ -81,7 +83,7 @@ impl Name {
             Self::LabelItem => (Effect::Adds, 4, uploads::label_item),
             Self::LabelActivity => (Effect::Adds, 1, uploads::label_activity),
             Self::CorrectItem => (Effect::Answers, 2, uploads::correct_item),
-            Self::ReleaseQuarantine => (Effect::Opens, 2, uploads::release_quarantine),
+            Self::ReleaseQuarantine => (Effect::Admits, 2, uploads::release_quarantine),
             Self::WithdrawItem => (Effect::Adds, 1, uploads::withdraw_item),
             Self::BackdateTakeover => (Effect::Adds, 2, uploads::backdate_takeover),
             Self::ExtendItem => (Effect::Adds, 2, keeping::extend_item),
@@ -100,21 +102,32 @@ impl Name {
             Self::ProposeCorrection => (Effect::Proposes, 1, keeping::propose_correction),
             Self::ApproveCorrection => (Effect::Proposes, 1, keeping::approve_correction),
             Self::WithdrawCorrection => (Effect::Answers, 1, keeping::withdraw_correction),
-            Self::RestrictItem => (Effect::Adds, 4, reading::restrict_item),
-            Self::LiftRestriction => (Effect::Opens, 4, reading::lift_restriction),
-            Self::ClassifyItem => (Effect::Opens, 2, reading::classify_item),
+            Self::RestrictItem => (Effect::Adds, 4, restricting::restrict_item),
+            Self::LiftRestriction => (Effect::Opens, 4, restricting::lift_restriction),
+            Self::ClassifyItem => (Effect::Adds, 3, restricting::classify_item),
             Self::SubmitRequest => (Effect::Proposes, 1, reading::submit_request),
             Self::ApproveRequest => (Effect::Adds, 1, reading::approve_request),
             Self::RejectRequest => (Effect::Answers, 1, reading::reject_request),
             Self::WithdrawRequest => (Effect::Answers, 1, reading::withdraw_request),
             Self::RevokeRequest => (Effect::Answers, 1, reading::revoke_request),
-            Self::BeginSession => (Effect::Adds, 2, reading::begin_session),
+            Self::BeginSession => (Effect::Adds, 3, reading::begin_session),
             Self::BeginPreview => (Effect::Adds, 1, reading::begin_preview),
             Self::EndSession => (Effect::Answers, 1, reading::end_session),
             Self::GiveList => (Effect::Adds, 1, reading::give_list),
             Self::CloseList => (Effect::Answers, 1, reading::close_list),
-            Self::TargetInspection => (Effect::Adds, 1, reading::target_inspection),
-            Self::RecordResult => (Effect::Answers, 3, reading::record_result),
+            Self::FilePaper => (Effect::Adds, 0, deciding::file_paper),
+            Self::AttestPaper => (Effect::Adds, 0, deciding::attest_paper),
+            Self::EnterOral => (Effect::Adds, 1, deciding::enter_oral),
+            Self::ConfirmOral => (Effect::Adds, 1, deciding::confirm_oral),
+            Self::GiveMandate => (Effect::Proposes, 1, deciding::delegate),
+            Self::ConfirmMandate => (Effect::Proposes, 0, deciding::confirm_mandate),
+            Self::RevokeMandate => (Effect::Proposes, 1, deciding::revoke_mandate),
+            Self::TargetInspection => (Effect::Adds, 1, inspecting::target_inspection),
+            Self::RecordDraw => (Effect::Proposes, 0, inspecting::record_draw),
+            Self::CommitDraw => (Effect::Proposes, 0, inspecting::commit_draw),
+            Self::RevealDraw => (Effect::Adds, 0, inspecting::reveal_draw),
+            Self::RecordResult => (Effect::Answers, 3, inspecting::record_result),
+            Self::IssueReport => (Effect::Proposes, 1, inspecting::issue_report),
             Self::AddDevice => (Effect::Adds, 2, field::add_device),
             Self::NumberDevice => (Effect::Answers, 1, field::number_device),
             Self::MoveDevice => (Effect::Adds, 1, field::move_device),
@@ -135,7 +148,11 @@ impl Name {
             Self::AnswerDoubts => (Effect::Answers, 3, field::answer_doubts),
             Self::AdvanceClock => (Effect::Passes, 3, organisation::advance_clock),
             Self::Tick => (Effect::Passes, 1, organisation::tick),
-            Self::RevokePrincipal => (Effect::Answers, 1, organisation::revoke_principal),
+            Self::RevokePrincipal => (Effect::Answers, 1, ending::revoke_principal),
+            Self::LeavePrincipal => (Effect::Answers, 1, ending::leave_principal),
+            Self::DisownDecision => (Effect::Answers, 1, ending::disown_decision),
+            Self::RestoreCluster => (Effect::Answers, 0, ending::restore_cluster),
+            Self::ResumeDisposal => (Effect::Admits, 2, ending::resume_disposal),
             Self::ProposeUnitChange => (Effect::Proposes, 1, organisation::propose_unit_change),
             Self::ApproveUnitChange => (Effect::Adds, 1, organisation::approve_unit_change),
             Self::WithdrawUnitChange => (Effect::Answers, 1, organisation::withdraw_unit_change),
@@ -160,16 +177,15 @@ impl Name {
             | Self::AdmitProvider | Self::RemoveProvider | Self::LinkAccounts | Self::ConfirmAccounts
             | Self::UnlinkAccount | Self::CloseLogin | Self::InvitePasskey | Self::OfferPasskey | Self::RegisterPasskey
             | Self::ConfirmPasskey | Self::RevokePasskey => return None,
-            // They are other ways to an approval, a withdrawal or a revocation that is played.
-            Self::GiveMandate | Self::ConfirmMandate | Self::RevokeMandate | Self::AttestPaper | Self::EnterOral
-            | Self::ConfirmOral | Self::DisownDecision | Self::LeavePrincipal | Self::StayPrincipal => return None,
-            // They file papers, which belong to no recording.
-            Self::FilePaper | Self::FileStatement | Self::RecordInterruption | Self::RecordExemption => return None,
+            // It takes back a leave that waits for its date, and people here leave at once.
+            Self::StayPrincipal => return None,
+            // They explain missing footage.
+            Self::FileStatement | Self::RecordInterruption | Self::RecordExemption => return None,
             // They write registers and notes that neither keep nor show footage.
             Self::AskHelp | Self::CloseHelp | Self::NoteRefusal | Self::ReportFault | Self::ConfirmFault
             | Self::SendToRepair | Self::CorrectEntry | Self::ClearPerson | Self::NameKeeper | Self::AnswerDelay
             | Self::AnswerRectification | Self::EnterConsequence | Self::ClearDevice | Self::FinishDocking
-            | Self::IssueReport | Self::ReportStation | Self::NoteSm3 => return None,
+            | Self::ReportStation | Self::NoteSm3 => return None,
             // It fills a page that the next tick would fill.
             Self::FillIndex => return None,
             // They only admit or stop uploads.
@@ -178,8 +194,6 @@ impl Name {
             Self::SignDisposal | Self::NoteErasure | Self::AttestKeys | Self::CloseLost | Self::ReplacePerson
             | Self::NoteErasedAgain | Self::OpenPackage | Self::RecordPackage | Self::ReceivePackage
             | Self::ReportCopies | Self::OrderCopies | Self::CloseHolder => return None,
-            // A draw needs the voters' commitments. The inspection of a complaint is played in its place.
-            Self::RecordDraw | Self::CommitDraw | Self::RevealDraw => return None,
             // They concern machines, keys and the ledger.
             Self::SteerScrub | Self::ProposeVoter | Self::ApproveVoter | Self::WithdrawVoter | Self::ProposeKeys
             | Self::ApproveKeys | Self::WithdrawKeys | Self::StepKeys | Self::ChangeMachine | Self::ApplyPlan
@@ -187,8 +201,8 @@ impl Name {
             | Self::SetWitness | Self::NoteWitness | Self::SetTimeAuthority | Self::StampCheckpoint
             | Self::AnnounceMaintenance | Self::LimitLine | Self::SetKind | Self::SetSpan => return None,
             // They need shards, backups or archives, which this world lacks.
-            Self::ReleaseSlots | Self::RestoreCluster | Self::ReturnNode | Self::BeginBackup | Self::FinishBackup
-            | Self::ForgetFolder | Self::NoteLoss | Self::RecoverChunks | Self::WriteOff | Self::ResumeDisposal
+            Self::ReleaseSlots | Self::ReturnNode | Self::BeginBackup | Self::FinishBackup
+            | Self::ForgetFolder | Self::NoteLoss | Self::RecoverChunks | Self::WriteOff
             | Self::TransferDisk | Self::ProposeArchive | Self::ApproveArchive | Self::WithdrawArchive
             | Self::VerifyArchive | Self::NoteArchive | Self::ReencodeChunks | Self::DiscardHistory | Self::RecordDrill
             | Self::QuarantineErased | Self::NoteOrphans | Self::AdoptOrphans | Self::DisposeOrphans => return None,

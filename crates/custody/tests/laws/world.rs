@@ -3,7 +3,8 @@
 use std::{cell::RefCell, rc::Rc};
 
 use strongroom_custody::{
-    Actor, Answer, Applied, Command, CommandContext,
+    Actor, Answer, Applied, Command, CommandContext, Record,
+    apply::apply_with_ledger,
     base::{
         clock::{self, ClockReading},
         context::{CheckedSignature, Signature},
@@ -11,6 +12,7 @@ use strongroom_custody::{
         step::Stop,
     },
     command::{AdvanceClock, Tick},
+    item::RECORDS_BY_ITEM,
     registers::access::{self, PrincipalRow},
     search::{self, PageRequest, Query, card::SearchEntry},
 };
@@ -21,11 +23,14 @@ use strongroom_types::{
 
 use crate::{
     agency::{NODE, START, id, key, why},
-    diary::Diary,
+    diary::{Diary, Event},
     sight::{Answers, Sights},
     store::Store,
     story,
 };
+
+/// Stands in for the machine's table of records, which an upgrade reads.
+pub(crate) const LEDGER: Table<RecordSeq, Record> = Table::new(150, "ledger");
 
 #[derive(Clone)]
 pub(crate) struct World {
@@ -78,6 +83,11 @@ impl World {
         Self { depth: self.depth + 1, ..self.clone() }
     }
 
+    /// For a check, whose commands are no part of a story.
+    pub(crate) fn silent_fork(&self) -> Self {
+        Self { story: None, ..self.clone() }
+    }
+
     /// The machines' clocks stand still, and time passes only as in a trial. A tick follows at once, as on a node.
     pub(crate) fn apply(&mut self, step: &Step) -> Applied {
         // The machine refuses this before it asks custody.
@@ -88,10 +98,12 @@ impl World {
         let signature = Signature { public_key: vec![1].into(), value: vec![2].into(), at: START, passkey: None };
         let signed = Some(CheckedSignature { key: id(&format!("k{}", seq.0)), signature });
         let context = CommandContext { actor, wall: START, next_seq: seq, signed };
-        let mut applied = strongroom_custody::apply(&mut self.rows, &context, &step.command).expect("rows can be read");
-        self.next_seq.0 += applied.records.len() as u64;
+        let mut applied =
+            apply_with_ledger(&mut self.rows, &context, &step.command, |rows, seq| LEDGER.read(rows, &seq))
+                .expect("rows can be read");
+        applied.records.iter().for_each(|record| self.append(record));
         let Ok(answer) = &applied.outcome else { return applied };
-        self.diary.note(&step.command, answer, seq);
+        self.diary.note(&Event { by: step.by.map(id), command: &step.command, answer, seq, now: self.now });
         self.tell(|| story::line(step, answer, seq, &self.diary));
         if let Command::AdvanceClock(advance) = &step.command {
             self.now = self.now.plus_ms(advance.by_ms);
@@ -100,6 +112,14 @@ impl World {
             self.story = story;
         }
         applied
+    }
+
+    fn append(&mut self, record: &Record) {
+        LEDGER.write(&mut self.rows, &self.next_seq, record);
+        for item in &record.items {
+            RECORDS_BY_ITEM.write(&mut self.rows, &(*item, self.next_seq), &());
+        }
+        self.next_seq.0 += 1;
     }
 
     /// None if it is refused.

@@ -32,8 +32,8 @@ pub(crate) fn propose_series(hand: &mut Hand<'_>) -> Option<Step> {
 
 pub(crate) fn approve_disposal(hand: &mut Hand<'_>) -> Option<Step> {
     let row = open_batch(hand)?;
-    let signers = if row.state == BatchState::Proposed { ["legal", "legal", "legal-2"] } else { ["head"; 3] };
-    by(hand.dice.of(&signers), ApproveDisposal { batch: row.id })
+    let office = if row.state == BatchState::Proposed { "legal" } else { "head" };
+    by(hand.either(office), ApproveDisposal { batch: row.id })
 }
 
 pub(crate) fn withdraw_disposal(hand: &mut Hand<'_>) -> Option<Step> {
@@ -61,7 +61,10 @@ pub(crate) fn propose_removal(hand: &mut Hand<'_>) -> Option<Step> {
     let seen = hand.world.seen();
     let is_secret = |item: Item| seen[&item].access.guard == Guard::Secret;
     let (found, is_alone) = (hand.item_that(is_secret)?, hand.dice.one_in(5));
-    let is_named = |item: &Item| *item == found || (!is_alone && item.recording == found.recording && is_secret(*item));
+    // The parts of a film may belong to a photo too.
+    let ties = &hand.world.diary.ties;
+    let is_near = |item: Item| !ties.members(found).is_disjoint(ties.members(item));
+    let is_named = |item: &Item| *item == found || (!is_alone && is_near(*item) && is_secret(*item));
     let items = seen.keys().copied().filter(is_named).map(Item::id).collect();
     let receiver_key = receiver().public_key().as_ref().try_into().expect("32 bytes");
     let form = RemovalForm { organ: why(), receiver: why(), receiver_key, carrier: why(), basis: why() };
@@ -71,8 +74,8 @@ pub(crate) fn propose_removal(hand: &mut Hand<'_>) -> Option<Step> {
 pub(crate) fn step_removal(hand: &mut Hand<'_>) -> Option<Step> {
     let row = hand.row(hand.world.list(&REMOVALS), |row| row.is_open().then_some(row.seq))?;
     let (who, step) = match row.state {
-        RemovalState::Proposed => ("secrecy", RemovalStep::Approve),
-        RemovalState::SecrecyApproved => ("head", RemovalStep::Approve),
+        RemovalState::Proposed => (hand.either("secrecy"), RemovalStep::Approve),
+        RemovalState::SecrecyApproved => (hand.either("head"), RemovalStep::Approve),
         RemovalState::Approved => {
             let statement = removal::statement_of(&hand.world.rows, CLUSTER, &row).expect("reads").to_bytes();
             ("archivist", RemovalStep::FileSignature(receiver().sign(&statement).as_ref().to_vec().into()))

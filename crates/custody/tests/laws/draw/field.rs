@@ -72,6 +72,19 @@ pub(crate) fn seal_device(hand: &mut Hand<'_>) -> Option<Step> {
     by("station", SealDevice { device, envelope: why(), found_by, reason: why(), activity: None })
 }
 
+/// Seals the camera that [`number_first_camera`] gives a second number.
+pub(crate) fn seal_first_camera(hand: &mut Hand<'_>) -> Option<Step> {
+    seal_device(&mut Hand { focus: Recording(0), ..*hand })
+}
+
+pub(crate) fn number_first_camera(_: &mut Hand<'_>) -> Option<Step> {
+    by("custodian", NumberDevice { device: id(CAMERAS[0]), numbers: vec![id(CAMERAS[2])] })
+}
+
+pub(crate) fn restore_first_camera(_: &mut Hand<'_>) -> Option<Step> {
+    by("secrecy", RestoreDevice { device: id(CAMERAS[0]), note: why() })
+}
+
 pub(crate) fn restore_device(hand: &mut Hand<'_>) -> Option<Step> {
     by(hand.dice.of(&["secrecy", "custodian"]), RestoreDevice { device: id(hand.focus.camera()), note: why() })
 }

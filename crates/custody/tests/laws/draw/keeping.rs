@@ -5,6 +5,7 @@ use strongroom_custody::{
         AnswerCase, ApproveCorrection, ArchiveCase, BindCase, CloseCase, ExtendItem, OfferCase, OpenCase, PlaceHold,
         ProposeCorrection, ReleaseHold, RenumberCase, ReopenCase, TriggerActivity, TriggerItem, WithdrawCorrection,
     },
+    item::query::HoldQuery,
     keeping::{
         case::{self, CaseArchiving, CaseFileTerm, CaseState, Outcome},
         correction::{CORRECTIONS, Mistake},
@@ -15,15 +16,16 @@ use strongroom_custody::{
 use strongroom_types::{CaseId, HoldId, ItemId, Role};
 
 use crate::{
-    agency::{CASES, DAY, UNITS, id, why},
+    agency::{CASES, DAY, UNIT_LEGAL, UNITS, id, why},
     draw::{Hand, by},
+    footage::File,
     question::Question,
     world::Step,
 };
 
 pub(crate) fn extend_item(hand: &mut Hand<'_>) -> Option<Step> {
     let until = hand.world.now.plus_ms(hand.dice.of(&[30, 250, 500]) * DAY);
-    by("legal", ExtendItem { item: hand.item()?, until, reason: why() })
+    by(hand.dice.of(&["legal", UNIT_LEGAL]), ExtendItem { item: hand.item()?, until, reason: why() })
 }
 
 pub(crate) fn trigger_item(hand: &mut Hand<'_>) -> Option<Step> {
@@ -41,6 +43,12 @@ pub(crate) fn open_case(hand: &mut Hand<'_>) -> Option<Step> {
 
 pub(crate) fn bind_case(hand: &mut Hand<'_>) -> Option<Step> {
     by("legal", BindCase { case: case_that(hand, |_| true)?, items: vec![hand.item()?] })
+}
+
+/// Somebody knows that it is evidence, while two offices are taking it out of the case.
+pub(crate) fn bind_again(hand: &mut Hand<'_>) -> Option<Step> {
+    let Mistake::Binding(case, item) = hand.world.diary.entries.disputed().next_back()? else { return None };
+    by(hand.dice.of(&["legal", "unit-head"]), BindCase { case: case.clone(), items: vec![*item] })
 }
 
 pub(crate) fn close_case(hand: &mut Hand<'_>) -> Option<Step> {
@@ -79,10 +87,16 @@ pub(crate) fn answer_case(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn place_hold(hand: &mut Hand<'_>) -> Option<Step> {
-    let standing = hand.dice.among(hand.world.diary.holds.iter().map(|(hold, _)| hold));
-    let widens = hand.dice.one_in(6);
-    let name = standing.filter(|_| widens).cloned().unwrap_or_else(|| id(&format!("H-{}", hand.number)));
+    // The name of a standing hold widens that hold.
+    let number = if hand.dice.one_in(2) { hand.dice.of(&[1, 2, 3]) } else { hand.number };
+    let name = id(&format!("H-{number}"));
     Some(hold(name, scope(hand)?))
+}
+
+/// A hold by words that only the film has.
+pub(crate) fn hold_by_name(hand: &mut Hand<'_>) -> Option<Step> {
+    let query = HoldQuery { text: File::Film.named(hand.focus.name()), ..HoldQuery::default() };
+    Some(hold(id(&format!("H-{}", hand.number)), Question::Query(query.into()).scope()))
 }
 
 pub(crate) fn release_hold(hand: &mut Hand<'_>) -> Option<Step> {
@@ -95,7 +109,8 @@ pub(crate) fn release_hold(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn propose_correction(hand: &mut Hand<'_>) -> Option<Step> {
-    let mut entries: Vec<_> = hand.world.diary.entries.clone().into_iter().collect();
+    let mut entries: Vec<_> =
+        hand.world.diary.entries.standing.iter().map(|(seq, entry)| (*seq, entry.named.clone())).collect();
     let term = CaseFileTerm::Months(hand.dice.of(&[3, 36]));
     for case in hand.world.list(&case::CASES) {
         let Some(last) = case.archives.last() else { continue };
@@ -108,7 +123,7 @@ pub(crate) fn propose_correction(hand: &mut Hand<'_>) -> Option<Step> {
 pub(crate) fn approve_correction(hand: &mut Hand<'_>) -> Option<Step> {
     let rows = hand.world.list(&CORRECTIONS);
     let row = hand.row(rows, |row| (row.approved.is_none() && row.withdrawn.is_none()).then_some(row.proposed.seq))?;
-    by("head", ApproveCorrection { correction: row.id })
+    by(hand.either("head"), ApproveCorrection { correction: row.id })
 }
 
 pub(crate) fn withdraw_correction(hand: &mut Hand<'_>) -> Option<Step> {

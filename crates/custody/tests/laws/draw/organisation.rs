@@ -1,9 +1,9 @@
-//! Draws the passing of time, and changes of units, profiles and people.
+//! Draws the passing of time, and changes of units and profiles.
 
 use strongroom_custody::{
     command::{
-        AdvanceClock, ApproveProfile, ApproveUnitChange, ProposeProfile, ProposeUnitChange, RevokePrincipal,
-        WithdrawProfile, WithdrawUnitChange,
+        AdvanceClock, ApproveProfile, ApproveUnitChange, ProposeProfile, ProposeUnitChange, WithdrawProfile,
+        WithdrawUnitChange,
     },
     organisation::unit_change::{UNIT_CHANGES, UnitChange},
 };
@@ -23,21 +23,17 @@ pub(crate) fn tick(hand: &mut Hand<'_>) -> Option<Step> {
     Some(hand.world.tick())
 }
 
-pub(crate) fn revoke_principal(hand: &mut Hand<'_>) -> Option<Step> {
-    by(
-        "security",
-        RevokePrincipal { principal: id(hand.dice.of(&["legal-2", "legal-2", "head-2", "system-2"])), reason: why() },
-    )
-}
-
 pub(crate) fn propose_unit_change(hand: &mut Hand<'_>) -> Option<Step> {
     let [old, new] = hand.dice.of(&[UNITS, [UNITS[1], UNITS[0]]]).map(id);
     let change = if hand.dice.one_in(3) { UnitChange::Abolish(old, new) } else { UnitChange::Merge(vec![old], new) };
-    by("security", Box::new(ProposeUnitChange { change, from: Some(hand.world.now.plus_ms(DAY)), basis: why() }))
+    by(
+        hand.either("security"),
+        Box::new(ProposeUnitChange { change, from: Some(hand.world.now.plus_ms(DAY)), basis: why() }),
+    )
 }
 
 pub(crate) fn approve_unit_change(hand: &mut Hand<'_>) -> Option<Step> {
-    by("head", ApproveUnitChange { proposal: hand.world.list(&UNIT_CHANGES).pop()?.seq })
+    by(hand.either("head"), ApproveUnitChange { proposal: hand.world.list(&UNIT_CHANGES).pop()?.seq })
 }
 
 pub(crate) fn withdraw_unit_change(hand: &mut Hand<'_>) -> Option<Step> {
@@ -45,11 +41,14 @@ pub(crate) fn withdraw_unit_change(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn propose_profile(hand: &mut Hand<'_>) -> Option<Step> {
-    by("security", ProposeProfile { toml: agency::profile("short", hand.dice.of(&[7, 9])) })
+    by(hand.either("security"), ProposeProfile { toml: agency::profile("short", hand.dice.of(&[7, 9])) })
 }
 
 pub(crate) fn approve_profile(hand: &mut Hand<'_>) -> Option<Step> {
-    by("head", ApproveProfile { profile: id("short"), proposal: hand.world.diary.proposed_profile? })
+    by(
+        hand.either("head"),
+        ApproveProfile { profile: id("short"), proposal: hand.world.diary.decisions.newest_profile()? },
+    )
 }
 
 pub(crate) fn withdraw_profile(_: &mut Hand<'_>) -> Option<Step> {

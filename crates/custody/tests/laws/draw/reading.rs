@@ -1,78 +1,79 @@
-//! Draws restrictions and classes, and the requests, lists and inspections by which footage is read.
+//! Draws the requests, lists and views by which footage is read.
 
 use strongroom_custody::{
     command::{
-        ApproveRequest, BeginPreview, BeginSession, ClassifyItem, CloseList, EndSession, GiveList, LiftRestriction,
-        RecordResult, RejectRequest, RestrictItem, RevokeRequest, SubmitRequest, TargetInspection, WithdrawRequest,
+        ApproveRequest, BeginPreview, BeginSession, CloseList, EndSession, GiveList, RejectRequest, RevokeRequest,
+        SubmitRequest, WithdrawRequest,
     },
     disposal::removal::{REMOVALS, RemovalState},
-    inspection::{CriterionResult, InspectionId},
-    keeping::{Class, RestrictionKind},
-    request::{REQUESTS, RequestState, session::SessionRight, viewlist::VIEW_LISTS},
+    request::{REQUESTS, RequestRow, RequestState, session::SessionRight, viewlist::VIEW_LISTS},
 };
 use strongroom_profile::acts::RequestAct;
-use strongroom_types::{RequestId, SessionId};
+use strongroom_types::SessionId;
 
 use crate::{
-    agency::{DAY, id, why},
-    draw::{Hand, by},
-    footage::File,
+    agency::{self, DAY, LIST_VIEWERS, UNIT_HEADS, id, why},
+    draw::{Hand, by, inspecting},
+    footage::{File, Item},
     world::Step,
 };
 
-pub(crate) fn restrict_item(hand: &mut Hand<'_>) -> Option<Step> {
-    if hand.dice.one_in(4) {
-        let item = hand.dice.among(hand.world.diary.restrictions.iter().map(|one| one.on))?.id();
-        return by(hand.dice.of(&["legal", "custodian"]), RestrictItem { item, kind: None, reason: why() });
-    }
-    // The same kind for the same reason would be one restriction, said again.
-    by("legal", RestrictItem { item: hand.item()?, kind: Some(kind(hand)), reason: hand.number.to_string() })
-}
-
-pub(crate) fn lift_restriction(hand: &mut Hand<'_>) -> Option<Step> {
-    let one = hand.row(hand.world.diary.restrictions.clone(), |one| one.kind.map(|_| one.seq))?;
-    let item = hand.item_that(|item| item.recording == one.on.recording)?.id();
-    let (kind, record) = hand.dice.of(&[(one.kind, None), (None, Some(one.seq)), (one.kind, Some(one.seq))]);
-    by(hand.dice.of(&["legal", "custodian", "secrecy"]), LiftRestriction { item, kind, record, reason: why() })
-}
-
-pub(crate) fn classify_item(hand: &mut Hand<'_>) -> Option<Step> {
-    let class = hand.dice.of(&[Class::Open, Class::TradeSecret, Class::StateSecret]);
-    by(hand.dice.of(&["legal", "secrecy"]), ClassifyItem { item: hand.item()?, class, basis: why(), lifts: false })
-}
-
 pub(crate) fn submit_request(hand: &mut Hand<'_>) -> Option<Step> {
     let takes_any = hand.dice.one_in(3);
-    let items = vec![hand.item_that(|item| takes_any || item.file == File::Film)?.id()];
-    by("legal", SubmitRequest { act: RequestAct::Copy, items, fields: [("reason".to_owned(), why())].into() })
+    let first = hand.item_that(|item| takes_any || item.file == File::Film)?;
+    let second =
+        hand.dice.among(hand.world.seen().keys().copied()).filter(|item| hand.dice.one_in(3) && *item != first);
+    let requesters = ["legal", "legal", hand.either("legal"), hand.unit_head(first)];
+    Some(request(hand.dice.of(&requesters), RequestAct::Copy, [first].into_iter().chain(second)))
 }
 
 pub(crate) fn approve_request(hand: &mut Hand<'_>) -> Option<Step> {
-    by("approver", ApproveRequest { request: pending(hand)? })
+    by(hand.either("approver"), ApproveRequest { request: pending(hand)?.id })
 }
 
 pub(crate) fn reject_request(hand: &mut Hand<'_>) -> Option<Step> {
-    by("approver", RejectRequest { request: pending(hand)?, reason: why() })
+    by("approver", RejectRequest { request: pending(hand)?.id, reason: why() })
 }
 
 pub(crate) fn withdraw_request(hand: &mut Hand<'_>) -> Option<Step> {
-    by("legal", WithdrawRequest { request: pending(hand)?, reason: why() })
+    let row = pending(hand)?;
+    by(agency::name(&row.requester), WithdrawRequest { request: row.id, reason: why() })
 }
 
 pub(crate) fn revoke_request(hand: &mut Hand<'_>) -> Option<Step> {
-    by("approver", RevokeRequest { request: grant(hand)?, reason: why() })
+    by("legal", RevokeRequest { request: grant(hand)?.id, reason: why() })
 }
 
 pub(crate) fn begin_session(hand: &mut Hand<'_>) -> Option<Step> {
+    let ways = [copy_out, view_in_unit, view_listed, view_inspected, view_to_approve];
+    hand.dice.of(&ways)(hand)
+}
+
+pub(crate) fn copy_out(hand: &mut Hand<'_>) -> Option<Step> {
+    Some(session(hand.either("archivist"), hand.number, SessionRight::CopyOut(grant(hand)?.id)))
+}
+
+pub(crate) fn hand_over(hand: &mut Hand<'_>) -> Option<Step> {
     let removals = hand.world.list(&REMOVALS);
-    let removal =
-        hand.row(removals, |row| (row.state == RemovalState::Approved && row.handed.is_none()).then_some(row.seq));
-    let under = match (removal, grant(hand)) {
-        (Some(removal), _) => SessionRight::Removal(removal.id),
-        (None, Some(request)) => SessionRight::CopyOut(request),
-        (None, None) => SessionRight::StandingView(hand.item()?, why()),
-    };
-    Some(session(hand.number, under))
+    let row =
+        hand.row(removals, |row| (row.state == RemovalState::Approved && row.handed.is_none()).then_some(row.seq))?;
+    Some(session("archivist", hand.number, SessionRight::Removal(row.id)))
+}
+
+pub(crate) fn view_in_unit(hand: &mut Hand<'_>) -> Option<Step> {
+    let item = hand.item_that(|_| true)?;
+    let readers = [hand.either("unit-head"), hand.dice.of(&UNIT_HEADS)];
+    Some(view(hand.dice.of(&readers), hand.number, item))
+}
+
+pub(crate) fn view_listed(hand: &mut Hand<'_>) -> Option<Step> {
+    let list = hand.world.diary.readers.lists.last()?;
+    Some(view(agency::name(&list.viewer), hand.number, list.items[0]))
+}
+
+pub(crate) fn view_inspected(hand: &mut Hand<'_>) -> Option<Step> {
+    let item = hand.dice.among(inspecting::awaited(hand.world).into_iter().map(|(_, item)| item))?;
+    Some(view("inspector", hand.number, item))
 }
 
 pub(crate) fn begin_preview(hand: &mut Hand<'_>) -> Option<Step> {
@@ -81,12 +82,14 @@ pub(crate) fn begin_preview(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn end_session(hand: &mut Hand<'_>) -> Option<Step> {
-    by("archivist", EndSession { session: hand.world.diary.session?, complete: true })
+    let view = hand.world.diary.readers.views.last()?;
+    by(agency::name(&view.reader), EndSession { session: view.session, complete: true })
 }
 
 pub(crate) fn give_list(hand: &mut Hand<'_>) -> Option<Step> {
-    let until = hand.world.now.plus_ms(10 * DAY);
-    by("unit-head", GiveList { viewer: id("legal"), items: vec![hand.item()?], document: why(), until })
+    let (viewer, until) =
+        (id(hand.dice.of(&LIST_VIEWERS)), hand.world.now.plus_ms(hand.dice.of(&[DAY / 10, 10 * DAY])));
+    by(hand.either("unit-head"), GiveList { viewer, items: vec![hand.item()?], document: why(), until })
 }
 
 pub(crate) fn close_list(hand: &mut Hand<'_>) -> Option<Step> {
@@ -94,47 +97,35 @@ pub(crate) fn close_list(hand: &mut Hand<'_>) -> Option<Step> {
     by("legal", CloseList { viewer: list.viewer, list: list.seq, result: why() })
 }
 
-pub(crate) fn target_inspection(hand: &mut Hand<'_>) -> Option<Step> {
-    by("inspector", TargetInspection { items: vec![hand.item()?], complaint: why(), reason: why() })
+pub(crate) fn request(requester: &'static str, act: RequestAct, items: impl IntoIterator<Item = Item>) -> Step {
+    let (items, fields) = (items.into_iter().map(Item::id).collect(), [("reason".to_owned(), why())].into());
+    Step::new(requester, SubmitRequest { act, items, fields })
 }
 
-pub(crate) fn record_result(hand: &mut Hand<'_>) -> Option<Step> {
-    let (seq, item) = *hand.dice.among(&hand.world.diary.inspections)?;
-    let result = RecordResult {
-        of: InspectionId::Target(seq),
-        item: item.id(),
-        heads: [("use".to_owned(), CriterionResult { met: true, note: String::new() })].into(),
-        problem: String::new(),
-        rectification: None,
-        report_period: String::new(),
-        corrects: None,
-        reason: String::new(),
-    };
-    by("inspector", Box::new(result))
+pub(crate) fn view(reader: &'static str, number: u16, item: Item) -> Step {
+    session(reader, number, SessionRight::StandingView(item.id(), why()))
 }
 
-pub(crate) fn kind(hand: &mut Hand<'_>) -> RestrictionKind {
-    let lesser = hand.dice.of(&[RestrictionKind::PersonalInformation, RestrictionKind::NonDuty]);
-    hand.dice.of(&[RestrictionKind::SuspectedSecret, lesser])
-}
-
-pub(crate) fn session(number: u16, under: SessionRight) -> Step {
-    let reader = if matches!(under, SessionRight::StandingView(..)) { "unit-head" } else { "archivist" };
+pub(crate) fn session(reader: &'static str, number: u16, under: SessionRight) -> Step {
     let session = SessionId::new(u128::from(number).to_le_bytes());
     Step::new(reader, BeginSession { session, under, registered: Default::default() })
 }
 
 /// An approved request whose days are not over.
-pub(crate) fn grant(hand: &mut Hand<'_>) -> Option<RequestId> {
+pub(crate) fn grant(hand: &mut Hand<'_>) -> Option<RequestRow> {
     let now = hand.world.now;
     request_that(hand, |state| matches!(state, RequestState::Approved(until) if *until > now))
 }
 
-fn pending(hand: &mut Hand<'_>) -> Option<RequestId> {
+pub(crate) fn pending(hand: &mut Hand<'_>) -> Option<RequestRow> {
     request_that(hand, |state| *state == RequestState::Pending)
 }
 
-fn request_that(hand: &mut Hand<'_>, fits: impl Fn(&RequestState) -> bool) -> Option<RequestId> {
-    let rows = hand.world.list(&REQUESTS);
-    Some(hand.row(rows, |row| row.steps.first().filter(|_| fits(&row.state)).map(|step| step.seq))?.id)
+fn view_to_approve(hand: &mut Hand<'_>) -> Option<Step> {
+    let row = pending(hand)?;
+    Some(session(hand.either("approver"), hand.number, SessionRight::View(row.id, row.items[0])))
+}
+
+fn request_that(hand: &mut Hand<'_>, fits: impl Fn(&RequestState) -> bool) -> Option<RequestRow> {
+    hand.row(hand.world.list(&REQUESTS), |row| row.steps.first().filter(|_| fits(&row.state)).map(|step| step.seq))
 }

@@ -11,22 +11,38 @@ use strongroom_custody::{
     request::REQUESTS,
 };
 use strongroom_profile::derived::Method;
-use strongroom_types::takeover;
+use strongroom_types::{MediaType, takeover};
 
 use crate::{
     agency::{CAMERAS, CASES, DAY, HOUR, MINUTE, OFFICERS, PARTIES, PLACES, TAKEOVER, UNITS, VISITS, id, why},
     dice::Dice,
     draw::{Hand, by},
-    footage::{self, File, Item},
+    footage::{self, File, Item, NAMES, Recording},
     world::Step,
 };
+
+/// Too far for a tie by time.
+const WRONG_CLOCK_MS: i64 = -3 * DAY;
 
 pub(crate) fn seal_original(hand: &mut Hand<'_>) -> Option<Step> {
     if let Some(step) = derive(hand) {
         return Some(step);
     }
     let (item, description) = from_card(hand)?;
-    by(if description.is_taken_over() { "custodian" } else { "station" }, item.whole(description))
+    Some(whole(item, description))
+}
+
+/// A file comes under the number that no camera has at first.
+pub(crate) fn seal_stray(hand: &mut Hand<'_>) -> Option<Step> {
+    let focus = hand.dice.of(&[Recording(2), Recording(5)]);
+    let (item, description) = from_card(&mut Hand { focus, ..*hand })?;
+    Some(whole(item, description))
+}
+
+pub(crate) fn seal_form(hand: &mut Hand<'_>) -> Option<Step> {
+    let item = Item { recording: hand.focus, file: File::Form, number: hand.number };
+    let description = Description { device: id("desk"), ..item.described(hand.start(), None) };
+    has_room(hand, item).then(|| Step::new("legal", item.whole(description)))
 }
 
 pub(crate) fn open_upload(hand: &mut Hand<'_>) -> Option<Step> {
@@ -35,11 +51,11 @@ pub(crate) fn open_upload(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn commit_progress(hand: &mut Hand<'_>) -> Option<Step> {
-    Some(Step::of_node(hand.world.diary.uploading.iter().max_by_key(|item| item.number)?.progress()))
+    Some(Step::of_node(hand.world.diary.uploading.keys().max_by_key(|item| item.number)?.progress()))
 }
 
 pub(crate) fn seal(hand: &mut Hand<'_>) -> Option<Step> {
-    by("custodian", hand.world.diary.uploading.iter().max_by_key(|item| item.number)?.seal())
+    by("custodian", hand.world.diary.uploading.keys().max_by_key(|item| item.number)?.seal())
 }
 
 pub(crate) fn expire_uploads(_: &mut Hand<'_>) -> Option<Step> {
@@ -57,7 +73,7 @@ pub(crate) fn label_activity(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn correct_item(hand: &mut Hand<'_>) -> Option<Step> {
-    let start = hand.start().plus_ms(hand.dice.of(&[-2 * HOUR, 2 * HOUR, -3 * DAY]));
+    let start = hand.start().plus_ms(hand.dice.of(&[0, -2 * HOUR, 2 * HOUR, WRONG_CLOCK_MS]));
     let (start, end) = (Some(start), Some(start.plus_ms(20 * MINUTE)));
     by("legal", CorrectItem { item: hand.item()?, start, end, media_type: None, reason: why() })
 }
@@ -66,7 +82,8 @@ pub(crate) fn release_quarantine(hand: &mut Hand<'_>) -> Option<Step> {
     let rows = &hand.world.rows;
     let item =
         hand.item_that(|item| ITEMS.read(rows, &item.id()).expect("reads").is_some_and(|row| row.quarantined))?;
-    by(hand.dice.of(&["custodian", "unit-head"]), ReleaseQuarantine { item: item.id(), reason: why() })
+    let office = hand.dice.of(&["custodian", "unit-head"]);
+    by(hand.either(office), ReleaseQuarantine { item: item.id(), reason: why() })
 }
 
 pub(crate) fn refile_items(hand: &mut Hand<'_>) -> Option<Step> {
@@ -76,11 +93,11 @@ pub(crate) fn refile_items(hand: &mut Hand<'_>) -> Option<Step> {
         Some((item.id(), owners.misfiled(rows, item.id(), &row).expect("reads")?))
     })?;
     let is_second = refiling::begun(rows, item, &to, hand.world.now).expect("reads").is_some();
-    by(if is_second { "head" } else { "legal" }, RefileItems { to, items: vec![item], reason: why() })
+    by(hand.either(if is_second { "head" } else { "legal" }), RefileItems { to, items: vec![item], reason: why() })
 }
 
 pub(crate) fn withdraw_item(hand: &mut Hand<'_>) -> Option<Step> {
-    by("legal", WithdrawItem { item: hand.item_that(|item| item.file > File::Log)?.id(), reason: why() })
+    by("legal", WithdrawItem { item: hand.item_that(|item| item.file.is_derived())?.id(), reason: why() })
 }
 
 pub(crate) fn backdate_takeover(hand: &mut Hand<'_>) -> Option<Step> {
@@ -102,12 +119,19 @@ fn derive(hand: &mut Hand<'_>) -> Option<Step> {
     has_room(hand, item).then(|| Step::new("archivist", item.whole(description)))
 }
 
+fn whole(item: Item, description: Description) -> Step {
+    Step::new(if description.is_taken_over() { "custodian" } else { "station" }, item.whole(description))
+}
+
 fn from_card(hand: &mut Hand<'_>) -> Option<(Item, Description)> {
-    let file = hand.dice.of(&[File::Film, File::Film, File::Log]);
+    let file =
+        hand.dice.of(&[File::Film, File::Film, File::Film, File::Log, File::Preview, File::Preview, File::Photo]);
     let item = Item { recording: hand.focus, file, number: hand.number };
-    let is_film = |other: Item| other.recording == item.recording && other.file == File::Film;
-    let (film, is_one_run) = (hand.item_that(is_film), hand.dice.one_in(2));
-    let mut description = item.described(hand.start(), film.filter(|_| file == File::Log && is_one_run));
+    // A station that sees a photo of the same name may take that for the film.
+    let beside = hand.item_that(|other| other.recording == item.recording && other.file.is_whole());
+    let is_one_run = hand.dice.one_in(2);
+    let mut description = item.described(hand.start(), beside.filter(|_| file.is_companion() && is_one_run));
+    misdescribe(hand, item, &mut description);
     match hand.dice.below(10) {
         0 | 1 => description.activity = Some(id(hand.dice.of(&VISITS))),
         2 => description.labels.extend([label(hand)]),
@@ -117,19 +141,37 @@ fn from_card(hand: &mut Hand<'_>) -> Option<(Item, Description)> {
             description.labels.extend(claims.map(|(name, value)| (name.to_owned(), value.to_owned())));
             description = footage::taken_over(description);
         }
-        // Only the bytes tell that this is a copy. A first film keeps its camera and name, which tie its log to it.
-        5 if file == File::Film && hand.world.diary.sealed.iter().copied().any(is_film) => {
-            (description.device, description.unit) = (id(hand.dice.of(&CAMERAS)), id(hand.dice.of(&UNITS)));
-            description.file_name.insert_str(0, "copy-");
-        }
         _ => {}
     }
     has_room(hand, item).then_some((item, description))
 }
 
-/// A third stored copy of a file costs time and shows nothing new.
+/// What careless senders and wrong clocks make of a file.
+fn misdescribe(hand: &mut Hand<'_>, item: Item, description: &mut Description) {
+    match hand.dice.below(14) {
+        0 | 1 => description.facts = None,
+        2 => {
+            description.facts = None;
+            description.media_type = Some(hand.dice.of(&[MediaType::Video, MediaType::Photo, MediaType::Document]));
+        }
+        3 => {
+            description.recorded_start = description.recorded_start.plus_ms(WRONG_CLOCK_MS);
+            description.recorded_end = description.recorded_end.plus_ms(WRONG_CLOCK_MS);
+        }
+        4 => description.file_name = item.file.named(hand.dice.of(&NAMES)),
+        // Only the bytes tell that this is a copy.
+        5 if item.file == File::Film => {
+            (description.device, description.unit) = (id(hand.dice.of(&CAMERAS)), id(hand.dice.of(&UNITS)));
+            description.file_name.insert_str(0, "copy-");
+        }
+        _ => {}
+    }
+}
+
+/// One more stored copy of a file costs time and shows nothing new.
 fn has_room(hand: &Hand<'_>, item: Item) -> bool {
-    hand.world.seen().keys().filter(|other| other.has_bytes_of(item)).count() < 2
+    let copies_max = if matches!(item.file, File::Photo | File::Form) { 1 } else { 2 };
+    hand.world.seen().keys().filter(|other| other.has_bytes_of(item)).count() < copies_max
 }
 
 fn label(hand: &mut Hand<'_>) -> (String, String) {

@@ -1,43 +1,49 @@
 //! Adding never loosens: after a hold, restriction, binding, label or upload, nothing is more readable or erasable.
 
-use strongroom_custody::{
-    Answer, Command,
-    base::rules::{Rules, VERSION},
-};
+use strongroom_custody::{Answer, Command};
 
 use crate::{
-    draw::Lot,
-    footage::{File, Item},
+    footage::Item,
     law::{Change, Clause, Faults},
     sight,
     table::Effect,
-    world::World,
 };
 
 const LAW: &str = "adding never loosens";
 pub(crate) const RESTRICTIONS_ADD_UP: Clause = Clause { law: LAW, says: "a restriction weakens no other" };
+pub(crate) const CLASSES_ADD_UP: Clause = Clause { law: LAW, says: "a class weakens no other" };
 const READING: Clause = Clause { law: LAW, says: "only a lifting makes an item more readable" };
 const TERM: Clause = Clause { law: LAW, says: "only a release, a correction or a case's end shortens a term" };
+pub(crate) const TIME: Clause =
+    Clause { law: LAW, says: "time shortens a term only by a correction that still counts" };
 const ERASING: Clause = Clause { law: LAW, says: "an addition lets nothing go" };
-pub(crate) const UPGRADE: Clause = Clause { law: LAW, says: "an upgrade only adds protection" };
-
-/// Enough to fill the new indexes of so small a world.
-const UPGRADE_TICKS: usize = 8;
 
 pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
-    let restricts = matches!(change.step.command, Command::RestrictItem(_));
+    let clause = match change.event.command {
+        Command::RestrictItem(_) => RESTRICTIONS_ADD_UP,
+        Command::ClassifyItem(_) => CLASSES_ADD_UP,
+        _ => READING,
+    };
+    let (now, corrected_at) = (change.world.now, change.world.diary.entries.corrected_at);
     for (item, before, after) in sight::pairs(change.before, change.after) {
         let (was, is) = (before.access, after.access);
-        let is_looser = if may_admit(change, item) { is.guard < was.guard } else { is.is_looser_than(was) };
-        let clause = if restricts { RESTRICTIONS_ADD_UP } else { READING };
+        let is_looser = is.is_looser_than(was) && (is.guard < was.guard || !may_admit(change, item));
         faults.require(clause, change.effect == Effect::Opens || !is_looser, || {
             format!("{item:?} had {was:?}, and has {is:?}")
         });
 
         let (was, is) = (&before.keeping, &after.keeping);
         let seen = || format!("{item:?} had {was:?}, and has {is:?}");
-        if matches!(change.effect, Effect::Proposes | Effect::Adds | Effect::Answers | Effect::Opens) {
-            faults.require(TERM, !is.ends_before(was), seen);
+        match change.effect {
+            Effect::Frees | Effect::Releases => {}
+            Effect::Passes => faults.require(TIME, !is.ends_before(was) || corrected_at == Some(now), seen),
+            // A term that is over may go with the member that had it.
+            Effect::Erases => {
+                faults.require(TERM, !is.ends_before(was) || was.until.is_some_and(|end| end <= now), seen)
+            }
+            Effect::Proposes | Effect::Adds | Effect::Answers | Effect::Admits | Effect::Opens => {
+                faults.require(TERM, !is.ends_before(was), seen);
+            }
         }
         if matches!(change.effect, Effect::Proposes | Effect::Adds) {
             faults.require(ERASING, was.may_go || !is.may_go, seen);
@@ -45,28 +51,12 @@ pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
     }
 }
 
-/// Does nothing in a life under the newest rules.
-pub(super) fn upgrade(world: &mut World, _: Lot, faults: &mut Faults) -> Option<()> {
-    if Rules::read(&world.rows).expect("reads").0 == Rules::NEWEST.0 {
-        return None;
-    }
-    let mut fork = world.fork();
-    fork.tell(|| "the cluster is upgraded".to_owned());
-    VERSION.write(&mut fork.rows, &(), &Rules::NEWEST.0);
-    for ticks in [0, UPGRADE_TICKS] {
-        (0..ticks).for_each(|_| fork.must(&fork.tick()));
-        for (item, before, after) in sight::pairs(world.seen(), &fork.look()) {
-            let (was, is) = (&before.keeping, &after.keeping);
-            let is_kept = was.holds.is_subset(&is.holds) && !is.ends_before(was) && (was.may_go || !is.may_go);
-            let holds = is_kept && !after.access.is_looser_than(before.access);
-            faults.require(UPGRADE, holds, || format!("{item:?} had {before:?}, and has {after:?}"));
-        }
-    }
-    Some(())
-}
-
-/// A part waits only while all its films are in quarantine. An upload can give it another film, and an erasure take one.
-fn may_admit(change: &Change<'_>, part: Item) -> bool {
-    let is_upload = matches!(change.answer, Answer::Sealed(item, ..) if Item::of(*item).recording == part.recording);
-    part.file != File::Film && (is_upload || change.effect == Effect::Erases)
+/// A part waits in quarantine while one of its stored films does, and no copy of that film is admitted. So another copy
+/// of a stored film can end the wait, and so can that film's erasure.
+fn may_admit(change: &Change<'_>, item: Item) -> bool {
+    let is_its_film =
+        |film: Item| item.file.is_part() && change.world.diary.ties.wholes(item).contains(&film.content());
+    let is_copy = |film: Item| change.before.keys().any(|stored| stored.has_bytes_of(film));
+    let is_sent_again = matches!(change.event.answer, Answer::Sealed(sent, ..) if is_its_film(Item::of(*sent)) && is_copy(Item::of(*sent)));
+    change.effect == Effect::Admits || is_sent_again || change.gone().any(is_its_film)
 }

@@ -1,90 +1,99 @@
 //! Content, not rows: what protects one file of a recording protects all that show the same, also after it is gone.
 
-use strongroom_custody::{
-    Command, Fact,
-    item::ITEMS,
-    request::{
-        REQUESTS,
-        reading::{self, ReadingRight},
-    },
-    search::Query,
-};
+use strongroom_custody::{Command, Fact, item::ITEMS, keeping::Class, search::Query};
+use strongroom_profile::acts::RequestAct;
 
 use crate::{
-    draw::Lot,
-    footage::{File, Item},
+    diary::marks::Kind,
+    draw::{Lot, reading},
+    footage::Item,
     law::{Change, Clause, Faults},
     sight::Guard,
-    world::{World, granted},
+    world::World,
 };
 
 const LAW: &str = "content, not rows";
 pub(crate) const KEPT: Clause = Clause { law: LAW, says: "a reason to keep one member keeps all" };
 pub(crate) const RESTRICTED: Clause = Clause { law: LAW, says: "a restriction on one member restricts all" };
-const HELD: Clause = Clause { law: LAW, says: "a hold on a member keeps all, also when that is gone" };
-const QUARANTINE: Clause = Clause { law: LAW, says: "a part is in quarantine while its film is" };
+pub(crate) const HELD: Clause = Clause { law: LAW, says: "a hold on a member keeps all, also when that is gone" };
+pub(crate) const SEALED: Clause = Clause { law: LAW, says: "what first arrives from a sealed camera is a secret" };
+const CLASSED: Clause = Clause { law: LAW, says: "each class forbids its acts for a film and its parts" };
+const QUARANTINE: Clause = Clause { law: LAW, says: "a part is in quarantine while one of its films is" };
 const LISTS: Clause = Clause { law: LAW, says: "no search shows a restricted recording's marker to an outsider" };
-const GRANTS: Clause = Clause { law: LAW, says: "no grant from before a secret reads any member" };
 const REMOVAL: Clause = Clause { law: LAW, says: "a removal leaves no member that shows the secret" };
 const PAPERS: Clause = Clause { law: LAW, says: "a disposal's record names the members that stay" };
 
 pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
-    let diary = &change.world.diary;
-    // Items are in the order of their recordings.
-    for ((one, first), (other, second)) in change.after.iter().zip(change.after.iter().skip(1)) {
-        let [first, second] = [first, second].map(|sight| &sight.keeping);
-        let agree = one.recording != other.recording || first == second;
-        faults.require(KEPT, agree, || format!("{one:?} has {first:?}, but {other:?} has {second:?}"));
-    }
+    let (diary, ties) = (&change.world.diary, &change.world.diary.ties);
     for (item, sight) in change.after {
-        let access = sight.access;
-        for one in diary.restrictions.iter().filter(|one| one.on != *item && one.reaches(*item)) {
-            let obeys = access.guard >= one.guard() && !access.is_viewable && !access.is_open;
-            faults.require(RESTRICTED, obeys, || format!("{item:?} has {access:?} under {one:?}"));
+        let (access, keeping) = (sight.access, &sight.keeping);
+        // A part of a film and a photo has the reasons of both, and passes on only its own.
+        for (other, within) in
+            change.after.iter().filter(|(other, _)| ties.members(**other).is_subset(ties.members(*item)))
+        {
+            faults.require(KEPT, keeping.includes(&within.keeping), || {
+                format!("{other:?} has {:?}, but {item:?} has {keeping:?}", within.keeping)
+            });
+        }
+        for mark in diary.marks.reaching(*item, ties).filter(|mark| mark.on != *item) {
+            faults
+                .require(RESTRICTED, access.obeys(mark.guard()), || format!("{item:?} has {access:?} under {mark:?}"));
         }
         for (hold, scope) in &diary.holds {
-            let is_named = scope.items.iter().any(|named| Item::of(*named).recording == item.recording);
-            faults.require(HELD, !is_named || sight.keeping.holds.contains(hold), || format!("{hold} misses {item:?}"));
+            let is_named = scope.items.iter().any(|named| ties.joins(Item::of(*named), *item));
+            faults.require(HELD, !is_named || keeping.holds.contains(hold), || format!("{hold} misses {item:?}"));
         }
+        let is_suspected = diary.envelopes.suspected.get(item) == Some(&change.event.seq);
+        faults.require(SEALED, !is_suspected || access.obeys(Guard::Secret), || format!("{item:?} has {access:?}"));
     }
     check_what_stays(change, faults);
 }
 
-pub(super) fn look_for_markers(world: &mut World, lot: Lot, faults: &mut Faults) -> Option<()> {
-    let restrictions = |item| world.diary.restrictions.iter().filter(move |one| one.reaches(item));
+pub(super) fn look_as_outsider(world: &mut World, lot: Lot, faults: &mut Faults) -> Option<()> {
+    let diary = &world.diary;
+    let is_restricted = |item| diary.marks.reaching(item, &diary.ties).any(|mark| mark.guard() > Guard::None);
     for (outsider, text) in [("inspector", String::new()), ("recorder", lot.focus.marker())] {
         for card in world.find(outsider, &Query { text: text.clone(), ..Query::default() }) {
             let item = Item::of(card.item);
             let tells = !text.is_empty() || card.lines.iter().any(|line| line.text.contains(&item.recording.marker()));
-            faults.require(LISTS, !tells || restrictions(item).count() == 0, || format!("{outsider} finds {item:?}"));
+            faults.require(LISTS, !tells || !is_restricted(item), || format!("{outsider} finds {item:?}"));
         }
     }
-    for request in world.list(&REQUESTS) {
-        let (Some(approval), item) = (request.approvals.first(), Item::of(request.items[0])) else { continue };
-        if restrictions(item).any(|one| one.guard() == Guard::Secret && one.seq > approval.seq) {
-            let reads = granted(reading::check(&world.rows, ReadingRight::Grant(&request), item.id())).is_some();
-            faults.require(GRANTS, !reads, || format!("{} reads {item:?}", request.id));
+    for (item, sight) in world.seen().iter() {
+        faults.require(QUARANTINE, !sight.access.is_viewable || !waits(world, *item), || {
+            format!("{item:?} can be viewed")
+        });
+        // The profile has each lesser class forbid an act of its own.
+        for (class, act) in [(Class::PersonalPrivacy, RequestAct::Publish), (Class::TradeSecret, RequestAct::View)] {
+            if diary.marks.reaching(*item, &diary.ties).any(|mark| mark.kind == Kind::Class(class)) {
+                let is_refused = world.silent_fork().send(&reading::request("legal", act, [*item])).is_none();
+                faults.require(CLASSED, is_refused, || format!("{act:?} can be asked of {item:?} under {class:?}"));
+            }
         }
-    }
-    for (part, _) in world.seen().iter().filter(|(item, sight)| item.file != File::Film && sight.access.is_viewable) {
-        // Of several copies of the film, one may have been released.
-        let films = || world.diary.sealed.iter().filter(|item| item.has_bytes_of(Item { file: File::Film, ..*part }));
-        let waits =
-            |film: &Item| ITEMS.read(&world.rows, &film.id()).expect("reads").is_some_and(|row| row.quarantined);
-        faults.require(QUARANTINE, films().count() == 0 || !films().all(waits), || format!("{part:?} can be viewed"));
     }
     Some(())
 }
 
-fn check_what_stays(Change { world, step, records, before, after, .. }: &Change<'_>, faults: &mut Faults) {
-    for gone in before.keys().filter(|item| !after.contains_key(item)) {
-        for stays in after.keys().filter(|item| item.recording == gone.recording) {
+/// Whether the item has a film of which copies are stored, and none is admitted.
+fn waits(world: &World, item: Item) -> bool {
+    let is_quarantined =
+        |copy: &Item| ITEMS.read(&world.rows, &copy.id()).expect("reads").is_some_and(|row| row.quarantined);
+    world.diary.ties.own_wholes(item).into_iter().any(|film| {
+        let mut copies = world.seen().keys().filter(|copy| copy.content() == film).peekable();
+        copies.peek().is_some() && copies.all(is_quarantined)
+    })
+}
+
+fn check_what_stays(change: &Change<'_>, faults: &mut Faults) {
+    let (marks, ties) = (&change.world.diary.marks, &change.world.diary.ties);
+    for gone in change.gone() {
+        for stays in change.after.keys().filter(|item| ties.joins(gone, **item)) {
             let seen = || format!("{gone:?} is gone, and {stays:?} stays");
-            if matches!(step.command, Command::ExecuteRemoval(_)) {
-                let mut secrets = world.diary.restrictions.iter().filter(|one| one.guard() == Guard::Secret);
-                faults.require(REMOVAL, !secrets.any(|one| one.reaches(*gone) && one.reaches(*stays)), seen);
+            if matches!(change.event.command, Command::ExecuteRemoval(_)) {
+                let mut secrets = marks.reaching(gone, ties).filter(|mark| mark.guard() == Guard::Secret);
+                faults.require(REMOVAL, !secrets.any(|mark| mark.reaches(*stays, ties)), seen);
             } else {
-                let mut forms = records.iter().filter_map(|record| record.text(Fact::Form));
+                let mut forms = change.records.iter().filter_map(|record| record.text(Fact::Form));
                 faults.require(PAPERS, forms.any(|form| form.contains(&stays.id().to_string())), seen);
             }
         }

@@ -1,55 +1,63 @@
 //! Lifting is exact: lifting one reason leaves every other, and nothing of itself.
 
 use strongroom_custody::{
+    Command,
     command::{LiftRestriction, ReleaseHold, RestrictItem},
-    keeping::correction::Mistake,
+    item::ITEMS,
+    keeping::{
+        case::{CASES, CaseState},
+        correction::Mistake,
+        standing::{self, ItemStatus},
+    },
 };
-use strongroom_profile::act::Act;
+use strongroom_profile::acts::RequestAct;
+use strongroom_types::Reason;
 
 use crate::{
-    agency::{id, why},
-    draw::{Lot, keeping, reading},
+    agency::{UNIT_HEADS, UNITS, id, why},
+    diary::entries::Entry,
+    draw::{Lot, keeping, reading, restricting},
     footage::Item,
     law::{Change, Clause, Faults},
     sight::{self, Guard},
+    table::Effect,
     world::{Step, World},
 };
 
 const LAW: &str = "lifting is exact";
-const UNDONE: Clause = Clause { law: LAW, says: "adding a reason and lifting it leaves all as it was" };
-const HOLD: Clause = Clause { law: LAW, says: "a hold keeps an item until it is released" };
-const ENTRY: Clause = Clause { law: LAW, says: "a trigger stands until it is corrected" };
-const RESTRICTION: Clause = Clause { law: LAW, says: "a restriction stands until it is lifted" };
-const ROLE: Clause = Clause { law: LAW, says: "a custodian lifts no secret" };
+pub(crate) const UNDONE: Clause = Clause { law: LAW, says: "adding a reason and lifting it leaves all as it was" };
+pub(crate) const HOLD: Clause = Clause { law: LAW, says: "a hold keeps an item until it is released" };
+const ENTRY: Clause = Clause { law: LAW, says: "an extension, trigger or binding stands until it is corrected" };
+const MARK: Clause = Clause { law: LAW, says: "a restriction or class stands until it is lifted" };
+const ROLE: Clause = Clause { law: LAW, says: "a custodian lifts no secret, and only legal ends a class" };
+const OWN_CASE: Clause = Clause { law: LAW, says: "a refiling leaves a unit the evidence of its own case" };
 const NOTHING_LEFT: Clause = Clause { law: LAW, says: "nothing is held or restricted without a standing reason" };
 
 pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
-    let diary = &change.world.diary;
+    let (diary, by) = (&change.world.diary, change.event.by.as_ref().map_or("node", |by| by.as_str()));
+    let stands = |hold| diary.holds.iter().any(|(name, _)| name == hold);
     for (item, before, after) in sight::pairs(change.before, change.after) {
         for hold in before.keeping.holds.difference(&after.keeping.holds) {
-            let stands = diary.holds.iter().any(|(name, _)| name == hold);
-            // A removal passes the duty to its receiver.
-            let has_passed = change.records.iter().any(|record| record.act == Act::SecretExecute);
-            faults.require(HOLD, !stands || has_passed, || format!("{hold} has left {item:?}"));
+            faults.require(HOLD, !stands(hold), || format!("{hold} has left {item:?}"));
         }
         let is_lifted = before.access.guard == Guard::Secret && after.access.guard < Guard::Secret;
-        faults
-            .require(ROLE, !is_lifted || change.step.by != Some("custodian"), || format!("{item:?} is no secret now"));
+        faults.require(ROLE, !is_lifted || !by.starts_with("custodian"), || format!("{item:?} is no secret now"));
+        if matches!(change.event.command, Command::ClassifyItem(_)) && change.effect == Effect::Opens {
+            let is_allowed = by.starts_with("legal") || !after.access.is_looser_than(before.access);
+            faults.require(ROLE, is_allowed, || format!("{by} has ended a class of {item:?}"));
+        }
     }
-    for one in &diary.restrictions {
-        let Some(access) = change.after.get(&one.on).map(|sight| sight.access) else { continue };
-        faults.require(RESTRICTION, access.guard >= one.guard(), || format!("{one:?} has left {access:?}"));
+    for mark in &diary.marks.0 {
+        let Some(access) = change.after.get(&mark.on).map(|sight| sight.access) else { continue };
+        faults.require(MARK, access.obeys(mark.guard()), || format!("{mark:?} has left {access:?}"));
     }
-    for entry in diary.entries.values() {
-        let Mistake::Trigger(item, _) = entry else { continue };
-        let until = change.after.get(&Item::of(*item)).and_then(|sight| sight.keeping.until);
-        faults.require(ENTRY, until.is_none(), || format!("{:?} is kept until {until:?}", Item::of(*item)));
-    }
+    diary.entries.standing.values().for_each(|entry| check_entry(change, entry, faults));
+    check_own_case(change, faults);
     for (item, sight) in change.after {
-        let has_reason = diary.has_envelope || diary.restrictions.iter().any(|one| one.on.recording == item.recording);
+        let marked = diary.marks.0.iter().filter(|mark| mark.guard() > Guard::None).map(|mark| &mark.on);
+        let has_reason = marked.chain(&diary.envelopes.arrived).any(|member| diary.ties.joins(*member, *item));
         let (guard, holds) = (sight.access.guard, &sight.keeping.holds);
-        let all_stand = holds.iter().all(|hold| diary.holds.iter().any(|(name, _)| name == hold));
-        faults.require(NOTHING_LEFT, all_stand && (has_reason || guard == Guard::None), || {
+        faults.require(NOTHING_LEFT, holds.iter().all(stands) && (has_reason || guard == Guard::None), || {
             format!("{item:?} has {guard:?} and {holds:?}")
         });
     }
@@ -63,13 +71,54 @@ pub(super) fn add_and_lift(world: &mut World, mut lot: Lot, faults: &mut Faults)
             fork.send(&Step::new(office, ReleaseHold { hold: id("tried"), reason: why() }))?;
         }
     } else {
-        let (item, kind) = (hand.item()?, Some(reading::kind(&mut hand)));
+        let (item, kind) = (hand.item()?, Some(restricting::kind(&mut hand)));
         let record = Some(fork.next_seq);
-        fork.send(&Step::new("legal", RestrictItem { item, kind, reason: why() }))?;
+        fork.send(&Step::new("legal", RestrictItem { item, kind, reason: hand.reason() }))?;
         let exactly = Step::new("legal", LiftRestriction { item, kind, record, reason: why() });
         fork.send(&Step::new("legal", RestrictItem { item, kind: None, reason: why() }))
             .or_else(|| fork.send(&exactly))?;
     }
     faults.require_same(UNDONE, world.seen(), &fork.look());
     Some(())
+}
+
+/// It keeps the whole recording, also when its own item was removed.
+fn check_entry(Change { world, after, .. }: &Change<'_>, entry: &Entry, faults: &mut Faults) {
+    let is_open =
+        |case| CASES.read(&world.rows, case).expect("reads").is_some_and(|row| matches!(row.state, CaseState::Open(_)));
+    let on = match &entry.named {
+        Mistake::Extension(item, _) | Mistake::Trigger(item, _) => *item,
+        Mistake::Binding(case, item) if is_open(case) => *item,
+        Mistake::Binding(..) | Mistake::Archive(..) | Mistake::Outages(_) => return,
+    };
+    // Its term was over, though its case may have been reopened since.
+    if matches!(standing::of(&world.rows, on).expect("reads"), Some(ItemStatus::Disposed(_))) {
+        return;
+    }
+    for (item, sight) in after.iter().filter(|(item, _)| world.diary.ties.joins(Item::of(on), **item)) {
+        let until = sight.keeping.until;
+        let is_kept = until.is_none_or(|until| entry.until.is_some_and(|least| least <= until.max(world.now)));
+        faults.require(ENTRY, is_kept, || {
+            format!("{item:?} is kept until {until:?} under {:?} of {:?}", entry.named, Item::of(on))
+        });
+    }
+}
+
+fn check_own_case(Change { world, event, .. }: &Change<'_>, faults: &mut Faults) {
+    if !matches!(event.command, Command::RefileItems(_)) {
+        return;
+    }
+    for entry in world.diary.entries.standing.values() {
+        let Mistake::Binding(case, item) = &entry.named else { continue };
+        let (case, row) =
+            (CASES.read(&world.rows, case).expect("reads"), ITEMS.read(&world.rows, item).expect("reads"));
+        let Some((case, row)) = case.zip(row) else { continue };
+        if row.refilings.last().is_some_and(|last| last.seq >= event.seq && last.from == case.unit) {
+            let head = UNIT_HEADS[usize::from(case.unit.as_str() == UNITS[1])];
+            let refusal =
+                world.silent_fork().apply(&reading::request(head, RequestAct::Copy, [Item::of(*item)])).outcome.err();
+            let is_outside = refusal.is_some_and(|refusal| refusal.reason == Reason::OutsideUnit);
+            faults.require(OWN_CASE, !is_outside, || format!("{head} cannot ask for {:?}", Item::of(*item)));
+        }
+    }
 }

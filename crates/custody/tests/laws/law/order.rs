@@ -50,9 +50,11 @@ pub(super) fn swap(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Opti
     let kinds = lot.dice.of(&[[PROTECTIONS, FACTS], [PROTECTIONS, FACTS], [PROTECTIONS; 2], [FACTS; 2]]);
     let [one, other] = kinds.map(|names| lot.dice.of(names).draw(lot.hand(world)));
     let (one, other) = (one?, other?);
-    if depends(&one.command, &other.command) || depends(&other.command, &one.command) {
+    if [&one, &other].iter().any(|step| Effect::of(&step.command) == Effect::Opens) {
         return None;
     }
+    let bears =
+        |on: fn(&Command, &Command) -> bool| on(&one.command, &other.command) || on(&other.command, &one.command);
     let uncertain = |fork: &World| {
         fork.list(&ITEMS).iter().flat_map(|row| &row.findings).filter(|it| *it == "UNIT_UNCERTAIN").count()
     };
@@ -65,9 +67,8 @@ pub(super) fn swap(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Opti
     };
     let ((forward, doubts, first), (backward, more_doubts, second)) = (after([&one, &other])?, after([&other, &one])?);
     // A recording whose time cannot be true goes to the unit that has its camera when it arrives.
-    if first != second && [&one, &other].iter().any(|step| matches!(step.command, Command::MoveDevice(_))) {
-        return None;
-    }
+    let is_moved = first != second && [&one, &other].iter().any(|step| matches!(step.command, Command::MoveDevice(_)));
+    let (is_stray, is_retagged) = (bears(comes_before_number), bears(changes_tagging));
     // A post tags a recording, or leaves that to a person if it is restricted or placed by then. Terms and holds follow the answer.
     let posts = [&one, &other].iter().any(|step| matches!(step.command, Command::PostMatters(_)));
     for (item, one, other) in sight::pairs(&forward, &backward) {
@@ -77,22 +78,25 @@ pub(super) fn swap(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Opti
                 .chain(&more_doubts)
                 .filter(|it| [Doubt::Restricted, Doubt::Overlap].contains(&it.why))
                 .any(|it| Item::of(it.item).recording == item.recording);
-        let is_kept_alike =
-            if waits { one.keeping.may_go == other.keeping.may_go } else { one.keeping == other.keeping };
-        faults.require(SAME, is_kept_alike && one.access == other.access, || {
-            format!("{item:?} differs: {one:?}, {other:?}")
-        });
+        let is_kept_alike = is_moved
+            || is_stray
+            || is_retagged
+            || if waits { one.keeping.may_go == other.keeping.may_go } else { one.keeping == other.keeping };
+        let is_read_alike = if is_stray { one.access.guard == other.access.guard } else { one.access == other.access };
+        faults.require(SAME, is_kept_alike && is_read_alike, || format!("{item:?} differs: {one:?}, {other:?}"));
     }
     Some(())
 }
 
-/// Whether the manual lets the meaning of a command depend on whether the other came first.
-fn depends(command: &Command, on: &Command) -> bool {
-    // What an unknown camera has sent stays in quarantine until two people release it.
-    if let (Command::SealOriginal(seal), Command::NumberDevice(numbered)) = (command, on) {
-        return numbered.numbers.contains(&seal.open.description.device);
-    }
-    let Command::PostMatters(post) = command else { return Effect::of(command) == Effect::Opens };
+/// What an unknown camera has sent is its sender's unit's, and stays in quarantine until two people release it.
+fn comes_before_number(command: &Command, on: &Command) -> bool {
+    let (Command::SealOriginal(seal), Command::NumberDevice(numbered)) = (command, on) else { return false };
+    numbered.numbers.contains(&seal.open.description.device)
+}
+
+/// Whether the manual lets the visit and case that a post gives depend on whether the other command came first.
+fn changes_tagging(command: &Command, on: &Command) -> bool {
+    let Command::PostMatters(post) = command else { return false };
     // What is put in a matter is bound at once to the case that the matter has then, and no later post undoes that.
     let matter = Some(&post.matters[0].activity);
     match on {

@@ -8,19 +8,20 @@ use strongroom_custody::{
     },
     disposal::removal::RemovalStep,
     field::matter::DOUBTS,
-    keeping::{RestrictionKind, correction, hold::HoldState},
+    inspection::InspectionId,
+    keeping::RestrictionKind,
     search::{Query, card::SearchEntry},
 };
 use strongroom_profile::act::Act;
 
 use crate::{
     agency::{CASES, DAY, id, why},
-    draw::Lot,
+    draw::{Lot, inspecting},
     footage::Item,
     law::{Change, Clause, Faults},
     sight,
     table::{Effect, Name},
-    world::{Step, World, granted},
+    world::{Step, World},
 };
 
 const LAW: &str = "proposals change nothing";
@@ -30,9 +31,7 @@ pub(crate) const DOUBT: Clause = Clause { law: LAW, says: "a doubt keeps its ite
 const BINDING: Clause = Clause { law: LAW, says: "a binding that waits keeps its item" };
 const SUSPICION: Clause = Clause { law: LAW, says: "a suspected secret is kept" };
 const INSPECTION: Clause = Clause { law: LAW, says: "the inspection of a complaint keeps its items" };
-const SIGNATURE: Clause = Clause { law: LAW, says: "a revoked or lapsed signature releases no hold" };
-const PROPOSER: Clause = Clause { law: LAW, says: "a revoked person's signature corrects nothing" };
-pub(crate) const APPROVER: Clause = Clause { law: LAW, says: "a revoked person's approval erases nothing" };
+const SPOT_CHECK: Clause = Clause { law: LAW, says: "a spot check keeps what it has drawn" };
 
 pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
     if change.effect == Effect::Proposes {
@@ -42,7 +41,6 @@ pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
         }
     }
     check_open_questions(change, faults);
-    check_signatures(change, faults);
 }
 
 pub(super) fn propose_and_withdraw(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
@@ -58,7 +56,7 @@ pub(super) fn propose_and_withdraw(world: &mut World, mut lot: Lot, faults: &mut
     }
     let (was, is) = (catalogue(world), catalogue(&fork));
     faults.require(READINGS, was == is, || format!("searches showed {was:?}, and show {is:?}"));
-    fork.send(&withdrawal(proposal.command, answer))?;
+    fork.send(&withdrawal(proposal, answer))?;
     let wait_ms = lot.dice.of(&[1, 8 * DAY]);
     fork.pass(wait_ms);
     let mut without = world.fork();
@@ -69,8 +67,12 @@ pub(super) fn propose_and_withdraw(world: &mut World, mut lot: Lot, faults: &mut
 
 fn check_open_questions(Change { world, effect, records, before, after, .. }: &Change<'_>, faults: &mut Faults) {
     let doubts = world.list(&DOUBTS).into_iter().map(|doubt| (DOUBT, Item::of(doubt.item)));
-    let suspected = world.diary.restrictions.iter().filter(|one| one.kind == Some(RestrictionKind::SuspectedSecret));
-    let inspected = world.diary.inspections.iter().map(|(_, item)| (INSPECTION, *item));
+    let suspected =
+        world.diary.marks.0.iter().filter(|one| one.restriction() == Some(RestrictionKind::SuspectedSecret));
+    let inspected = inspecting::awaited(world).into_iter().map(|(inspection, item)| match inspection {
+        InspectionId::Target(_) => (INSPECTION, item),
+        InspectionId::Draw(_) => (SPOT_CHECK, item),
+    });
     for (clause, item) in doubts.chain(suspected.map(|one| (SUSPICION, one.on))).chain(inspected) {
         let may_go = after.get(&item).is_some_and(|sight| sight.keeping.may_go);
         faults.require(clause, !may_go, || format!("{item:?} may go"));
@@ -82,36 +84,20 @@ fn check_open_questions(Change { world, effect, records, before, after, .. }: &C
     }
 }
 
-fn check_signatures(Change { world, step, answer, .. }: &Change<'_>, faults: &mut Faults) {
-    if let Answer::Hold(row, _) = answer
-        && let HoldState::Released(first, ..) = &row.state
-    {
-        let counts = !world.diary.revoked.contains(&first.by) && world.now.since_ms(first.at) <= 30 * DAY;
-        faults.require(SIGNATURE, counts, || format!("{first:?} counted"));
-    }
-    if let Command::ApproveCorrection(approve) = &step.command {
-        let first = granted(correction::read(&world.rows, approve.correction)).expect("it was approved").proposed;
-        faults.require(PROPOSER, !world.diary.revoked.contains(&first.by), || format!("{first:?} counted"));
-    }
-    if let (Command::ExecuteDisposal(_), Answer::Disposal(row)) = (&step.command, answer) {
-        for approval in &row.approvals {
-            faults.require(APPROVER, !world.diary.revoked.contains(&approval.by), || format!("{approval:?} counted"));
-        }
-    }
-}
-
 /// All items, and those of each case.
 fn catalogue(world: &World) -> Vec<Vec<SearchEntry>> {
     let cases = CASES.into_iter().map(|case| Some(id(case))).chain([None]);
     cases.map(|case| world.find("legal", &Query { case, ..Query::default() })).collect()
 }
 
-fn withdrawal(proposal: Command, answer: Answer) -> Step {
+fn withdrawal(proposal: Step, answer: Answer) -> Step {
     let reason = why();
-    match (proposal, answer) {
+    match (proposal.command, answer) {
         (_, Answer::Correction(correction, _)) => Step::new("legal", WithdrawCorrection { correction, reason }),
         (_, Answer::Disposal(row)) => Step::new("legal", WithdrawDisposal { batch: row.id, reason }),
-        (_, Answer::Request(row)) => Step::new("legal", WithdrawRequest { request: row.id, reason }),
+        (_, Answer::Request(row)) => {
+            Step::new(proposal.by.expect("people ask"), WithdrawRequest { request: row.id, reason })
+        }
         (_, Answer::Removal(row)) => {
             Step::new("legal", StepRemoval { removal: row.id, step: RemovalStep::Withdraw(reason) })
         }

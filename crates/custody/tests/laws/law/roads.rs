@@ -1,12 +1,12 @@
 //! Roads are equal: the same files by any road get the same protections.
 //!
-//! Terms are not compared, because the manual gives a takeover its own.
+//! The manual gives a takeover a term of its own, so only its holds are compared.
 
 use strongroom_custody::{Answer, command::RestrictItem, item::Description};
 
 use crate::{
     agency::{id, why},
-    draw::{Lot, keeping, reading},
+    draw::{Lot, keeping, restricting},
     footage::{self, File, Item},
     law::{Clause, Faults},
     sight,
@@ -14,28 +14,44 @@ use crate::{
 };
 
 const LAW: &str = "roads are equal";
-const ON_ARRIVAL: Clause = Clause { law: LAW, says: "a film and its log arrive with the same restrictions" };
-const AFTERWARDS: Clause = Clause { law: LAW, says: "a later hold or restriction reaches the same files" };
+const ON_ARRIVAL: Clause = Clause { law: LAW, says: "a film and its companion arrive with the same protections" };
+pub(crate) const AFTERWARDS: Clause = Clause { law: LAW, says: "a later hold or restriction reaches the same files" };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Road {
-    /// A station sends the film, and then the log that names it.
+    /// A station sends the film, and then the companion that names it.
     OneRun,
     TwoRuns,
-    LogFirst,
+    CompanionFirst,
+    /// A dock sends both over HTTP, and says nothing of what they are.
+    WithoutFacts,
+    /// A station sends a photo of the same name too, and names that as the film.
+    BesidePhoto,
     /// A person sends each in steps, as the console and HTTP do.
     Stream,
     Takeover,
 }
 
 pub(super) fn send_by_each(world: &mut World, mut lot: Lot, faults: &mut Faults) -> Option<()> {
-    let other = lot.dice.of(&[Road::TwoRuns, Road::LogFirst, Road::Stream, Road::Takeover]);
-    let (target, kind) = (lot.dice.below(2), Some(reading::kind(&mut lot.hand(world))));
+    let other = lot.dice.of(&[
+        Road::TwoRuns,
+        Road::CompanionFirst,
+        Road::WithoutFacts,
+        Road::BesidePhoto,
+        Road::Stream,
+        Road::Takeover,
+    ]);
+    let companion = lot.dice.of(&[File::Log, File::Preview]);
+    let (target, kind) = (lot.dice.below(2), Some(restricting::kind(&mut lot.hand(world))));
     let [usual, unusual] = [Road::OneRun, other].map(|road| {
         let mut fork = world.fork();
-        let items = road.bring(&mut fork, lot)?;
+        // The card has the same files by either road.
+        let photo =
+            if other == Road::BesidePhoto { Some(Road::OneRun.send(&mut fork, lot, File::Photo, None)?) } else { None };
+        let items = road.bring(&mut fork, lot, (companion, photo))?;
         let guards = |world: &World| items.map(|item| sight::access(&world.rows, item).expect("it is stored").guard);
-        let on_arrival = guards(&fork);
+        let terms = sight::keeping(&fork.rows, &items).iter().map(|kept| kept.until).collect::<Vec<_>>();
+        let on_arrival = (guards(&fork), (other != Road::Takeover).then_some(terms));
         fork.send(&keeping::hold(id("tried"), keeping::only(items[target].id())));
         fork.send(&Step::new("legal", RestrictItem { item: items[target].id(), kind, reason: why() }));
         let held: Vec<_> =
@@ -43,7 +59,7 @@ pub(super) fn send_by_each(world: &mut World, mut lot: Lot, faults: &mut Faults)
         Some((on_arrival, (guards(&fork), held)))
     });
     let (usual, unusual) = (usual?, unusual?);
-    let seen = || format!("film and log have {usual:?} in one run, and {unusual:?} by {other:?}");
+    let seen = || format!("film and {companion:?} have {usual:?} in one run, and {unusual:?} by {other:?}");
 
     faults.require(ON_ARRIVAL, usual.0 == unusual.0, seen);
     faults.require(AFTERWARDS, usual.1 == unusual.1, seen);
@@ -51,24 +67,25 @@ pub(super) fn send_by_each(world: &mut World, mut lot: Lot, faults: &mut Faults)
 }
 
 impl Road {
-    /// The items that the film and the log became.
-    fn bring(self, world: &mut World, mut lot: Lot) -> Option<[Item; 2]> {
-        let start = lot.hand(world).start();
-        let mut send = |file, film| {
-            let item = Item { recording: lot.focus, file, number: lot.number };
-            self.send(world, item, item.described(start, film))
-        };
-        if self == Self::LogFirst {
-            let log = send(File::Log, None)?;
-            return Some([send(File::Film, None)?, log]);
+    /// The items that the film and the companion became.
+    fn bring(self, world: &mut World, lot: Lot, (companion, photo): (File, Option<Item>)) -> Option<[Item; 2]> {
+        if self == Self::CompanionFirst {
+            let companion = self.send(world, lot, companion, None)?;
+            return Some([self.send(world, lot, File::Film, None)?, companion]);
         }
-        let film = send(File::Film, None)?;
-        Some([film, send(File::Log, (self == Self::OneRun).then_some(film))?])
+        let film = self.send(world, lot, File::Film, None)?;
+        let named = if self == Self::OneRun { Some(film) } else { photo };
+        Some([film, self.send(world, lot, companion, named)?])
     }
 
-    fn send(self, world: &mut World, item: Item, description: Description) -> Option<Item> {
+    fn send(self, world: &mut World, mut lot: Lot, file: File, named: Option<Item>) -> Option<Item> {
+        let item = Item { recording: lot.focus, file, number: lot.number };
+        let description = item.described(lot.hand(world).start(), named);
         let last = match self {
-            Self::OneRun | Self::TwoRuns | Self::LogFirst => Step::new("station", item.whole(description)),
+            Self::OneRun | Self::TwoRuns | Self::CompanionFirst | Self::BesidePhoto => {
+                Step::new("station", item.whole(description))
+            }
+            Self::WithoutFacts => Step::new("station", item.whole(Description { facts: None, ..description })),
             Self::Takeover => Step::new("custodian", item.whole(footage::taken_over(description))),
             Self::Stream => {
                 world.send(&Step::new("custodian", item.open(description)))?;

@@ -3,15 +3,17 @@
 use strongroom_custody::{
     Answer, Command, disposal, item,
     request::{
-        self,
+        approval::OralApproval,
         reading::{self, ReadingRight},
         session::SessionRight,
     },
     search::due,
 };
+use strongroom_types::ItemId;
 
 use crate::{
-    agency::{UNITS, id, why},
+    agency::{UNITS, id},
+    diary::decisions::Matter,
     draw::{self, Lot, erasing},
     footage::Item,
     law::{Change, Clause, Faults},
@@ -28,18 +30,22 @@ const EXECUTION: Clause = Clause { law: LAW, says: "an execution erases exactly 
 const GRANT: Clause = Clause { law: LAW, says: "a grant reads as ended exactly if it cannot be used" };
 const SESSION: Clause = Clause { law: LAW, says: "a session begins exactly if the item is said to be readable" };
 
-pub(super) fn check(Change { world, step, effect, answer, before, after, .. }: &Change<'_>, faults: &mut Faults) {
+pub(super) fn check(Change { world, event, effect, before, after, .. }: &Change<'_>, faults: &mut Faults) {
     for (item, sight) in before.iter().filter(|(item, _)| !after.contains_key(item)) {
-        let could_go = match step.command {
+        let could_go = match event.command {
             Command::ExecuteRemoval(_) => sight.access.guard == Guard::Secret,
             _ => *effect == Effect::Erases && sight.keeping.may_go,
         };
         faults.require(EXECUTION, could_go, || format!("{item:?} is gone, and had {:?}", sight.keeping));
     }
-    if let (Command::ExecuteDisposal(_), Answer::Disposal(batch)) = (&step.command, answer) {
+    if let (Command::ExecuteDisposal(_), Answer::Disposal(batch)) = (event.command, event.answer) {
         for (item, _) in disposal::items(&world.rows, batch.id).expect("reads") {
             let item = Item::of(item);
-            let is_spared = after.contains_key(&item) && before[&item].keeping.may_go;
+            // What is restricted after the first approval drops out.
+            let diary = &world.diary;
+            let first = diary.decisions.given(&Matter::Disposal(batch.id), world.now);
+            let is_restricted = first.is_some_and(|seq| diary.restricted_since(seq, item));
+            let is_spared = after.contains_key(&item) && before[&item].keeping.may_go && !is_restricted;
             faults.require(EXECUTION, !is_spared, || format!("{item:?} could go, and stays"));
         }
     }
@@ -54,16 +60,22 @@ pub(super) fn ask_then_do(world: &mut World, mut lot: Lot, faults: &mut Faults) 
             format!("{said} was said of {step:?}, which met {refusal:?}")
         });
     };
-    let view = draw::reading::session(hand.number, SessionRight::StandingView(chosen.id(), why()));
-    compare(SESSION, world.seen()[&chosen].access.is_viewable, view);
-    if let Some(grant) = draw::reading::grant(&mut hand) {
-        let row = granted(request::read(rows, grant))?;
-        let copy_out = draw::reading::session(hand.number, SessionRight::CopyOut(grant));
-        let is_quarantined = |item| item::is_quarantined(rows, row.items[0], &item).expect("reads");
-        if !granted(item::sealed(rows, row.items[0])).is_some_and(is_quarantined) {
-            compare(GRANT, reading::ended(rows, &row).expect("reads").is_none(), copy_out.clone());
+    compare(SESSION, world.seen()[&chosen].access.is_viewable, draw::reading::view("unit-head", hand.number, chosen));
+    // An oral approval that is not confirmed after a day, and a quarantine, only hold a grant up.
+    let is_overdue = |oral: &OralApproval| oral.confirmed.is_none() && oral.confirm_by <= world.now;
+    if let Some(row) = draw::reading::grant(&mut hand)
+        && !row.approvals.iter().filter_map(|approval| approval.oral.as_ref()).any(is_overdue)
+    {
+        let copy_out = draw::reading::session("archivist", hand.number, SessionRight::CopyOut(row.id));
+        let is_quarantined = |id: &ItemId| {
+            granted(item::sealed(rows, *id)).is_some_and(|item| item::is_quarantined(rows, *id, &item).expect("reads"))
+        };
+        let counts = reading::ended(rows, &row).expect("reads").is_none();
+        if !row.items.iter().any(is_quarantined) {
+            compare(GRANT, counts, copy_out.clone());
         }
-        compare(SESSION, granted(reading::check(rows, ReadingRight::Grant(&row), row.items[0])).is_some(), copy_out);
+        let is_readable = |id: &ItemId| granted(reading::check(rows, ReadingRight::Grant(&row), *id)).is_some();
+        compare(SESSION, counts && row.items.iter().all(is_readable), copy_out);
     }
 
     let (now, archivist) = (granted(disposal::now(rows))?, world.person("archivist"));

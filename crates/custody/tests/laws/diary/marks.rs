@@ -1,0 +1,113 @@
+//! The restrictions and classes that people have set and nobody has lifted. Each is known by its record.
+
+use std::collections::BTreeSet;
+
+use strongroom_custody::{
+    Command,
+    command::RestrictItem,
+    keeping::{Class, RestrictionKind},
+};
+use strongroom_types::RecordSeq;
+
+use crate::{
+    diary::{Event, ties::Ties},
+    footage::{Content, Item},
+    sight::Guard,
+};
+
+#[derive(Clone, Default)]
+pub(crate) struct Marks(pub(crate) Vec<Mark>);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Mark {
+    pub(crate) on: Item,
+    pub(crate) kind: Kind,
+    pub(crate) seq: RecordSeq,
+    /// An office has decided that these files do not show what it is about.
+    released: BTreeSet<Content>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Restriction(RestrictionKind),
+    Class(Class),
+}
+
+impl Marks {
+    pub(crate) fn reaching<'a>(&'a self, item: Item, ties: &'a Ties) -> impl Iterator<Item = &'a Mark> {
+        self.0.iter().filter(move |mark| mark.reaches(item, ties))
+    }
+
+    /// A restriction or a state secret that was set after a record.
+    pub(crate) fn since<'a>(&'a self, seq: RecordSeq, item: Item, ties: &'a Ties) -> Option<&'a Mark> {
+        self.reaching(item, ties).find(|mark| mark.seq > seq && mark.guard() > Guard::None)
+    }
+
+    pub(super) fn note(&mut self, event: &Event<'_>, ties: &Ties) {
+        let mut add =
+            |item, kind| self.0.push(Mark { on: Item::of(item), kind, seq: event.seq, released: BTreeSet::new() });
+        match event.command {
+            Command::RestrictItem(RestrictItem { item, kind: Some(kind), .. }) => add(*item, Kind::Restriction(*kind)),
+            Command::RestrictItem(lift) => self.lift_own(Item::of(lift.item), None),
+            Command::LiftRestriction(lift) => match lift.record {
+                Some(record) => self.lift(Item::of(lift.item), record, ties),
+                None => self.lift_own(Item::of(lift.item), lift.kind),
+            },
+            Command::ClassifyItem(set) if set.class == Class::Open => self.end_classes(Item::of(set.item), |_| true),
+            Command::ClassifyItem(set) => add(set.item, Kind::Class(set.class)),
+            _ => {}
+        }
+    }
+
+    /// One command lifts one restriction, however many fit.
+    fn lift_own(&mut self, item: Item, kind: Option<RestrictionKind>) {
+        let fits = |mark: &Mark| mark.restriction().is_some_and(|own| kind.is_none_or(|kind| kind == own));
+        if let Some(last) = self.0.iter().rposition(|mark| mark.on.has_bytes_of(item) && fits(mark)) {
+            self.0.remove(last);
+        }
+    }
+
+    /// Ends what was set on the item's bytes, or releases the item from what was set on another file.
+    fn lift(&mut self, item: Item, record: RecordSeq, ties: &Ties) {
+        self.0.retain(|mark| !(mark.seq == record && mark.on.has_bytes_of(item)));
+        for mark in self.0.iter_mut().filter(|mark| mark.seq == record && ties.joins(mark.on, item)) {
+            mark.released.insert(item.content());
+        }
+    }
+
+    fn end_classes(&mut self, item: Item, is_meant: impl Fn(Class) -> bool) {
+        self.0
+            .retain(|mark| !(mark.on.has_bytes_of(item) && matches!(mark.kind, Kind::Class(class) if is_meant(class))));
+    }
+}
+
+impl Mark {
+    pub(crate) fn reaches(&self, item: Item, ties: &Ties) -> bool {
+        if item.has_bytes_of(self.on) {
+            return true;
+        }
+        // A lesser class goes from a film to its parts, and not back.
+        if self.guard() == Guard::None {
+            return ties.wholes(item).contains(&self.on.content());
+        }
+        // To release a film is to release its other parts too.
+        let shared: Vec<_> = ties.wholes(item).intersection(ties.wholes(self.on)).collect();
+        let is_cut_off = !shared.is_empty() && shared.iter().all(|whole| self.released.contains(whole));
+        ties.joins(self.on, item) && !is_cut_off && !self.released.contains(&item.content())
+    }
+
+    pub(crate) fn restriction(&self) -> Option<RestrictionKind> {
+        match self.kind {
+            Kind::Restriction(kind) => Some(kind),
+            Kind::Class(_) => None,
+        }
+    }
+
+    pub(crate) fn guard(&self) -> Guard {
+        match self.kind {
+            Kind::Class(Class::StateSecret) | Kind::Restriction(RestrictionKind::SuspectedSecret) => Guard::Secret,
+            Kind::Restriction(RestrictionKind::PersonalInformation | RestrictionKind::NonDuty) => Guard::Restricted,
+            Kind::Class(Class::Open | Class::PersonalPrivacy | Class::TradeSecret) => Guard::None,
+        }
+    }
+}
