@@ -123,7 +123,7 @@ long: build ## tests of clusters with the binary that we ship and production tim
 lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
 	$(SHIPPED) LIVES=$(or $(LIVES),0..10000) cargo test $(ALL) --release --test rules -- no_life_of
 
-laws: ## random lives under the laws of keeping and reading: make laws LAWS_SEED=7 LAWS_COMMANDS=50000
+laws: ## random lives under the laws of keeping and reading: make laws LAWS_SEED=7 LAWS_COMMANDS=50000; LAWS_RULES=6 checks the upgrade
 	@scripts/bootstrap.sh --dev
 	LAWS_COMMANDS=$(or $(LAWS_COMMANDS),1000000) cargo test --locked --package strongroom-custody --release --test laws -- --nocapture no_life
 

@@ -18,7 +18,7 @@ use strongroom_custody::Record;
 use crate::{
     diary::Event,
     draw::Lot,
-    footage::Item,
+    footage::{File, Item},
     sight::{self, Sights},
     table::Effect,
     world::World,
@@ -68,6 +68,11 @@ pub(crate) fn check(change: &Change<'_>, faults: &mut Faults) {
 }
 
 impl Change<'_> {
+    /// A signed form stays as long as its footage, and so loses the holds and terms of footage that is erased.
+    fn may_free_form(&self, item: Item) -> bool {
+        item.file == File::Form && self.gone().next().is_some()
+    }
+
     /// The items that the command has erased.
     fn gone(&self) -> impl Iterator<Item = Item> {
         self.before.keys().copied().filter(|item| !self.after.contains_key(item))

@@ -48,10 +48,12 @@ const PROCEDURES: &[(usize, &[Deed])] = &[
     (5, deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal ExecuteDisposal SweepDisposed)),
     (2, deeds!(200 ProposeSeries 8 ApproveDisposal ApproveDisposal ExecuteDisposal CarryOutSeries)),
     (3, deeds!(ProposeRemoval StepRemoval StepRemoval (reading::hand_over) EndSession StepRemoval ExecuteRemoval)),
-    (4, deeds!(SubmitRequest ApproveRequest (reading::copy_out) SealOriginal EndSession)),
+    (4, deeds!(SubmitRequest ApproveRequest (reading::copy_out) (uploads::derive) EndSession)),
+    (1, deeds!(SubmitRequest ApproveRequest (reading::copy_out) (uploads::derive) WithdrawItem)),
+    (1, deeds!(400 ProposeDisposal WithdrawDisposal)),
     (1, deeds!(SubmitRequest (uploads::seal_form) FilePaper AttestPaper (reading::copy_out))),
     (1, deeds!(SubmitRequest EnterOral (reading::copy_out) ConfirmOral)),
-    (1, deeds!(RecordDraw CommitDraw RevealDraw (reading::view_inspected) RecordResult)),
+    (2, deeds!(RecordDraw CommitDraw RevealDraw (reading::view_inspected) RecordResult)),
     (2, deeds!(OpenUpload CommitProgress Seal)),
     (2, deeds!(ReleaseQuarantine ReleaseQuarantine ReleaseQuarantine)),
     (3, deeds!(ReleaseHold ReleaseHold)),
@@ -78,8 +80,8 @@ const MISHAPS: &[&[Deed]] = &[
     deeds!(400 ProposeDisposal 8 ApproveDisposal (restricting::restrict_named) ApproveDisposal ExecuteDisposal),
     deeds!((restricting::suspect_film) ProposeRemoval StepRemoval StepRemoval (reading::hand_over) (ending::any) EndSession
         StepRemoval ExecuteRemoval),
-    deeds!((keeping::hold_by_name) (restricting::suspect_film) (restricting::release_member) ProposeRemoval StepRemoval
-        StepRemoval (reading::hand_over) EndSession StepRemoval ExecuteRemoval),
+    deeds!((uploads::seal_film) (uploads::seal_log) (keeping::hold_by_name) (restricting::suspect_film)
+        (restricting::release_member) ProposeRemoval StepRemoval StepRemoval (reading::hand_over) EndSession StepRemoval ExecuteRemoval),
     deeds!(RestrictItem (restricting::restrict_again) LiftRestriction ClassifyItem ClassifyItem),
     deeds!((field::seal_first_camera) (uploads::seal_stray) (field::restore_first_camera) (field::number_first_camera)),
     deeds!(ReleaseHold ProposeCorrection ReleaseQuarantine (ending::any) ReleaseHold ApproveCorrection ReleaseQuarantine),
@@ -123,6 +125,7 @@ pub(crate) fn moves(seed: u64) -> Vec<Move> {
         deeds.extend((0..dice.below(12)).map(|_| (Deed::Send(dice.of(&names)), dice.of(&recordings))));
         deeds.push((Deed::Try(dice.of(law::EXPERIMENTS)), focus));
     }
+    deeds.push((Deed::Try(law::upgrade::try_newest), recordings[0]));
     let numbers = (1..).map(|index: u16| index * Lot::HANDS_MAX);
     let with_lot = |((deed, focus), number)| Move { deed, lot: Lot { dice: Dice(dice.roll()), focus, number } };
     deeds.into_iter().zip(numbers).map(with_lot).collect()

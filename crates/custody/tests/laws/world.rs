@@ -88,7 +88,7 @@ impl World {
         Self { story: None, ..self.clone() }
     }
 
-    /// The machines' clocks stand still, and time passes only as in a trial. A tick follows at once, as on a node.
+    /// The machines' clocks stand still, and time passes only as in a trial. A tick follows that or a leave at once.
     pub(crate) fn apply(&mut self, step: &Step) -> Applied {
         // The machine refuses this before it asks custody.
         if step.command.first_rules().0 > Rules::read(&self.rows).expect("reads").0 {
@@ -107,6 +107,8 @@ impl World {
         self.tell(|| story::line(step, answer, seq, &self.diary));
         if let Command::AdvanceClock(advance) = &step.command {
             self.now = self.now.plus_ms(advance.by_ms);
+        }
+        if matches!(step.command, Command::AdvanceClock(_) | Command::LeavePrincipal(_)) {
             let story = self.story.take();
             applied.records.extend(self.apply(&self.tick()).records);
             self.story = story;

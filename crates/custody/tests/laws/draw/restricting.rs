@@ -76,6 +76,6 @@ fn restriction(hand: &mut Hand<'_>, item: Item, kind: RestrictionKind) -> Step {
     Step::new(hand.dice.of(&OFFICES), RestrictItem { item: item.id(), kind: Some(kind), reason: hand.reason() })
 }
 
-fn standing(hand: &mut Hand<'_>) -> Option<Mark> {
+pub(crate) fn standing(hand: &mut Hand<'_>) -> Option<Mark> {
     hand.row(hand.world.diary.marks.0.clone(), |mark| mark.restriction().map(|_| mark.seq))
 }

@@ -15,7 +15,6 @@ use strongroom_types::{MediaType, takeover};
 
 use crate::{
     agency::{CAMERAS, CASES, DAY, HOUR, MINUTE, OFFICERS, PARTIES, PLACES, TAKEOVER, UNITS, VISITS, id, why},
-    dice::Dice,
     draw::{Hand, by},
     footage::{self, File, Item, NAMES, Recording},
     world::Step,
@@ -25,9 +24,6 @@ use crate::{
 const WRONG_CLOCK_MS: i64 = -3 * DAY;
 
 pub(crate) fn seal_original(hand: &mut Hand<'_>) -> Option<Step> {
-    if let Some(step) = derive(hand) {
-        return Some(step);
-    }
     let (item, description) = from_card(hand)?;
     Some(whole(item, description))
 }
@@ -37,6 +33,14 @@ pub(crate) fn seal_stray(hand: &mut Hand<'_>) -> Option<Step> {
     let focus = hand.dice.of(&[Recording(2), Recording(5)]);
     let (item, description) = from_card(&mut Hand { focus, ..*hand })?;
     Some(whole(item, description))
+}
+
+pub(crate) fn seal_film(hand: &mut Hand<'_>) -> Option<Step> {
+    rightly(hand, File::Film)
+}
+
+pub(crate) fn seal_log(hand: &mut Hand<'_>) -> Option<Step> {
+    rightly(hand, File::Log)
 }
 
 pub(crate) fn seal_form(hand: &mut Hand<'_>) -> Option<Step> {
@@ -105,18 +109,22 @@ pub(crate) fn backdate_takeover(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 /// Makes something of a film that was handed out.
-fn derive(hand: &mut Hand<'_>) -> Option<Step> {
+pub(crate) fn derive(hand: &mut Hand<'_>) -> Option<Step> {
     let ways = [(File::Clip, Method::Clip), (File::Transcript, Method::Transcript), (File::Masked, Method::Masked)];
-    let (mut dice, world) = (Dice(hand.dice.roll()), hand.world);
-    let (file, method) = dice.of(&ways);
+    let (world, (file, method)) = (hand.world, hand.dice.of(&ways));
     let request = world.list(&REQUESTS).into_iter().find(|row| row.uses > 0 && row.submitted_at == world.now)?;
     let film = request.items.iter().map(|item| Item::of(*item)).find(|item| item.file == File::Film)?;
-    let original = ITEMS.read(&world.rows, &film.id()).expect("reads").filter(|_| !dice.one_in(4))?.description;
+    let original = ITEMS.read(&world.rows, &film.id()).expect("reads")?.description;
     let item = Item { file, number: hand.number, ..film };
     let derived = Some(Derivation { from: film.id(), method, tool: why(), request: request.id }.into());
     let made = item.described(original.recorded_start, None);
     let description = Description { device: id("desk"), unit: original.unit, derived, ..made };
     has_room(hand, item).then(|| Step::new("archivist", item.whole(description)))
+}
+
+fn rightly(hand: &Hand<'_>, file: File) -> Option<Step> {
+    let item = Item { recording: hand.focus, file, number: hand.number };
+    has_room(hand, item).then(|| whole(item, item.described(hand.start(), None)))
 }
 
 fn whole(item: Item, description: Description) -> Step {

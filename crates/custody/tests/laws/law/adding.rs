@@ -37,6 +37,7 @@ pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
         match change.effect {
             Effect::Frees | Effect::Releases => {}
             Effect::Passes => faults.require(TIME, !is.ends_before(was) || corrected_at == Some(now), seen),
+            Effect::Erases if change.may_free_form(item) => {}
             // A term that is over may go with the member that had it.
             Effect::Erases => {
                 faults.require(TERM, !is.ends_before(was) || was.until.is_some_and(|end| end <= now), seen)

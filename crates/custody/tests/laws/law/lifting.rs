@@ -38,7 +38,7 @@ pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
     let stands = |hold| diary.holds.iter().any(|(name, _)| name == hold);
     for (item, before, after) in sight::pairs(change.before, change.after) {
         for hold in before.keeping.holds.difference(&after.keeping.holds) {
-            faults.require(HOLD, !stands(hold), || format!("{hold} has left {item:?}"));
+            faults.require(HOLD, !stands(hold) || change.may_free_form(item), || format!("{hold} has left {item:?}"));
         }
         let is_lifted = before.access.guard == Guard::Secret && after.access.guard < Guard::Secret;
         faults.require(ROLE, !is_lifted || !by.starts_with("custodian"), || format!("{item:?} is no secret now"));
@@ -71,7 +71,9 @@ pub(super) fn add_and_lift(world: &mut World, mut lot: Lot, faults: &mut Faults)
             fork.send(&Step::new(office, ReleaseHold { hold: id("tried"), reason: why() }))?;
         }
     } else {
-        let (item, kind) = (hand.item()?, Some(restricting::kind(&mut hand)));
+        let any = (hand.item()?, Some(restricting::kind(&mut hand)));
+        let like_earlier = restricting::standing(&mut hand).filter(|_| hand.dice.one_in(2));
+        let (item, kind) = like_earlier.map_or(any, |mark| (mark.on.id(), mark.restriction()));
         let record = Some(fork.next_seq);
         fork.send(&Step::new("legal", RestrictItem { item, kind, reason: hand.reason() }))?;
         let exactly = Step::new("legal", LiftRestriction { item, kind, record, reason: why() });

@@ -18,7 +18,7 @@ const PUT_BACK: Clause =
 const TICKS: usize = 8;
 
 /// Does nothing in a life under the newest rules.
-pub(super) fn try_newest(world: &mut World, _: Lot, faults: &mut Faults) -> Option<()> {
+pub(crate) fn try_newest(world: &mut World, _: Lot, faults: &mut Faults) -> Option<()> {
     let rules = Rules::read(&world.rows).expect("reads");
     if rules == Rules::NEWEST {
         return None;
@@ -26,6 +26,7 @@ pub(super) fn try_newest(world: &mut World, _: Lot, faults: &mut Faults) -> Opti
     let mut fork = world.fork();
     fork.tell(|| "the cluster is upgraded".to_owned());
     VERSION.write(&mut fork.rows, &(), &Rules::NEWEST.0);
+    fork.story = None;
     for ticks in [0, TICKS] {
         (0..ticks).for_each(|_| fork.must(&fork.tick()));
         for (item, before, after) in sight::pairs(world.seen(), &fork.look()) {
