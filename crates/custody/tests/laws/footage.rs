@@ -97,7 +97,7 @@ impl File {
     }
 
     pub(crate) fn named(self, name: &str) -> String {
-        let endings = [".MP4", ".JPG", ".gps", ".LRV", "-clip.mp4", "-words.vtt", "-masked.mp4", "-form.pdf"];
+        let endings = [".MP4", ".JPG", ".gps", ".LRV", "-clip.mp4", "-words.vtt", "-masked.mkv", "-form.pdf"];
         format!("{name}{}", endings[self as usize])
     }
 }

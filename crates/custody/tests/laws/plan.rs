@@ -60,7 +60,8 @@ const PROCEDURES: &[(usize, &[Deed])] = &[
     (3, deeds!(CloseCase ArchiveCase)),
     (3, deeds!(ProposeCorrection ApproveCorrection)),
     (1, deeds!(OfferCase AnswerCase)),
-    (1, deeds!(OfferDevice AnswerOffer)),
+    (1, deeds!(ExtendItem ProposeCorrection WithdrawCorrection)),
+    (2, deeds!(OfferDevice AnswerOffer)),
     (
         2,
         deeds!(MoveDevice 1 SealOriginal CorrectItem NumberDevice BindCase (reading::view_in_unit) RefileItems RefileItems),
@@ -80,8 +81,9 @@ const MISHAPS: &[&[Deed]] = &[
     deeds!(400 ProposeDisposal 8 ApproveDisposal (restricting::restrict_named) ApproveDisposal ExecuteDisposal),
     deeds!((restricting::suspect_film) ProposeRemoval StepRemoval StepRemoval (reading::hand_over) (ending::any) EndSession
         StepRemoval ExecuteRemoval),
-    deeds!((uploads::seal_film) (uploads::seal_log) (keeping::hold_by_name) (restricting::suspect_film)
-        (restricting::release_member) ProposeRemoval StepRemoval StepRemoval (reading::hand_over) EndSession StepRemoval ExecuteRemoval),
+    deeds!((uploads::seal_film) SubmitRequest ApproveRequest (reading::copy_out) (uploads::mask) (keeping::hold_by_name)
+        (restricting::suspect_film) (restricting::release_masked) ProposeRemoval StepRemoval StepRemoval
+        (reading::hand_over) EndSession StepRemoval ExecuteRemoval),
     deeds!(RestrictItem (restricting::restrict_again) LiftRestriction ClassifyItem ClassifyItem),
     deeds!((field::seal_first_camera) (uploads::seal_stray) (field::restore_first_camera) (field::number_first_camera)),
     deeds!(ReleaseHold ProposeCorrection ReleaseQuarantine (ending::any) ReleaseHold ApproveCorrection ReleaseQuarantine),

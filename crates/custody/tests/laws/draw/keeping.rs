@@ -101,11 +101,8 @@ pub(crate) fn hold_by_name(hand: &mut Hand<'_>) -> Option<Step> {
 
 pub(crate) fn release_hold(hand: &mut Hand<'_>) -> Option<Step> {
     let row = hand.row(hand.world.list(&HOLDS), |row| row.stands().then_some(row.seq))?;
-    let signers = match row.state {
-        HoldState::Releasing(first, _) if first.role == Role::Legal => ["head", "head-2"],
-        HoldState::Standing | HoldState::Releasing(..) | HoldState::Released(..) => ["legal", "legal-2"],
-    };
-    by(hand.dice.of(&signers), ReleaseHold { hold: row.id, reason: why() })
+    let is_second = matches!(row.state, HoldState::Releasing(first, _) if first.role == Role::Legal);
+    by(hand.either(if is_second { "head" } else { "legal" }), ReleaseHold { hold: row.id, reason: why() })
 }
 
 pub(crate) fn propose_correction(hand: &mut Hand<'_>) -> Option<Step> {
@@ -117,7 +114,7 @@ pub(crate) fn propose_correction(hand: &mut Hand<'_>) -> Option<Step> {
         entries.push((last.seq, Mistake::Archive(case.id, last.seq, CaseArchiving { term, ..last.archive })));
     }
     let (_, mistake) = hand.row(entries, |(seq, _)| Some(*seq))?;
-    by(hand.dice.of(&["legal", "legal-2"]), ProposeCorrection { mistake, reason: why() })
+    by(hand.either("legal"), ProposeCorrection { mistake, reason: why() })
 }
 
 pub(crate) fn approve_correction(hand: &mut Hand<'_>) -> Option<Step> {

@@ -50,10 +50,10 @@ pub(crate) fn lift_restriction(hand: &mut Hand<'_>) -> Option<Step> {
     by(hand.dice.of(&OFFICES), LiftRestriction { item, kind, record, reason: hand.reason() })
 }
 
-/// Finds that another file of the recording does not show what a restriction is about.
-pub(crate) fn release_member(hand: &mut Hand<'_>) -> Option<Step> {
+/// Finds that a masked copy does not show what a restriction is about.
+pub(crate) fn release_masked(hand: &mut Hand<'_>) -> Option<Step> {
     let (mark, ties) = (standing(hand)?, &hand.world.diary.ties);
-    let item = hand.item_that(|item| ties.joins(mark.on, item) && !item.has_bytes_of(mark.on))?.id();
+    let item = hand.item_that(|item| ties.joins(mark.on, item) && item.file == File::Masked)?.id();
     by("legal", LiftRestriction { item, kind: None, record: Some(mark.seq), reason: hand.reason() })
 }
 

@@ -36,11 +36,8 @@ pub(crate) fn seal_stray(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn seal_film(hand: &mut Hand<'_>) -> Option<Step> {
-    rightly(hand, File::Film)
-}
-
-pub(crate) fn seal_log(hand: &mut Hand<'_>) -> Option<Step> {
-    rightly(hand, File::Log)
+    let item = Item { recording: hand.focus, file: File::Film, number: hand.number };
+    has_room(hand, item).then(|| whole(item, item.described(hand.start(), None)))
 }
 
 pub(crate) fn seal_form(hand: &mut Hand<'_>) -> Option<Step> {
@@ -111,8 +108,17 @@ pub(crate) fn backdate_takeover(hand: &mut Hand<'_>) -> Option<Step> {
 /// Makes something of a film that was handed out.
 pub(crate) fn derive(hand: &mut Hand<'_>) -> Option<Step> {
     let ways = [(File::Clip, Method::Clip), (File::Transcript, Method::Transcript), (File::Masked, Method::Masked)];
-    let (world, (file, method)) = (hand.world, hand.dice.of(&ways));
-    let request = world.list(&REQUESTS).into_iter().find(|row| row.uses > 0 && row.submitted_at == world.now)?;
+    let way = hand.dice.of(&ways);
+    derived(hand, way)
+}
+
+pub(crate) fn mask(hand: &mut Hand<'_>) -> Option<Step> {
+    derived(hand, (File::Masked, Method::Masked))
+}
+
+fn derived(hand: &Hand<'_>, (file, method): (File, Method)) -> Option<Step> {
+    let world = hand.world;
+    let request = world.list(&REQUESTS).into_iter().rfind(|row| row.uses > 0 && row.submitted_at == world.now)?;
     let film = request.items.iter().map(|item| Item::of(*item)).find(|item| item.file == File::Film)?;
     let original = ITEMS.read(&world.rows, &film.id()).expect("reads")?.description;
     let item = Item { file, number: hand.number, ..film };
@@ -120,11 +126,6 @@ pub(crate) fn derive(hand: &mut Hand<'_>) -> Option<Step> {
     let made = item.described(original.recorded_start, None);
     let description = Description { device: id("desk"), unit: original.unit, derived, ..made };
     has_room(hand, item).then(|| Step::new("archivist", item.whole(description)))
-}
-
-fn rightly(hand: &Hand<'_>, file: File) -> Option<Step> {
-    let item = Item { recording: hand.focus, file, number: hand.number };
-    has_room(hand, item).then(|| whole(item, item.described(hand.start(), None)))
 }
 
 fn whole(item: Item, description: Description) -> Step {
