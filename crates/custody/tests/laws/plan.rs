@@ -81,11 +81,7 @@ const MISHAPS: &[&[Deed]] = &[
     deeds!(400 ProposeDisposal 8 ApproveDisposal (restricting::restrict_named) ApproveDisposal ExecuteDisposal),
     deeds!((restricting::suspect_film) ProposeRemoval StepRemoval StepRemoval (reading::hand_over) (ending::any) EndSession
         StepRemoval ExecuteRemoval),
-    deeds!((uploads::seal_film) SubmitRequest ApproveRequest (reading::copy_out) (uploads::mask) (keeping::hold_by_name)
-        (restricting::suspect_film) (restricting::release_masked) ProposeRemoval StepRemoval StepRemoval
-        (reading::hand_over) EndSession StepRemoval ExecuteRemoval),
     deeds!(RestrictItem (restricting::restrict_again) LiftRestriction ClassifyItem ClassifyItem),
-    deeds!((field::seal_first_camera) (uploads::seal_stray) (field::restore_first_camera) (field::number_first_camera)),
     deeds!(ReleaseHold ProposeCorrection ReleaseQuarantine (ending::any) ReleaseHold ApproveCorrection ReleaseQuarantine),
     deeds!(ExtendItem ProposeCorrection ApproveCorrection (ending::any) 8),
     deeds!(BindCase ProposeCorrection ApproveCorrection (keeping::bind_again) 8),
@@ -102,6 +98,15 @@ const MISHAPS: &[&[Deed]] = &[
     deeds!(RestoreCluster ResumeDisposal (ending::any) ResumeDisposal),
 ];
 
+/// These need a world in which little has happened. Half of all lives begin with one.
+#[rustfmt::skip]
+const OPENINGS: &[&[Deed]] = &[
+    deeds!((uploads::seal_film) SubmitRequest ApproveRequest (reading::copy_out) (uploads::mask) (keeping::hold_by_name)
+        (restricting::suspect_film) (restricting::release_masked) ProposeRemoval StepRemoval StepRemoval
+        (reading::hand_over) EndSession StepRemoval ExecuteRemoval),
+    deeds!((field::seal_first_camera) (uploads::seal_stray) (field::restore_first_camera) (field::number_first_camera)),
+];
+
 /// After a restore nothing is viewed or erased, so the offices soon resume.
 const RESUMPTION: &[Deed] = deeds!(ResumeDisposal ResumeDisposal);
 
@@ -114,7 +119,9 @@ pub(crate) fn moves(seed: u64) -> Vec<Move> {
     let procedures = PROCEDURES.iter().flat_map(|(weight, deeds)| iter::repeat_n(*deeds, *weight));
     let procedures: Vec<_> = procedures.chain(MISHAPS.iter().copied()).collect();
 
-    let mut deeds: Vec<_> = (0..4).map(|_| (Deed::Send(Name::SealOriginal), dice.of(&recordings))).collect();
+    let (opening, focus) = (if dice.one_in(2) { dice.of(OPENINGS) } else { &[] }, dice.of(&Recording::ALL));
+    let mut deeds: Vec<_> = opening.iter().map(|deed| (*deed, focus)).collect();
+    deeds.extend((0..4).map(|_| (Deed::Send(Name::SealOriginal), dice.of(&recordings))));
     while deeds.len() < MOVES {
         let focus = dice.of(&recordings);
         for deed in dice.of(&procedures) {
