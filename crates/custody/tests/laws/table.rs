@@ -56,7 +56,7 @@ impl Effect {
     pub(crate) fn of(command: &Command) -> Self {
         match command {
             Command::RestrictItem(restrict) if restrict.kind.is_none() => Self::Opens,
-            Command::ClassifyItem(classify) if classify.class == Class::Open => Self::Opens,
+            Command::ClassifyItem(classify) if classify.class == Class::Open || classify.lifts => Self::Opens,
             _ => Name::of(command).part().expect("it was drawn").0,
         }
     }

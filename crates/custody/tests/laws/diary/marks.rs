@@ -54,6 +54,7 @@ impl Marks {
                 None => self.lift_own(Item::of(lift.item), lift.kind),
             },
             Command::ClassifyItem(set) if set.class == Class::Open => self.end_classes(Item::of(set.item), |_| true),
+            Command::ClassifyItem(set) if set.lifts => self.end_classes(Item::of(set.item), |class| class == set.class),
             Command::ClassifyItem(set) => add(set.item, Kind::Class(set.class)),
             _ => {}
         }
@@ -76,8 +77,7 @@ impl Marks {
     }
 
     fn end_classes(&mut self, item: Item, is_meant: impl Fn(Class) -> bool) {
-        self.0
-            .retain(|mark| !(mark.on.has_bytes_of(item) && matches!(mark.kind, Kind::Class(class) if is_meant(class))));
+        self.0.retain(|mark| !(mark.on.has_bytes_of(item) && mark.class().is_some_and(&is_meant)));
     }
 }
 
@@ -100,6 +100,13 @@ impl Mark {
         match self.kind {
             Kind::Restriction(kind) => Some(kind),
             Kind::Class(_) => None,
+        }
+    }
+
+    pub(crate) fn class(&self) -> Option<Class> {
+        match self.kind {
+            Kind::Class(class) => Some(class),
+            Kind::Restriction(_) => None,
         }
     }
 

@@ -1,6 +1,7 @@
 //! Draws restrictions and classes, and their lifting.
 
 use strongroom_custody::{
+    base::rules::Rules,
     command::{ClassifyItem, LiftRestriction, RestrictItem},
     keeping::{Class, RestrictionKind},
 };
@@ -58,13 +59,17 @@ pub(crate) fn release_masked(hand: &mut Hand<'_>) -> Option<Step> {
 }
 
 pub(crate) fn classify_item(hand: &mut Hand<'_>) -> Option<Step> {
-    let class = hand.dice.of(&[Class::Open, Class::PersonalPrivacy, Class::TradeSecret, Class::StateSecret]);
-    let classed = hand.world.diary.marks.0.iter().filter(|mark| mark.restriction().is_none()).map(|mark| mark.on);
-    let (again, any) = (hand.dice.among(classed).filter(|_| hand.dice.one_in(2)), hand.item()?);
-    by(
-        hand.dice.of(&OFFICES),
-        ClassifyItem { item: again.map_or(any, Item::id), class, basis: hand.reason(), lifts: false },
-    )
+    let classes = hand.world.diary.marks.0.clone();
+    let (earlier, any) = (hand.row(classes, |mark| mark.class().map(|_| mark.seq)), hand.item()?);
+    let class = hand.dice.of(&Class::ALL);
+    let (item, class, lifts) = match (earlier, hand.dice.below(4)) {
+        (Some(mark), 0) => (mark.on.id(), mark.class()?, true),
+        (Some(mark), 1 | 2) => (mark.on.id(), class, hand.dice.one_in(6)),
+        _ => (any, class, hand.dice.one_in(6)),
+    };
+    // Earlier rules do not know the field.
+    let lifts = lifts && Rules::read(&hand.world.rows).expect("reads").0 >= 7;
+    by(hand.dice.of(&OFFICES), ClassifyItem { item, class, basis: hand.reason(), lifts })
 }
 
 pub(crate) fn kind(hand: &mut Hand<'_>) -> RestrictionKind {
