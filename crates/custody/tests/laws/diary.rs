@@ -113,7 +113,7 @@ impl Diary {
             event,
             &self.ties,
         );
-        Rc::make_mut(&mut self.ties).arrive(item, &description);
+        Rc::make_mut(&mut self.ties).arrive(item, &description, event.now);
         self.sealed.insert(item);
     }
 

@@ -7,7 +7,7 @@ use strongroom_custody::{
     command::RestrictItem,
     keeping::{Class, RestrictionKind},
 };
-use strongroom_types::RecordSeq;
+use strongroom_types::{PrincipalId, RecordSeq};
 
 use crate::{
     diary::{Event, ties::Ties},
@@ -23,6 +23,9 @@ pub(crate) struct Mark {
     pub(crate) on: Item,
     pub(crate) kind: Kind,
     pub(crate) seq: RecordSeq,
+    /// The same person has set it again since, in the same words.
+    pub(crate) is_repeated: bool,
+    said: (Option<PrincipalId>, String),
     /// An office has decided that these files do not show what it is about.
     released: BTreeSet<Content>,
 }
@@ -44,10 +47,10 @@ impl Marks {
     }
 
     pub(super) fn note(&mut self, event: &Event<'_>, ties: &Ties) {
-        let mut add =
-            |item, kind| self.0.push(Mark { on: Item::of(item), kind, seq: event.seq, released: BTreeSet::new() });
         match event.command {
-            Command::RestrictItem(RestrictItem { item, kind: Some(kind), .. }) => add(*item, Kind::Restriction(*kind)),
+            Command::RestrictItem(RestrictItem { item, kind: Some(kind), reason }) => {
+                self.add(event, Item::of(*item), Kind::Restriction(*kind), reason)
+            }
             Command::RestrictItem(lift) => self.lift_own(Item::of(lift.item), None),
             Command::LiftRestriction(lift) => match lift.record {
                 Some(record) => self.lift(Item::of(lift.item), record, ties),
@@ -55,9 +58,17 @@ impl Marks {
             },
             Command::ClassifyItem(set) if set.class == Class::Open => self.end_classes(Item::of(set.item), |_| true),
             Command::ClassifyItem(set) if set.lifts => self.end_classes(Item::of(set.item), |class| class == set.class),
-            Command::ClassifyItem(set) => add(set.item, Kind::Class(set.class)),
+            Command::ClassifyItem(set) => self.add(event, Item::of(set.item), Kind::Class(set.class), &set.basis),
             _ => {}
         }
+    }
+
+    fn add(&mut self, event: &Event<'_>, on: Item, kind: Kind, words: &str) {
+        let said = (event.by.clone(), words.to_owned());
+        for earlier in &mut self.0 {
+            earlier.is_repeated |= (earlier.on, earlier.kind, &earlier.said) == (on, kind, &said);
+        }
+        self.0.push(Mark { on, kind, seq: event.seq, is_repeated: false, said, released: BTreeSet::new() });
     }
 
     /// One command lifts one restriction, however many fit.

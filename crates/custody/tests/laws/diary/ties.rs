@@ -1,7 +1,7 @@
 //! Which files belong together, by all that was ever said of them.
 //!
 //! A companion is tied to every film or photo of the same camera and name, with a time within a day, and to whatever its
-//! sender names. Companions of one name protect each other. A film and a photo are not tied to each other.
+//! sender names. Companions of one name protect each other until their film arrives. A film and a photo are not tied to each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,6 +24,7 @@ pub(crate) struct Ties {
     /// The films and photos of each part. A film or a photo has itself.
     wholes: BTreeMap<Content, BTreeSet<Content>>,
     members: BTreeMap<Content, BTreeSet<Content>>,
+    candidates: BTreeMap<Content, BTreeSet<Content>>,
 }
 
 /// Nothing is ever taken out of it.
@@ -32,6 +33,7 @@ struct Said {
     cameras: BTreeSet<DeviceId>,
     names: BTreeSet<String>,
     starts: BTreeSet<UnixMillis>,
+    arrivals: BTreeSet<UnixMillis>,
     named: BTreeSet<Item>,
 }
 
@@ -39,6 +41,11 @@ impl Ties {
     /// The files of its recording, with itself and those that are gone.
     pub(crate) fn members(&self, item: Item) -> &BTreeSet<Content> {
         &self.members[&item.content()]
+    }
+
+    /// Its members, and the files that the cluster may take for such: it protects all when it doubts a camera's clock.
+    pub(crate) fn candidates(&self, item: Item) -> &BTreeSet<Content> {
+        &self.candidates[&item.content()]
     }
 
     pub(crate) fn joins(&self, one: Item, other: Item) -> bool {
@@ -51,22 +58,14 @@ impl Ties {
 
     /// Without those that only another copy of the part has.
     pub(crate) fn own_wholes(&self, item: Item) -> BTreeSet<Content> {
-        if !item.file.is_part() {
-            return [item.content()].into();
-        }
-        let own = &self.said[&item];
-        let fitting = self
-            .said
-            .iter()
-            .filter(|(other, said)| item.file.is_companion() && other.file.is_whole() && own.fits(said));
-        fitting.map(|(other, _)| other).chain(&own.named).map(|whole| whole.content()).collect()
+        self.wholes_that(item, Said::fits)
     }
 
     pub(crate) fn camera<'a>(&'a self, number: &'a DeviceId) -> &'a DeviceId {
         self.numbers.get(number).unwrap_or(number)
     }
 
-    pub(super) fn arrive(&mut self, item: Item, description: &Description) {
+    pub(super) fn arrive(&mut self, item: Item, description: &Description, now: UnixMillis) {
         let camera = self.camera(&description.device).clone();
         let (name, _) = description.file_name.rsplit_once('.').expect("every name has an ending");
         let beside = description.facts.as_ref().and_then(|facts| facts.companion_of);
@@ -74,6 +73,7 @@ impl Ties {
         said.cameras.extend([camera, description.device.clone()]);
         said.names.insert(name.to_owned());
         said.starts.insert(description.recorded_start);
+        said.arrivals.insert(now);
         said.named.extend(description.derived.as_ref().map(|derived| derived.from).or(beside).map(Item::of));
         self.conclude();
     }
@@ -94,16 +94,37 @@ impl Ties {
         self.conclude();
     }
 
+    fn wholes_that(&self, item: Item, fits: fn(&Said, &Said) -> bool) -> BTreeSet<Content> {
+        if !item.file.is_part() {
+            return [item.content()].into();
+        }
+        let own = &self.said[&item];
+        let fitting = self
+            .said
+            .iter()
+            .filter(|(other, said)| item.file.is_companion() && other.file.is_whole() && fits(own, said));
+        fitting.map(|(other, _)| other).chain(&own.named).map(|whole| whole.content()).collect()
+    }
+
     fn conclude(&mut self) {
+        let mut possible = BTreeMap::<Content, BTreeSet<Content>>::new();
         for item in self.said.keys() {
             let own = self.own_wholes(*item);
             self.wholes.entry(item.content()).or_default().extend(own);
+            possible.entry(item.content()).or_default().extend(self.wholes_that(*item, Said::may_fit));
         }
         for (one, own) in &self.said {
             for (other, said) in &self.said {
-                let are_namesakes = one.file.is_companion() && other.file.is_companion() && own.fits(said);
-                if are_namesakes || !self.wholes(*one).is_disjoint(self.wholes(*other)) {
+                let are_companions = one.file.is_companion() && other.file.is_companion();
+                let (ours, theirs) = (self.wholes(*one), self.wholes(*other));
+                let lacks_film = ours.is_empty() || theirs.is_empty();
+                if (are_companions && lacks_film && own.fits(said)) || !ours.is_disjoint(theirs) {
                     self.members.entry(one.content()).or_default().insert(other.content());
+                }
+                if (are_companions && own.may_fit(said))
+                    || !possible[&one.content()].is_disjoint(&possible[&other.content()])
+                {
+                    self.candidates.entry(one.content()).or_default().insert(other.content());
                 }
             }
         }
@@ -112,9 +133,23 @@ impl Ties {
 
 impl Said {
     fn fits(&self, other: &Self) -> bool {
-        let is_near = |own: &UnixMillis| other.starts.iter().any(|start| own.since_ms(*start).abs() <= DAY);
-        !self.cameras.is_disjoint(&other.cameras)
-            && !self.names.is_disjoint(&other.names)
-            && self.starts.iter().any(is_near)
+        self.is_namesake(other) && self.starts.iter().any(|own| other.starts.iter().any(|start| is_near(*own, *start)))
     }
+
+    /// A recording whose time cannot be true counts as of the day on which it came.
+    fn may_fit(&self, other: &Self) -> bool {
+        self.is_namesake(other) && self.times().any(|own| other.times().any(|time| is_near(own, time)))
+    }
+
+    fn is_namesake(&self, other: &Self) -> bool {
+        !self.cameras.is_disjoint(&other.cameras) && !self.names.is_disjoint(&other.names)
+    }
+
+    fn times(&self) -> impl Iterator<Item = UnixMillis> {
+        self.starts.iter().chain(&self.arrivals).copied()
+    }
+}
+
+fn is_near(one: UnixMillis, other: UnixMillis) -> bool {
+    one.since_ms(other).abs() <= DAY
 }

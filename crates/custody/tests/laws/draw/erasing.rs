@@ -63,7 +63,7 @@ pub(crate) fn propose_removal(hand: &mut Hand<'_>) -> Option<Step> {
     let (found, is_alone) = (hand.item_that(is_secret)?, hand.dice.one_in(5));
     // The parts of a film may belong to a photo too.
     let ties = &hand.world.diary.ties;
-    let is_near = |item: Item| !ties.members(found).is_disjoint(ties.members(item));
+    let is_near = |item: Item| !ties.candidates(found).is_disjoint(ties.candidates(item));
     let is_named = |item: &Item| *item == found || (!is_alone && is_near(*item) && is_secret(*item));
     let items = seen.keys().copied().filter(is_named).map(Item::id).collect();
     let receiver_key = receiver().public_key().as_ref().try_into().expect("32 bytes");

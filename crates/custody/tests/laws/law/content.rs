@@ -29,7 +29,7 @@ pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
         let (access, keeping) = (sight.access, &sight.keeping);
         // A part of a film and a photo has the reasons of both, and passes on only its own.
         for (other, within) in
-            change.after.iter().filter(|(other, _)| ties.members(**other).is_subset(ties.members(*item)))
+            change.after.iter().filter(|(other, _)| ties.candidates(**other).is_subset(ties.members(*item)))
         {
             faults.require(KEPT, keeping.includes(&within.keeping), || {
                 format!("{other:?} has {:?}, but {item:?} has {keeping:?}", within.keeping)

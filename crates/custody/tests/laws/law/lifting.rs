@@ -55,7 +55,9 @@ pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
     check_own_case(change, faults);
     for (item, sight) in change.after {
         let marked = diary.marks.0.iter().filter(|mark| mark.guard() > Guard::None).map(|mark| &mark.on);
-        let has_reason = marked.chain(&diary.envelopes.arrived).any(|member| diary.ties.joins(*member, *item));
+        let has_reason = marked
+            .chain(&diary.envelopes.arrived)
+            .any(|member| diary.ties.candidates(*member).contains(&item.content()));
         let (guard, holds) = (sight.access.guard, &sight.keeping.holds);
         faults.require(NOTHING_LEFT, holds.iter().all(stands) && (has_reason || guard == Guard::None), || {
             format!("{item:?} has {guard:?} and {holds:?}")

@@ -35,7 +35,8 @@ pub(crate) fn try_newest(world: &mut World, _: Lot, faults: &mut Faults) -> Opti
         }
     }
     // Before version 6 an item had one restriction, so the diary cannot tell which ones a lifting meant.
-    for mark in world.diary.marks.0.iter().filter(|_| rules.0 >= 6) {
+    // One person who said the same twice overwrote nobody.
+    for mark in world.diary.marks.0.iter().filter(|mark| rules.0 >= 6 && !mark.is_repeated) {
         let Some(access) = fork.seen().get(&mark.on).map(|sight| sight.access) else { continue };
         faults.require(PUT_BACK, access.obeys(mark.guard()), || format!("{mark:?} has left {access:?}"));
     }
