@@ -11,7 +11,7 @@ use strongroom_types::{PrincipalId, RecordSeq};
 
 use crate::{
     diary::{Event, ties::Ties},
-    footage::{Content, Item},
+    footage::{Content, File, Item},
     sight::Guard,
 };
 
@@ -56,8 +56,12 @@ impl Marks {
                 Some(record) => self.lift(Item::of(lift.item), record, ties),
                 None => self.lift_own(Item::of(lift.item), lift.kind),
             },
-            Command::ClassifyItem(set) if set.class == Class::Open => self.end_classes(Item::of(set.item), |_| true),
-            Command::ClassifyItem(set) if set.lifts => self.end_classes(Item::of(set.item), |class| class == set.class),
+            Command::ClassifyItem(set) if set.class == Class::Open => {
+                self.end_classes(Item::of(set.item), |_| true, ties)
+            }
+            Command::ClassifyItem(set) if set.lifts => {
+                self.end_classes(Item::of(set.item), |class| class == set.class, ties)
+            }
             Command::ClassifyItem(set) => self.add(event, Item::of(set.item), Kind::Class(set.class), &set.basis),
             _ => {}
         }
@@ -87,8 +91,15 @@ impl Marks {
         }
     }
 
-    fn end_classes(&mut self, item: Item, is_meant: impl Fn(Class) -> bool) {
-        self.0.retain(|mark| !(mark.on.has_bytes_of(item) && mark.class().is_some_and(&is_meant)));
+    /// Ends those that were set on the item's bytes. A masked copy also leaves those of its film.
+    fn end_classes(&mut self, item: Item, is_meant: impl Fn(Class) -> bool, ties: &Ties) {
+        let is_meant = |mark: &Mark| mark.class().is_some_and(&is_meant);
+        self.0.retain(|mark| !(mark.on.has_bytes_of(item) && is_meant(mark)));
+        for mark in
+            self.0.iter_mut().filter(|mark| item.file == File::Masked && is_meant(mark) && ties.joins(mark.on, item))
+        {
+            mark.released.insert(item.content());
+        }
     }
 }
 
@@ -97,6 +108,9 @@ impl Mark {
         if item.has_bytes_of(self.on) {
             return true;
         }
+        if self.released.contains(&item.content()) {
+            return false;
+        }
         // A lesser class goes from a film to its parts, and not back.
         if self.guard() == Guard::None {
             return ties.wholes(item).contains(&self.on.content());
@@ -104,7 +118,7 @@ impl Mark {
         // To release a film is to release its other parts too.
         let shared: Vec<_> = ties.wholes(item).intersection(ties.wholes(self.on)).collect();
         let is_cut_off = !shared.is_empty() && shared.iter().all(|whole| self.released.contains(whole));
-        ties.joins(self.on, item) && !is_cut_off && !self.released.contains(&item.content())
+        ties.joins(self.on, item) && !is_cut_off
     }
 
     pub(crate) fn restriction(&self) -> Option<RestrictionKind> {
