@@ -11,7 +11,7 @@ use strongroom_types::{PrincipalId, RecordSeq};
 
 use crate::{
     diary::{Event, ties::Ties},
-    footage::{Content, File, Item},
+    footage::{Content, Item},
     sight::Guard,
 };
 
@@ -91,13 +91,11 @@ impl Marks {
         }
     }
 
-    /// Ends those that were set on the item's bytes. A masked copy also leaves those of its film.
+    /// Ends those that were set on the item's bytes. The item is released from those that were set on another file.
     fn end_classes(&mut self, item: Item, is_meant: impl Fn(Class) -> bool, ties: &Ties) {
         let is_meant = |mark: &Mark| mark.class().is_some_and(&is_meant);
         self.0.retain(|mark| !(mark.on.has_bytes_of(item) && is_meant(mark)));
-        for mark in
-            self.0.iter_mut().filter(|mark| item.file == File::Masked && is_meant(mark) && ties.joins(mark.on, item))
-        {
+        for mark in self.0.iter_mut().filter(|mark| is_meant(mark) && ties.joins(mark.on, item)) {
             mark.released.insert(item.content());
         }
     }

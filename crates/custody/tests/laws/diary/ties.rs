@@ -56,9 +56,9 @@ impl Ties {
         &self.wholes[&item.content()]
     }
 
-    /// Without those that only another copy of the part has.
-    pub(crate) fn own_wholes(&self, item: Item) -> BTreeSet<Content> {
-        self.wholes_that(item, Said::fits)
+    /// The items that it is itself tied to, without their other copies.
+    pub(crate) fn films(&self, item: Item) -> BTreeSet<Item> {
+        self.films_that(item, Said::fits)
     }
 
     pub(crate) fn camera<'a>(&'a self, number: &'a DeviceId) -> &'a DeviceId {
@@ -94,24 +94,27 @@ impl Ties {
         self.conclude();
     }
 
-    fn wholes_that(&self, item: Item, fits: fn(&Said, &Said) -> bool) -> BTreeSet<Content> {
+    fn films_that(&self, item: Item, fits: fn(&Said, &Said) -> bool) -> BTreeSet<Item> {
         if !item.file.is_part() {
-            return [item.content()].into();
+            return [item].into();
         }
         let own = &self.said[&item];
         let fitting = self
             .said
             .iter()
             .filter(|(other, said)| item.file.is_companion() && other.file.is_whole() && fits(own, said));
-        fitting.map(|(other, _)| other).chain(&own.named).map(|whole| whole.content()).collect()
+        fitting.map(|(other, _)| other).chain(&own.named).copied().collect()
     }
 
     fn conclude(&mut self) {
         let mut possible = BTreeMap::<Content, BTreeSet<Content>>::new();
         for item in self.said.keys() {
-            let own = self.own_wholes(*item);
+            let own = self.films(*item).into_iter().map(Item::content);
             self.wholes.entry(item.content()).or_default().extend(own);
-            possible.entry(item.content()).or_default().extend(self.wholes_that(*item, Said::may_fit));
+            possible
+                .entry(item.content())
+                .or_default()
+                .extend(self.films_that(*item, Said::may_fit).into_iter().map(Item::content));
         }
         for (one, own) in &self.said {
             for (other, said) in &self.said {

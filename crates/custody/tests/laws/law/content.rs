@@ -74,14 +74,12 @@ pub(super) fn look_as_outsider(world: &mut World, lot: Lot, faults: &mut Faults)
     Some(())
 }
 
-/// Whether the item has a film of which copies are stored, and none is admitted.
+/// Whether the item has a stored film of which no copy is admitted.
 fn waits(world: &World, item: Item) -> bool {
     let is_quarantined =
         |copy: &Item| ITEMS.read(&world.rows, &copy.id()).expect("reads").is_some_and(|row| row.quarantined);
-    world.diary.ties.own_wholes(item).into_iter().any(|film| {
-        let mut copies = world.seen().keys().filter(|copy| copy.content() == film).peekable();
-        copies.peek().is_some() && copies.all(is_quarantined)
-    })
+    let mut stored = world.diary.ties.films(item).into_iter().filter(|film| world.seen().contains_key(film));
+    stored.any(|film| world.seen().keys().filter(|copy| copy.has_bytes_of(film)).all(is_quarantined))
 }
 
 fn check_what_stays(change: &Change<'_>, faults: &mut Faults) {
