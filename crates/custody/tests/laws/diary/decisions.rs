@@ -148,15 +148,14 @@ impl Decisions {
         }
     }
 
-    /// A grant rests on its approver, on whoever lent that right, and on whoever vouches for a paper or a word.
+    /// A grant rests on its approver, on whoever gave or confirmed their mandate, and on whoever vouches for a paper or a word.
     fn note_request(&mut self, event: &Event<'_>, row: &RequestRow) {
         let (matter, sender) = (Matter::Request(row.id), event.by.as_ref());
-        let lender = row.approvals.last().and_then(|approval| approval.lent_by());
         let (begins, people) = match event.command {
-            Command::ApproveRequest(_) => (true, [sender, lender, None]),
-            Command::EnterOral(oral) => (true, [Some(&oral.approver), lender, sender]),
-            Command::FilePaper(paper) => (true, [Some(&paper.approver), None, None]),
-            Command::AttestPaper(_) => (false, [sender, lender, None]),
+            Command::ApproveRequest(_) => (true, [sender, None]),
+            Command::EnterOral(oral) => (true, [Some(&oral.approver), sender]),
+            Command::FilePaper(paper) => (true, [Some(&paper.approver), None]),
+            Command::AttestPaper(_) => (false, [sender, None]),
             Command::ConfirmOral(_) => {
                 // Whoever confirms it vouches in place of whoever entered it.
                 let entered = self.signatures.iter().rposition(|one| one.matter == matter).expect("it was entered");
@@ -172,7 +171,10 @@ impl Decisions {
         }
         let is_granted = !matches!(event.command, Command::FilePaper(_));
         self.complete.extend(is_granted.then(|| matter.clone()));
-        for by in people.into_iter().flatten().cloned() {
+        let under = row.approvals.last().and_then(|approval| approval.mandate.as_ref());
+        let mandate = under.map(|under| Matter::Mandate(under.mandate));
+        let givers: Vec<_> = mandate.iter().flat_map(|mandate| self.of(mandate)).map(|one| one.by.clone()).collect();
+        for by in givers.into_iter().chain(people.into_iter().flatten().cloned()) {
             let lapses_at = is_granted.then(|| event.now.plus_ms(VALID_MS));
             self.signatures.push(Signature { matter: matter.clone(), by, seq: event.seq, lapses_at, ended: None });
         }
