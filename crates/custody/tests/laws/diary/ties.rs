@@ -1,7 +1,7 @@
 //! Which files belong together, by all that was ever said of them.
 //!
 //! A companion is tied to every film or photo of the same camera and name, with a time within a day, and to whatever its
-//! sender names. Companions of one name protect each other until their film arrives. A film and a photo are not tied to each other.
+//! sender names. Companions of one name protect each other. A film and a photo are not tied to each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +58,7 @@ impl Ties {
 
     /// The items that it is itself tied to, without their other copies.
     pub(crate) fn films(&self, item: Item) -> BTreeSet<Item> {
-        self.films_that(item, Said::fits)
+        self.films_that(item, Said::accompanies)
     }
 
     pub(crate) fn camera<'a>(&'a self, number: &'a DeviceId) -> &'a DeviceId {
@@ -119,9 +119,7 @@ impl Ties {
         for (one, own) in &self.said {
             for (other, said) in &self.said {
                 let are_companions = one.file.is_companion() && other.file.is_companion();
-                let (ours, theirs) = (self.wholes(*one), self.wholes(*other));
-                let lacks_film = ours.is_empty() || theirs.is_empty();
-                if (are_companions && lacks_film && own.fits(said)) || !ours.is_disjoint(theirs) {
+                if (are_companions && own.fits(said)) || !self.wholes(*one).is_disjoint(self.wholes(*other)) {
                     self.members.entry(one.content()).or_default().insert(other.content());
                 }
                 if (are_companions && own.may_fit(said))
@@ -137,6 +135,12 @@ impl Ties {
 impl Said {
     fn fits(&self, other: &Self) -> bool {
         self.is_namesake(other) && self.starts.iter().any(|own| other.starts.iter().any(|start| is_near(*own, *start)))
+    }
+
+    /// A film's upload counts as one of its times.
+    fn accompanies(&self, film: &Self) -> bool {
+        let upload = *film.arrivals.first().expect("it has arrived");
+        self.fits(film) || (self.is_namesake(film) && self.starts.iter().any(|own| is_near(*own, upload)))
     }
 
     /// A recording whose time cannot be true counts as of the day on which it came.

@@ -30,8 +30,7 @@ use crate::{
 const LAW: &str = "decisions end";
 const SECOND: Clause = Clause { law: LAW, says: "a second signature completes no first one that has ended" };
 pub(crate) const ERASURE: Clause = Clause { law: LAW, says: "an approval that has ended erases nothing" };
-pub(crate) const DROPS_OUT: Clause =
-    Clause { law: LAW, says: "what is restricted after an approval is not disposed of" };
+const DROPS_OUT: Clause = Clause { law: LAW, says: "what is restricted after an approval is not disposed of" };
 pub(crate) const WAITING: Clause = Clause { law: LAW, says: "a change that has ended while it waited takes no effect" };
 const MANDATE: Clause = Clause { law: LAW, says: "nobody approves under a mandate that has ended" };
 const GRANT: Clause = Clause { law: LAW, says: "a grant that has ended reads nothing" };
