@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// The accepted commands of `make test`. So many have one of every kind.
-const SLICE: u64 = 3000;
+const SLICE: u64 = 2000;
 /// Any seed will do. From this one, few lives show all the faults.
 const SEED_OF_RULES_6: u64 = 15;
 

@@ -64,7 +64,8 @@ const PROCEDURES: &[(usize, &[Deed])] = &[
     (2, deeds!(OfferDevice AnswerOffer)),
     (
         2,
-        deeds!(MoveDevice 1 SealOriginal CorrectItem NumberDevice BindCase (reading::view_in_unit) RefileItems RefileItems),
+        deeds!(MoveDevice 1 SealOriginal CorrectItem NumberDevice BindCase (reading::view_in_unit) RefileItems
+            RefileItems),
     ),
     (1, deeds!(ProposeUnitChange ApproveUnitChange)),
     (1, deeds!(ProposeProfile ApproveProfile)),
@@ -76,13 +77,17 @@ const PROCEDURES: &[(usize, &[Deed])] = &[
 /// Procedures that meet with something else halfway. [`ending::any`] takes a decision's ground away.
 #[rustfmt::skip]
 const MISHAPS: &[&[Deed]] = &[
-    deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal (ending::any) ResumeDisposal ResumeDisposal ExecuteDisposal),
-    deeds!(400 ProposeSeries 8 ApproveDisposal (ending::any) ApproveDisposal ExecuteDisposal (ending::any) CarryOutSeries),
+    deeds!(400 ProposeDisposal 8 ApproveDisposal ApproveDisposal (ending::any) ResumeDisposal ResumeDisposal
+        ExecuteDisposal),
+    deeds!(400 ProposeSeries 8 ApproveDisposal (ending::any) ApproveDisposal ExecuteDisposal (ending::any)
+        CarryOutSeries),
     deeds!(400 ProposeDisposal 8 ApproveDisposal (restricting::restrict_named) ApproveDisposal ExecuteDisposal),
-    deeds!((restricting::suspect_film) ProposeRemoval StepRemoval StepRemoval (reading::hand_over) (ending::any) EndSession
+    deeds!((restricting::suspect_film) ProposeRemoval StepRemoval StepRemoval (reading::hand_over)
+        (ending::any) EndSession
         StepRemoval ExecuteRemoval),
     deeds!(RestrictItem (restricting::restrict_again) LiftRestriction ClassifyItem ClassifyItem),
-    deeds!(ReleaseHold ProposeCorrection ReleaseQuarantine (ending::any) ReleaseHold ApproveCorrection ReleaseQuarantine),
+    deeds!(ReleaseHold ProposeCorrection ReleaseQuarantine (ending::any) ReleaseHold ApproveCorrection
+        ReleaseQuarantine),
     deeds!(ExtendItem ProposeCorrection ApproveCorrection (ending::any) 8),
     deeds!(BindCase ProposeCorrection ApproveCorrection (keeping::bind_again) 8),
     deeds!(ProposeProfile ApproveProfile (ending::any) 8),
