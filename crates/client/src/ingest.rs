@@ -26,7 +26,7 @@ mod stream;
 mod window;
 mod wire;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -247,6 +247,7 @@ impl Client {
         let _in_hand = options.station.take(&name).await;
         if options.recovers.is_none()
             && let Some(known) = job.known(&mut name, &mut progress).await?
+            && !job.has_news(&name, &known).await?
         {
             return Ok(known);
         }
@@ -319,17 +320,36 @@ impl Ingest<'_> {
             // One that is gone was moved here, or its card was mounted elsewhere.
             done.copy_of = Some(sealed.path).filter(|path| *path != self.shown_path() && Path::new(path).exists());
             if !looks_the_same && done.copy_of.is_none() {
-                self.remember(name, &done).await?;
+                self.remember(name, &done, sealed.said).await?;
             }
             return Ok(Some(done));
         }
         // An item that was sealed without the old system's claims is not this one, and the old store is never written to.
-        let is_taken_over =
-            self.original.facts.as_ref().is_some_and(|facts| facts.findings.contains(&Finding::TakenOver));
-        if self.original.derived.is_some() || is_taken_over {
+        if self.original.derived.is_some() || self.is_taken_over() {
             return Ok(None);
         }
         self.receipt_beside(name, progress).await
+    }
+
+    /// Whether a known original comes with a mark, a label or an activity that the cluster may not have heard of. A
+    /// takeover compares with the old store by itself.
+    async fn has_news(&self, name: &EntryName, known: &IngestedItem) -> Result<bool, IngestError> {
+        let mut news = self.claims();
+        if let Some(activity) = &known.sealed_as.activity {
+            news.remove(&station::activity_claim(activity));
+        }
+        if news.is_empty() || known.is_gone || self.is_taken_over() {
+            return Ok(false);
+        }
+        Ok(!matches!(self.recall(name).await?, Some(Entry::Sealed(sealed)) if sealed.said.is_superset(&news)))
+    }
+
+    fn claims(&self) -> BTreeSet<String> {
+        station::claims(self.original)
+    }
+
+    fn is_taken_over(&self) -> bool {
+        self.original.facts.as_ref().is_some_and(|facts| facts.findings.contains(&Finding::TakenOver))
     }
 
     /// For an original that is known to be sealed: only its receipt is needed, which may have to be fetched again. None
@@ -436,7 +456,7 @@ impl Ingest<'_> {
             self.put_receipt(&facts, receipt.clone()).await?
         };
         let done = IngestedItem { already_ingested: true, ..item_of(&facts, receipt, path) };
-        self.remember(name, &done).await?;
+        self.remember(name, &done, BTreeSet::new()).await?;
         Ok(Some(done))
     }
 
@@ -445,8 +465,8 @@ impl Ingest<'_> {
         self.aside(move |places| places.station.recall(&name)).await
     }
 
-    async fn remember(&self, name: &EntryName, done: &IngestedItem) -> Result<(), IngestError> {
-        let sealed = SealedOriginal::new(done.item, done.blake3, self.reader.look(), self.shown_path());
+    async fn remember(&self, name: &EntryName, done: &IngestedItem, said: BTreeSet<String>) -> Result<(), IngestError> {
+        let sealed = SealedOriginal::new(done.item, done.blake3, self.reader.look(), self.shown_path(), said);
         let name = name.clone();
         self.aside(move |places| places.station.remember(&name, &Entry::Sealed(sealed))).await
     }
@@ -507,7 +527,7 @@ impl Ingest<'_> {
             }
             outcome => outcome,
         }?;
-        self.remember(name, &done).await?;
+        self.remember(name, &done, self.claims()).await?;
         Ok(done)
     }
 

@@ -88,7 +88,8 @@ impl Ingest<'_> {
         // Without a receipt, `keep` is dropped here, so that the others do not wait for this one.
         if let Some((receipt, keep)) = stored.receipt.clone().zip(Some(keep)) {
             let facts = self.check_receipt(stored.item, &receipt)?;
-            let sealed = SealedOriginal::new(facts.item, facts.blake3, self.reader.look(), self.shown_path());
+            let sealed =
+                SealedOriginal::new(facts.item, facts.blake3, self.reader.look(), self.shown_path(), self.claims());
             let (note, (kept, path)) = (self.options.station.note(name, &Entry::Sealed(sealed)), oneshot::channel());
             // The channel has room for every member. If it is closed, so is `path`.
             drop(keep.try_send(Verified {
@@ -104,7 +105,7 @@ impl Ingest<'_> {
             }
         }
         let done = Box::pin(self.keep_receipt(stored, progress)).await?;
-        self.remember(name, &done).await.map(|()| done)
+        self.remember(name, &done, self.claims()).await.map(|()| done)
     }
 
     fn stored_by(&self, sealed: IngestOriginalResponse) -> Result<Stored, IngestError> {

@@ -12,12 +12,12 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use strongroom_types::{ClusterId, IdempotencyKey, ItemDigest, ItemId};
+use strongroom_types::{ActivityId, ClusterId, IdempotencyKey, ItemDigest, ItemId, media_facts::Finding};
 use tokio::sync::OwnedMutexGuard;
 
 use super::{IngestError, OriginalDetails};
@@ -205,11 +205,14 @@ pub(super) struct SealedOriginal {
     pub(super) look: FileState,
     /// Where it lay, for people.
     pub(super) path: String,
+    /// The [`claims`] that the cluster got with it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) said: BTreeSet<String>,
 }
 
 impl SealedOriginal {
-    pub(super) fn new(item: ItemId, blake3: ItemDigest, look: FileState, path: String) -> Self {
-        Self { item: item.to_string(), blake3: blake3.to_string(), look, path }
+    pub(super) fn new(item: ItemId, blake3: ItemDigest, look: FileState, path: String, said: BTreeSet<String>) -> Self {
+        Self { item: item.to_string(), blake3: blake3.to_string(), look, path, said }
     }
 
     /// None where the entry was tampered with.
@@ -265,4 +268,21 @@ pub(super) fn fingerprint(original: &OriginalDetails) -> String {
     ]);
     let derived = derived.as_ref().map(prost::Message::encode_to_vec).unwrap_or_default();
     hex::encode(Sha256::digest([facts.to_string().into_bytes(), derived, read.unwrap_or_default()].concat()))
+}
+
+/// What a sender says that can keep footage: its activity, each label, and a mark. As digests, because labels name people.
+pub(super) fn claims(original: &OriginalDetails) -> BTreeSet<String> {
+    let stem = Path::new(&original.file_name).file_stem().unwrap_or_default().to_string_lossy();
+    let is_marked = stem.to_ascii_uppercase().ends_with("_IMP")
+        || original.facts.as_ref().is_some_and(|facts| facts.findings.contains(&Finding::Marked));
+    let labels = original.labels.iter().map(|(name, value)| claim(&["label", name, value]));
+    labels.chain(original.activity.as_ref().map(activity_claim)).chain(is_marked.then(|| claim(&["mark"]))).collect()
+}
+
+pub(super) fn activity_claim(activity: &ActivityId) -> String {
+    claim(&["activity", activity.as_str()])
+}
+
+fn claim(parts: &[&str]) -> String {
+    blake3::hash(serde_json::json!(parts).to_string().as_bytes()).to_hex()[..16].to_owned()
 }
