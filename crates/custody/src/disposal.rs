@@ -162,7 +162,8 @@ fn propose_in(
         let basis = if proposed.basis.trim().is_empty() { &command.basis } else { &proposed.basis };
         let unit = item.description.unit;
         units.insert(unit.clone());
-        let listed = BatchItemRow { basis: basis.clone(), unit, fate: ItemFate::Listed };
+        let known = keeping::protection::known_now(&*decision.rows, &[proposed.item])?;
+        let listed = BatchItemRow { basis: basis.clone(), unit, fate: ItemFate::Listed, known };
         DISPOSAL_ITEMS.write(decision.rows, &(row.id, proposed.item), &listed);
         DISPOSAL_BY_ITEM.write(decision.rows, &proposed.item, &row.id);
     }
@@ -546,7 +547,7 @@ fn judge(decision: &Decision<'_>, batch: &BatchRow, now: UnixMillis) -> Result<J
     for (id, listed) in items(&*decision.rows, batch.id)? {
         let checked = sealed(&*decision.rows, id).and_then(|item| {
             keepers.refuse(id, &item, now)?;
-            refuse_restricted_since(decision, batch, id).map(|()| item)
+            refuse_restricted_since(decision, batch, (id, &listed)).map(|()| item)
         });
         match checked {
             Ok(item) => judged.going.push((id, item, listed)),
@@ -557,16 +558,26 @@ fn judge(decision: &Decision<'_>, batch: &BatchRow, now: UnixMillis) -> Result<J
     Ok(judged)
 }
 
-/// The approvers of a disposal see each item's restrictions, so theirs does not count for one that came afterwards.
-fn refuse_restricted_since(decision: &Decision<'_>, batch: &BatchRow, id: ItemId) -> Result<(), Stop> {
-    let Some(first) = batch.approvals.first().filter(|_| decision.rules.ends_decisions_alike()) else { return Ok(()) };
-    let Some(record) = keeping::in_effect(&*decision.rows, id)?.unknown_to(id, Given::In(first.seq)) else {
+/// The approvers may have read the list at any time since the proposal, so they do not answer for a later restriction.
+fn refuse_restricted_since(
+    decision: &Decision<'_>,
+    batch: &BatchRow,
+    (id, listed): (ItemId, &BatchItemRow),
+) -> Result<(), Stop> {
+    if !decision.rules.ends_decisions_alike() {
+        return Ok(());
+    }
+    let protection = keeping::in_effect(&*decision.rows, id)?;
+    let proposed = listed.known.as_deref().map_or(Given::In(batch.seq), Given::Knowing);
+    // A batch of a series is proposed after the series was approved.
+    let approved = batch.approvals.first().map(|first| Given::In(first.seq));
+    let Some(record) = approved.into_iter().chain([proposed]).find_map(|given| protection.unknown_to(id, given)) else {
         return Ok(());
     };
     refuse!(
         Restricted,
         Rule::C4,
-        msg!("item-restricted-after-approval", item = id, record),
+        msg!("item-restricted-after-proposal", item = id, record),
         msg!("hint-propose-item-again")
     )
 }

@@ -233,10 +233,20 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
         if !command.whole_activity && decision.rules.reaches_later_activities() {
             shared::ONLY_THIS.write(decision.rows, (command.item, trigger.seq), &());
         }
-        shared::add_trigger(&mut row.triggers, trigger, msg!("the-item", item = command.item))?;
+        // One that was meant for this item alone does not say the same as one that reaches later activities.
+        let may_widen = command.whole_activity && decision.rules.adds_protections_up();
+        let mut as_wide = Vec::new();
+        for standing in &row.triggers {
+            if !may_widen || shared::ONLY_THIS.read(&*decision.rows, (command.item, standing.seq))?.is_none() {
+                as_wide.push(standing.clone());
+            }
+        }
+        shared::refuse_repeat(decision.rules, &as_wide, &trigger, msg!("the-item", item = command.item))?;
+        room(row.triggers.len(), "triggers")?;
+        row.triggers.push(trigger);
         KEEPING.write(decision.rows, &command.item, &row);
     } else {
-        let set = shared::set_triggers(decision.rows, activities, &trigger)?;
+        let set = shared::set_trigger(decision.rows, activities, &trigger)?;
         facts.insert(Fact::Activity, shared::lines(&set).into());
         if let Some(activity) = set.first().filter(|_| decision.rules.reaches_later_activities()) {
             shared::TRIGGERED_THROUGH.write(

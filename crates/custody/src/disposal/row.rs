@@ -208,6 +208,9 @@ pub struct BatchItemRow {
     pub unit: UnitId,
     #[n(2)]
     pub fate: ItemFate,
+    /// The records of the restrictions that it had when it was proposed. Absent before rules version 7.
+    #[n(3)]
+    pub known: Option<Vec<(ItemId, RecordSeq)>>,
 }
 
 /// The fate of an item in a batch.

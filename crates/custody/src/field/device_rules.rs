@@ -267,10 +267,7 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
     let (device, mut row) = own(decision, &custodian, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceFault)?;
     required(msg!("the-device-note"), &command.note, &rule)?;
-    let is_sealed = matches!(row.place, DeviceLocation::Sealed(..))
-        || (decision.rules.looks_up_camera_seals()
-            && envelope::sealed_before(&*decision.rows, &command.device, decision.next_seq())?.is_some());
-    if is_sealed {
+    if is_sealed(decision, &command.device, &row.place)? {
         // Only the secrecy office decides whether it holds a secret.
         if !custodian.roles.contains(&Role::Secrecy) {
             let message = msg!("device-unseal-needs-secrecy-office", device = command.device);
@@ -298,6 +295,13 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
     move_to(decision, &command.device, &mut row, entry, DeviceLocation::Store, Vec::new());
     write(decision.rows, &command.device, &row);
     Ok(decision.record(Act::DeviceRestore, &rule, Vec::new(), facts))
+}
+
+/// A sealed device that is reported lost stays sealed.
+fn is_sealed(decision: &Decision<'_>, id: &DeviceId, place: &DeviceLocation) -> Result<bool, Stop> {
+    Ok(matches!(place, DeviceLocation::Sealed(..))
+        || (decision.rules.looks_up_camera_seals()
+            && envelope::sealed_before(&*decision.rows, id, decision.next_seq())?.is_some()))
 }
 
 /// Records that a device was sealed instead of docked. Its recordings are never ingested, so the people who had it no
@@ -566,10 +570,16 @@ pub(crate) fn number(decision: &mut Decision<'_>, command: &NumberDevice) -> Res
     if command.numbers.len() > NUMBERS_MAX {
         return Err(Refusal::invalid(msg!("device-too-many-numbers", max = NUMBERS_MAX)).into());
     }
+    let numbers = command.numbers.iter().map(normal).collect::<Result<Vec<_>, _>>()?;
     for number in numbers::of(&*decision.rows, id)? {
+        // Its footage would come in unrestricted under that number.
+        if !numbers.contains(&number) && decision.rules.looks_up_camera_seals() && is_sealed(decision, id, &row.place)?
+        {
+            let message = msg!("sealed-device-keeps-number", device = id, number);
+            refuse!(WrongState, Rule::B10, message, msg!("hint-sealed-device-keeps-number"));
+        }
         DEVICE_BY_NUMBER.remove(decision.rows, &number);
     }
-    let numbers = command.numbers.iter().map(normal).collect::<Result<Vec<_>, _>>()?;
     for number in &numbers {
         let named = DEVICES.read(&*decision.rows, number)?.map(|other| other.id);
         if let Some(other) = DEVICE_BY_NUMBER.read(&*decision.rows, number)?.or(named).filter(|other| other != id) {

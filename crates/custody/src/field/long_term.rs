@@ -50,7 +50,7 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerActivity) ->
     let trigger = TriggerRow { code, basis, by: who.id, seq: decision.next_seq(), corrected: None };
     let mut facts = activity::facts(&row.id, &row.unit);
     facts.extend(keeping::trigger_facts(&trigger));
-    shared::set_trigger(decision.rows, &row.id, trigger)?;
+    shared::set_trigger(decision.rows, [row.id.clone()].into(), &trigger)?;
     Ok(decision.record(Act::ActivityTrigger, &rule, Vec::new(), facts))
 }
 

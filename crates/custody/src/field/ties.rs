@@ -20,7 +20,7 @@ use crate::{
         Description, ITEMS, ItemRow, bytes,
         companion::{self, Kind, is_beside, stem},
         derived::{self, SIBLINGS},
-        ending,
+        ending::{self, Ending},
         index::ITEMS_BY_DEVICE,
         recording::{Recording, SAME_PARTS_MAX},
         trace,
@@ -144,13 +144,22 @@ fn namesakes(
         }
     }
     near.remove(&own.item);
+    // Two previews of one name may be a cut and a whole copy.
+    if [kind, wanted] == [Kind::Companion; 2] && Ending::of(name) == Ending::Companion {
+        return Ok(near.into_iter().collect());
+    }
     let mut found = Vec::new();
     for other in near {
-        // One card cannot have both, so the camera has used the name again.
-        let is_reused = ITEMS.read(rows, &other)?.is_some_and(|ItemRow { description: about, .. }| {
-            about.file_name.eq_ignore_ascii_case(name) && about.is_companion() == own.is_called_companion
+        let is_no_namesake = ITEMS.read(rows, &other)?.is_some_and(|item| {
+            let about = &item.description;
+            // One card cannot have both, so the camera has used the name again.
+            let is_reused =
+                about.file_name.eq_ignore_ascii_case(name) && about.is_companion() == own.is_called_companion;
+            // Rules version 6 shelved as a film whatever its sender did not call a companion.
+            let is_no_film = Ending::of(&about.file_name) == Ending::Companion && item.statements.is_empty();
+            is_reused || (wanted == Kind::Film && is_no_film)
         });
-        found.extend((!is_reused).then_some(other));
+        found.extend((!is_no_namesake).then_some(other));
     }
     Ok(found)
 }

@@ -17,6 +17,10 @@ use crate::{
         rules::Rules,
         step::Stop,
     },
+    item::{
+        ItemRow,
+        recording::{MemberRelation, Recording},
+    },
     keeping::{
         self, Class, ConfidentialityRow, KEEPING,
         restriction::{self, Restrictions},
@@ -84,7 +88,7 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
         return earlier::classify(decision, command);
     }
     let id = command.item;
-    let (by, ..) = keeping::subject(decision, Act::ItemClassify, id)?;
+    let (by, item, _) = keeping::subject(decision, Act::ItemClassify, id)?;
     check_given(msg!("the-basis"), &command.basis, Rule::G11)?;
     // The upgrade may not have reached this item, and would pass over it afterwards.
     overwritten::restore(decision, id)?;
@@ -98,6 +102,9 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
         }
         restriction::within_copies(&*decision.rows, &by, id)?;
     }
+    if ended.contains(&Class::StateSecret) {
+        refuse_secret_of_whole(decision, id, item)?;
+    }
 
     let (mut set, seq) = (keeping::read(&*decision.rows, id)?.classed(), decision.next_seq());
     ended.iter().for_each(|class| set.lift(*class, seq));
@@ -106,6 +113,27 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
     }
     write(decision.rows, id, set)?;
     record(decision, id, &before, (&by.id, &command.basis), Facts::new())
+}
+
+/// A preview or a clip shows what its film does, so it is no less secret.
+fn refuse_secret_of_whole(decision: &Decision<'_>, id: ItemId, item: ItemRow) -> Result<(), Stop> {
+    let recording = Recording::of(&*decision.rows, id)?;
+    if restriction::may_differ(decision, (id, item), &recording)? {
+        return Ok(());
+    }
+    for (original, member) in recording.iter() {
+        let is_whole = member.is_stored && matches!(member.kin, MemberRelation::Whole(_));
+        // One that is secret only because of this item is freed with it.
+        let is_own = |set: &ConfidentialityRow| set.class == Class::StateSecret;
+        if is_whole
+            && keeping::read(&*decision.rows, original)?.classed().own.iter().any(is_own)
+            && of(&*decision.rows, original)?.contains(&Class::StateSecret)
+        {
+            let message = msg!("secret-is-of-original", item = id, original);
+            refuse!(WrongState, Rule::G11, message, msg!("hint-lift-on-original", original));
+        }
+    }
+    Ok(())
 }
 
 /// The classes that count for an item, the strongest first.

@@ -13,10 +13,11 @@ use strongroom_types::{
 use crate::{
     base::{rules::Rules, scan},
     item::{
-        ReceivedOriginal,
+        ITEMS, ReceivedOriginal,
+        recording::Recording,
         tombstone::{self, Tombstone},
     },
-    keeping::{hold::HoldScope, shared::ACTIVITIES_BY_ITEM},
+    keeping::{hold::HoldScope, shared::ACTIVITIES_BY_ITEM, transfer::within_item},
     registers::{access::PrincipalRow, decision::Decision},
 };
 
@@ -96,6 +97,24 @@ pub fn activities(
         }
     }
     Ok(activities)
+}
+
+/// The items of a hold, and for each that is gone what stays of its recording, as far as `who` reaches that.
+pub fn with_rest(rows: &dyn Rows, items: &[ItemId], who: &PrincipalRow) -> Result<Vec<ItemId>, RowError> {
+    let mut all = items.to_vec();
+    if items.len() > limits::BATCH_ITEMS_MAX || !Rules::read(rows)?.keeps_beyond_removal() {
+        return Ok(all);
+    }
+    let mut named: BTreeSet<_> = items.iter().copied().collect();
+    for gone in among(rows, items)?.into_keys() {
+        for member in Recording::of(rows, gone)?.stored() {
+            let is_reached = ITEMS.read(rows, &member)?.is_some_and(|row| within_item(rows, who, member, &row).is_ok());
+            if is_reached && named.insert(member) {
+                all.push(member);
+            }
+        }
+    }
+    Ok(all)
 }
 
 /// The items that are left, and the others. A list of which nothing is left stays whole, and is refused, unless the command has

@@ -232,7 +232,8 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
     // Their activities are looked up first, while the scope still names those items.
     let of_gone = gone::activities(&*decision.rows, &command.scope, Some(&by))?;
     let keeps_more = !command.scope.cases.is_empty() || !command.scope.queries.is_empty();
-    let (items, gone) = gone::set_apart(decision, &command.scope.items, keeps_more)?;
+    let items = gone::with_rest(&*decision.rows, &command.scope.items, &by)?;
+    let (items, gone) = gone::set_apart(decision, &items, keeps_more)?;
     let command = &PlaceHold { scope: HoldScope { items, ..command.scope.clone() }, ..command.clone() };
     check_scope(decision, &by, &command.scope)?;
     let seq = decision.next_seq();

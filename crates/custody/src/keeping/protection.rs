@@ -126,9 +126,9 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
 
     let (mut restrictions, mut released_from, mut classes) = (Vec::new(), Vec::new(), Vec::new());
     for source in &decided {
-        let between = || decided.iter().filter(|other| other.may_narrow(source));
+        let is_ended = |ends: &dyn Fn(&Decided) -> bool| is_ended_between(rows, (recording, &decided), source, ends);
         for restriction in &source.restrictions.own {
-            if between().any(|other| other.restrictions.released_from.contains(&restriction.seq)) {
+            if is_ended(&|other| other.restrictions.released_from.contains(&restriction.seq))? {
                 released_from.push(restriction.seq);
             } else {
                 restrictions.push((source.id, restriction.clone()));
@@ -136,7 +136,7 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
         }
         for set in &source.classes.own {
             let reaches = source.member.kin != MemberRelation::Part || set.class == Class::StateSecret;
-            if reaches && !between().any(|other| other.classes.overrules(set)) {
+            if reaches && !is_ended(&|other| other.classes.overrules(set))? {
                 classes.push(in_force_since(set, &decided));
             }
         }
@@ -160,11 +160,31 @@ struct Decided {
     last_class: Option<ConfidentialityRow>,
 }
 
-impl Decided {
-    /// Only a decision about a copy of the source, or about an item nearer than it, narrows what comes from it.
-    fn may_narrow(&self, source: &Self) -> bool {
-        self.member.copy_of == source.member.copy_of || self.member.kin < source.member.kin
+/// Whether what was set on the `source` has been ended on its way to the item.
+///
+/// Only a decision about a copy of the source, or about an item nearer than it, counts. A companion of several films
+/// shows any of them, so each film that the source reaches must be free of it.
+fn is_ended_between(
+    rows: &(impl Rows + ?Sized),
+    (recording, decided): (&Recording, &[Decided]),
+    source: &Decided,
+    ends: &dyn Fn(&Decided) -> bool,
+) -> Result<bool, RowError> {
+    let ending: Vec<_> = decided.iter().filter(|other| ends(other)).map(|other| other.member).collect();
+    let has_ended = |member: &Member| ending.iter().any(|other| other.copy_of == member.copy_of);
+    if has_ended(&source.member) {
+        return Ok(true);
     }
+    for nearer in ending.iter().filter(|other| other.kin < source.member.kin) {
+        let mut is_reached = false;
+        for (beside, _) in recording.iter().filter(|(_, member)| member.kin == nearer.kin && !has_ended(member)) {
+            is_reached |= Recording::of(rows, beside)?.member(source.id).is_some();
+        }
+        if !is_reached {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// A class that an upgrade has restored counts from that record, because approvers could not know of it before.

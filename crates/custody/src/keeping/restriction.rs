@@ -174,7 +174,11 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
 }
 
 /// Whether a part may not show what its film does: it is masked, or the cluster has tied it in doubt.
-fn may_differ(decision: &Decision<'_>, (id, item): (ItemId, ItemRow), recording: &Recording) -> Result<bool, Stop> {
+pub(super) fn may_differ(
+    decision: &Decision<'_>,
+    (id, item): (ItemId, ItemRow),
+    recording: &Recording,
+) -> Result<bool, Stop> {
     if let Some(derived) = &item.description.derived {
         return Ok(derived.method == Method::Masked);
     }

@@ -4,15 +4,16 @@
 //! They reach every item that was ever part of the activity: footage of other cameras, later uploads, and items that
 //! were taken out again. Otherwise people could take footage out of the activity to keep it from a complaint.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_types::{
-    ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, Rule, UnixMillis, msg,
+    ActivityId, ItemId, Message, PrincipalId, RecordSeq, Refusal, Rule, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
     base::{
+        rules::Rules,
         scan,
         step::Stop,
         subtable::{Number, Subtable},
@@ -131,51 +132,56 @@ pub(crate) fn triggers_through(rows: &(impl Rows + ?Sized), id: ItemId) -> Resul
     Ok(triggers)
 }
 
-/// Sets a trigger on a whole activity.
+/// Sets a trigger on whole activities, and says on which. It is refused if it would add nothing to any of them.
 pub(crate) fn set_trigger(
-    rows: &mut (impl Rows + ?Sized),
-    activity: &ActivityId,
-    trigger: TriggerRow,
-) -> Result<(), Stop> {
-    let mut row = read(&*rows, activity)?;
-    add_trigger(&mut row.triggers, trigger, msg!("the-activity", activity))?;
-    ACTIVITY_KEEPING.write(rows, activity, &row);
-    Ok(())
-}
-
-/// Sets a trigger on those of an item's activities that it does not keep already, and says which.
-pub(super) fn set_triggers(
     rows: &mut (impl Rows + ?Sized),
     activities: BTreeSet<ActivityId>,
     trigger: &TriggerRow,
 ) -> Result<BTreeSet<ActivityId>, Stop> {
-    let (mut set, mut standing) = (BTreeSet::new(), None);
-    for activity in activities {
-        match set_trigger(rows, &activity, trigger.clone()) {
-            Ok(()) => drop(set.insert(activity)),
-            Err(Stop::Refused(refusal)) if refusal.reason == Reason::AlreadyExists => standing = Some(refusal),
-            Err(stop) => return Err(stop),
+    let rules = Rules::read(&*rows)?;
+    let mut repeats = BTreeMap::new();
+    for activity in &activities {
+        let standing = read(&*rows, activity)?.triggers;
+        if let Err(refusal) = refuse_repeat(rules, &standing, trigger, msg!("the-activity", activity)) {
+            repeats.insert(activity.clone(), refusal);
         }
     }
-    match standing {
-        Some(refusal) if set.is_empty() => Err(refusal.into()),
-        Some(_) | None => Ok(set),
+    if let Some((_, refusal)) = repeats.last_key_value().filter(|_| repeats.len() == activities.len()) {
+        return Err(refusal.clone().into());
     }
+
+    // Each activity gets it, so that it stands there when an earlier one is corrected.
+    let set: BTreeSet<_> = activities
+        .into_iter()
+        .filter(|activity| rules.adds_protections_up() || !repeats.contains_key(activity))
+        .collect();
+    for activity in &set {
+        let mut row = read(&*rows, activity)?;
+        keeping::room(row.triggers.len(), "triggers")?;
+        row.triggers.push(trigger.clone());
+        ACTIVITY_KEEPING.write(rows, activity, &row);
+    }
+    Ok(set)
 }
 
-/// Adds a trigger to those of an item or activity, which has each of them once.
-pub(super) fn add_trigger(triggers: &mut Vec<TriggerRow>, trigger: TriggerRow, of: Message) -> Result<(), Refusal> {
-    if let Some(standing) = triggers.iter().find(|set| set.code == trigger.code && set.corrected.is_none()) {
-        refuse!(
-            AlreadyExists,
-            Rule::G7,
-            msg!("trigger-already-set", subject = of, trigger = trigger.code, record = standing.seq),
-            Message::none()
-        );
-    }
-    keeping::room(triggers.len(), "triggers")?;
-    triggers.push(trigger);
-    Ok(())
+/// Refuses a trigger that says again what a standing one says. A second complaint is a trigger of its own.
+pub(super) fn refuse_repeat(
+    rules: Rules,
+    standing: &[TriggerRow],
+    trigger: &TriggerRow,
+    of: Message,
+) -> Result<(), Refusal> {
+    let is_same = |set: &&TriggerRow| {
+        let says_the_same = (&set.basis, &set.by) == (&trigger.basis, &trigger.by);
+        set.code == trigger.code && set.corrected.is_none() && (says_the_same || !rules.adds_protections_up())
+    };
+    let Some(same) = standing.iter().find(is_same) else { return Ok(()) };
+    refuse!(
+        AlreadyExists,
+        Rule::G7,
+        msg!("trigger-already-set", subject = of, trigger = trigger.code, record = same.seq),
+        Message::none()
+    )
 }
 
 /// Names of activities as records have them, one a line.

@@ -577,7 +577,7 @@ fn execution() -> Box<ExecutionRow> {
 }
 
 fn listed(fate: ItemFate) -> BatchItemRow {
-    BatchItemRow { basis: "到期鉴定".to_owned(), unit: unit("U1"), fate }
+    BatchItemRow { basis: "到期鉴定".to_owned(), unit: unit("U1"), fate, known: None }
 }
 
 fn disposed() -> Tombstone {

@@ -111,7 +111,7 @@ fn g7_a_trigger_keeps_without_end_and_cannot_be_set_twice() {
     cluster.pass_months(1100);
     let refusal = cluster.refusal_to_dispose(1).expect("kept");
     assert_eq!((refusal.reason, refusal.rule.as_str()), (Reason::RetentionActive, "G7"));
-    let refusal = cluster.refused("legal", trigger(1, "t2"), Reason::AlreadyExists);
+    let refusal = cluster.refused("unit-head", trigger(1, "t2"), Reason::AlreadyExists);
     assert!(refusal.message.english().contains("t2"), "{refusal:?}");
     cluster.done("legal", trigger(1, "t4"));
     let triggers = cluster.kept(1).into_iter().filter(|kept| matches!(kept.by, ReasonToKeep::Trigger(..))).count();
@@ -191,7 +191,7 @@ fn r_000_21b_a_complaint_keeps_the_whole_visit_also_what_is_uploaded_later() {
     }
     cluster.done("recorder", attach("A-7", 5, Some("归错了")));
     assert!(cluster.refusal_to_dispose(5).is_some(), "nobody takes footage out of a complaint's way");
-    cluster.refused("legal", trigger_visit(2, COMPLAINT), Reason::AlreadyExists);
+    cluster.refused("unit-head", trigger_visit(2, COMPLAINT), Reason::AlreadyExists);
 }
 
 #[test]

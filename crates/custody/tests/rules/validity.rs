@@ -183,3 +183,18 @@ fn an_item_that_is_restricted_after_the_approval_drops_out_of_its_disposal() {
     });
     assert_eq!(kept, [[false; 2], [true, false]]);
 }
+
+#[test]
+fn so_does_one_that_is_restricted_while_its_approvers_read_the_list() {
+    let kept = before_and_now(&disposals::expired(), |cluster| {
+        cluster.done("legal", removals::restrict(2, PersonalInformation));
+        cluster.done("archivist", disposals::propose(&[1, 2]));
+        cluster.done("custodian", removals::restrict(1, PersonalInformation));
+        cluster.pass(7 * DAY);
+        cluster.done("legal", disposals::approve());
+        cluster.done("head", disposals::approve());
+        cluster.done("custodian", disposals::execute());
+        [1, 2].map(|it| disposals::keeps(cluster, it))
+    });
+    assert_eq!(kept, [[false; 2], [true, false]]);
+}

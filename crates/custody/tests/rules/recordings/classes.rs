@@ -88,3 +88,17 @@ fn the_upgrade_restores_an_overwritten_class_and_puts_it_before_its_offices() {
     cluster.done("legal", lift(2, StateSecret));
     assert_eq!((is_told(&cluster), is_open(&cluster, 1)), ([false; 2], true));
 }
+
+#[test]
+fn a_log_is_no_less_secret_than_its_film() {
+    let mut cluster = sent([film(1, 1), log(2, 2, 1)]);
+    cluster.done("secrecy", classify(1, StateSecret));
+    for ending in [lift(2, StateSecret), classify(2, Open)] {
+        cluster.refused("legal", ending, Reason::WrongState);
+    }
+    cluster.done("legal", lift(1, StateSecret));
+
+    cluster.done("secrecy", classify(2, StateSecret));
+    cluster.done("legal", lift(2, StateSecret));
+    assert_eq!([1, 2].map(|it| classes(&cluster, it)), [[]; 2], "what was set on the log is ended there");
+}

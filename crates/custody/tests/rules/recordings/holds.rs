@@ -10,7 +10,7 @@ use strongroom_custody::{
 use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::Reason;
 
-use super::{file, film, is_held, log, may_go, send, sent};
+use super::{before_and_now, file, film, is_held, log, may_go, send, sent};
 use crate::{
     activities, corrections, devices, disposals,
     fixture::{Cluster, DAY, HOUR, MINUTE, START, fields, id, item, small, submit},
@@ -233,4 +233,41 @@ fn after_a_merger_a_film_is_found_by_the_words_of_the_other_units_activity() {
 fn a_hold_by_words_matches_a_units_name_and_not_the_digits_of_a_time() {
     let (cluster, _) = tagging::tagged();
     assert_eq!(["U1 中队", &START.to_string()[..10]].map(|text| covers(&cluster, worded(text), 9)), [true, false]);
+}
+
+#[test]
+fn a_second_complaint_is_a_trigger_of_its_own() {
+    let trigger = |basis: &str, whole_activity| {
+        Command::from(TriggerItem { item: item(1), code: "t1".to_owned(), basis: basis.to_owned(), whole_activity })
+    };
+    for in_activity in [false, true] {
+        let mut cluster = sent([film(1, 1), film(2, 2)]);
+        if in_activity {
+            cluster.done("recorder", activities::open("A-1", "U1"));
+            attach(&mut cluster, &[1, 2]);
+        }
+        cluster.done("legal", trigger("投诉 7 号", false));
+        for (who, basis) in [("legal", "投诉 7 号"), ("legal", "投诉 8 号"), ("unit-head", "投诉 8 号")] {
+            cluster.done(who, trigger(basis, true));
+            cluster.refused(who, trigger(basis, true), Reason::AlreadyExists);
+        }
+        assert_eq!(cluster.kept(1).len(), 5, "the minimum and four triggers");
+    }
+}
+
+#[test]
+fn a_hold_that_names_a_removed_film_keeps_what_stays_of_its_recording() {
+    let is_held = before_and_now(&sent([film(1, 1), film(2, 2)]), |cluster| {
+        super::restrictions::restrict(
+            cluster,
+            1,
+            strongroom_custody::keeping::RestrictionKind::SuspectedSecret,
+            "疑似",
+        );
+        super::remove(cluster, &[1]);
+        super::send(cluster, [super::loose(3, 1)]);
+        cluster.done("legal", on_items("H", &[1, 2]));
+        cluster.kept(3).iter().any(|kept| kept.by.hold().is_some())
+    });
+    assert_eq!(is_held, [false, true]);
 }

@@ -215,3 +215,29 @@ fn the_upgrade_ties_what_is_stored_and_disposes_of_nothing_before() {
     assert!(!is_open(&cluster, 2) && is_held(&cluster, 2));
     cluster.refused("archivist", disposals::propose(&[3]), Reason::HoldActive);
 }
+
+#[test]
+fn a_cut_and_a_whole_copy_of_one_preview_protect_each_other() {
+    let mut cluster = sent([named(1, "F7.LRV", |_| {}), named(2, "F7.LRV", |_| {})]);
+    assert_eq!(follows_film(&mut cluster), [true; 2]);
+}
+
+#[test]
+fn a_shared_preview_stays_closed_until_each_of_its_films_is_released() {
+    let mut cluster =
+        sent([film(1, 1), named(2, "F1.JPG", |_| {}), named(3, "F1.LRV", |_| {}), named(4, "F1.gps", |_| {})]);
+    let record = restrict(&mut cluster, 4, SuspectedSecret, "疑似");
+    cluster.done("secrecy", lift(2, None, Some(record)));
+    assert_eq!([1, 2, 3].map(|it| is_open(&cluster, it)), [false, true, false]);
+    cluster.done("secrecy", lift(1, None, Some(record)));
+    assert_eq!([1, 3, 4].map(|it| is_open(&cluster, it)), [true, true, false]);
+}
+
+#[test]
+fn a_sealed_camera_keeps_its_numbers() {
+    let mut cluster = Cluster::new();
+    cluster.done("custodian", stations::number("D1", &["SN4711"]));
+    cluster.done("station", removals::seal("MF-1", None));
+    cluster.refused("custodian", stations::number("D1", &["SN4712"]), Reason::WrongState);
+    cluster.done("custodian", stations::number("D1", &["SN4712", "sn4711"]));
+}
