@@ -8,7 +8,7 @@
 //! freed segment from a missing one, also when the index is rebuilt.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io::{self, Read as _},
     path::Path,
@@ -19,7 +19,7 @@ use strongroom_types::{DiskId, UnixMillis};
 
 use crate::{
     EraseError, EraseScope, crc32c,
-    index::{IndexError, SegmentRow},
+    index::{Change, IndexError, SegmentRow},
     marker,
     queue::Queue,
     recovery::{self, RecoveryError},
@@ -34,6 +34,8 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 pub(crate) const TOMBSTONE_MS: i64 = 400 * 24 * 3600 * 1000;
 /// Segments that one call frees, so that erasures need not wait long.
 const SEGMENTS_MAX: usize = 32;
+/// Segments that one call surveys, for the same reason.
+const SURVEYED_MAX: usize = 8;
 
 /// Frees emptied segments, and says whether there may be more. Blocks.
 pub(crate) fn run(shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<bool, EraseError> {
@@ -64,20 +66,43 @@ fn free_emptied(shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<bool,
     // The rows are read first: a segment that is closed by then gets no more shards.
     let (rows, in_use) = (shared.index.segments()?, shared.index.segments_in_use()?);
     let present = shared.segments.numbers()?;
+    let is_surveying = survey(shared, &rows, &present)?;
     let mut count = 0;
     // The last segment stays, because the next one is numbered after it.
     for number in present.iter().take(present.len().saturating_sub(1)) {
         let Some(row) = rows.get(number).filter(|row| row.closed) else { continue };
-        let is_old = now.since_ms(shared.index.closed_since(*number, now)?) >= TOMBSTONE_MS;
+        let closed_since = shared.index.closed_since(*number, now)?;
         if count < SEGMENTS_MAX
             && !in_use.contains(number)
             && let Some(tombstones) = tombstones_if_empty(shared, *number, row)?
         {
-            Emptied { number: *number, tombstones, is_old }.free(shared, queue)?;
+            Emptied { number: *number, tombstones, closed_since }.free(shared, queue, now)?;
             count += 1;
         }
     }
-    Ok(count == SEGMENTS_MAX)
+    Ok(count == SEGMENTS_MAX || is_surveying)
+}
+
+/// Reads the next segments for the scopes that have no trace, and says whether more can be read at once.
+fn survey(shared: &Shared, rows: &BTreeMap<u64, SegmentRow>, present: &[u64]) -> Result<bool, FreeError> {
+    let mut survey = match shared.index.survey()? {
+        Some(survey) => survey,
+        None => shared.index.begin_survey(present.last().copied().unwrap_or_default())?,
+    };
+    let (freed, mut count) = (Freed::read(&shared.path, shared.disk), 0);
+    while !survey.is_done() && count < SURVEYED_MAX {
+        let number = survey.next;
+        let records = if present.binary_search(&number).is_ok() {
+            let Some(row) = rows.get(&number).filter(|row| row.closed) else { return Ok(false) };
+            count += 1;
+            recovery::records_of(shared.disk, &shared.segments, number, row)?
+        } else {
+            freed.contains(number).then(Change::default)
+        };
+        survey.unread.extend(records.is_none().then_some(number));
+        shared.index.note_surveyed(&mut survey, &records.unwrap_or_default())?;
+    }
+    Ok(!survey.is_done())
 }
 
 /// The tombstones of a segment, if its own headers show that all its shards are erased. A wrong index, or a damaged
@@ -96,27 +121,33 @@ fn tombstones_if_empty(shared: &Shared, number: u64, row: &SegmentRow) -> Result
 struct Emptied {
     number: u64,
     tombstones: Vec<EraseScope>,
-    /// Whether its tombstones are older than any backup.
-    is_old: bool,
+    /// Its tombstones are at least this old. Those that came from a freed segment are older.
+    closed_since: UnixMillis,
 }
 
 impl Emptied {
-    fn free(self, shared: &Shared, queue: &Queue) -> Result<(), FreeError> {
+    fn free(self, shared: &Shared, queue: &Queue, now: UnixMillis) -> Result<(), FreeError> {
         let (disk, number) = (shared.disk, self.number);
         let mut freed = Freed::read(&shared.path, disk);
         // A segment that is missing may come back, and a crash may have left one that is listed.
         let stays =
             |other: &u64| *other != number && (!freed.contains(*other) || shared.segments.path(*other).exists());
+        let is_old = |since: UnixMillis| now.since_ms(since) >= TOMBSTONE_MS;
         let (mut needed, mut ended) = (Vec::new(), Vec::new());
         for scope in self.tombstones.into_iter().collect::<BTreeSet<_>>() {
+            let old = shared
+                .index
+                .trace(&scope)?
+                .filter(|trace| is_old(self.closed_since) || trace.since.is_some_and(is_old));
             // Without its tombstone, a rebuilt index would take the header of an erased shard for a damaged shard.
-            match shared.index.trace(&scope)?.filter(|trace| self.is_old && !trace.headers.iter().any(stays)) {
+            match old.filter(|trace| !trace.headers.iter().any(stays)) {
                 None => needed.push(scope),
                 // Puts stay refused while any tombstone is left: a rebuild would erase them.
                 Some(trace) if trace.tombstones.iter().any(stays) => {}
                 Some(_) => ended.push(scope),
             }
         }
+        shared.index.keep_age(&needed, self.closed_since)?;
         queue.write_tombstones(needed)?;
         // A crash must not set the index back to rows that only this segment's tombstones would remove.
         shared.index.flush()?;

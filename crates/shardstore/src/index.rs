@@ -21,6 +21,8 @@
 //! e  3 ‖ volume ‖ slot                                                    phase u8 ‖ last placement epoch u32
 //! e  4 ‖ as in s                                                          phase u8
 //! h  as in e                                                              CBOR Trace
+//! p  as in e                                                              CBOR Trace, from the survey
+//! u                                                                       CBOR Survey
 //! f  as in e                                                              order u64 ‖ as in e
 //! c                                                                       CBOR Mark
 //! a  segment u64                                                          CBOR of the time since which it is closed
@@ -33,6 +35,7 @@
 
 mod fences;
 mod rows;
+mod survey;
 mod traces;
 
 use std::{
@@ -66,6 +69,8 @@ const BY_SLOT: u8 = b'v';
 const COPY: u8 = b'o';
 const ERASED: u8 = b'e';
 const TRACE: u8 = b'h';
+const SURVEYED_TRACE: u8 = b'p';
+const SURVEY: u8 = b'u';
 const FENCE: u8 = b'f';
 const MARK: u8 = b'c';
 const AGE: u8 = b'a';

@@ -1,12 +1,15 @@
 //! Where an erased scope has left records, and since when segments are closed. [`crate::freeing`] decides by both.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::PoisonError,
+};
 
 use rocksdb::WriteBatch;
 use strongroom_types::UnixMillis;
 
 use super::{
-    AGE, COPY, Change, DONE, Index, IndexError, SHARD, TRACE, decode, encode,
+    AGE, COPY, Change, DONE, Index, IndexError, SHARD, SURVEYED_TRACE, TRACE, decode, encode, is_wider,
     rows::{decode_copy, decode_shard, erased_key, of_kind, segment_key},
 };
 use crate::EraseScope;
@@ -19,13 +22,36 @@ pub(crate) struct Trace {
     pub(crate) headers: BTreeSet<u64>,
     #[n(1)]
     pub(crate) tombstones: BTreeSet<u64>,
+    /// Its tombstone is at least this old. None until the tombstone has left its first segment.
+    #[n(2)]
+    pub(crate) since: Option<UnixMillis>,
 }
 
 impl Index {
-    /// The trace of a scope. None while its erasure is under way, or if a release before 0.3.0 indexed it.
+    /// The trace of a scope. None while its erasure is under way, or while the survey may find more of its records.
     pub(crate) fn trace(&self, scope: &EraseScope) -> Result<Option<Trace>, IndexError> {
         let is_done = self.erased_row(&erased_key(scope))?.is_some_and(|(_, phase)| phase == DONE);
-        Ok(self.trace_row(scope)?.filter(|_| is_done))
+        let Some((key, mut trace)) = self.trace_row(scope)?.filter(|_| is_done) else { return Ok(None) };
+        if key[0] == SURVEYED_TRACE {
+            let Some(survey) = self.survey()?.filter(|survey| survey.is_done()) else { return Ok(None) };
+            trace.headers.extend(survey.unread);
+        }
+        Ok(Some(trace))
+    }
+
+    /// Notes that the tombstones of these scopes are at least so old, before their segment goes.
+    pub(crate) fn keep_age(&self, scopes: &[EraseScope], since: UnixMillis) -> Result<(), IndexError> {
+        let _one_writer = self.totals.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut batch = WriteBatch::default();
+        for scope in scopes {
+            // A wider scope under the same key was erased later.
+            let is_widest = self.erased_row(&erased_key(scope))?.is_some_and(|(row, _)| row == *scope);
+            if let Some((key, mut trace)) = self.trace_row(scope)?.filter(|_| is_widest) {
+                trace.since = Some(trace.since.map_or(since, |known| known.min(since)));
+                batch.put(key, encode(&trace));
+            }
+        }
+        self.write(batch)
     }
 
     /// The segments that hold a shard or a copy. Reads the whole index.
@@ -63,6 +89,7 @@ impl Index {
         for scope in scopes {
             batch.delete(erased_key(scope));
             batch.delete(trace_key(scope));
+            batch.delete(of_kind(SURVEYED_TRACE, erased_key(scope)));
         }
         self.write(batch)
     }
@@ -71,25 +98,36 @@ impl Index {
     pub(super) fn merge_traces(&self, change: &Change, batch: &mut WriteBatch) -> Result<(), IndexError> {
         let mut traces = BTreeMap::new();
         for scope in &change.erased {
-            // A scope that is known without a trace never gets one: it would lack the earlier records.
-            let is_new = self.erased_row(&erased_key(scope))?.is_none();
-            if let Some(mut trace) = self.trace_row(scope)?.or_else(|| is_new.then(Trace::default)) {
+            // A scope that is known without a trace gets one from the survey: this one would lack the earlier records.
+            let known = self.erased_row(&erased_key(scope))?;
+            let first = || known.is_none().then(|| (trace_key(scope), Trace::default()));
+            if let Some((key, trace)) = self.trace_row(scope)?.or_else(first) {
+                let trace = traces.entry(key).or_insert(trace);
                 trace.tombstones.insert(change.erased_in);
-                traces.insert(trace_key(scope), trace);
+                if known.is_some_and(|(row, _)| is_wider(scope, &row)) {
+                    trace.since = None;
+                }
             }
         }
         if let Some((scope, segments)) = &change.punched
-            && let Some(mut trace) = self.trace_row(scope)?
+            && let Some((key, mut trace)) = self.trace_row(scope)?
         {
             trace.headers.extend(segments);
-            traces.insert(trace_key(scope), trace);
+            traces.insert(key, trace);
         }
         traces.into_iter().for_each(|(key, trace)| batch.put(key, encode(&trace)));
         Ok(())
     }
 
-    fn trace_row(&self, scope: &EraseScope) -> Result<Option<Trace>, IndexError> {
-        self.read(&trace_key(scope), |bytes| decode(TRACE, bytes))
+    /// With the key under which it is stored.
+    pub(super) fn trace_row(&self, scope: &EraseScope) -> Result<Option<(Vec<u8>, Trace)>, IndexError> {
+        for kind in [TRACE, SURVEYED_TRACE] {
+            let key = of_kind(kind, erased_key(scope));
+            if let Some(trace) = self.read(&key, |bytes| decode(kind, bytes))? {
+                return Ok(Some((key, trace)));
+            }
+        }
+        Ok(None)
     }
 }
 

@@ -136,6 +136,71 @@ async fn a_tombstone_ends_when_it_is_older_than_any_backup_and_no_header_needs_i
     }
 }
 
+/// Opens the disk for one search for emptied segments.
+async fn free_at(lab: &Lab, now_ms: i64) {
+    let disk = lab.open();
+    while has_work(&disk, Chore::Free(UnixMillis(now_ms))).await {}
+    disk.shutdown().await;
+}
+
+#[tokio::test]
+async fn a_tombstone_keeps_its_age_when_it_moves_from_segment_to_segment() {
+    let lab = Lab::new();
+    run(&lab, &[1], &[1]).await;
+    for (round, is_kept) in [(0, true), (1, true), (2, true), (3, false)] {
+        // A later segment lets the one with the tombstone be freed, long before that segment is old.
+        run(&lab, &[10 + round], &[]).await;
+        free_at(&lab, (TOMBSTONE_MS / 3 + 1) * i64::from(round)).await;
+        let disk = lab.open();
+        assert_eq!(has_tombstone(&disk, 1).await, is_kept, "round {round}");
+        disk.shutdown().await;
+    }
+}
+
+#[tokio::test]
+async fn a_slot_that_is_erased_again_for_a_later_epoch_is_young_again() {
+    let (lab, at) = (Lab::new(), address(1, 0));
+    let slot = |later: u32| {
+        let placement_epoch = strongroom_types::PlacementEpoch(at.placement_epoch.0 + later);
+        EraseScope::Slot { volume: at.volume, slot: at.slot, placement_epoch }
+    };
+    lab.open().shutdown().await;
+    let Opened::Ready(index) = Index::open(&lab.path().join("index"), DISK).expect("opens") else {
+        panic!("the index was closed cleanly");
+    };
+    let age_after = |erased: EraseScope, carried: EraseScope| {
+        let change = Change { erased: vec![erased], erasures_done: vec![erased], ..Change::default() };
+        index.commit(&change).and_then(|()| index.keep_age(&[carried], UnixMillis(7))).expect("writes");
+        index.trace(&erased).expect("reads").expect("a trace").since
+    };
+    assert_eq!(age_after(slot(0), slot(0)), Some(UnixMillis(7)));
+    assert_eq!(age_after(slot(1), slot(0)), None);
+}
+
+#[tokio::test]
+async fn a_tombstone_of_an_earlier_release_ends_without_a_rebuild_unless_a_header_needs_it() {
+    let lab = Lab::new();
+    for item in 10..20 {
+        run(&lab, &[item], &[]).await;
+    }
+    run(&lab, &[2, 3], &[]).await;
+    run(&lab, &[1], &[1, 2]).await;
+    run(&lab, &[4], &[]).await;
+    let Opened::Ready(index) = Index::open(&lab.path().join("index"), DISK).expect("opens") else {
+        panic!("the index was closed cleanly");
+    };
+    let scopes = [1, 2].map(|n| EraseScope::Item(address(n, 0).item));
+    index.drop_traces(&scopes).and_then(|()| index.flush()).expect("writes");
+    drop(index);
+    free_at(&lab, 0).await;
+    run(&lab, &[5], &[]).await;
+    free_at(&lab, 1).await;
+    run(&lab, &[6], &[]).await;
+    free_at(&lab, TOMBSTONE_MS).await;
+    let disk = lab.open();
+    assert_eq!((has_tombstone(&disk, 1).await, has_tombstone(&disk, 2).await), (false, true));
+}
+
 #[tokio::test]
 async fn a_power_cut_at_any_step_of_freeing_loses_no_shard_and_no_tombstone() {
     let (lab, files) = (Lab::new(), Arc::new(FaultyFiles::default()));
