@@ -154,7 +154,7 @@ impl Writer {
         let is_asked = erasure::LOST.read(rows, &ErasureSite::Replica(site.host.node))?.is_none();
         let records = ledger::size(rows)?;
         let clean = if self.is_compacted && is_asked {
-            pending(site, rows)?.unwrap_or(RecordSeq(records))
+            erasure::purged::first_unpurged(rows, site.host.node)?.unwrap_or(RecordSeq(records))
         } else {
             RecordSeq(0)
         };

@@ -10,6 +10,7 @@ use strongroom_custody::{
         forks::{self, FORKS_MAX},
         notes::ArchiveEvent,
     },
+    base::rules::Rules,
     registers::freeze,
 };
 use strongroom_types::{RecordSeq, UnixMillis, msg};
@@ -109,10 +110,7 @@ impl Pruner {
             }
         }
         failures.into_iter().next().map_or(Ok(()), Err)?;
-        if survey.is_alone
-            && survey.discarded.is_empty()
-            && site.rows()?.1.erasures.first().is_some_and(|erasure| erasure.last < clean)
-        {
+        if survey.is_alone && survey.discarded.is_empty() && completes_an_erasure(site, clean)? {
             site.confirm().await?;
             site.note(ArchiveEvent::Erased(clean)).await?;
         }
@@ -130,4 +128,11 @@ impl Pruner {
         self.locks.insert(object.clone(), until);
         Ok(until < site.now() && site.target.delete(object).await?)
     }
+}
+
+/// Whether the rules would take an erasure as done, now that the archive has no key that was erased before `clean`.
+fn completes_an_erasure(site: &Site, clean: RecordSeq) -> Result<bool, Stop> {
+    let (rows, row) = site.rows()?;
+    let splits_entries = Rules::read(&*rows)?.erases_archives_past_series();
+    Ok(row.erasures.first().is_some_and(|erasure| (if splits_entries { erasure.first } else { erasure.last }) < clean))
 }

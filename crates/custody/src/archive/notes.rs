@@ -193,8 +193,15 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &ArchiveEve
         }
         ArchiveEvent::Erased(_) if !archive.forks.is_empty() => {}
         ArchiveEvent::Erased(before) => {
-            let erased = archive.erasures.iter().map(|erasure| erasure.last).rfind(|last| last < before);
+            let mut erased = archive.erasures.iter().map(|erasure| erasure.last).rfind(|last| last < before);
             archive.erasures.retain(|erasure| erasure.last >= *before);
+            // The batches of a long series share an entry with whatever was erased between them.
+            if let Some(shared) = archive.erasures.first_mut().filter(|erasure| erasure.first < *before)
+                && decision.rules.erases_archives_past_series()
+            {
+                shared.first = *before;
+                erased = Some(RecordSeq(before.0 - 1));
+            }
             return Ok(erased.map(|order| (Vec::new(), vec![(Fact::Order, order.0.into())])));
         }
         ArchiveEvent::Trouble(work, why) => {

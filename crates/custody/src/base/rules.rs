@@ -416,6 +416,12 @@ impl Rules {
         self.0 >= 6
     }
 
+    /// Whether an archive counts an erasure as done although an earlier series is still being executed.
+    #[must_use]
+    pub const fn erases_archives_past_series(self) -> bool {
+        self.0 >= 7
+    }
+
     /// The version by which the cluster decides now.
     pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
         Ok(Self(VERSION.read(rows, &())?.unwrap_or(1)))

@@ -33,6 +33,7 @@ pub(crate) enum Number {
     TiesFiled = 42,
     DecisionsReviewed = 43,
     SealsApplied = 44,
+    KeysPurged = 60,
 }
 
 pub(crate) struct Subtable<K, V> {

@@ -18,6 +18,7 @@
 pub mod attestation;
 pub mod joint;
 mod permit;
+pub mod purged;
 pub mod released;
 mod row;
 
@@ -364,10 +365,14 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestKeys) -> Resul
         let AttestKeys { purged_to: count, signature, vkey, .. } = command.clone();
         joint::attest(decision.rows, joint, keeper, &Attestation { node, count, payload_bytes: 0, signature, vkey })?;
         LOST.remove(decision.rows, &keeper);
+        purged::note(decision, node, joint.through)?;
         return Ok(joint.through);
     }
     if let SiteErasureState::KeysGone { seq, .. } = part.state {
         return Ok(seq);
+    }
+    if let Some(executed) = execution(&*decision.rows, command.batch)? {
+        purged::note(decision, node, executed.step.seq)?;
     }
     let seq = decision.next_seq();
     let state = SiteErasureState::KeysGone { seq, purged_to: command.purged_to };

@@ -2,21 +2,23 @@
 
 use strongroom_custody::{
     Actor, Answer, Command, Fact,
+    archive::notes::ArchiveEvent,
     base::rules::VERSION,
     command::RevokePrincipal,
     disposal::{
         self, ApproveDisposal, BatchRow, BatchState, WithdrawDisposal,
-        erasure::AttestKeys,
+        erasure::{AttestKeys, purged},
         series::{self, CarryOutSeries, ProposeSeries},
     },
     organisation::disown::DisownDecision,
 };
 use strongroom_profile::{act::Act, acts::RequestAct, inbox::Kind};
-use strongroom_types::{BatchId, Reason};
+use strongroom_types::{BatchId, Reason, RecordSeq};
 
 use crate::{
+    archives,
     disposals::{DISKS, REPLICAS, approve, erased, execute, expired, keeps, propose, sign, withdraw},
-    fixture::{Cluster, DAY, id, submit},
+    fixture::{Cluster, DAY, id, small, submit},
     holds::on_items,
     inboxes,
 };
@@ -231,4 +233,35 @@ fn a_series_that_an_upgrade_interrupts_waits_for_the_records_of_its_earlier_batc
     cluster.refused("inspector", sign(), Reason::DisposalIncomplete);
     attest(&mut cluster, 3, 1);
     cluster.done("inspector", sign());
+}
+
+#[test]
+fn an_archive_is_free_of_a_later_disposal_while_a_series_goes_on() {
+    // More batches than an archive tells apart come before the disposal, and one comes after it.
+    let (mut cluster, numbers) = (Cluster::with_archive(), 10..140);
+    numbers.clone().for_each(|number| drop(cluster.done("station", small(number, "U1").into())));
+    cluster.pass(200 * DAY);
+    cluster.done("archivist", add(None, &[1]));
+    numbers.clone().for_each(|number| drop(cluster.done("archivist", add(Some(SERIES), &[number]))));
+    let Answer::Disposal(later) = cluster.done("archivist", propose(&[2])) else { panic!("no batch") };
+    cluster.pass(7 * DAY);
+    for (who, batch) in [("legal", SERIES), ("head", SERIES), ("legal", later.id), ("head", later.id)] {
+        cluster.done(who, ApproveDisposal { batch }.into());
+    }
+    cluster.done("custodian", execute());
+    while carry_out(&mut cluster) > 2 {}
+    let Command::ExecuteDisposal(usual) = execute() else { unreachable!() };
+    cluster.done("custodian", Box::new(disposal::ExecuteDisposal { batch: later.id, ..*usual }).into());
+    let order = row(&cluster, later.id.0).execution.expect("is executed").step.seq;
+    let unpurged = |cluster: &Cluster| purged::first_unpurged(&cluster.rows, REPLICAS[0]).expect("reads");
+    assert!(unpurged(&cluster).is_some_and(|first| first < order));
+
+    attest(&mut cluster, later.id.0, later.id.0);
+    assert_eq!(carry_out(&mut cluster), 1);
+    let clean = unpurged(&cluster).expect("the series is not attested");
+    assert_eq!(clean, RecordSeq(order.0 + 1));
+    cluster.by_node(archives::note(cluster.archive().id, ArchiveEvent::Erased(clean))).expect("is noted");
+    cluster.done("inspector", disposal::SignDisposal { batch: later.id }.into());
+    assert_eq!(cluster.last_record().text(Fact::ArchivesErased), Some("offsite"));
+    assert!(cluster.archive().erasures[0].last > order, "the batch after it is not erased yet");
 }
