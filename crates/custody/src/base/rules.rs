@@ -422,6 +422,12 @@ impl Rules {
         self.0 >= 7
     }
 
+    /// Whether a disk that was closed as lost joins a joint attestation if it returns before a supervisor signs.
+    #[must_use]
+    pub const fn attests_returned_disks(self) -> bool {
+        self.0 >= 7
+    }
+
     /// The version by which the cluster decides now.
     pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
         Ok(Self(VERSION.read(rows, &())?.unwrap_or(1)))

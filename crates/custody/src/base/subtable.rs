@@ -34,6 +34,7 @@ pub(crate) enum Number {
     DecisionsReviewed = 43,
     SealsApplied = 44,
     KeysPurged = 60,
+    LostDiskParts = 61,
 }
 
 pub(crate) struct Subtable<K, V> {

@@ -250,6 +250,8 @@ impl Awaited<'_> {
                     ErasureSite::Replica(_) => execution.replicas_pending += 1,
                 }
                 PARTS_PENDING.write(rows, &(keeper, execution.step.seq), &number);
+            } else if execution.joint.is_some() {
+                joint::note_lost(rows, number, keeper)?;
             }
             PARTS.write(rows, &(number, keeper), &SiteErasureRow { node, state });
         }
@@ -434,6 +436,9 @@ fn close_pending(rows: &mut dyn Rows, keeper: ErasureSite, seq: RecordSeq) -> Re
     for (_, batch) in &waiting {
         if let Some(part) = PARTS.read(rows, &(*batch, keeper))? {
             finish(rows, *batch, keeper, &SiteErasureRow { state: SiteErasureState::Lost { seq }, ..part })?;
+            if joint::of(rows, *batch)?.is_some() {
+                joint::note_lost(rows, *batch, keeper)?;
+            }
         }
     }
     Ok(waiting.len() as u64)

@@ -7,7 +7,7 @@ use strongroom_custody::{
     command::RevokePrincipal,
     disposal::{
         self, ApproveDisposal, BatchRow, BatchState, WithdrawDisposal,
-        erasure::{AttestKeys, purged},
+        erasure::{AttestKeys, CloseLost, ErasureSite, attestation::JointAttestationSummary, joint, purged},
         series::{self, CarryOutSeries, ProposeSeries},
     },
     organisation::disown::DisownDecision,
@@ -264,4 +264,35 @@ fn an_archive_is_free_of_a_later_disposal_while_a_series_goes_on() {
     cluster.done("inspector", disposal::SignDisposal { batch: later.id }.into());
     assert_eq!(cluster.last_record().text(Fact::ArchivesErased), Some("offsite"));
     assert!(cluster.archive().erasures[0].last > order, "the batch after it is not erased yet");
+}
+
+#[test]
+fn a_lost_disk_that_erases_before_a_supervisor_signs_is_attested_with_the_others() {
+    for is_in_time in [true, false] {
+        let (mut cluster, disk) = (approved(), DISKS[1].disk);
+        cluster.done("custodian", execute());
+        while carry_out(&mut cluster) > 0 {}
+        for who in ["legal", "head"] {
+            cluster.done(who, CloseLost { keeper: ErasureSite::Disk(disk), reason: "stolen".to_owned() }.into());
+        }
+        let order = row(&cluster, 3).execution.expect("is executed").step.seq;
+        for (node, command) in [(0, erased(1, order)), (0, keys_gone(1)), (1, keys_gone(1))] {
+            cluster.apply(&Actor::Node(REPLICAS[node]), &command).expect("is noted");
+        }
+        let open = |cluster: &Cluster| joint::open_to_lost(&cluster.rows, disk).expect("reads");
+        let come_back =
+            |cluster: &mut Cluster| cluster.apply(&Actor::Node(REPLICAS[1]), &erased(2, order)).expect("is noted");
+        assert_eq!((pending(&cluster, 1), open(&cluster)), ((0, 0), vec![SERIES]));
+        if is_in_time {
+            come_back(&mut cluster);
+        }
+        cluster.done("inspector", sign());
+        let signed = JointAttestationSummary::of(cluster.last_record()).expect("parses").expect("is joint");
+        assert_eq!((signed.attested.disks, signed.lost), if is_in_time { (2, 0) } else { (1, 1) });
+
+        let parts = disposal::erasure::all_parts(&cluster.rows, SERIES).expect("reads");
+        come_back(&mut cluster);
+        assert_eq!(disposal::erasure::all_parts(&cluster.rows, SERIES).expect("reads"), parts, "they stay as signed");
+        assert_eq!(open(&cluster), []);
+    }
 }

@@ -2,12 +2,13 @@
 //!
 //! The parts of all batches of a series are kept under the series' number. Each disk and replica attests once, after the
 //! last batch, and that leaves a row and no record. The first supervisor's signature then moves all attestations into
-//! one record. A single batch or a removal with many parts goes the same way, under its own number.
+//! one record. A single batch or a removal with many parts goes the same way, under its own number. Until that signature,
+//! a disk that was closed as lost can still attest.
 
 use std::collections::BTreeMap;
 
 use strongroom_types::{
-    BatchId, Reason, RecordSeq, Refusal, Rule, msg,
+    BatchId, DiskId, Reason, RecordSeq, Refusal, Rule, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -19,7 +20,9 @@ use crate::{
     base::{
         cluster::newest_first,
         record::{Fact, Facts},
+        rules::Rules,
         step::Stop,
+        subtable::{Number, Subtable},
     },
     disposal::{DISPOSALS, ExecutionRow, removal, series},
     registers::decision::Decision,
@@ -27,6 +30,9 @@ use crate::{
 
 /// Attestations that are in no record yet.
 const ATTESTATIONS: Table<(BatchId, ErasureSite), Attestation> = Table::new(178, "disposal_attestations");
+
+/// The parts of lost disks for which no supervisor has signed yet.
+const LOST_DISK_PARTS: Subtable<(DiskId, BatchId), BatchId> = Subtable::new(Number::LostDiskParts, "lost_disk_parts");
 
 /// Up to this many parts of a single batch or removal each get a record, which the verifiers of 0.2.0 can count.
 pub(super) const SINGLE_PARTS_MAX: usize = 16;
@@ -63,7 +69,32 @@ pub fn parts_number(rows: &dyn Rows, number: BatchId) -> Result<BatchId, RowErro
     Ok(of(rows, number)?.map_or(number, |joint| joint.number))
 }
 
-/// Keeps an attestation that is awaited. Any other changes nothing.
+/// The joint attestations that have stopped waiting for a disk, and that it can still join.
+pub fn open_to_lost(rows: &dyn Rows, disk: DiskId) -> Result<Vec<BatchId>, RowError> {
+    LOST_DISK_PARTS.values(rows, &disk)
+}
+
+/// Takes note that a part of a joint attestation is closed as lost.
+pub(super) fn note_lost(rows: &mut dyn Rows, number: BatchId, keeper: ErasureSite) -> Result<(), RowError> {
+    if let ErasureSite::Disk(disk) = keeper
+        && Rules::read(rows)?.attests_returned_disks()
+    {
+        LOST_DISK_PARTS.write(rows, (disk, number), &number);
+    }
+    Ok(())
+}
+
+/// Ends a lost disk's chance to attest, and says whether it had one.
+fn end_lost(rows: &mut dyn Rows, number: BatchId, keeper: ErasureSite) -> Result<bool, RowError> {
+    let ErasureSite::Disk(disk) = keeper else { return Ok(false) };
+    let was_open = LOST_DISK_PARTS.read(rows, (disk, number))?.is_some();
+    if was_open {
+        LOST_DISK_PARTS.remove(rows, (disk, number));
+    }
+    Ok(was_open)
+}
+
+/// Keeps an attestation that is awaited, or that a lost disk gives in time. Any other changes nothing.
 pub(super) fn attest(
     rows: &mut dyn Rows,
     joint: JointErasure,
@@ -76,7 +107,8 @@ pub(super) fn attest(
         return Err(Refusal::new(Reason::ReceiptPending, Rule::C4, message, remedy).into());
     }
     let key = (joint.number, keeper);
-    if PARTS.read(rows, &key)?.is_none_or(|part| part.state != SiteErasureState::Pending) {
+    let is_awaited = PARTS.read(rows, &key)?.is_some_and(|part| part.state == SiteErasureState::Pending);
+    if !is_awaited && !end_lost(rows, joint.number, keeper)? {
         return Ok(());
     }
     ATTESTATIONS.write(rows, &key, said);
@@ -118,7 +150,10 @@ fn take(rows: &mut dyn Rows, joint: JointErasure, seq: RecordSeq) -> Result<Join
     let (mut attestations, mut lost) = (BTreeMap::new(), 0);
     for (keeper, part) in super::all_parts(rows, joint.number)? {
         let key = (joint.number, keeper);
-        lost += u64::from(matches!(part.state, SiteErasureState::Lost { .. }));
+        if let SiteErasureState::Lost { .. } = part.state {
+            lost += 1;
+            end_lost(rows, joint.number, keeper)?;
+        }
         if let Some(said) = ATTESTATIONS.read(rows, &key)? {
             ATTESTATIONS.remove(rows, &key);
             PARTS.write(rows, &key, &done(keeper, &said, seq));

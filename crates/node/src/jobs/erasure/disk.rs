@@ -108,7 +108,7 @@ impl<'a> Follower<'a> {
             Duty::Receipt(_) => true,
             // A disk that goes through years of orders must not fence them all.
             Duty::Repeated | Duty::Unawaited if is_behind => self.tend(Chore::Search(order.list.clone())).await?,
-            Duty::Repeated | Duty::Unawaited | Duty::Joint(_) => {
+            Duty::Repeated | Duty::Unawaited | Duty::Joint(_) | Duty::Returned(_) => {
                 self.tend(Chore::Screen(seq, order.list.clone())).await?
             }
         };
@@ -208,15 +208,15 @@ impl<'a> Follower<'a> {
             return Ok(false);
         };
         self.has_erased |= shards > 0;
+        if let Duty::Receipt(number) | Duty::Joint(number) | Duty::Returned(number) = duty {
+            let sum = self.unsaid.entry(number).or_default();
+            (sum.shards, sum.payload_bytes) = (sum.shards + shards, sum.payload_bytes + payload_bytes);
+        }
         let has_outlived = match duty {
-            Duty::Receipt(number) | Duty::Joint(number) => {
-                let sum = self.unsaid.entry(number).or_default();
-                (sum.shards, sum.payload_bytes) = (sum.shards + shards, sum.payload_bytes + payload_bytes);
-                false
-            }
+            Duty::Receipt(_) | Duty::Joint(_) => false,
             Duty::Repeated => shards > 0,
             // The replica of a node that has just returned may not have the signature yet.
-            Duty::Unawaited => {
+            Duty::Unawaited | Duty::Returned(_) => {
                 shards > 0 && standing::is_signed(&*site.catalog.read().await?, order).map_err(refusal_of)?
             }
         };

@@ -26,6 +26,8 @@ pub(super) enum Duty {
     Receipt(BatchId),
     /// One receipt after the last order of this number.
     Joint(BatchId),
+    /// The same if it comes in time: the disk was closed as lost, so a supervisor may sign without it.
+    Returned(BatchId),
 }
 
 pub(super) fn duty(rows: &dyn Rows, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow) -> Result<Duty, RowError> {
@@ -37,6 +39,7 @@ pub(super) fn duty(rows: &dyn Rows, disk: DiskId, seq: RecordSeq, order: &EraseO
     Ok(match (PARTS.read(rows, &(joint.unwrap_or(batch), ErasureSite::Disk(disk)))?, joint) {
         (Some(_), None) => Duty::Receipt(batch),
         (Some(part), Some(number)) if part.state == SiteErasureState::Pending => Duty::Joint(number),
+        (Some(_), Some(number)) if joint::open_to_lost(rows, disk)?.contains(&number) => Duty::Returned(number),
         (Some(_) | None, _) => Duty::Unawaited,
     })
 }
@@ -71,7 +74,8 @@ fn last_but_one(rows: &dyn Rows) -> Result<Option<RecordSeq>, RowError> {
 /// The last orders of the joint attestations that a disk can give, now that it has passed this order.
 pub(super) fn joint_due(rows: &dyn Rows, disk: DiskId, passed: RecordSeq) -> Result<Vec<RecordSeq>, RowError> {
     let mut due = Vec::new();
-    for (_, number) in erasure::pending(rows, ErasureSite::Disk(disk), limits::PAGE_ROWS_MAX)? {
+    let awaited = erasure::pending(rows, ErasureSite::Disk(disk), limits::PAGE_ROWS_MAX)?;
+    for number in joint::open_to_lost(rows, disk)?.into_iter().chain(awaited.into_iter().map(|(_, number)| number)) {
         let complete = joint::of(rows, number)?.filter(|joint| joint.waiting == 0);
         due.extend(complete.map(|joint| joint.through).filter(|through| *through <= passed));
     }
