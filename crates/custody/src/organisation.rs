@@ -18,6 +18,7 @@ pub mod maintenance;
 pub mod orphans;
 pub mod place;
 pub mod plans;
+pub mod preview;
 pub mod proposal;
 pub mod register;
 pub mod restore;

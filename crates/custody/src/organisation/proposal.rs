@@ -8,11 +8,11 @@
 //! sealed later, and must say so. It cannot drop a trigger or class that stored items may carry, nor the rule on
 //! evidence.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{
-    Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Rule, ToMessage, UnitId, UnixMillis, limits, msg,
+    Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Rule, ToMessage, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -23,7 +23,6 @@ use crate::{
         record::{Fact, Facts},
         step::Stop,
     },
-    item::ItemRow,
     registers::{decision::Decision, two_person, validity::Step},
     rulebook::{
         in_force::{PROFILES, ProfileRow},
@@ -301,56 +300,4 @@ fn corrupt(detail: String) -> RowError {
 
 fn facts(row: &ProposalRow) -> Facts {
     facts!(Profile = format!("{}@{}", row.profile.name, row.version), Proposal = row.seq.0)
-}
-
-/// Counts what a version would do to stored items. Nothing is written.
-#[derive(Clone, Debug)]
-pub struct ProfilePreview {
-    name: ProfileName,
-    before: VersionsRow,
-    after: VersionsRow,
-    pub units: BTreeMap<UnitId, ProfileEffectCounts>,
-}
-
-/// Numbers of stored items.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ProfileEffectCounts {
-    pub lengthened: u64,
-    /// Kept as long as before.
-    pub left: u64,
-    /// Kept without an end from now on, because the version names no floor.
-    pub unending: u64,
-    /// Given an end, because until now no floor was named.
-    pub ending: u64,
-}
-
-impl ProfilePreview {
-    /// A preview of this profile as its next version.
-    pub fn new(rows: &(impl Rows + ?Sized), profile: &Profile) -> Result<Self, RowError> {
-        let before = PROFILE_VERSIONS.read(rows, &profile.name)?.unwrap_or_default();
-        let mut after = before.clone();
-        after.versions.push(VersionRow {
-            version: before.newest().map_or(1, |newest| newest.version + 1),
-            since: UnixMillis(0),
-            seq: RecordSeq(0),
-            floor_months: profile.floor.as_ref().map(|floor| floor.months),
-        });
-        Ok(Self { name: profile.name.clone(), before, after, units: BTreeMap::new() })
-    }
-
-    /// Counts an item if this profile governs it.
-    pub fn count(&mut self, item: &ItemRow) {
-        if item.retention.profile != self.name {
-            return;
-        }
-        let until = |versions: &VersionsRow| versions.governing(&item.retention).and_then(|governing| governing.until);
-        let effects = self.units.entry(item.description.unit.clone()).or_default();
-        let count = match (until(&self.before), until(&self.after)) {
-            (Some(before), Some(after)) if after > before => &mut effects.lengthened,
-            (Some(_), None) => &mut effects.unending,
-            (None, Some(_)) => &mut effects.ending,
-            (Some(_), Some(_)) | (None, None) => &mut effects.left,
-        };
-        *count += 1;
-    }
 }

@@ -2,12 +2,10 @@
 
 use strongroom_custody::{
     Answer, Command, Fact, Record,
-    item::ITEMS,
+    keeping::{ExtendItem, TriggerItem},
     organisation::{
-        proposal::{
-            ApproveProfile, PROPOSALS, PROPOSALS_DUE, ProfileEffectCounts, ProfilePreview, ProposeProfile,
-            WithdrawProfile, waiting,
-        },
+        preview::{self, ProfileEffectCounts},
+        proposal::{ApproveProfile, PROPOSALS, PROPOSALS_DUE, ProposeProfile, WithdrawProfile, waiting},
         register::{AddUnit, RegisterPrincipal},
     },
     retention,
@@ -17,9 +15,10 @@ use strongroom_custody::{
     },
 };
 use strongroom_profile::{Profile, act::Act};
-use strongroom_types::{ProfileName, Reason, RecordSeq, Role, UnixMillis, limits};
+use strongroom_types::{ProfileName, Reason, RecordSeq, Role, UnixMillis, limits, media_facts::MediaFacts};
 
 use crate::{
+    cases,
     fixture::{Cluster, DAY, HOUR, START, id, item, key, small, unit},
     samples::PROPOSED,
 };
@@ -80,11 +79,11 @@ fn kept_until(cluster: &Cluster, number: u8) -> Option<UnixMillis> {
 
 fn preview(cluster: &Cluster, toml: &str) -> Vec<(String, ProfileEffectCounts)> {
     let profile = Profile::from_toml(toml).expect("good");
-    let mut preview = ProfilePreview::new(&cluster.rows, &profile).expect("reads");
-    for (_, row) in ITEMS.scan(&cluster.rows, &(), None, 100).expect("reads") {
-        preview.count(&row);
-    }
-    preview.units.into_iter().map(|(unit, effects)| (unit.to_string(), effects)).collect()
+    preview::effects(&cluster.rows, &profile)
+        .expect("reads")
+        .into_iter()
+        .map(|(unit, effects)| (unit.to_string(), effects))
+        .collect()
 }
 
 #[test]
@@ -316,6 +315,44 @@ fn a_preview_counts_exactly_what_the_version_then_does() {
     let counted = preview(&Cluster::with_items(), &named);
     assert_eq!(counted, [("U3".to_owned(), ProfileEffectCounts { ending: 1, ..ProfileEffectCounts::default() })]);
     assert_eq!(preview(&Cluster::with_items(), PROPOSED), [], "a new agency has no items");
+}
+
+#[test]
+fn a_preview_leaves_out_what_is_kept_longer_anyway() {
+    let (mut cluster, numbers) = (Cluster::new(), 1..=9);
+    for number in numbers.clone() {
+        let mut seal = small(number, "U1");
+        let about = &mut seal.open.description;
+        (about.file_name, about.activity) = (format!("{number}.mp4"), [2, 3].contains(&number).then(|| id("A-7")));
+        if number == 9 {
+            let facts = MediaFacts { is_companion: true, companion_of: Some(item(1)), ..MediaFacts::UNKNOWN };
+            (about.file_name, about.facts) = ("1.gps".to_owned(), Some(Box::new(facts)));
+        }
+        cluster.done("station", seal.into());
+    }
+    for (number, whole_activity) in [(1, false), (2, true)] {
+        let (code, basis) = ("t2".to_owned(), "投诉".to_owned());
+        cluster.done("legal", TriggerItem { item: item(number), code, basis, whole_activity }.into());
+    }
+    for (number, days) in [(4, 900), (5, 250)] {
+        let until = START.plus_ms(days * DAY);
+        cluster.done("legal", ExtendItem { item: item(number), until, reason: "复议".to_owned() }.into());
+    }
+    cluster.done("legal", cases::open("C-1", "U1"));
+    cluster.done("legal", cases::bind("C-1", &[6]));
+    let counts = |lengthened, unending| {
+        vec![(
+            "U1".to_owned(),
+            ProfileEffectCounts { lengthened, unending, left: 9 - lengthened - unending, ending: 0 },
+        )]
+    };
+    assert_eq!(preview(&cluster, &floorless()), counts(0, 4));
+    assert_eq!(preview(&cluster, &dev("months = 12")), counts(3, 0));
+
+    let before: Vec<_> = numbers.clone().map(|number| kept_until(&cluster, number)).collect();
+    enforce(&mut cluster, "dev", &dev("months = 12"));
+    let changed = numbers.zip(before).filter(|(number, before)| kept_until(&cluster, *number) != *before);
+    assert_eq!(changed.map(|(number, _)| number).collect::<Vec<_>>(), [5, 7, 8]);
 }
 
 #[test]

@@ -2,8 +2,10 @@
 
 use strongroom_custody::{
     base::check::every,
-    item::ITEMS,
-    organisation::proposal::{self, PROPOSALS, ProfileEffectCounts, ProfilePreview, ProposalRow},
+    organisation::{
+        preview::{self, ProfileEffectCounts},
+        proposal::{self, PROPOSALS, ProposalRow},
+    },
     registers::access::whole_agency,
 };
 use strongroom_engine::Snapshot;
@@ -55,20 +57,9 @@ fn proposals(look: &ReadContext<'_>, _: ListProposalsRequest) -> Result<ListProp
     Ok(ListProposalsResponse { proposals: every(&PROPOSALS, look.rows)?.iter().map(message).collect() })
 }
 
-/// Scans every stored item, page by page, in one consistent snapshot.
+/// Scans every stored item in one consistent snapshot.
 fn preview(rows: &Snapshot, profile: &Profile) -> Result<PreviewProfileResponse, Stop> {
     let rows: &dyn Rows = &**rows;
-    let mut preview = ProfilePreview::new(rows, profile)?;
-    let mut after: Option<Vec<u8>> = None;
-    loop {
-        let page = ITEMS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
-        page.iter().for_each(|(_, item)| preview.count(item));
-        let last_page = page.len() < limits::PAGE_ROWS_MAX;
-        after = page.into_iter().next_back().map(|(key, _)| key);
-        if last_page {
-            break;
-        }
-    }
     let (version, refusal) = match proposal::check_next(rows, profile) {
         Ok(version) => (small(version), Message::none()),
         Err(Stop::Refused(refusal)) => (
@@ -89,7 +80,7 @@ fn preview(rows: &Snapshot, profile: &Profile) -> Result<PreviewProfileResponse,
         unending_count: effects.unending,
         ending_count: effects.ending,
     };
-    let units = preview.units.into_iter().map(effects).collect();
+    let units = preview::effects(rows, profile)?.into_iter().map(effects).collect();
     Ok(PreviewProfileResponse {
         name: profile.name.to_string(),
         version,

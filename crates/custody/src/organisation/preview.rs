@@ -1,0 +1,151 @@
+//! Counts what a new version of a profile would do to stored items. Nothing is written.
+//!
+//! A minimum changes nothing for an item that a trigger, an extension or a case keeps longer anyway. Asking for each
+//! item's reasons would take minutes, so those decisions are read once, in order. A hold is left out: it sets no term,
+//! and the minimum counts when it is released.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::Profile;
+use strongroom_types::{
+    ItemId, RecordSeq, UnitId, UnixMillis,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::{clock, scan},
+    disposal::erasure::last_item,
+    item::{ITEMS, derived::COMPANIONS},
+    keeping::{
+        self, KEEPING,
+        case::{self, CASE_ITEMS, CASES},
+        correction,
+        shared::{ACTIVITY_ITEMS, ACTIVITY_KEEPING},
+    },
+    rulebook::minimum_retention::{PROFILE_VERSIONS, VersionRow, VersionsRow},
+};
+
+const NO_END: UnixMillis = UnixMillis(i64::MAX);
+
+/// Numbers of stored items.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ProfileEffectCounts {
+    pub lengthened: u64,
+    /// Kept as long as before.
+    pub left: u64,
+    /// Kept without an end from now on, because the version names no floor.
+    pub unending: u64,
+    /// Given an end, because until now no floor was named.
+    pub ending: u64,
+}
+
+/// The effects of this profile as its next version, for each unit that has items under it. Reads every stored item.
+pub fn effects(rows: &dyn Rows, profile: &Profile) -> Result<BTreeMap<UnitId, ProfileEffectCounts>, RowError> {
+    let before = PROFILE_VERSIONS.read(rows, &profile.name)?.unwrap_or_default();
+    let mut after = before.clone();
+    after.versions.push(VersionRow {
+        version: before.newest().map_or(1, |newest| newest.version + 1),
+        since: UnixMillis(0),
+        seq: RecordSeq(0),
+        floor_months: profile.floor.as_ref().map(|floor| floor.months),
+    });
+    let (decided, mut units) = (DecidedEnds::read(rows)?, BTreeMap::<UnitId, ProfileEffectCounts>::new());
+    for row in scan::keyed(&ITEMS, rows, &()) {
+        let (key, item) = row?;
+        if item.retention.profile != profile.name {
+            continue;
+        }
+        let anyway = decided.0.get(&last_item(ITEMS.name, &key)?).copied();
+        let end = |versions: &VersionsRow| {
+            let minimum = versions.governing(&item.retention).and_then(|it| it.until).unwrap_or(NO_END);
+            Some(anyway.map_or(minimum, |anyway| anyway.max(minimum))).filter(|end| *end != NO_END)
+        };
+        let effects = units.entry(item.description.unit.clone()).or_default();
+        let count = match (end(&before), end(&after)) {
+            (Some(before), Some(after)) if after > before => &mut effects.lengthened,
+            (Some(_), None) => &mut effects.unending,
+            (None, Some(_)) => &mut effects.ending,
+            (Some(_), Some(_)) | (None, None) => &mut effects.left,
+        };
+        *count += 1;
+    }
+    Ok(units)
+}
+
+/// Until when people's decisions keep items, whatever their minimum is.
+struct DecidedEnds(BTreeMap<ItemId, UnixMillis>);
+
+impl DecidedEnds {
+    fn read(rows: &dyn Rows) -> Result<Self, RowError> {
+        let (mut ends, t) = (Self(BTreeMap::new()), clock::read(rows)?.t);
+        ends.add_own(rows, t)?;
+        ends.add_activities(rows, t)?;
+        ends.add_cases(rows, t)?;
+        ends.share_with_companions(rows)?;
+        Ok(ends)
+    }
+
+    fn add_own(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
+        for row in scan::keyed(&KEEPING, rows, &()) {
+            let (key, said) = row?;
+            let item = last_item(KEEPING.name, &key)?;
+            keeping::extensions(rows, &said, t)?.iter().for_each(|one| self.keep(item, one.until));
+            if !keeping::triggers(rows, &said.triggers, t)?.is_empty() {
+                self.keep(item, NO_END);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_activities(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
+        for row in scan::keyed(&ACTIVITY_KEEPING, rows, &()) {
+            let (activity, said) = row?;
+            if keeping::triggers(rows, &said.triggers, t)?.is_empty() {
+                continue;
+            }
+            for attached in scan::keyed(&ACTIVITY_ITEMS, rows, &StoredKey(activity)) {
+                self.keep(last_item(ACTIVITY_ITEMS.name, &attached?.0)?, NO_END);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_cases(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
+        for row in scan::keyed(&CASES, rows, &()) {
+            let (_, case) = row?;
+            let until = case::until(rows, &case, t)?.unwrap_or(NO_END);
+            for bound in scan::keyed(&CASE_ITEMS, rows, &case.id) {
+                let (key, binding) = bound?;
+                if !correction::in_force(rows, binding.corrected, t)? {
+                    self.keep(last_item(CASE_ITEMS.name, &key)?, until);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn share_with_companions(&mut self, rows: &dyn Rows) -> Result<(), RowError> {
+        for row in scan::keyed(&COMPANIONS, rows, &()) {
+            let (key, companion) = row?;
+            let film = last_item(COMPANIONS.name, &key[..key.len() / 2])?;
+            if let Some(until) = self.0.get(&film).max(self.0.get(&companion)).copied() {
+                self.keep(film, until);
+                self.keep(companion, until);
+            }
+        }
+        Ok(())
+    }
+
+    fn keep(&mut self, item: ItemId, until: UnixMillis) {
+        self.0.entry(item).and_modify(|known| *known = until.max(*known)).or_insert(until);
+    }
+}
+
+/// The key of one table's row as a prefix in another table.
+struct StoredKey(Vec<u8>);
+
+impl strongroom_types::rows::Key for StoredKey {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(&self.0);
+    }
+}
