@@ -2,13 +2,18 @@
 //!
 //! No end is stored, since one hold or one new floor would change millions. But no item ends before the newest floor of its profile has
 //! passed, so younger ones are never read. The list begins with the youngest: old items that are kept for good come last.
+//!
+//! All units share the index. A page's token must not name another unit's item, so among those a page ends only at midnight.
 
 use std::collections::BTreeSet;
 
-use strongroom_types::{ItemId, ProfileName, UnitId, UnixMillis, rows::Rows};
+use strongroom_types::{
+    ItemId, ProfileName, UnitId, UnixMillis,
+    rows::{Key, MemoryRows, Rows},
+};
 
 use crate::{
-    base::{check::every, meter::Meter, step::Stop},
+    base::{check::every, meter::Meter, scan, step::Stop},
     disposal::DISPOSAL_BY_ITEM,
     item::{self, ItemRow},
     registers::unit::UNITS,
@@ -64,12 +69,17 @@ pub fn list_between(
     let cost_max = page.cost_max.saturating_add(rows.cost());
     while let Some(head) = old.first_from(rows, at)? {
         let position = head.position;
-        if at > page.from && (due.len() >= page.size || rows.cost() > cost_max) {
-            return Ok((due, Some(position)));
+        let (unit, id) = ITEMS_BY_AGE.decode(head.value)?;
+        let is_ours = units.contains(&unit);
+        if at > page.from && due.len() >= page.size {
+            return Ok((due, Some(if is_ours { position } else { at })));
+        }
+        let end = if is_ours { position } else { first_of_day(position) };
+        if at > page.from && end >= at && rows.cost() > cost_max {
+            return Ok((due, Some(end)));
         }
         at = position.next();
-        let (unit, id) = ITEMS_BY_AGE.decode(head.value)?;
-        if !units.contains(&unit) || DISPOSAL_BY_ITEM.read(rows, &id)?.is_some() {
+        if !is_ours || DISPOSAL_BY_ITEM.read(rows, &id)?.is_some() {
             continue;
         }
         let item = item::sealed(rows as &dyn Rows, id)?;
@@ -83,6 +93,50 @@ pub fn list_between(
         }
     }
     Ok((due, None))
+}
+
+/// A stretch of [`ITEMS_BY_AGE`], without the rows of other units.
+#[derive(Debug, Default)]
+pub struct OldItems {
+    pub rows: MemoryRows,
+    /// The key after which the next stretch begins; none after the last.
+    pub rest: Option<Vec<u8>>,
+}
+
+/// The next stretch of the items whose minimum has passed at `by`, after a key of the index. It looks at about `count` rows.
+pub fn old_items(
+    rows: &dyn Rows,
+    is_ours: impl Fn(&UnitId) -> bool,
+    by: UnixMillis,
+    (after, count): (&[u8], usize),
+) -> Result<OldItems, Stop> {
+    let (mut found, mut looked_count) = (OldItems::default(), 0);
+    let mut parts = oldest_part(rows, by)?;
+    parts.sort_by_key(|(profile, _)| profile.to_bytes());
+    for (profile, from) in parts {
+        let mut seen = (&profile, from).to_bytes().max(after.to_vec());
+        for row in scan::keyed_after(&ITEMS_BY_AGE, rows, &profile, Some(seen.clone())) {
+            let (key, (unit, id)) = row?;
+            let position = IndexPosition::ending(&key).unwrap_or_default();
+            looked_count += 1;
+            let end = if is_ours(&unit) {
+                ITEMS_BY_AGE.write(&mut found.rows, &(profile.clone(), position), &(unit, id));
+                key.clone()
+            } else {
+                (&profile, first_of_day(position)).to_bytes()
+            };
+            if looked_count >= count && end > seen {
+                return Ok(OldItems { rest: Some(end), ..found });
+            }
+            seen = key;
+        }
+    }
+    Ok(found)
+}
+
+/// The position before all items of the same day. No item has it, and it names no record.
+fn first_of_day(position: IndexPosition) -> IndexPosition {
+    IndexPosition::first_of(day_of(position.instant()).plus_ms(DAY_MS - 1))
 }
 
 /// For each profile, the position in [`ITEMS_BY_AGE`] before which no item ends by then. A profile that keeps all for good is left out.

@@ -16,7 +16,7 @@ use strongroom_custody::{
         self, PageRequest, Query,
         card::IndexPosition,
         due,
-        filing::{self, CARDS, FILED, TEXTS},
+        filing::{self, CARDS, FILED, ITEMS_BY_AGE, TEXTS},
     },
 };
 use strongroom_types::{
@@ -375,4 +375,41 @@ fn what_people_do_not_see_or_type_hides_no_item() {
         seal(&mut cluster, 9, "U1", &[("party", labelled)]);
         assert_eq!(found(&cluster, "legal", &words(searched)), [9], "{searched}");
     }
+}
+
+#[test]
+fn the_token_of_a_page_of_due_items_names_no_item_of_another_unit() {
+    let (mut cluster, ours) = (Cluster::new(), [id("U1")]);
+    for number in 1..=12 {
+        seal(&mut cluster, number, if number % 5 == 1 { "U1" } else { "U2" }, &[]);
+        cluster.pass(if number % 2 == 0 { DAY } else { 1000 });
+    }
+    let by = cluster.wall.plus_ms(999 * DAY);
+    let all = ITEMS_BY_AGE.scan(&cluster.rows, &(), None, 99).expect("reads");
+    let theirs: Vec<_> = all.iter().filter(|(_, (unit, _))| !ours.contains(unit)).map(|(key, _)| key).collect();
+    let check = |token: IndexPosition| {
+        let is_theirs = |key: &&Vec<u8>| IndexPosition::ending(key).is_some_and(|it| it.instant() == token.instant());
+        assert!(!theirs.iter().any(is_theirs), "{token:?}");
+    };
+    for (size, cost_max) in [(1, 9999), (99, 0)] {
+        let (mut numbers, mut from) = (Vec::new(), Some(IndexPosition::default()));
+        while let Some(at) = from {
+            let page = PageRequest { cost_max, ..PageRequest::new(at, size) };
+            let (found, next) = due::list(&cluster.rows, &ours, by, page).expect("reads");
+            numbers.extend(found.iter().map(|one| one.id.as_bytes()[0]));
+            from = next.inspect(|token| check(*token));
+        }
+        assert_eq!(numbers, [11, 6, 1]);
+    }
+
+    let (mut numbers, mut after, mut stretch_count) = (Vec::new(), Some(Vec::new()), 0);
+    while let Some(key) = after {
+        let old = due::old_items(&cluster.rows, |unit| ours.contains(unit), by, (&key, 1)).expect("reads");
+        let found = ITEMS_BY_AGE.scan(&old.rows, &(), None, 99).expect("reads");
+        numbers.extend(found.iter().map(|(_, (_, item))| item.as_bytes()[0]));
+        after = old.rest.inspect(|token| check(IndexPosition::ending(token).expect("a position")));
+        stretch_count += 1;
+    }
+    assert_eq!(numbers, [11, 6, 1]);
+    assert!(stretch_count > 4, "a stretch also ends among the items of others");
 }
