@@ -428,6 +428,12 @@ impl Rules {
         self.0 >= 7
     }
 
+    /// Whether a sender who asks about a file of a removed secret is recorded as having it.
+    #[must_use]
+    pub const fn sights_checked_files(self) -> bool {
+        self.0 >= 7
+    }
+
     /// The version by which the cluster decides now.
     pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
         Ok(Self(VERSION.read(rows, &())?.unwrap_or(1)))

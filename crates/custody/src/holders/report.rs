@@ -10,13 +10,16 @@ use strongroom_types::{
 use crate::{
     base::{record::Fact, step::Stop},
     holders::{self, COPIES, CopyOrder, CopyRow, HOLDERS, HolderId, HolderRow},
-    item::{self, bytes},
+    item::{self, bytes, trace},
     keeping::standing::{self, ItemStatus},
     registers::{access::PrincipalRow, decision::Decision},
 };
 
 /// Where the bytes of each removed item were seen again, the last time for each sender and device.
 pub const SIGHTINGS: Table<(ItemId, PrincipalId, DeviceId), SecretSighting> = Table::new(210, "sightings");
+
+/// Names the call in the refusal of a sender who has a file, and asks whether the cluster still has its item.
+pub const CHECK_OF_FILE: &str = "receipt.fetch check_stored";
 
 /// Folders that one station or console can have had.
 const FOLDERS_MAX: usize = 256;
@@ -126,6 +129,19 @@ pub(crate) fn sight(
     let device = device.cloned().unwrap_or_else(|| DeviceId::DESK.parse().expect("it is a name"));
     SIGHTINGS.write(decision.rows, &(item, by.clone(), device), &row);
     Ok(())
+}
+
+/// Takes the refused check of a file as a sighting. Such a sender knows the file's receipt, and so uploads nothing.
+pub(crate) fn sight_checked(decision: &mut Decision<'_>, item: ItemId, by: &PrincipalId) -> Result<(), Stop> {
+    let rows = &*decision.rows;
+    let is_removed = matches!(standing::of(rows, item)?, Some(ItemStatus::Removed(_)));
+    let Some(was) = trace::read(rows, item)?.filter(|_| is_removed).map(|gone| gone.item) else { return Ok(()) };
+    // A station also checks the copy in its spool, which the removal lists and has erased.
+    let is_registered = holders::of_bytes(rows, was.original.blake3)?.iter().any(|holder| holder.principal == *by);
+    if is_registered || !bytes::are_telling(was.original.size_bytes, was.description.is_companion()) {
+        return Ok(());
+    }
+    sight(decision, item, by, None)
 }
 
 fn first_seen(decision: &mut Decision<'_>, by: &PrincipalRow, said: &HeldCopy) -> Result<CopyRow, Stop> {

@@ -19,6 +19,7 @@ use crate::{
         step::Stop,
     },
     field::{device, keeper},
+    holders::report,
     organisation::{enrolment, place},
     registers::{
         access::{PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow, active, reaches, refuse_known_key, within_unit},
@@ -380,14 +381,21 @@ pub(crate) fn write_device(
 pub(crate) fn note_refusal(decision: &mut Decision<'_>, command: &NoteRefusal) -> Result<RecordSeq, Stop> {
     let by = decision.node()?;
     let principal = command.key.as_ref().map(|key| principal_of(decision.rows, key)).transpose()?.flatten();
-    let stamp = RecordedActor { principal, key: command.key, node: Some(by) };
+    let stamp = RecordedActor { principal: principal.clone(), key: command.key, node: Some(by) };
     let facts = facts!(Call = &command.call, Source = &command.source, Count = command.count);
     let items = command.item.into_iter().collect();
     // Any wording in it came with the command, so every replica has the same.
     let as_text = |part| if let Message::Prose(text) = part { Message::Text(text) } else { part };
     let refusal =
         strongroom_types::Refusal { message: command.refusal.message.clone().map(&as_text), ..command.refusal.clone() };
-    Ok(decision.record_refused(stamp, command.act, &refusal, items, facts))
+    let seq = decision.record_refused(stamp, command.act, &refusal, items, facts);
+    if let Some((item, sender)) = command.item.zip(principal)
+        && (command.call.as_str(), refusal.reason) == (report::CHECK_OF_FILE, Reason::Removed)
+        && decision.rules.sights_checked_files()
+    {
+        report::sight_checked(decision, item, &sender)?;
+    }
+    Ok(seq)
 }
 
 fn principal_facts(principal: &PrincipalId, key: &KeyHash) -> Facts {

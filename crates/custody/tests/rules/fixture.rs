@@ -606,6 +606,8 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         (Command::BeginSession(_), _) => records.len().min(2),
         // The matter is withdrawn and the passkey revoked, where that is possible.
         (Command::DisownDecision(_), _) => records.len().clamp(1, 3),
+        // The refused check of a removed secret's file is a sighting too.
+        (Command::NoteRefusal(_), _) => 1 + records.iter().filter(|one| one.act == Act::SecretSighted).count(),
         // Widening takes the first step of a release back.
         (Command::PlaceHold(_), _) => 1 + records.iter().filter(|one| one.act == Act::HoldKeep).count(),
         // Each passkey of the person is revoked, and their account's link ends.

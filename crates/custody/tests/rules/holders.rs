@@ -2,17 +2,18 @@
 
 use strongroom_custody::{
     Actor, Answer, Command, Fact,
+    base::step::Stop,
     disposal::{ApproveDisposal, replacement::ReplacePerson},
     holders::{
         self, COPIES, CopyOrder, HolderId,
         decisions::{CloseHolder, OrderCopies, Verb},
         parts::{self, PartState},
-        report::{HeldCopy, ReportCopies},
+        report::{CHECK_OF_FILE, HeldCopy, ReportCopies, SIGHTINGS},
     },
     item::query::HoldQuery,
     keeping::RestrictionKind,
     loss::NoteLoss,
-    organisation::register::RevokePrincipal,
+    organisation::register::{NoteRefusal, RevokePrincipal},
     request::session::check_read,
 };
 use strongroom_profile::{act::Act, inbox::Kind};
@@ -321,4 +322,33 @@ fn a_first_step_that_is_disowned_counts_no_more() {
     assert_eq!(order_at(&cluster, "station/1", 2), None);
     assert!(!holders::read(&cluster.rows, &id("station/1")).expect("reads").is_closed());
     assert!(disposals::batch(&cluster).execution.is_some_and(|execution| execution.replaced.is_empty()));
+}
+
+#[test]
+fn a_sender_who_checks_the_file_of_a_removed_secret_is_a_sighting_unless_its_copy_is_registered() {
+    for (call, is_registered, is_sighted) in
+        [(CHECK_OF_FILE, false, true), (CHECK_OF_FILE, true, false), (Act::ReceiptFetch.name(), false, false)]
+    {
+        let mut cluster = removals::signed(&[1]);
+        if is_registered {
+            cluster.done("station", report(&[copy(1)], &[]));
+        }
+        cluster.done("archivist", removals::execute());
+        let Err(Stop::Refused(refusal)) = strongroom_custody::item::sealed(&cluster.rows, item(1)) else {
+            panic!("it is removed")
+        };
+        let note = NoteRefusal {
+            key: Some(key("station")),
+            act: Act::ReceiptFetch,
+            call: call.to_owned(),
+            source: "127.0.0.1".to_owned(),
+            count: 1,
+            refusal,
+            item: Some(item(1)),
+        };
+        cluster.by_node(Command::NoteRefusal(note)).expect("is recorded");
+        let sightings = SIGHTINGS.scan(&cluster.rows, &(), None, 9).expect("reads");
+        let seen: Vec<_> = sightings.into_iter().map(|(_, row)| (row.item, row.by)).collect();
+        assert_eq!(seen, Vec::from_iter(is_sighted.then(|| (item(1), id("station")))), "{call} {is_registered}");
+    }
 }
