@@ -55,7 +55,7 @@ const add = async source => {
     }
     const file = source.isFile ? await new Promise((done, fail) => source.file(done, fail)) : source;
     const path = source.fullPath?.slice(1) || file.name, facts = await factsOf(file, path);
-    const entry = addRow(file.name, { file, path, read: facts.read, isCompanion: !!facts.companion });
+    const entry = addRow(file.name, { file, path, read: facts.read, isCompanion: !!facts.companion, rank: Number(facts.rank) });
     entry.part("input").value = inBeijing(Number(facts.start_ms));
     entry.shown = entry.part("input").value;
     entry.part(".source").textContent = facts.source;
@@ -95,11 +95,13 @@ const put = (path, query, body, progress) => new Promise((done, fail) => {
   request.send(body);
 });
 
-// The recording that a companion is kept with: that of its name in its folder, or else the only one of its name.
+// The recording that a companion is kept with: the first by rank of its name in its folder, or else the only one of the best rank.
 const recordingOf = companion => {
   const stem = entry => entry.path.toLowerCase().replace(/\.[^./]*$/, ""), name = entry => stem(entry).split("/").pop();
   const named = [...entries].filter(entry => companion.isCompanion && entry.file && !entry.isCompanion && name(entry) === name(companion));
-  return named.find(entry => named.length === 1 || stem(entry) === stem(companion));
+  named.sort((one, other) => one.rank - other.rank);
+  const best = named.filter(entry => entry.rank === named[0].rank);
+  return named.find(entry => stem(entry) === stem(companion)) ?? (best.length === 1 ? best[0] : undefined);
 };
 
 // Answers what was sealed, or `anew` where this upload can never be.

@@ -8,6 +8,7 @@
 //! A row is known by its file, its old number and its case. The cluster knows a repeated upload of it again, so a run can be
 //! killed at any moment, and no row is taken twice if the journal is lost.
 
+mod companions;
 mod digest;
 mod foresee;
 mod index;

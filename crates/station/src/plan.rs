@@ -164,9 +164,7 @@ pub(crate) fn of_files(found: Vec<FoundFile>, models: &[CameraModel]) -> Vec<Pla
     files.iter().for_each(|file| by_stem.entry(stem(&file.found.path)).or_default().push(file));
     for companion in &mut companions {
         let films = by_stem.get(&stem(&companion.found.path)).map_or(&[][..], Vec::as_slice);
-        let is_beside =
-            |film: &&&PlannedFile| films.len() == 1 || film.found.path.parent() == companion.found.path.parent();
-        if let Some(film) = films.iter().find(is_beside) {
+        if let Some(film) = strongroom_media::film_among(&companion.found.path, films, |film| &film.found.path) {
             (companion.film, companion.is_clearable) = (Some(film.found.clone()), film.is_clearable);
             companion.number.clone_from(&film.number);
             companion.named = companion.named.take().or_else(|| film.named.clone());

@@ -265,24 +265,23 @@ impl Run<'_> {
     }
 }
 
-/// Files by their names without endings, each with its folder and, if it was sealed, its item.
-type Stems = BTreeMap<OsString, Vec<(Option<PathBuf>, Option<ItemId>)>>;
+/// Files by their names without endings, each with its path and, if it was sealed, its item.
+type Stems = BTreeMap<OsString, Vec<(PathBuf, Option<ItemId>)>>;
 
 fn by_stem<'a>(outcomes: impl Iterator<Item = &'a Outcome>) -> Stems {
     let mut stems = Stems::new();
     for Outcome { file, ended } in outcomes {
-        let outcome = (file.parent().map(Path::to_owned), ended.as_ref().ok().map(|item| item.item));
+        let outcome = (file.clone(), ended.as_ref().ok().map(|item| item.item));
         stems.entry(file.file_stem().unwrap_or_default().to_ascii_lowercase()).or_default().push(outcome);
     }
     stems
 }
 
-/// The recording of the same name in the same folder, or else the only one of that name. If that has failed, the companion
-/// waits for the next run: once sealed, it cannot be tied.
+/// The recording that a companion names. If that has failed, the companion waits for the next run.
 fn recording_of(companion: &Path, stems: &Stems) -> Result<Option<ItemId>, Failure> {
     let named =
         stems.get(&companion.file_stem().unwrap_or_default().to_ascii_lowercase()).map_or(&[][..], Vec::as_slice);
-    let found = named.iter().find(|(folder, _)| named.len() == 1 || folder.as_deref() == companion.parent());
+    let found = strongroom_media::film_among(companion, named, |(path, _)| path);
     found.map(|(_, item)| item.ok_or_else(|| Failure::failed(msg!("ingest-companion-waits")))).transpose()
 }
 

@@ -10,10 +10,11 @@ use strongroom_client::{
     Batches, Client, Failure, IngestError, IngestOptions, ReceiptDestination, ReceiptVerifier, UploadStateFolder,
 };
 use strongroom_proto::{ingest::FetchReceiptRequest, takeover::ListTakeoversRequest};
-use strongroom_types::{Message, Reason, limits, msg, takeover, text::folded};
+use strongroom_types::{ItemId, Message, Reason, limits, msg, takeover, text::folded};
 use tokio::sync::{Mutex, Semaphore, oneshot};
 use tokio::time::{Instant, sleep};
 
+use super::companions::{self, Films};
 use super::offer::{self, Depth, ENDS, Offer, Reader};
 use super::{Journal, Plan, Row, State, Taken, Tree};
 
@@ -58,23 +59,14 @@ impl Plan {
         let run =
             &Run { client, verify, name: &self.name, room, batches, files, others_upload, tree: &self.tree, reader };
         run.look().await?;
-        let mut cases = HashMap::new();
-        let sent = self.rows.iter_mut().filter(|row| matches!(row.state, State::New)).map(|row| {
-            let (case, (tell, told)) = (folded(row.claims().label(takeover::CASE)), oneshot::channel());
-            let before = if case.is_empty() { None } else { cases.insert(case, told) };
-            async move { (Box::pin(run.in_order(row, before, tell)).await, row) }
-        });
-        let mut ended = stream::iter(sent).buffer_unordered(AT_ONCE as usize);
         let all = async {
-            while let Some((outcome, row)) = ended.next().await {
-                row.state = match outcome {
-                    Ok(taken) => journal.note(row.key, Some(taken)).map(|()| State::Taken(taken))?,
-                    Err(NotTaken(_, Some(failure))) => return Err(*failure),
-                    Err(NotTaken(problem, None)) => State::Bad(Box::new(problem)),
-                };
-                done(run.tree.size_bytes(row.file));
-            }
-            Ok(())
+            // The row that opens a case keeps its turn, so that the case is as the plan has shown.
+            let is_late = |row: &Row| companions::is_companion(run.tree, row) && !row.opens_case;
+            let early = self.rows.iter_mut().filter(|row| !is_late(row)).collect();
+            run.each(early, &Films::default(), journal, &mut done).await?;
+            // Companions come last, because each names the item of its recording.
+            let films = Films::of(run.tree, &self.rows);
+            run.each(self.rows.iter_mut().filter(|row| is_late(row)).collect(), &films, journal, &mut done).await
         };
         let watching = async {
             loop {
@@ -124,7 +116,34 @@ impl Plan {
     }
 }
 
-impl Run<'_> {
+impl<'a> Run<'a> {
+    /// Takes those of these rows that are new.
+    async fn each(
+        &self,
+        rows: Vec<&mut Row>,
+        films: &Films<'a>,
+        journal: &Journal,
+        done: &mut impl FnMut(u64),
+    ) -> Result<(), Failure> {
+        let mut cases = HashMap::new();
+        let sent = rows.into_iter().filter(|row| matches!(row.state, State::New)).map(|row| {
+            let (case, (tell, told)) = (folded(row.claims().label(takeover::CASE)), oneshot::channel());
+            let before = if case.is_empty() { None } else { cases.insert(case, told) };
+            let film = films.named_by(self.tree, row);
+            async move { (Box::pin(self.in_order((row, film), before, tell)).await, row) }
+        });
+        let mut ended = stream::iter(sent).buffer_unordered(AT_ONCE as usize);
+        while let Some((outcome, row)) = ended.next().await {
+            row.state = match outcome {
+                Ok(taken) => journal.note(row.key, Some(taken)).map(|()| State::Taken(taken))?,
+                Err(NotTaken(_, Some(failure))) => return Err(*failure),
+                Err(NotTaken(problem, None)) => State::Bad(Box::new(problem)),
+            };
+            done(self.tree.size_bytes(row.file));
+        }
+        Ok(())
+    }
+
     /// Learns whether others upload, and fails if the takeover is not open. False in an outage, which the uploads wait out.
     async fn look(&self) -> Result<bool, Failure> {
         let listed = match Box::pin(self.client.ask(ListTakeoversRequest {})).await {
@@ -143,7 +162,7 @@ impl Run<'_> {
     /// one `before` it in that case, which tells whether any has been taken.
     async fn in_order(
         &self,
-        row: &Row,
+        (row, film): (&Row, Option<ItemId>),
         before: Option<oneshot::Receiver<bool>>,
         next: oneshot::Sender<bool>,
     ) -> Result<Taken, NotTaken> {
@@ -151,16 +170,16 @@ impl Run<'_> {
             && before.await == Ok(true)
         {
             let _ = next.send(true);
-            return self.in_turn(row).await;
+            return self.in_turn(row, film).await;
         }
-        let taken = self.in_turn(row).await;
+        let taken = self.in_turn(row, film).await;
         // Nobody waits for a row without a case.
         let _ = next.send(taken.is_ok());
         taken
     }
 
     /// While others upload, one file is sent at a time, and a pause as long follows it.
-    async fn in_turn(&self, row: &Row) -> Result<Taken, NotTaken> {
+    async fn in_turn(&self, row: &Row, film: Option<ItemId>) -> Result<Taken, NotTaken> {
         let _alone = self.files[row.file.unwrap_or_default() % self.files.len()].lock().await;
         let size_bytes = self.tree.size_bytes(row.file);
         let _room = self.batches.room(size_bytes).await;
@@ -168,16 +187,19 @@ impl Run<'_> {
         let weight = if size_bytes > limits::SMALL_ORIGINAL_BYTES_MAX as u64 { FILM_WEIGHT } else { 1 };
         let _turn = self.room.acquire_many(if yields { AT_ONCE } else { weight }).await.expect("it is never closed");
         let began = Instant::now();
-        let taken = Box::pin(self.one(row)).await;
+        let taken = Box::pin(self.one(row, film)).await;
         if yields || self.others_upload.load(Ordering::Relaxed) {
             sleep(began.elapsed()).await;
         }
         taken
     }
 
-    async fn one(&self, row: &Row) -> Result<Taken, NotTaken> {
-        let Offer { path, original, expected, is_different } =
+    async fn one(&self, row: &Row, film: Option<ItemId>) -> Result<Taken, NotTaken> {
+        let Offer { path, mut original, expected, is_different } =
             self.reader.offer(self.tree, row).await.map_err(|problem| NotTaken(problem, None))?;
+        if let Some(facts) = original.facts.as_mut().filter(|facts| facts.is_companion) {
+            facts.companion_of = film;
+        }
         let station = Arc::new(UploadStateFolder::with_seed(blake3::hash(&row.key.0).into()));
         let batches = Some(Arc::clone(&self.batches));
         let options =

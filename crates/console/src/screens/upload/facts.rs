@@ -82,6 +82,7 @@ pub(super) async fn read(v: &PageRequest) -> Answer {
         ("source", &[source].into_iter().chain(findings).collect::<Vec<_>>().join(" · ")),
         ("left_out", if is_other { v.t("upload-no-recording") } else { "" }),
         ("companion", if read.facts.is_companion { "yes" } else { "" }),
+        ("rank", &strongroom_media::film_rank(&path).to_string()),
         ("read", &hex::encode(original.encode_to_vec())),
     ])
 }

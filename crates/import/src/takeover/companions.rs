@@ -1,0 +1,56 @@
+//! The films that the logs and previews of an old store name as theirs.
+
+use std::collections::HashMap;
+use std::ffi::OsString;
+use std::path::Path;
+
+use strongroom_media::{Content, Kind};
+use strongroom_types::ItemId;
+
+use super::{Row, State, Tree};
+
+/// A folder, a name without its ending, and a camera. A store spans years, so a namesake in another folder is no sign.
+type Name<'a> = (Option<&'a Path>, OsString, String);
+
+/// The recordings that were taken, under the names that companions have.
+#[derive(Default)]
+pub(super) struct Films<'a>(HashMap<Name<'a>, Vec<(&'a Path, ItemId)>>);
+
+impl<'a> Films<'a> {
+    pub(super) fn of(tree: &'a Tree, rows: &[Row]) -> Self {
+        let waiting = rows.iter().filter(|row| matches!(row.state, State::New) && is_companion(tree, row));
+        let mut films: HashMap<_, _> = waiting.filter_map(|row| Some((name(tree, row)?, Vec::new()))).collect();
+        if films.is_empty() {
+            return Self::default();
+        }
+        for row in rows.iter().filter(|row| !is_companion(tree, row)) {
+            if let (State::Taken(taken), Some(path)) = (&row.state, path(tree, row))
+                && let Some(named) = name(tree, row).and_then(|name| films.get_mut(&name))
+            {
+                named.push((path, taken.item));
+            }
+        }
+        Self(films)
+    }
+
+    /// The film of a companion's row. Without one, the cluster ties the companion by its name.
+    pub(super) fn named_by(&self, tree: &'a Tree, row: &Row) -> Option<ItemId> {
+        let named = self.0.get(&name(tree, row)?)?;
+        strongroom_media::film_among(path(tree, row)?, named, |(path, _)| path).map(|(_, item)| *item)
+    }
+}
+
+/// Goes by the file's name alone.
+pub(super) fn is_companion(tree: &Tree, row: &Row) -> bool {
+    path(tree, row)
+        .is_some_and(|path| strongroom_media::kind(&path.to_string_lossy(), 0, &Content::default()) == Kind::Companion)
+}
+
+fn path<'a>(tree: &'a Tree, row: &Row) -> Option<&'a Path> {
+    Some(&tree.files[row.file?].path)
+}
+
+fn name<'a>(tree: &'a Tree, row: &Row) -> Option<Name<'a>> {
+    let path = path(tree, row)?;
+    Some((path.parent(), path.file_stem()?.to_ascii_lowercase(), row.claims().device.to_string()))
+}
