@@ -1,17 +1,19 @@
 //! 到期与销毁: items at their end, and batches from the proposal to the certificate.
 
+mod month;
+
 use maud::{Markup, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::WireEnum as _;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::disposal::{
-    ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, DueItems, ExecuteDisposalRequest,
-    Execution, ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest, ProposedItem, ShowDisposalRequest,
+    ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, ExecuteDisposalRequest, Execution,
+    ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest, ProposedItem, ShowDisposalRequest,
     ShowDisposalResponse, SignDisposalRequest, Staying, Step, WithdrawDisposalRequest, close_lost_request,
 };
 use strongroom_proto::request;
 use strongroom_proto::search::ListDueRequest;
-use strongroom_types::{DiskId, Reason, Rule, UnixMillis};
+use strongroom_types::{DiskId, Reason, Rule};
 
 use crate::form::{self, Choices, Field, Form};
 use crate::handler::routes;
@@ -28,7 +30,7 @@ routes! {
     Page "/due" [DisposalList] due;
     Page "/disposals" [DisposalList] list;
     Form "/disposals/new" [DisposalPropose] propose;
-    Form "/disposals/month" [DisposalPropose] propose_month;
+    Form "/disposals/month" [DisposalPropose] month::propose;
     Page "/disposals/{id}" [DisposalShow] show;
     Form "/disposals/{id}/approve" [DisposalApprove] approve;
     Form "/disposals/{id}/withdraw" [DisposalWithdraw] withdraw;
@@ -289,20 +291,6 @@ async fn propose(v: &PageRequest) -> Answer {
     let items = items.into_iter().map(|item| ProposedItem { item_id: item.item_id, basis: String::new() }).collect();
     let batch = v.ask(ProposeDisposalRequest { items, basis: v.text("basis"), ..Default::default() }).await?.disposal;
     v.done(&address_of("disposals", &batch.unwrap_or_default().disposal_id))
-}
-
-/// Everything of a unit that was sealed in one month and may go.
-async fn propose_month(v: &PageRequest) -> Answer {
-    let month = Field::text("month", v.t("disposal-month-of-sealing")).hint(v.t("disposal-such-as-2026-03"));
-    let form = Form::new(v.t("disposal-propose-dispose-month-unit"), "/due");
-    with_basis(v, form.field(pick::unit(v)).field(month))?;
-    let from = format!("{}-01", v.get("month").trim()).parse::<UnixMillis>();
-    let from = from.map_err(|_| v.mistake(v.t("ui-month-unreadable")))?;
-    let (from_unix_ms, to_unix_ms) = (Some(from.0), Some(from.plus_months_rounded_up(1).0));
-    let due = DueItems { unit_id: v.text("unit"), from_unix_ms, to_unix_ms };
-    let items = strongroom_client::disposable(&Box::pin(v.client.plan_due(due, drop)).await?)?;
-    let request = ProposeDisposalRequest { items, basis: v.text("basis"), ..Default::default() };
-    v.done(&address_of("disposals", &Box::pin(v.client.propose_disposal(request, drop)).await?.disposal_id))
 }
 
 fn with_basis(v: &PageRequest, form: Form) -> Result<(), Stop> {

@@ -49,6 +49,7 @@ mod registers;
 mod regulations;
 mod releases;
 mod repairing;
+mod repeats;
 mod rotation;
 mod sharing;
 mod station;
