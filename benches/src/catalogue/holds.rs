@@ -1,7 +1,7 @@
 //! A large catalogue under a thousand holds by query: how long finding the due items takes, and the longest commands.
 //!
-//! No cluster can go back to rules version 5, so both versions decide in this process, on one database. Their changes stay
-//! in memory. The times therefore leave out Raft, the ledger's hashes and the writing of rows.
+//! No cluster can go back to rules version 6, so that and the newest decide in this process, on one database. Their changes
+//! stay in memory. The times therefore leave out Raft, the ledger's hashes and the writing of rows.
 
 mod fill;
 mod office;
@@ -28,10 +28,12 @@ use strongroom_types::{
 use super::{Figures, MADE_FILE, agency, percentile_ms};
 use crate::say;
 
-/// The rules of 0.2.0, in which a hold compares whole labels and each item is kept alone.
-const EARLIER: Rules = Rules(5);
+/// The rules of 0.2.0, under which the catalogue is made.
+const FIRST: Rules = Rules(5);
+/// The rules of 0.3.0, with which the newest are compared.
+const EARLIER: Rules = Rules(6);
 const ROUNDS: usize = 3;
-const TICKS_MAX: usize = 10_000;
+const TICKS_MAX: usize = 100_000;
 
 /// Makes `count` items, unless `kept` has them, and measures.
 pub(crate) fn measure(count: u64, kept: Option<&Path>) -> Result<Figures> {
@@ -45,8 +47,10 @@ pub(crate) fn measure(count: u64, kept: Option<&Path>) -> Result<Figures> {
         figures.push((key, value));
     };
     note("holds_items", count as f64);
-    office::tick(&mut earlier)?;
-    let ticks = upgrade(&mut newest)?;
+    upgrade(&mut earlier, EARLIER)?;
+    // An overlay on top of `earlier` would slow every read of the newest rules, so they get the same changes anew.
+    let mut ticks = upgrade(&mut newest, EARLIER)?;
+    ticks.extend(upgrade(&mut newest, Rules::NEWEST)?);
     note("holds_upgrade_ticks", ticks.len() as f64);
     note("holds_apply_tick_ms", percentile_ms(&ticks, 100));
     note("holds_apply_place_ms", percentile_ms(&place_more(&newest, count)?, 100));
@@ -57,16 +61,16 @@ pub(crate) fn measure(count: u64, kept: Option<&Path>) -> Result<Figures> {
         after.run(&newest)?;
     }
     let (before_ms, after_ms) = (percentile_ms(&before.took, 50), percentile_ms(&after.took, 50));
-    note("holds_v5_due_items", before.items.len() as f64);
+    note("holds_v6_due_items", before.items.len() as f64);
     note("holds_due_items", after.items.len() as f64);
-    note("holds_v5_due_s", before_ms / 1000.0);
+    note("holds_v6_due_s", before_ms / 1000.0);
     note("holds_due_s", after_ms / 1000.0);
     note("holds_due_ratio", after_ms / before_ms);
 
     // The upgrade only adds protection, so both versions let these go.
     let [proposing, executing] = dispose(&earlier, &after.items)?;
-    note("holds_v5_propose_ms", percentile_ms(&proposing, 100));
-    note("holds_v5_execute_ms", percentile_ms(&executing, 100));
+    note("holds_v6_propose_ms", percentile_ms(&proposing, 100));
+    note("holds_v6_execute_ms", percentile_ms(&executing, 100));
     let [proposing, executing] = dispose(&newest, &after.items)?;
     note("holds_apply_propose_ms", percentile_ms(&proposing, 100));
     note("holds_apply_execute_ms", percentile_ms(&executing, 100));
@@ -84,8 +88,8 @@ fn open(folder: &Path, count: u64) -> Result<BulkLoad> {
 }
 
 /// Raises the rules, and times each tick until disposal can go on.
-fn upgrade(rows: &mut dyn Rows) -> Result<Vec<Duration>> {
-    VERSION.write(rows, &(), &Rules::NEWEST.0);
+fn upgrade(rows: &mut dyn Rows, to: Rules) -> Result<Vec<Duration>> {
+    VERSION.write(rows, &(), &to.0);
     let mut took = Vec::new();
     while took.is_empty() || disposal::now(&*rows).is_err() {
         ensure!(took.len() < TICKS_MAX, "the upgrade does not end");

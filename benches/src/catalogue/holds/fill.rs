@@ -5,7 +5,7 @@ use std::time::Instant;
 use anyhow::Result;
 use strongroom_custody::{
     Command,
-    base::rules::{Rules, VERSION},
+    base::rules::VERSION,
     ingest::upload::SealOriginal,
     item::{
         manifest::{ChunkEntry, ManifestRun},
@@ -25,7 +25,7 @@ use strongroom_types::{
     media_facts::MediaFacts, rows::Rows, time::DAY_MS,
 };
 
-use super::{EARLIER, office};
+use super::{EARLIER, FIRST, office};
 use crate::{
     catalogue::{
         agency::{self, ITEMS_PER_CASE},
@@ -47,7 +47,7 @@ const FIRST_TICKS: usize = 10;
 /// Makes `count` items, and lets the minimum of the old ones pass.
 pub(super) fn catalogue(mut load: BulkLoad, count: u64) -> Result<()> {
     let (start, mut rows, mut random) = (Instant::now(), Making::default(), Random::new(1));
-    VERSION.write(&mut rows, &(), &EARLIER.0);
+    VERSION.write(&mut rows, &(), &FIRST.0);
     office::create(&mut rows)?;
     (0..FIRST_TICKS).try_for_each(|_| office::tick(&mut rows))?;
     for number in 0..agency::UNITS {
@@ -69,11 +69,11 @@ pub(super) fn catalogue(mut load: BulkLoad, count: u64) -> Result<()> {
         }
     }
     // Version 5 places only 200 holds by query, but obeys all that it finds.
-    VERSION.write(&mut rows, &(), &Rules::NEWEST.0);
+    VERSION.write(&mut rows, &(), &EARLIER.0);
     for number in 0..QUERY_HOLDS {
         office::apply(&mut rows, Role::Legal, hold_by_query(number, count)?)?;
     }
-    VERSION.write(&mut rows, &(), &EARLIER.0);
+    VERSION.write(&mut rows, &(), &FIRST.0);
     office::pass_days(&mut rows, DUE_AFTER_DAYS - agency::OLDER_BY_DAYS)?;
     load.add(&rows.new)?;
     load.add(&rows.shared)?;
