@@ -50,6 +50,7 @@ mod regulations;
 mod releases;
 mod repairing;
 mod repeats;
+mod roads;
 mod rotation;
 mod sharing;
 mod station;
