@@ -434,6 +434,12 @@ impl Rules {
         self.0 >= 7
     }
 
+    /// Whether a companion that comes back after its disposal is marked so, and known without its film.
+    #[must_use]
+    pub const fn knows_returned_companions(self) -> bool {
+        self.0 >= 7
+    }
+
     /// The version by which the cluster decides now.
     pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
         Ok(Self(VERSION.read(rows, &())?.unwrap_or(1)))

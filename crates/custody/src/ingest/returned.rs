@@ -3,6 +3,8 @@
 //! A removed secret is turned away, and the secrecy office is told. Disposed footage may be wanted after all, so it is sealed in
 //! quarantine. Its retention counts from its first seal, so the legal office finds it among what is due.
 
+pub(super) mod companions;
+
 use strongroom_types::{ItemId, PrincipalId, Refusal, UnixMillis};
 
 use crate::{

@@ -62,9 +62,8 @@ pub(super) fn seal_item(
     let first_kept = returned::first_kept(decision, (&description, &original), now)?;
     let takeover = takeover::of(&*decision.rows, station, &description)?;
     let quarantined = (device.is_none() && !description.device.is_desk() && takeover.is_none()) || first_kept.is_some();
-    let start = first_kept
-        .or(returned::with_film(decision, &description, &original)?)
-        .unwrap_or_else(|| takeover.as_ref().map_or(now, |row| row.start(&description, now)));
+    let first_kept = first_kept.or(returned::companions::first_kept(decision, (&description, &original), now)?);
+    let start = first_kept.unwrap_or_else(|| takeover.as_ref().map_or(now, |row| row.start(&description, now)));
     let retention = retention::at_seal(&profile, version, start);
     let undated = undated::of(&*decision.rows, &description, &station.id, sealed_at)?;
     let mut findings = findings(&description, &clock, sealed_at, device.as_ref());

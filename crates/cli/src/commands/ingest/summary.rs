@@ -123,7 +123,7 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
 /// A receipt tells how an item was sealed, so only a new one shows that the item is in quarantine now.
 fn quarantine_note(item: &IngestedItem) -> Option<Message> {
     let was_disposed = item.sealed_as.findings.iter().any(|finding| finding == "DISPOSED_BEFORE");
-    if item.is_gone || !(was_disposed || item.sealed_as.quarantined) {
+    if item.is_gone || !item.sealed_as.quarantined {
         None
     } else if item.already_ingested {
         Some(msg!("ingest-was-sealed-in-quarantine", item = item.item))
@@ -233,5 +233,10 @@ mod tests {
             assert_eq!(quarantine_note(&IngestedItem { is_gone: true, ..again }), None);
         }
         assert_eq!(quarantine_note(&IngestedItem { already_ingested: true, ..sealed(false, "CLOCK_FAULT") }), None);
+        assert_eq!(
+            quarantine_note(&sealed(false, "DISPOSED_BEFORE")),
+            None,
+            "a companion has no quarantine of its own"
+        );
     }
 }

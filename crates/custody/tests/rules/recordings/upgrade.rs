@@ -8,7 +8,7 @@ use strongroom_custody::{
     },
     command::ReleaseQuarantine,
     indexes::{self, FillIndex},
-    item::{ITEMS, query::HoldQuery},
+    item::{Description, ITEMS, query::HoldQuery},
     keeping::{
         self, RestrictItem,
         RestrictionKind::{NonDuty, PersonalInformation, SuspectedSecret},
@@ -31,7 +31,7 @@ use super::{
 };
 use crate::{
     activities, derived, disposals,
-    fixture::{Cluster, DAY, fields, item, submit},
+    fixture::{Cluster, DAY, fields, id, item, submit},
     holds::{on_items, on_query},
     inboxes::told,
     refill, removals, searches,
@@ -48,6 +48,40 @@ fn upgrade(cluster: &mut Cluster) {
     cluster.store_ledger();
     cluster.refused("archivist", disposals::propose(&[1]), Reason::Overloaded);
     cluster.pass(1000);
+}
+
+#[test]
+fn a_log_that_comes_back_is_not_late_and_gets_no_new_term_whenever_its_film_went() {
+    let in_visit =
+        |about: &mut Description, name: &str| (about.activity, about.file_name) = (Some(id("A-7")), name.to_owned());
+    let film = |number| super::file(number, 1, 1000, |about| in_visit(about, "F1.MP4"));
+    let log = |number, name| {
+        super::file(number, 2, 100, |about| {
+            in_visit(about, name);
+            super::as_log(about, None);
+        })
+    };
+    for (version, is_log_first) in [(5, true), (5, false), (Rules::NEWEST.0, true), (Rules::NEWEST.0, false)] {
+        let mut cluster = if version == 5 { of_version_5(activities::opened()) } else { activities::opened() };
+        send(&mut cluster, [film(1), log(2, "F1.GPS")]);
+        dispose(&mut cluster, &[1, 2]);
+        VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
+        cluster.store_ledger();
+        cluster.pass(1000);
+        let again = if is_log_first { [log(4, "F1.GPS"), film(3)] } else { [film(3), log(4, "F1.GPS")] };
+        send(&mut cluster, again);
+        let findings = |cluster: &Cluster, number| {
+            let listed = activities::report(cluster).items.into_iter().find(|one| one.id == item(number));
+            ["DISPOSED_BEFORE", "LATE_INGEST"]
+                .map(|name| listed.as_ref().expect("listed").findings.iter().any(|it| it == name))
+        };
+        assert_eq!(findings(&cluster, 4), [true, false], "{version} {is_log_first}");
+        assert!(super::members(&cluster, 3).contains(&4) && super::may_go(&cluster, 3), "{version} {is_log_first}");
+
+        // The same short log beside another film has never been here.
+        send(&mut cluster, [log(5, "F9.GPS")]);
+        assert_eq!((findings(&cluster, 5), super::may_go(&cluster, 5)), ([false, true], false));
+    }
 }
 
 #[test]
