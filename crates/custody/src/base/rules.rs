@@ -71,13 +71,17 @@
 //!
 //! Version 7:
 //!
-//! - A restriction is known by its record alone, and classes add up. What earlier rules overwrote is restored.
+//! - A restriction is known by its record alone, and classes and triggers add up. What earlier rules overwrote is restored.
 //! - The cluster ties a companion to every film that fits any camera, name and time that either has had, whatever its sender said.
 //! - A camera's seal restricts what is filed under it later, and outlasts a report of its loss.
 //! - One test ends every decision: a revoked signer or key, a disowned signature, a restore, or a later restriction. A view ends with its right.
 //! - Binding an item again withdraws the correction that waits. An extension is compared with the terms that will stay.
 //! - A unit goes on reaching the evidence of its own case after a refiling.
-//! - The holds and terms of a removed item go on keeping the rest of its recording.
+//! - The holds and terms of a removed item go on keeping the rest of its recording, and so does a hold that names it.
+//! - A sealed camera keeps its numbers. A companion of several films is released only with all of them.
+//! - A companion that comes back is marked, is not late, and keeps its first retention.
+//! - A sender who checks the file of a removed secret is a sighting.
+//! - Archives count an erasure as done while an earlier series runs. A lost disk that erases in time joins the attestation.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 

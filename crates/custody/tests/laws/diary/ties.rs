@@ -9,7 +9,7 @@ use strongroom_custody::{
     command::{CorrectItem, NumberDevice},
     item::Description,
 };
-use strongroom_types::{DeviceId, UnixMillis};
+use strongroom_types::{DeviceId, ItemId, UnixMillis};
 
 use crate::{
     agency::DAY,
@@ -35,6 +35,8 @@ struct Said {
     starts: BTreeSet<UnixMillis>,
     arrivals: BTreeSet<UnixMillis>,
     named: BTreeSet<Item>,
+    /// Films of another camera that its sender named. The cluster need not believe that.
+    claimed: BTreeSet<Item>,
 }
 
 impl Ties {
@@ -69,7 +71,10 @@ impl Ties {
         let camera = self.camera(&description.device).clone();
         let (name, _) = description.file_name.rsplit_once('.').expect("every name has an ending");
         let beside = description.facts.as_ref().and_then(|facts| facts.companion_of);
+        let is_of_camera = |film: &ItemId| self.said[&Item::of(*film)].cameras.contains(&camera);
+        let (beside, claimed) = (beside.filter(is_of_camera), beside);
         let said = self.said.entry(item).or_default();
+        said.claimed.extend(claimed.map(Item::of));
         said.cameras.extend([camera, description.device.clone()]);
         said.names.insert(name.to_owned());
         said.starts.insert(description.recorded_start);
@@ -108,7 +113,8 @@ impl Ties {
 
     fn conclude(&mut self) {
         let mut possible = BTreeMap::<Content, BTreeSet<Content>>::new();
-        for item in self.said.keys() {
+        for (item, said) in &self.said {
+            possible.entry(item.content()).or_default().extend(said.claimed.iter().map(|film| film.content()));
             let own = self.films(*item).into_iter().map(Item::content);
             self.wholes.entry(item.content()).or_default().extend(own);
             possible

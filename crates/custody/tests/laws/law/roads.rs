@@ -1,8 +1,13 @@
 //! Roads are equal: the same files by any road get the same protections.
 //!
-//! The manual gives a takeover a term of its own, so only its holds are compared.
+//! The manual gives a takeover a term of its own, so only its holds are compared. A companion takes its unit and its
+//! start from the film that its sender names.
 
-use strongroom_custody::{Answer, command::RestrictItem, item::Description};
+use strongroom_custody::{
+    Answer,
+    command::RestrictItem,
+    item::{self, Description},
+};
 
 use crate::{
     agency::{id, why},
@@ -51,7 +56,10 @@ pub(super) fn send_by_each(world: &mut World, mut lot: Lot, faults: &mut Faults)
         let items = road.bring(&mut fork, lot, (companion, photo))?;
         let guards = |world: &World| items.map(|item| sight::access(&world.rows, item).expect("it is stored").guard);
         let terms = sight::keeping(&fork.rows, &items).iter().map(|kept| kept.until).collect::<Vec<_>>();
-        let on_arrival = (guards(&fork), (other != Road::Takeover).then_some(terms));
+        let [film, beside] = items.map(|it| item::sealed(&fork.rows, it.id()).expect("it is stored"));
+        let has_come_back = film.findings.iter().any(|finding| finding == "DISPOSED_BEFORE");
+        let has_own_start = other == Road::Takeover || (other == Road::BesidePhoto && has_come_back);
+        let on_arrival = (guards(&fork), beside.description.unit, (!has_own_start).then_some(terms));
         fork.send(&keeping::hold(id("tried"), keeping::only(items[target].id())));
         fork.send(&Step::new("legal", RestrictItem { item: items[target].id(), kind, reason: why() }));
         let held: Vec<_> =
@@ -61,7 +69,8 @@ pub(super) fn send_by_each(world: &mut World, mut lot: Lot, faults: &mut Faults)
     let (usual, unusual) = (usual?, unusual?);
     let seen = || format!("film and {companion:?} have {usual:?} in one run, and {unusual:?} by {other:?}");
 
-    faults.require(ON_ARRIVAL, usual.0 == unusual.0, seen);
+    let ((guards, unit, terms), (other_guards, other_unit, other_terms)) = (&usual.0, &unusual.0);
+    faults.require(ON_ARRIVAL, guards == other_guards && (terms == other_terms || unit != other_unit), seen);
     faults.require(AFTERWARDS, usual.1 == unusual.1, seen);
     Some(())
 }
