@@ -6,6 +6,7 @@ mod act;
 mod cells;
 mod conditions;
 mod copied;
+mod effect;
 mod import;
 mod items;
 mod mapping;

@@ -16,8 +16,8 @@ use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::gap::AnswerGaps;
 use strongroom_proto::rpc::{self, Call, Paged};
 use strongroom_proto::{
-    BATCHES_HEADER, DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, SOURCE_HEADER, TRIAL_HEADER, convert,
-    status,
+    BATCHES_HEADER, DECISION_HEADER, EFFECTS_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, SOURCE_HEADER,
+    TRIAL_HEADER, convert, status,
 };
 use strongroom_types::{
     Cite, ClusterId, DecisionText, IdempotencyKey, Message, Reason, Refusal, UnixMillis, limits, msg,
@@ -269,6 +269,19 @@ impl Client {
         let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
         let next = self.gateways().next_upload(&endpoints, self.now());
         next.map_or_else(|| self.clone(), |index| Self { preferred: Arc::new(index.into()), ..self.clone() })
+    }
+
+    /// Whether the node that is asked next knows `PreviewEffect`. A health check asks, because it leaves no record.
+    pub(crate) async fn previews_effects(&self) -> Result<bool, ClientError> {
+        let send = |channel| -> BoxFuture<Response<bool>, Status> {
+            let asking = rpc::ask_encoded(channel, HEALTH_PATH, Request::new(Bytes::new()));
+            Box::pin(async move {
+                let answer = asking.await?;
+                let is_known = answer.metadata().contains_key(EFFECTS_HEADER);
+                Ok(answer.map(|_| is_known))
+            })
+        };
+        self.attempt(Duration::ZERO, &send).await
     }
 
     pub(crate) fn takes_batches(&self) -> bool {

@@ -18,6 +18,7 @@ mod case;
 mod certificate;
 mod decision;
 mod disposal;
+mod effect;
 mod gateways;
 mod inspection;
 mod login;
@@ -38,6 +39,7 @@ pub use context::{Context, ContextError, ContextFile, IdentityFiles};
 pub use copy_out::{CopiedItem, CopyOutError, CopyOutProgress, CopyOutResult, RemovalHandOverResult};
 pub use decision::{SignableCall, SignedCall};
 pub use disposal::disposable;
+pub use effect::LooseningCall;
 pub use error::{ClientError, ExitKind};
 pub use failure::Failure;
 pub use ingest::{

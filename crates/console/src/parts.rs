@@ -3,6 +3,7 @@
 mod blanks;
 mod chain;
 mod detail;
+pub(crate) mod effect;
 pub(crate) mod filter;
 pub(crate) mod matter;
 mod offers;

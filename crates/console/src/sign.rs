@@ -8,12 +8,13 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use http::StatusCode;
 use maud::{Markup, Render, html};
-use strongroom_client::{AgreedDecisionText, SignableCall};
+use strongroom_client::{AgreedDecisionText, LooseningCall, SignableCall};
 use strongroom_i18n::signing;
 use strongroom_profile::act::Act;
 use strongroom_proto::case::ShowCaseRequest;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::identity::{Assertion, Console};
+use strongroom_proto::plan::PreviewEffectRequest;
 use strongroom_proto::search::SearchItemsRequest;
 use strongroom_types::{DecisionText, IdempotencyKey, ItemId, Message, UnixMillis};
 
@@ -37,18 +38,24 @@ pub(crate) struct Signing {
     back: String,
     about: Markup,
     otherwise: Markup,
+    effect: Option<PreviewEffectRequest>,
 }
 
 impl Signing {
     /// `back` is where people go who do not sign now.
     pub(crate) fn new(title: impl Into<String>, back: impl Into<String>) -> Self {
-        Self { title: title.into(), back: back.into(), about: html! {}, otherwise: html! {} }
+        Self { title: title.into(), back: back.into(), about: html! {}, otherwise: html! {}, effect: None }
     }
 
     /// Adds something that helps to decide and is not signed.
     pub(crate) fn about(self, about: impl Render) -> Self {
         let about = about.render();
         Self { about: html! { (self.about) @if !about.0.is_empty() { div { (about) } } }, ..self }
+    }
+
+    /// Has the page say what this request will open or free.
+    pub(crate) fn effect_of(self, request: &impl LooseningCall) -> Self {
+        Self { effect: Some(request.preview()), ..self }
     }
 
     /// A button for whoever does not agree.
@@ -88,6 +95,10 @@ impl Signing {
                 return self.elsewhere(v, &plan.consoles);
             }
         }
+        let effect = match self.effect {
+            Some(asked) => parts::effect::section(v, asked).await?,
+            None => html! {},
+        };
         let text = Text::of(v, assent);
         let items = v.items(&items_of(assent)).await;
         let cases = cases(v, &items).await;
@@ -108,6 +119,7 @@ impl Signing {
                     } }
                     @if !items.is_empty() { (cases) (parts::items(v, &items)) }
                 }
+                (effect)
                 @if !self.about.0.is_empty() { (parts::section(v.t("sign-for-your-information"), &self.about)) }
                 details.box { summary { (v.t("ui-very-text-key-signs")) } (text) }
             }

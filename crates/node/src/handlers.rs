@@ -9,9 +9,11 @@ mod backup;
 mod case;
 mod catalog;
 mod cluster;
+mod concerned;
 mod correction;
 mod device;
 mod disposal;
+mod effect;
 mod event;
 mod hold;
 mod holder;
@@ -57,7 +59,8 @@ use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
 use strongroom_proto::{
-    BATCHES_HEADER, COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services,
+    BATCHES_HEADER, COMMENTED_DESCRIPTORS, EFFECTS_HEADER, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER,
+    add_client_services,
 };
 use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::limits;
@@ -92,7 +95,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
     Ok(Routes::from(router).prepare())
 }
 
-/// Adds the headers that list the nodes' addresses, mark a trial cluster and offer batches.
+/// Adds the headers that list the nodes' addresses, mark a trial cluster and offer batches and previews.
 fn marked(node: &Node, mut response: Response) -> Response {
     let headers = response.headers_mut();
     if node.genesis.create.cluster.trial {
@@ -101,6 +104,7 @@ fn marked(node: &Node, mut response: Response) -> Response {
     if ingest::all_know_batches(&*node.metastore.view().rows()) {
         headers.insert(BATCHES_HEADER, HeaderValue::from_static("1"));
     }
+    headers.insert(EFFECTS_HEADER, HeaderValue::from_static("1"));
     let nodes = node.directory.nodes();
     let serves = |row: &&NodeRow| row.state == NodeState::InService && row.kind.serves();
     let serving = nodes.iter().filter(serves).take(limits::NODES_TOLD_MAX);

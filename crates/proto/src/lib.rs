@@ -64,7 +64,7 @@ pub use strongroom::package::v1 as package;
 pub use strongroom::peer::v1 as peer;
 /// What the caller may do.
 pub use strongroom::permission::v1 as permission;
-/// What an import would do.
+/// What an import would do, and what a call would open or free.
 pub use strongroom::plan::v1 as plan;
 /// The life of a profile.
 pub use strongroom::profile::v1 as profile;
@@ -95,6 +95,8 @@ pub const GATEWAYS_HEADER: &str = "strongroom-gateways";
 /// Header of every answer once all nodes know `IngestOriginals`. A client must not just try that call: an older node
 /// records an unknown call as an attempt to delete.
 pub const BATCHES_HEADER: &str = "strongroom-batches";
+/// Header of every answer of a node that knows `PreviewEffect`, which a client must not just try either.
+pub const EFFECTS_HEADER: &str = "strongroom-effects";
 
 /// Metadata of a call that decides something: the caller's time (milliseconds since 1970, eight bytes, big-endian), then their
 /// signature over the [`strongroom_types::DecisionText`] of that time by the key of their certificate.

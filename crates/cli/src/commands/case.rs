@@ -20,6 +20,7 @@ use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown::{self, ids};
 use strongroom_types::{ActivityId, CaseId, ItemId, UnitId, UnixMillis, limits};
 
+use crate::effect;
 use crate::import::Import;
 use crate::items::Items;
 
@@ -191,7 +192,7 @@ impl Case {
                     term_months: term_months.unwrap_or_default(),
                     permanent
                 });
-                (case, client.decide(request).await?.record_seq)
+                (case, effect::decide(globals, &client, request).await?.record_seq)
             }
             Self::Reopen { case, reason } => {
                 let request = request!(ReopenCaseRequest { case_id: &case, reason });
@@ -203,11 +204,11 @@ impl Case {
             }
             Self::Transfer { case, to, reason, document } => {
                 let request = request!(OfferCaseRequest { case_id: &case, to_unit_id: to, reason, document });
-                (case, client.ask(request).await?.record_seq)
+                (case, effect::ask(globals, &client, request).await?.record_seq)
             }
             Self::Accept { case, record } => {
                 let request = request!(AnswerCaseRequest { case_id: &case, offer_record_seq: record });
-                (case, client.ask(request).await?.record_seq)
+                (case, effect::ask(globals, &client, request).await?.record_seq)
             }
             Self::Decline { case, record, reason } => {
                 let request =

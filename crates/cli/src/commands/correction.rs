@@ -20,7 +20,7 @@ use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::{parse, shown};
 use strongroom_types::{CaseId, CorrectionId, ItemId, Joint, Message, UnixMillis, msg};
 
-use crate::cells;
+use crate::{cells, effect};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Correction {
@@ -127,7 +127,8 @@ impl Correction {
             Self::Propose(propose) => {
                 let (mistake, reason) = propose.wire();
                 let mistake = Mistake { kind: Some(mistake) };
-                client.decide(request!(ProposeCorrectionRequest { mistake, reason })).await?.correction
+                let request = request!(ProposeCorrectionRequest { mistake, reason });
+                effect::decide(globals, &client, request).await?.correction
             }
             Self::Approve { correction } => {
                 // A failure is left to the approval, so that the attempt is recorded.
@@ -135,7 +136,8 @@ impl Correction {
                     let fields = correction_fields(lang, &shown.correction.unwrap_or_default());
                     globals.output().warn_page(|page| page.fields(fields));
                 }
-                client.decide(request!(ApproveCorrectionRequest { correction_id: correction })).await?.correction
+                let request = request!(ApproveCorrectionRequest { correction_id: correction });
+                effect::decide(globals, &client, request).await?.correction
             }
             Self::Withdraw { correction, reason } => {
                 client.ask(request!(WithdrawCorrectionRequest { correction_id: correction, reason })).await?.correction

@@ -30,6 +30,7 @@ use strongroom_types::{
 };
 
 use crate::cells;
+use crate::effect;
 use crate::items;
 use crate::staying;
 
@@ -410,7 +411,7 @@ async fn resume(globals: &Globals, client: &Client, reason: String) -> Result<()
         return Err(Failure::failed(msg!("disposal-is-not-frozen")));
     }
     let request = request!(ResumeDisposalRequest { restore_record_seq: freeze.restore_record_seq, reason });
-    let record = client.decide(request).await?.record_seq;
+    let record = effect::decide(globals, client, request).await?.record_seq;
     let frozen = client.ask(ShowFreezeRequest {}).await?.frozen;
     let json = serde_json::json!({ "record": record, "frozen": frozen });
     globals.output().show(&json, |page| {

@@ -16,6 +16,7 @@ use strongroom_types::{CaseId, HoldId, UnixMillis, limits, msg};
 
 use crate::cells;
 use crate::conditions::Conditions;
+use crate::effect;
 use crate::items::Items;
 
 #[derive(Debug, Subcommand)]
@@ -86,7 +87,7 @@ impl Hold {
                 if let Ok(shown) = client.ask(ShowHoldRequest { hold_id: hold.to_string() }).await {
                     globals.output().warn_page(|page| page.fields(hold_fields(&shown.hold.unwrap_or_default())));
                 }
-                client.decide(request!(ReleaseHoldRequest { hold_id: hold, reason })).await?.hold
+                effect::decide(globals, &client, request!(ReleaseHoldRequest { hold_id: hold, reason })).await?.hold
             }
             Self::Show { hold } => client.ask(ShowHoldRequest { hold_id: hold.to_string() }).await?.hold,
             Self::List { all } => {

@@ -18,6 +18,8 @@ use strongroom_terminal::{
 };
 use strongroom_types::{ItemDigest, UnixMillis, msg};
 
+use crate::effect;
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum Holder {
     List,
@@ -74,7 +76,7 @@ impl Holder {
             }
             Self::Release(Copies { holder, copies, reason }) => {
                 let request = request!(ReleaseCopiesRequest { holder_id: &holder, copies: sorted(copies), reason });
-                (holder, client.decide(request).await?.record_seq, msg!("holder-follows-order"))
+                (holder, effect::decide(globals, &client, request).await?.record_seq, msg!("holder-follows-order"))
             }
             Self::Resend(Copies { holder, copies, reason }) => {
                 let request = request!(ResendCopiesRequest { holder_id: &holder, copies: sorted(copies), reason });

@@ -25,7 +25,7 @@ use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown::{done, fetch, tell_of_lost};
 use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, UnitId, UnixMillis, msg};
 
-use crate::cells;
+use crate::{cells, effect};
 
 /// A search that takes longer says why.
 const SCAN_TOLD_AFTER: std::time::Duration = std::time::Duration::from_secs(3);
@@ -206,7 +206,8 @@ impl Item {
             Self::Unrestrict { item, kind, record, reason } => {
                 let closed = restricted_with(&client, item).await;
                 let request = request!(UnrestrictItemRequest { item_id: item, kind, reason });
-                let answer = client.ask(UnrestrictItemRequest { restriction_record_seq: record, ..request }).await?;
+                let request = UnrestrictItemRequest { restriction_record_seq: record, ..request };
+                let answer = effect::ask(globals, &client, request).await?;
                 let also_opened = those_with(&client, closed, str::is_empty).await;
                 let mut json = cells::json_with(&answer, "item", item.to_string());
                 json["also_items"] = also_opened.iter().map(hex::encode).collect();
@@ -220,10 +221,12 @@ impl Item {
                 (item, client.ask(request!(WithdrawItemRequest { item_id: item, reason })).await?.record_seq)
             }
             Self::Classify { item, class, basis } => {
-                (item, client.ask(request!(ClassifyItemRequest { item_id: item, class, basis })).await?.record_seq)
+                let request = request!(ClassifyItemRequest { item_id: item, class, basis });
+                (item, effect::ask(globals, &client, request).await?.record_seq)
             }
             Self::ReleaseQuarantine { item, reason } => {
-                let answer = client.decide(request!(ReleaseQuarantineRequest { item_id: item, reason })).await?;
+                let request = request!(ReleaseQuarantineRequest { item_id: item, reason });
+                let answer = effect::decide(globals, &client, request).await?;
                 return globals.output().show(&cells::json_with(&answer, "item", item.to_string()), |page| {
                     let missing = cell::sentences(&answer.missing, &answer.missing_typed);
                     page.fields(fields![item, record: cell::record(answer.record_seq), missing]);

@@ -25,6 +25,7 @@ use strongroom_terminal::{output::Output, shown::done};
 use strongroom_types::{Message, PrincipalId, UnitId, msg, takeover};
 use strongroom_verify::receipts;
 
+use crate::effect;
 use crate::mapping::{self, Mapped};
 use crate::station::StationFolder;
 
@@ -93,7 +94,8 @@ impl Takeover {
                 done(globals, "takeover", name, client.decide(request).await?.record_seq)
             }
             Self::Backdate { name, reason } => {
-                let answer = client.decide(request!(BackdateTakeoverRequest { name: &name, reason })).await?;
+                let request = request!(BackdateTakeoverRequest { name: &name, reason });
+                let answer = effect::decide(globals, &client, request).await?;
                 globals.output().warn(retention(listed(&client, &name).await?.as_ref()));
                 done(globals, "takeover", name, answer.record_seq)
             }

@@ -144,7 +144,8 @@ fn filled(v: &PageRequest, form: Form) -> Result<(), Stop> {
 async fn propose(v: &PageRequest, kind: mistake::Kind) -> Answer {
     let mistake = Some(Mistake { kind: Some(kind) });
     let request = ProposeCorrectionRequest { mistake, reason: v.text("reason"), ..Default::default() };
-    let proposed = Signing::new(v.t("correction-propose"), "/corrections").decide(v, request).await?;
+    let proposed =
+        Signing::new(v.t("correction-propose"), "/corrections").effect_of(&request).decide(v, request).await?;
     v.done(&address_of("corrections", &proposed.correction.unwrap_or_default().correction_id))
 }
 
@@ -153,6 +154,7 @@ async fn approve(v: &PageRequest) -> Answer {
     let request = ApproveCorrectionRequest { correction_id: v.text("id"), ..Default::default() };
     Signing::new(t!(v, "correction-approve-correction-id", id = v.get("id")), back(v))
         .about(facts)
+        .effect_of(&request)
         .submit(v, request)
         .await
 }

@@ -173,7 +173,7 @@ async fn release(v: &PageRequest) -> Answer {
         .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let request = ReleaseHoldRequest { hold_id: v.text("id"), reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, back(v)).about(facts(v, &hold)).submit(v, request).await
+    Signing::new(title, back(v)).about(facts(v, &hold)).effect_of(&request).submit(v, request).await
 }
 
 fn facts(v: &PageRequest, hold: &Hold) -> Facts {

@@ -93,7 +93,7 @@ async fn release(v: &PageRequest) -> Answer {
     let title = v.t("holder-release-copy");
     let (holder_id, copies, reason) = ordered(v, title, v.t("holder-send-help"))?;
     let request = ReleaseCopiesRequest { holder_id, copies, reason, ..Default::default() };
-    Signing::new(title, back(v)).submit(v, request).await
+    Signing::new(title, back(v)).effect_of(&request).submit(v, request).await
 }
 
 async fn resend(v: &PageRequest) -> Answer {

@@ -100,7 +100,7 @@ async fn resume(v: &PageRequest) -> Answer {
     Form::new(title, "/losses").about(about()).field(Field::reason(v)).button(v.t("ui-go-on-to-sign")).filled(v)?;
     let (restore_record_seq, reason) = (freeze.restore_record_seq, v.text("reason"));
     let request = ResumeDisposalRequest { restore_record_seq, reason, ..Default::default() };
-    Signing::new(title, "/losses").about(about()).submit(v, request).await
+    Signing::new(title, "/losses").about(about()).effect_of(&request).submit(v, request).await
 }
 
 fn rows(v: &PageRequest, losses: &[Loss]) -> parts::Table {

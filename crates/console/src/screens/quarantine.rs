@@ -54,7 +54,7 @@ async fn release(v: &PageRequest) -> Answer {
         .button(v.t("ui-go-on-to-sign"))
         .filled(v)?;
     let request = ReleaseQuarantineRequest { item_id, reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, "/quarantine").submit(v, request).await
+    Signing::new(title, "/quarantine").effect_of(&request).submit(v, request).await
 }
 
 async fn first_step(v: &PageRequest, item: &Item) -> Result<Option<Record>, Stop> {

@@ -47,6 +47,15 @@ impl plan_service_server::PlanService for Edge {
         let decided = caller.look(act, commands, |look, commands| decide(&caller, look, commands)).await;
         decided.map(Response::new).map_err(refused)
     }
+
+    async fn preview_effect(
+        &self,
+        request: Request<PreviewEffectRequest>,
+    ) -> Result<Response<PreviewEffectResponse>, Status> {
+        let head = Request::from_parts(request.metadata().clone(), request.extensions().clone(), ());
+        let (caller, asked) = self.called(request).await?;
+        Box::pin(super::effect::preview(&caller, &head, asked)).await.map(Response::new).map_err(refused)
+    }
 }
 
 async fn command_of(caller: &Caller, head: &Request<()>, step: Step) -> Result<Command, Refusal> {
@@ -62,7 +71,7 @@ async fn command_of(caller: &Caller, head: &Request<()>, step: Step) -> Result<C
 }
 
 /// A request of the same caller, whose command goes into `slot` and not into the log.
-fn within<Q: Call>(head: &Request<()>, slot: &Intercepted, mut asked: Q) -> Request<Q> {
+pub(super) fn within<Q: Call>(head: &Request<()>, slot: &Intercepted, mut asked: Q) -> Request<Q> {
     asked.idempotency_key().into_iter().for_each(|key| "rehearsal".clone_into(key));
     let mut request = Request::from_parts(head.metadata().clone(), head.extensions().clone(), asked);
     request.extensions_mut().insert(slot.clone());

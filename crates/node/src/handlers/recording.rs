@@ -3,7 +3,7 @@
 use strongroom_custody::{
     disposal::staying,
     item::{self, ItemRow, recording::Recording},
-    keeping::{self, RestrictionsAndClass, transfer::reaches_item},
+    keeping::{self, Class, RestrictionsAndClass, transfer::reaches_item},
     retention::{self, ExplainedReasonToKeep, KeptUntil, ReasonToKeep},
 };
 use strongroom_proto::{
@@ -50,6 +50,11 @@ pub(super) fn restrictions(
         });
     }
     Ok(all)
+}
+
+/// The classes that count for an item and are not `open`, the strongest first.
+pub(super) fn classes(protection: &RestrictionsAndClass) -> Vec<Class> {
+    protection.class.iter().map(|set| set.class).filter(|class| *class != Class::Open).collect()
 }
 
 /// What stays when these items go, apart from those for which `goes_too` holds.

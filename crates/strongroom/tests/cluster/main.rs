@@ -19,6 +19,7 @@ mod damage;
 mod disposal;
 mod docking;
 mod draws;
+mod effects;
 mod facts;
 mod faults;
 mod founding;

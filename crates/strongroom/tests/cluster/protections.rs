@@ -127,7 +127,7 @@ fn one_restriction_is_lifted_and_the_other_stays(world: &World, [film, log]: [&s
     let secrecy = world.visitor("secrecy");
     let form = secrecy.get(&format!("/items/{film}/unrestrict"));
     let page = secrecy.submit(&form, "unrestrict", &[("record", &secret["record"].to_string()), ("reason", "不涉密")]);
-    page.ok().says("限制处理：涉及个人信息");
+    secrecy.submit(page.ok(), "unrestrict", &[]).ok().says("限制处理：涉及个人信息");
     assert_eq!(lifted["also_items"], json!([]));
     assert_eq!(run(world, &format!("item unrestrict {film} --reason 办结"))["also_items"], json!([log]));
 }

@@ -9,6 +9,8 @@ use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
 use strongroom_types::{ItemId, UnitId, msg};
 
+use crate::effect;
+
 #[derive(Debug, Args)]
 pub(crate) struct Misfiled {
     #[arg(long, default_value_t = 1000, value_name = "COUNT")]
@@ -39,7 +41,7 @@ impl Refile {
     pub(super) async fn sign(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let request =
             request!(RefileItemsRequest { to_unit_id: &self.to, item_ids: &self.items[..], reason: self.reason });
-        let answer = client.decide(request).await?;
+        let answer = effect::decide(globals, client, request).await?;
         let state = if answer.refiled { msg!("refiling-done", unit = self.to) } else { msg!("refiling-waits") };
         globals.output().answer(&answer, fields![record: cell::record(answer.record_seq), state])
     }

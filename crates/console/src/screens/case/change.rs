@@ -11,6 +11,7 @@ use super::back;
 use crate::form::{Field, Form};
 use crate::page_request::PageRequest;
 use crate::parts;
+use crate::parts::effect;
 use crate::parts::matter::{address_of, named};
 use crate::reply::Answer;
 use crate::sign::Signing;
@@ -104,7 +105,7 @@ pub(super) async fn archive(v: &PageRequest) -> Answer {
         .filled(v)?;
     let (date_unix_ms, term_months, permanent) = (v.instant("date")?, super::term_months(v)?, v.has("permanent"));
     let request = request!(ArchiveCaseRequest { case_id: v.text("id"), date_unix_ms, term_months, permanent });
-    Signing::new(title, back(v)).submit(v, request).await
+    Signing::new(title, back(v)).effect_of(&request).submit(v, request).await
 }
 
 pub(super) async fn reopen(v: &PageRequest) -> Answer {
@@ -134,13 +135,13 @@ pub(super) async fn offer(v: &PageRequest) -> Answer {
         .filled(v)?;
     let (to_unit_id, reason, document) = (v.text("unit"), v.text("reason"), v.text("document"));
     let request = OfferCaseRequest { case_id: v.text("id"), to_unit_id, reason, document, ..Default::default() };
-    v.submit(request, &back(v)).await
+    effect::submit(v, v.t("case-offer-to-another-unit"), request, &back(v)).await
 }
 
 pub(super) async fn take(v: &PageRequest) -> Answer {
     let request =
         AnswerCaseRequest { case_id: v.text("id"), offer_record_seq: v.parse("offer")?, ..Default::default() };
-    v.submit(request, &back(v)).await
+    effect::submit(v, v.t("case-take-it"), request, &back(v)).await
 }
 
 pub(super) async fn decline(v: &PageRequest) -> Answer {

@@ -11,7 +11,7 @@ use strongroom_proto::request;
 use super::entry;
 use crate::form::{Field, Form};
 use crate::page_request::PageRequest;
-use crate::parts::{self, Tone, item_address};
+use crate::parts::{self, Tone, effect, item_address};
 use crate::reply::{Answer, Page};
 use crate::time;
 use crate::words::t;
@@ -134,7 +134,7 @@ pub(super) async fn unrestrict(v: &PageRequest) -> Answer {
         restriction_record_seq: v.optional("record")?.filter(|seq| !is_only(seq)),
         ..request!(UnrestrictItemRequest { item_id: item.item_id.clone(), reason: v.text("reason") })
     };
-    v.submit(request, &item_address(&item.item_id)).await
+    effect::submit(v, v.t("item-end-restriction"), request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn withdraw(v: &PageRequest) -> Answer {
@@ -161,7 +161,7 @@ pub(super) async fn classify(v: &PageRequest) -> Answer {
         .filled(v)?;
     let (class, basis) = (v.text("class"), v.text("basis"));
     let request = ClassifyItemRequest { item_id: item.item_id.clone(), class, basis, ..Default::default() };
-    v.submit(request, &item_address(&item.item_id)).await
+    effect::submit(v, v.t("item-classify"), request, &item_address(&item.item_id)).await
 }
 
 pub(super) async fn correct(v: &PageRequest) -> Answer {

@@ -973,6 +973,10 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.plan.v1.PlanService/Rehearse", Act::WhoAmI, |_| {
             strongroom_proto::plan::RehearseRequest::default()
         }),
+        row("/strongroom.plan.v1.PlanService/PreviewEffect", Act::WhoAmI, |_| {
+            use strongroom_proto::plan::{PreviewEffectRequest, preview_effect_request::Call};
+            PreviewEffectRequest { call: Some(Call::ReleaseHold(Default::default())) }
+        }),
         row("/strongroom.takeover.v1.TakeoverService/ListTakeovers", Act::TakeoverList, |_| {
             takeover::ListTakeoversRequest {}
         }),

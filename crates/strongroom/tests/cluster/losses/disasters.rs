@@ -50,7 +50,10 @@ fn c4_a_restore_that_loses_a_hold_erases_nothing_until_both_offices_have_signed(
     hold(&cluster, &held);
     let resume = |person| ["--as", person, "disposal", "resume", "--reason", "compared with the paper register"];
     cluster.refused(3, &resume("ops"));
-    assert_eq!(cluster.json(&resume("legal"))["frozen"], true);
+    let first = cluster.run(&[&resume("legal")[..], &["--output", "json"]].concat());
+    let said = String::from_utf8_lossy(&first.stderr);
+    assert!(said.contains("once every office") && said.contains("it can be viewed without a request"), "{said}");
+    assert_eq!(serde_json::from_slice::<serde_json::Value>(&first.stdout).expect("JSON")["frozen"], true);
     cluster.refused(3, &resume("legal"));
     assert_eq!(cluster.json(&resume("head"))["frozen"], false);
     cluster.refused(3, &EXECUTE);

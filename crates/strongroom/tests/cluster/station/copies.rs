@@ -63,7 +63,10 @@ fn b10_what_a_folder_had_while_its_camera_was_sealed_waits_for_the_secrecy_offic
     });
     assert_eq!((copies[0]["order"].as_str(), items_of(&cluster, &film).len()), (Some("withhold"), 0));
     let digest = copies[0]["blake3"].as_str().expect("a digest");
-    say(&cluster, &format!("--yes --as secrecy holder release station/1 --copy {digest} --reason 不涉密"));
+    let released =
+        cluster.run(&["--as", "secrecy", "holder", "release", "station/1", "--copy", digest, "--reason", "不涉密"]);
+    let said = String::from_utf8_lossy(&released.stderr);
+    assert!(released.status.success() && said.contains("Copies that station/1 may then send"), "{said}");
     wait_for("its item", || items_of(&cluster, &film).len() == 1);
     assert!(items_of(&cluster, &film)[0]["restriction"].is_null());
 }

@@ -80,11 +80,11 @@ fn case(world: &World, legal: &Visitor, head: &Visitor) {
     let case = form.fill("case=new|title=油烟扰民|unit=U1");
     let case =
         case.says("油烟检查.mp4").says("鑫禾餐饮店").click("更正案号").fill("number=云城执罚〔2026〕7号|reason=笔误");
-    let offer = || case.click("移交其他单位").fill("unit=城西|reason=属地管辖");
+    let offer = || case.click("移交其他单位").fill("unit=城西|reason=属地管辖").says("可接触该资料").fill("");
     offer().lacks("/take");
     legal.open("/cases").click("拒收").fill("reason=材料不全");
     offer();
-    let case = legal.open("/cases").press("接收", "");
+    let case = legal.open("/cases").press("接收", "").says("油烟检查.mp4").fill("");
     let closed = case.says("办案单位城西中队").says("材料不全").click("结案").fill("outcome=5|reason=处罚决定已履行");
     let archived = closed.click("案卷归档").refused("years=30|permanent=yes", "二者选一").fill("permanent=").sign();
     archived.says("30 年");

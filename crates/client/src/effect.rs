@@ -1,0 +1,52 @@
+//! Asks beforehand what a call would open or free.
+
+use strongroom_proto::plan::{PreviewEffectRequest, PreviewEffectResponse, preview_effect_request::Call};
+use strongroom_proto::{case, catalog, correction, device, hold, holder, loss, takeover};
+
+use crate::call::Client;
+use crate::error::ClientError;
+
+/// A request that can open or free footage.
+pub trait LooseningCall {
+    /// The question about it.
+    fn preview(&self) -> PreviewEffectRequest;
+}
+
+macro_rules! loosening_calls {
+    ($($call:ident: $request:ty;)*) => {$(
+        impl LooseningCall for $request {
+            fn preview(&self) -> PreviewEffectRequest {
+                PreviewEffectRequest { call: Some(Call::$call(self.clone())) }
+            }
+        }
+    )*};
+}
+
+loosening_calls! {
+    UnrestrictItem: catalog::UnrestrictItemRequest;
+    ClassifyItem: catalog::ClassifyItemRequest;
+    ReleaseQuarantine: catalog::ReleaseQuarantineRequest;
+    RefileItems: catalog::RefileItemsRequest;
+    ReleaseHold: hold::ReleaseHoldRequest;
+    ProposeCorrection: correction::ProposeCorrectionRequest;
+    ApproveCorrection: correction::ApproveCorrectionRequest;
+    ArchiveCase: case::ArchiveCaseRequest;
+    OfferCase: case::OfferCaseRequest;
+    AnswerCase: case::AnswerCaseRequest;
+    BackdateTakeover: takeover::BackdateTakeoverRequest;
+    ResumeDisposal: loss::ResumeDisposalRequest;
+    ReleaseCopies: holder::ReleaseCopiesRequest;
+    RestoreDevice: device::RestoreDeviceRequest;
+}
+
+impl Client {
+    /// None if the cluster does not say, as one of an earlier release does not. That stands in the way of no call, so
+    /// the only error is that no node answers at all.
+    pub async fn effect(&self, asked: PreviewEffectRequest) -> Result<Option<PreviewEffectResponse>, ClientError> {
+        match self.previews_effects().await {
+            Ok(true) => Ok(self.ask(asked).await.ok()),
+            Err(error) if error.is_outage() => Err(error),
+            Ok(false) | Err(_) => Ok(None),
+        }
+    }
+}
