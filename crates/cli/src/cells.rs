@@ -5,12 +5,21 @@ use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{columns, fields, json};
 use strongroom_profile::words::Of;
+use strongroom_proto::UNNAMED_HOLD;
 use strongroom_proto::catalog::{Prompt, RetentionReason};
 use strongroom_types::{UnixMillis, msg};
 
 /// A percentage on the wire, where 0 is none.
 pub(crate) fn percent(percent: u32) -> Cell {
     if percent == 0 { Cell::Empty } else { cell::text(format!("{percent} %")) }
+}
+
+/// The holds on an item.
+pub(crate) fn holds(names: &[String]) -> Cell {
+    cell::list(
+        names,
+        |name| if name == UNNAMED_HOLD { Cell::Message(msg!("label-unnamed-hold")) } else { cell::text(name) },
+    )
 }
 
 /// A flag whose "yes" has a word of its own in a set of codes.

@@ -27,6 +27,7 @@ mod lines;
 pub(crate) mod loss;
 mod machines;
 mod mandate;
+mod masking;
 mod matter;
 mod organisation;
 mod package;

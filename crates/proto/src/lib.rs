@@ -85,6 +85,9 @@ pub trait WireEnum: Copy {
     fn word(self) -> &'static str;
 }
 
+/// Stands among an item's holds for those that the reader may not connect with it, so that it still counts as held.
+pub const UNNAMED_HOLD: &str = "*";
+
 /// Header of every answer of a trial cluster. It tells clients that the cluster keeps no evidence.
 pub const TRIAL_HEADER: &str = "strongroom-trial";
 

@@ -86,7 +86,7 @@ impl Loss {
             Self::List { filter, written_off } => {
                 let columns = columns![it: LostItem;
                     item: it.item_id, loss_state: cell::code("loss_state", &it.state), unit: it.unit_id,
-                    file: it.file_name, lost_size: cell::size(it.lost_bytes), cases: it.case_ids, holds: it.hold_ids,
+                    file: it.file_name, lost_size: cell::size(it.lost_bytes), cases: it.case_ids, holds: crate::cells::holds(&it.hold_ids),
                     found_at: cell::time(it.found_at_unix_ms), written_off, archived_in,
                 ];
                 shown::pages(globals, &client, filter.request(written_off), usize::MAX, &columns).await
@@ -160,7 +160,7 @@ async fn write_off(
     let json = json!({ "items": items, "written_off": second.len(), "waiting": first.len(), "records": records });
     let columns = columns![it: LostItem;
         item: it.item_id, loss_state: cell::code("loss_state", &it.state), unit: it.unit_id, file: it.file_name,
-        lost_size: cell::size(it.lost_bytes), cases: it.case_ids, holds: it.hold_ids,
+        lost_size: cell::size(it.lost_bytes), cases: it.case_ids, holds: crate::cells::holds(&it.hold_ids),
     ];
     globals.output().show(&json, |page| {
         page.sublist(&losses, &columns);

@@ -2,7 +2,8 @@
 
 use maud::{Markup, Render, html};
 use strongroom_client::ClientError;
-use strongroom_types::{Message, Reason};
+use strongroom_proto::UNNAMED_HOLD;
+use strongroom_types::{Message, Reason, msg};
 
 use crate::form::Choices;
 use crate::page_request::PageRequest;
@@ -35,6 +36,13 @@ pub(crate) fn address_of(kind: &str, id: &str) -> String {
 /// Its name as a link to that address.
 pub(crate) fn named(v: &PageRequest, kind: &str, id: &str) -> Markup {
     parts::link(v, &address_of(kind, id), id)
+}
+
+/// The holds on an item, each as a link if it is named to this reader.
+pub(crate) fn holds(v: &PageRequest, names: &[String]) -> Markup {
+    html! { @for name in names { div {
+        @if name == UNNAMED_HOLD { (v.render(&msg!("label-unnamed-hold"))) } @else { (named(v, "hold", name)) }
+    } } }
 }
 
 /// A code in words: in English with spaces between them.

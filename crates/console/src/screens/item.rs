@@ -302,7 +302,7 @@ fn facts(v: &PageRequest, item: &Item) -> Facts {
         )
         .fact(v.t("ui-activity"), html! { @for id in &item.activity_ids { div { (named("/activity", id)) } } })
 .fact(v.t("item-ingest-due"), html! { @if let Some(due) = item.ingest_due_unix_ms { (time::full(due)) " " (v.value("ingest", &item.ingest)) } })
-        .fact(v.t("ui-holds"), html! { @for hold in &item.hold_ids { div { (named("/hold", hold)) } } })
+        .fact(v.t("ui-holds"), parts::matter::holds(v, &item.hold_ids))
         .fact(
             v.t("ui-sealed"),
             html! { (time::at(v, item.sealed_at_unix_ms)) " " (parts::record(v, item.record_seq)) },

@@ -113,7 +113,7 @@ fn rows(v: &PageRequest, losses: &[Loss]) -> parts::Table {
             ),
             html! {
                 @for case in &loss.case_ids { div { (named(v, "case", case)) } }
-                @for hold in &loss.hold_ids { div { (named(v, "hold", hold)) } }
+                (parts::matter::holds(v, &loss.hold_ids))
             },
             two_lines(time::at(v, loss.found_at_unix_ms), parts::record(v, loss.record_seq)),
             html! { (signatures(v, &loss.signatures)) (parts::typed(&loss.reason)) },

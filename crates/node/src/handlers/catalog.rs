@@ -35,6 +35,7 @@ use strongroom_proto::{catalog::*, ingest::MediaFacts as WireFacts};
 use strongroom_types::{ActivityId, Cite, MediaType, media_facts::MediaFacts, rows::MemoryRows};
 
 use super::{
+    masking,
     page::{self, OfUnit},
     prelude::*,
     record, recording,
@@ -146,7 +147,7 @@ fn explain(look: &ReadContext<'_>, id: ItemId) -> Result<ExplainItemResponse, St
             let row = own_item(look, id)?;
             let kept = retention::kept(look.rows, id, &row)?;
             let until = retention::effective_until(&kept);
-            (recording::reasons(look, &row, kept)?, until, None)
+            (recording::reasons(look, (id, &row), kept)?, until, None)
         }
     };
     Ok(ExplainItemResponse {
@@ -416,7 +417,8 @@ fn history(look: &ReadContext<'_>, id: ItemId) -> Result<ListItemRecordsResponse
             if message.act == Act::SessionRead.name() && message.result == "done" {
                 continue;
             }
-            if record::hide_words(look, &[id], &mut message.facts)? {
+            let is_masked = record::mask_refusal(look, &mut message.facts, &mut message.facts_typed);
+            if record::hide_words(look, &[id], &mut message.facts)? || is_masked {
                 (message.record, message.salt) = (Bytes::new(), Bytes::new());
             }
             bytes += message.encoded_len();
@@ -486,7 +488,7 @@ pub(super) fn item_message(
         profile: format!("{}@{}", row.retention.profile, row.retention.version),
         sent_by: row.sent_by.to_string(),
         findings: row.findings.clone(),
-        hold_ids: texts(kept.iter().filter_map(|kept| kept.by.hold()).collect::<BTreeSet<_>>()),
+        hold_ids: masking::hold_ids(look, id, &kept)?,
         restriction: text(said.strongest().map(RestrictionKind::name)),
         class: text(said.class.map(|set| set.class.name())),
         display_name: named.display_name.filter(|_| !hides).unwrap_or_default(),

@@ -21,7 +21,11 @@ use strongroom_engine::disposal::certificate;
 use strongroom_proto::disposal::{close_lost_request::Lost, *};
 use strongroom_types::BatchId;
 
-use super::{catalog, page, prelude::*, recording, search};
+use super::{catalog, masking, page, prelude::*, recording, search};
+
+/// The refusals that say why an item is kept.
+const WHY_KEPT: [Reason; 4] =
+    [Reason::HoldActive, Reason::RetentionActive, Reason::FloorUnspecified, Reason::Quarantined];
 
 service! { disposal_service_server::DisposalService, caller, asked;
     plan_disposal(PlanDisposalRequest) => caller.look(Act::DisposalPlan, asked, plan).await?;
@@ -81,9 +85,13 @@ service! { disposal_service_server::DisposalService, caller, asked;
 
 /// Commits one step, and returns the batch's state afterwards.
 async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<Option<Disposal>, Stop> {
-    match caller.submit(command).await? {
-        Answer::Disposal(row) => Ok(Some(message(&row))),
-        other => Err(unexpected(&other)),
+    match caller.submit(command).await {
+        Ok(Answer::Disposal(row)) => Ok(Some(message(&row))),
+        Ok(other) => Err(unexpected(&other)),
+        Err(Stop::Refused(refusal)) if WHY_KEPT.contains(&refusal.reason) => {
+            Err(caller.look(Act::WhoAmI, refusal, |look, refusal| Ok(masking::refusal(look, refusal))).await?.into())
+        }
+        Err(stop) => Err(stop),
     }
 }
 
@@ -121,7 +129,7 @@ fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDispos
         match disposal::check_with(&keepers, &look.principal, id, now) {
             Ok(_) => going.push(id),
             Err(Stop::Refused(refusal)) => {
-                planned.verdict = Some(verdict(&refusal));
+                planned.verdict = Some(verdict(look, refusal));
                 if asked.due.is_none()
                     && bytes < page::BYTES_MAX / 2
                     && recording::reaches(look, id)?
@@ -129,7 +137,8 @@ fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDispos
                 {
                     let mut kept = keepers.of(id, &row)?;
                     kept.retain(|one| one.until.is_none_or(|until| now < until));
-                    planned.reasons = recording::reasons(look, &row, kept)?.into_iter().map(catalog::reason).collect();
+                    planned.reasons =
+                        recording::reasons(look, (id, &row), kept)?.into_iter().map(catalog::reason).collect();
                 }
             }
             Err(stop @ Stop::Rows(_)) => return Err(stop),
@@ -328,7 +337,8 @@ fn execution(row: &ExecutionRow) -> Execution {
     }
 }
 
-fn verdict(refusal: &Refusal) -> Verdict {
+fn verdict(look: &ReadContext<'_>, refusal: Refusal) -> Verdict {
+    let refusal = masking::refusal(look, refusal);
     Verdict {
         reason: refusal.reason.name().to_owned(),
         rule: refusal.fitting_rule().to_owned(),
@@ -350,7 +360,7 @@ fn item_message(
     let (fate, dropped) = match &row.fate {
         ItemFate::Listed => ("listed", None),
         ItemFate::Disposed => ("disposed", None),
-        ItemFate::Dropped(refusal) => ("dropped", Some(verdict(refusal))),
+        ItemFate::Dropped(refusal) => ("dropped", Some(verdict(look, Refusal::clone(refusal)))),
     };
     let mut item = DisposalItem {
         item_id: id.into(),
@@ -363,7 +373,7 @@ fn item_message(
     if let (ItemFate::Listed, Some(now)) = (&row.fate, judged_at) {
         item.kept = match sealed(look.rows, id).and_then(|item| keepers.refuse(id, &item, now)) {
             Ok(()) => None,
-            Err(Stop::Refused(refusal)) => Some(verdict(&refusal)),
+            Err(Stop::Refused(refusal)) => Some(verdict(look, refusal)),
             Err(stop @ Stop::Rows(_)) => return Err(stop),
         };
     }

@@ -82,7 +82,7 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
             loss.file_name = if is_hidden { String::new() } else { item.description.file_name.clone() };
             loss.blake3 = item.original.blake3.into();
             loss.case_ids = texts(case::ever_of_item(look.rows, row.item)?.iter().map(|(case, _)| &case.id));
-            loss.hold_ids = texts(keepers.holds(row.item, &item)?);
+            loss.hold_ids = super::masking::hold_ids(look, row.item, &keepers.of(row.item, &item)?)?;
         }
         let fits = case.as_ref().is_none_or(|case| loss.case_ids.contains(&case.to_string()))
             && hold.as_ref().is_none_or(|hold| loss.hold_ids.contains(&hold.to_string()));

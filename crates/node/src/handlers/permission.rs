@@ -39,6 +39,7 @@ fn check(look: &ReadContext<'_>, key: KeyHash, actions: &[Action]) -> Result<Che
         verdicts.push(match verdict(look, key, &rows, action) {
             Ok(verdict) => verdict,
             Err(Stop::Refused(refusal)) => {
+                let refusal = super::masking::refusal(look, refusal);
                 let article = refusal.article;
                 refusing!(refusal, Verdict { ..Verdict { article, ..Verdict::default() } })
             }

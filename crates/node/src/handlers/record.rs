@@ -6,7 +6,7 @@ use strongroom_custody::{Record, RecordedActor, base::record::Fact, keeping};
 use strongroom_ledger::tree::{self, StoredRecord};
 use strongroom_proto::catalog;
 
-use super::prelude::*;
+use super::{masking, prelude::*};
 
 /// The facts that a restriction hides in an item's records.
 const WORDS: [Fact; 3] = [Fact::FileName, Fact::FileNameBytes, Fact::LabelValue];
@@ -29,6 +29,20 @@ pub(super) fn hide_words(
         }
     }
     Ok(false)
+}
+
+/// Masks the message of a recorded refusal, as its caller saw it masked. Returns whether that changed anything.
+pub(super) fn mask_refusal(
+    look: &ReadContext<'_>,
+    facts: &mut BTreeMap<String, String>,
+    facts_typed: &mut BTreeMap<String, strongroom_proto::message::Message>,
+) -> bool {
+    let name = Fact::Message.name();
+    let whole = facts.get(name).map(|english| typed::read(english, facts_typed.get(name)));
+    let Some(masked) = whole.and_then(|whole| masking::message(look, &whole)) else { return false };
+    facts.insert(name.to_owned(), masked.english());
+    facts_typed.insert(name.to_owned(), (&masked).into());
+    true
 }
 
 /// A record, both as stored and decoded; `None` if it was erased.

@@ -4,14 +4,15 @@ use strongroom_custody::{
     disposal::staying,
     item::{self, ItemRow, recording::Recording},
     keeping::{self, Class, RestrictionsAndClass, transfer::reaches_item},
-    retention::{self, ExplainedReasonToKeep, KeptUntil, ReasonToKeep},
+    request::{self, reading},
+    retention::{self, ExplainedReasonToKeep, KeptUntil, OpenQuestion, ReasonToKeep},
 };
 use strongroom_proto::{
     catalog::Restriction,
     disposal::{Staying, StayingItem},
 };
 
-use super::prelude::*;
+use super::{masking, prelude::*};
 
 /// The other stored items of an item's recording.
 pub(super) fn others(look: &ReadContext<'_>, id: ItemId) -> Result<Vec<ItemId>, Stop> {
@@ -73,7 +74,8 @@ pub(super) fn staying(
             told.hidden_count += 1;
             continue;
         }
-        let why = one.why.map_or_else(|| msg!("staying-not-proposed"), |refusal| refusal.message.shortened(100));
+        let why = one.why.map(|refusal| masking::refusal(look, refusal).message.shortened(100));
+        let why = why.unwrap_or_else(|| msg!("staying-not-proposed"));
         told.items.push(StayingItem {
             item_id: one.item.into(),
             beside_item_id: one.beside.into(),
@@ -85,24 +87,38 @@ pub(super) fn staying(
     Ok(told)
 }
 
-/// The reasons to keep an item. One that comes through an item beyond the reader's rights keeps its end, and loses its words.
+/// The reasons to keep an item. One that the reader may not know keeps its end, and loses its words and its record.
 pub(super) fn reasons(
     look: &ReadContext<'_>,
-    row: &ItemRow,
+    (id, row): (ItemId, &ItemRow),
     kept: Vec<KeptUntil>,
 ) -> Result<Vec<ExplainedReasonToKeep>, Stop> {
-    let mut all = retention::explain(look.rows, row, kept.clone())?;
-    for (one, told) in kept.iter().zip(&mut all) {
-        let mut by = &one.by;
-        while let ReasonToKeep::Recording(other, its) | ReasonToKeep::Footage(other, its) = by {
-            if !reaches(look, *other)? {
-                told.message = msg!("retention-by-other-unit");
-                (told.text_en, told.text_zh) = (told.message.english(), String::new());
-            }
-            by = its;
+    let is_suspected = kept.iter().any(|one| matches!(one.by.root(), ReasonToKeep::Waiting(_, OpenQuestion::Secret)));
+    let mut all = Vec::new();
+    for (one, told) in kept.iter().zip(retention::explain(look.rows, row, kept.clone())?) {
+        let ended = ended_request(look.rows, one)?;
+        // The suspicion keeps the item without end, so a request that nobody can use says nothing more.
+        if ended.is_some() && is_suspected {
+            continue;
         }
+        all.push(match (masking::in_place_of(look, id, &one.by)?, ended) {
+            (Some(message), _) => ExplainedReasonToKeep { seq: RecordSeq(0), ..reworded(told, message) },
+            (None, Some(message)) => reworded(told, message),
+            (None, None) => told,
+        });
     }
     Ok(all)
+}
+
+fn reworded(told: ExplainedReasonToKeep, message: Message) -> ExplainedReasonToKeep {
+    ExplainedReasonToKeep { text_en: message.english(), text_zh: String::new(), message, ..told }
+}
+
+/// What to say of a request that keeps an item although it can no longer be used.
+fn ended_request(rows: &dyn Rows, kept: &KeptUntil) -> Result<Option<Message>, Stop> {
+    let ReasonToKeep::Waiting(item, OpenQuestion::Request(request)) = kept.by.root() else { return Ok(None) };
+    let has_ended = reading::ended(rows, &request::read(rows, *request)?)?.is_some();
+    Ok(kept.until.filter(|_| has_ended).map(|time| msg!("item-in-ended-request", item, request, time)))
 }
 
 /// Whether the reader's rights reach an item, stored or gone.

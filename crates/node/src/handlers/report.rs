@@ -324,6 +324,8 @@ fn step(look: &ReadContext<'_>, seq: RecordSeq, record: &Record) -> Result<Trail
     let mut facts: BTreeMap<_, _> = record.facts.iter().filter_map(for_people).collect();
     facts.extend(record::messages(record).map(|(name, message)| (name, message.english())));
     record::hide_words(look, &record.items, &mut facts)?;
+    let mut facts_typed = record::typed_facts(record);
+    record::mask_refusal(look, &mut facts, &mut facts_typed);
     // A form is split into one fact per field.
     if let Some(form) = facts.remove(Fact::Form.name()) {
         let fields = form.lines().filter_map(|line| line.split_once('='));
@@ -341,7 +343,7 @@ fn step(look: &ReadContext<'_>, seq: RecordSeq, record: &Record) -> Result<Trail
         rule: record.rule.clone(),
         finding: String::new(),
         facts,
-        facts_typed: record::typed_facts(record),
+        facts_typed,
     })
 }
 

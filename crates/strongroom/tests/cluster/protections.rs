@@ -64,6 +64,21 @@ fn an_explanation_keeps_the_case_of_another_unit_to_itself(world: &World) {
     says(world, &format!("item explain {ours}"), &["K-2"]);
     says(world, &format!("--as legal-1 item explain {ours}"), &["an item of another unit"]);
     assert!(!run(world, &format!("--as legal-1 item explain {ours}")).to_string().contains("K-2"));
+
+    let propose = format!("--as legal-1 disposal propose --item {ours} --basis 到期");
+    world.let_pass(200);
+    for secret in ["K-2", "纪检"] {
+        refuses(world, &propose, "an item of another unit");
+        let refusal = world.cluster.refused(3, &propose.split(' ').collect::<Vec<_>>());
+        let told = [format!("{propose} --dry-run"), format!("--as legal-1 item show {ours}")];
+        let told = told.iter().map(|line| run(world, line).to_string()).chain([refusal]).collect::<String>();
+        assert!(!told.contains(secret), "{told}");
+        run(world, &format!("hold place 纪检调查 --authority 纪检组 --reason 调查 --item {theirs}"));
+    }
+    let history = |who: &str| run(world, &format!("--as {who} item history {ours}")).to_string().contains("纪检");
+    assert_eq!([history("legal"), history("legal-1")], [true, false]);
+    assert!(list(&run(world, &format!("item show {ours}"))["holds"]).contains(&json!("纪检调查")));
+    assert_eq!(list(&run(world, &format!("--as legal-1 item show {ours}"))["holds"]).last(), Some(&json!("*")));
 }
 
 fn a_correction_changes_nothing_before_it_is_in_force(world: &World, item: &str) {
@@ -97,6 +112,8 @@ fn restrictions_add_up_and_requests_show_them(world: &World, [film, log]: [&str;
 
     assert_eq!(run(world, "request list --state ended")[0]["state"], "ended");
     assert_eq!(run(world, "request list --state approved"), json!([]));
+    assert!(!run(world, &format!("item explain {film}")).to_string().contains("REQ-1"), "the suspicion keeps it");
+    says(world, &format!("item explain {other}"), &["request REQ-1 has ended", "it still keeps item"]);
 
     run(world, &format!("item restrict {other} --kind personal-information --reason 申请"));
     says(
@@ -152,6 +169,10 @@ fn a_search_becomes_a_hold(world: &World, item: &str) {
         legal.submit(&legal.get(address), "/holds/new", &[("hold", "H"), ("authority", "法院"), ("reason", "诉讼")]);
     legal.submit(&counted, "/holds/new", &[]).ok().says("关键词：xinhe");
     assert_eq!(run(world, &format!("item show {item}"))["holds"], json!(["H"]));
+    // The item is restricted, and the hold would tell which words it has.
+    assert_eq!(run(world, &format!("--as unit-head item show {item}"))["holds"], json!(["*"]));
+    says(world, &format!("--as unit-head item explain {item}"), &["a hold stands over it that is not named to you"]);
+    world.visitor("unit-head").get(&format!("/items/{item}")).says("名称不在本人权限内");
 }
 
 fn a_hold_that_names_no_unit_reaches_the_system_of_one(world: &World) {

@@ -107,7 +107,7 @@ fn keeping(item: &Item) -> Fields {
         known_labels: in_own_words(facts::given(Of::Label, &item.known_labels)),
         labels_missing: in_own_words(cell::list(&item.labels_missing, label)),
         display_name, folders, kept_until: cells::kept_until(item.kept_until_unix_ms, item.waits), profile,
-        holds: item.hold_ids, off_site_copies: cell::list(&item.archives, archived),
+        holds: cells::holds(&item.hold_ids), off_site_copies: cell::list(&item.archives, archived),
         restriction: cell::code("restriction", &item.restriction),
         class: cell::code("class", &item.class), quarantined, findings: cell::codes("findings", &item.findings),
     ]

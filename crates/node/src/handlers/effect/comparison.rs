@@ -197,7 +197,7 @@ impl Loosening {
 
     fn explained(&self, look: &ReadContext<'_>, reasons: &[KeptUntil]) -> Result<Vec<Message>, Stop> {
         let (first, others) = reasons.split_at(reasons.len().min(REASONS_MAX));
-        let told = recording::reasons(look, &self.row, first.to_vec())?;
+        let told = recording::reasons(look, (self.id, &self.row), first.to_vec())?;
         let more = (!others.is_empty()).then(|| msg!("effect-more-reasons", count = others.len()));
         Ok(told.into_iter().map(|one| one.message.shortened(TYPED_MAX)).chain(more).collect())
     }
