@@ -3940,6 +3940,7 @@ companions-left-out = companions, such as GPS logs, are left out: { $items }. If
 gone-items-left-out = items that were disposed of or removed are left out: { $items }
 left-out-warning = warning: { $why }
 request-has-protected-items = warning: { $request } has restricted or classified items:
+disposal-has-protected-items = warning: { $batch } has restricted or classified items:
 import-card-not-added = this name is registered without a card, and an import adds none
 import-card-repeats = row { $row } has the same number of a law-enforcement card
 withdrawal-of-original = item { $item } is an original, and only a derived item can be withdrawn

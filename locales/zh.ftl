@@ -3916,6 +3916,7 @@ companions-left-out = 定位记录等附属文件未予列入：{ $items }。确
 gone-items-left-out = 已销毁或已移交涉密载体的资料未予列入：{ $items }
 left-out-warning = 注意：{ $why }
 request-has-protected-items = 注意：{ $request } 中有限制处理或已定密的资料：
+disposal-has-protected-items = 注意：{ $batch } 中有限制处理或已定密的资料：
 import-card-not-added = 该姓名已登记且没有执法证号；导入不会补登证号
 import-card-repeats = 执法证号与第 { $row } 行相同
 withdrawal-of-original = 资料 { $item } 是原件，只有派生资料可以作废

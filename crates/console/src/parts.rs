@@ -147,7 +147,7 @@ pub(crate) fn items(v: &PageRequest, items: &[Item]) -> Markup {
         }
         let length = time::recorded(v, one.recorded_start_unix_ms, one.recorded_end_unix_ms, &one.media_type);
         let kinds = one.restrictions.iter().map(|it| &it.kind).chain([&one.restriction]);
-        let name = html! { (item(v, one)) (protections(v, kinds, &one.class)) };
+        let name = html! { (item(v, one)) (protections(v, kinds, [&one.class])) };
         cells![name, time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
     };
     let mut by_time: Vec<_> = items.iter().collect();
@@ -159,12 +159,17 @@ fn id_tail(id: &[u8]) -> String {
     hex::encode(&id[id.len().saturating_sub(3)..])
 }
 
-/// A tag for each kind of restriction, and one for a class that is not open.
-fn protections<'a>(v: &PageRequest, kinds: impl Iterator<Item = &'a String>, class: &str) -> Markup {
-    let kinds: BTreeSet<_> = kinds.filter(|kind| !kind.is_empty()).collect();
+/// A tag for each kind of restriction, and for each class that is not open.
+pub(crate) fn protections<'a>(
+    v: &PageRequest,
+    kinds: impl IntoIterator<Item = &'a String>,
+    classes: impl IntoIterator<Item = &'a String>,
+) -> Markup {
+    let classes: BTreeSet<_> = classes.into_iter().filter(|class| !["", "open"].contains(&class.as_str())).collect();
+    let kinds: BTreeSet<_> = kinds.into_iter().filter(|kind| !kind.is_empty()).collect();
     html! {
         @for kind in kinds { " " (tag(Tone::Amber, v.value("restriction", kind))) }
-        @if !["", "open"].contains(&class) { " " (tag(Tone::Amber, v.value("class", class))) }
+        @for class in classes { " " (tag(Tone::Amber, v.value("class", class))) }
     }
 }
 
@@ -176,7 +181,7 @@ pub(crate) fn request_warnings(v: &PageRequest, request: &Request) -> Markup {
             (v.render(&strongroom_types::msg!("request-has-protected-items", request = &request.request_id)))
             @for one in &request.protected_items { div {
                 span.mono { "…" (link(v, &item_address(&one.item_id), &id_tail(&one.item_id))) }
-                (protections(v, one.restrictions.iter(), &one.class))
+                (protections(v, &one.restrictions, [&one.class]))
             } }
         } })) }
     }

@@ -291,22 +291,36 @@ async fn warn_of_staying(globals: &Globals, client: &Client, batch: &str) {
     }
 }
 
-/// Also names the listed items that something has come to keep since the proposal. A series lists them in its batches.
+/// Also names the listed items that are restricted or classified, or that something has come to keep since the proposal.
+/// A series lists them in its batches.
 async fn warn_before_approval(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), Failure> {
     let Ok(shown) = client.ask(request!(ShowDisposalRequest { disposal_id: batch })).await else { return Ok(()) };
-    let is_kept = |item: &DisposalItem| item.kept.is_some();
-    let mut kept: Vec<_> = shown.items.into_iter().filter(is_kept).collect();
+    let is_protected = |item: &DisposalItem| !item.restrictions.is_empty() || !item.classes.is_empty();
+    let is_notable = |item: &DisposalItem| item.kept.is_some() || is_protected(item);
+    let mut notable: Vec<_> = shown.items.into_iter().filter(is_notable).collect();
     for member in shown.batches {
         match client.ask(ShowDisposalRequest { disposal_id: member.disposal_id }).await {
-            Ok(listed) => kept.extend(listed.items.into_iter().filter(is_kept)),
+            Ok(listed) => notable.extend(listed.items.into_iter().filter(is_notable)),
             Err(error) if error.is_outage() => return Err(error.into()),
             Err(_) => {}
         }
     }
+    let protected: Vec<_> = notable.iter().filter(|item| is_protected(item)).collect();
+    if !protected.is_empty() {
+        let columns = columns![it: DisposalItem;
+            item: it.item_id, restriction: cell::codes("restriction", &it.restrictions),
+            class: cell::codes("class", &it.classes),
+        ];
+        globals.output().warn_page(|page| {
+            page.print(msg!("disposal-has-protected-items", batch));
+            page.list(protected, &columns);
+        });
+    }
+    let kept: Vec<_> = notable.iter().filter(|item| item.kept.is_some()).collect();
     if !kept.is_empty() {
         globals.output().warn_page(|page| {
             page.print(msg!("disposal-has-kept-items", batch));
-            page.list(&kept, &kept_columns());
+            page.list(kept, &kept_columns());
         });
     }
     staying::warn(globals.output(), shown.staying.as_ref());
@@ -322,6 +336,7 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
     let items = columns![it: DisposalItem;
         item: it.item_id, unit: it.unit_id, fate: cell::code("fate", &it.fate), basis,
         why: it.dropped.as_ref().map(why),
+        restriction: cell::codes("restriction", &it.restrictions), class: cell::codes("class", &it.classes),
     ];
     let batches = columns![it: disposal::Disposal;
         batch: it.disposal_id, state: cell::variant("state", it.state()), items: it.item_count,
@@ -380,6 +395,7 @@ fn show_plan(globals: &Globals, planned: &[PlannedItem], staying: &Staying) -> R
         item: it.item_id, may_go: cells::flag("may_go", is_eligible(it)),
         verdict: it.verdict.as_ref().map(|verdict| cell::code("verdict", &verdict.reason)),
         rule: it.verdict.as_ref().map(|verdict| &verdict.rule), why: it.verdict.as_ref().map(why),
+        restriction: cell::codes("restriction", &it.restrictions), class: cell::codes("class", &it.classes),
     ];
     let output = globals.output();
     if output.format == Format::Csv {

@@ -7,13 +7,14 @@ use strongroom_profile::act::Act;
 use strongroom_proto::WireEnum as _;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::disposal::{
-    ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, ExecuteDisposalRequest, Execution,
-    ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest, ProposedItem, ShowDisposalRequest,
-    ShowDisposalResponse, SignDisposalRequest, Staying, Step, WithdrawDisposalRequest, close_lost_request,
+    ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalItem, DisposalPart, DisposalState,
+    ExecuteDisposalRequest, Execution, ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest, ProposedItem,
+    ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Staying, Step, WithdrawDisposalRequest,
+    close_lost_request,
 };
 use strongroom_proto::request;
 use strongroom_proto::search::ListDueRequest;
-use strongroom_types::{DiskId, Reason, Rule};
+use strongroom_types::{DiskId, Reason, Rule, msg};
 
 use crate::form::{self, Choices, Field, Form};
 use crate::handler::routes;
@@ -299,11 +300,30 @@ fn with_basis(v: &PageRequest, form: Form) -> Result<(), Stop> {
 
 async fn approve(v: &PageRequest) -> Answer {
     let request = ApproveDisposalRequest { disposal_id: v.text("id"), ..Default::default() };
-    let staying = staying_by_name(v, read(v).await?.staying.as_ref()).await;
+    let shown = read(v).await?;
+    let staying = staying_by_name(v, shown.staying.as_ref()).await;
     Signing::new(t!(v, "disposal-approve-disposal-id", id = v.get("id")), back(v))
+        .about(protected(v, shown).await?)
         .about(staying)
         .submit(v, request)
         .await
+}
+
+/// The restricted and classified items of a batch, or of all batches of a series.
+async fn protected(v: &PageRequest, shown: ShowDisposalResponse) -> Result<Markup, Stop> {
+    let is_protected = |one: &DisposalItem| !one.restrictions.is_empty() || !one.classes.is_empty();
+    let mut found: Vec<_> = shown.items.into_iter().filter(is_protected).collect();
+    for batch in shown.batches {
+        let listed = v.ask(ShowDisposalRequest { disposal_id: batch.disposal_id }).await?.items;
+        found.extend(listed.into_iter().filter(is_protected));
+    }
+    let items = v.items(&found.iter().map(|one| one.item_id.clone()).collect::<Vec<_>>()).await;
+    Ok(html! { @if !found.is_empty() { (parts::note(Tone::Amber, html! { div {
+        (v.render(&msg!("disposal-has-protected-items", batch = v.get("id"))))
+        @for (one, item) in found.iter().zip(&items) {
+            div { (parts::item(v, item)) (parts::protections(v, &one.restrictions, &one.classes)) }
+        }
+    } })) } })
 }
 
 async fn withdraw(v: &PageRequest) -> Answer {
@@ -424,7 +444,7 @@ async fn going(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
             .unwrap_or_default();
         cells![
             two_lines(
-                name,
+                html! { (name) (parts::protections(v, &one.restrictions, &one.classes)) },
                 html! { (v.unit(&one.unit_id)) " " @if common != Some(&one.basis) { (one.basis) " " } (why) }
             ),
             html! { @if let Some(item) = item { span.nowrap { (time::kept_until(v, item)) } } },

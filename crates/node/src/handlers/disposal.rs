@@ -1,5 +1,7 @@
 //! Disposal. `custody::disposal` decides which items may be disposed of, and who takes which step.
 
+use std::collections::BTreeSet;
+
 use prost::Message as _;
 use strongroom_custody::{
     base::{cluster::newest_first, step::DisposalStepRow},
@@ -13,6 +15,7 @@ use strongroom_custody::{
         tombstone::{self, Tombstone},
         trace::{self, GoneItemTrace},
     },
+    keeping::{self, Class},
     registers::access::{PrincipalRow, within_unit},
     retention::ReasonsToKeep,
     search::{card::IndexPosition, due},
@@ -125,7 +128,10 @@ fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDispos
     let keepers = ReasonsToKeep::load(rows)?;
     let (mut items, mut going, mut bytes) = (Vec::new(), Vec::new(), 0);
     for id in ids {
-        let mut planned = PlannedItem { item_id: id.into(), verdict: Some(Verdict::default()), reasons: Vec::new() };
+        let mut planned = PlannedItem { item_id: id.into(), verdict: Some(Verdict::default()), ..Default::default() };
+        if asked.due.is_none() {
+            (planned.restrictions, planned.classes) = protections(look, id)?;
+        }
         match disposal::check_with(&keepers, &look.principal, id, now) {
             Ok(_) => going.push(id),
             Err(Stop::Refused(refusal)) => {
@@ -370,6 +376,7 @@ fn item_message(
         dropped,
         ..DisposalItem::default()
     };
+    (item.restrictions, item.classes) = protections(look, id)?;
     if let (ItemFate::Listed, Some(now)) = (&row.fate, judged_at) {
         item.kept = match sealed(look.rows, id).and_then(|item| keepers.refuse(id, &item, now)) {
             Ok(()) => None,
@@ -386,6 +393,16 @@ fn item_message(
         item.floor_until_unix_ms = was.retention.floor_until.map(|until| until.0);
     }
     Ok(item)
+}
+
+/// The kinds of an item's restrictions, and its classes. Neither keeps it, so those who decide must be told of them.
+fn protections(look: &ReadContext<'_>, id: ItemId) -> Result<(Vec<String>, Vec<String>), Stop> {
+    if !recording::reaches(look, id)? {
+        return Ok(Default::default());
+    }
+    let said = keeping::in_effect(look.rows, id)?;
+    let kinds: BTreeSet<_> = said.restrictions.iter().map(|(_, row)| row.kind.name()).collect();
+    Ok((texts(kinds), texts(recording::classes(&said).into_iter().map(Class::name))))
 }
 
 /// Empty for a replica.

@@ -194,10 +194,21 @@ fn a_disposal_names_what_stays(world: &World, [film, log]: &[String; 2]) {
     let propose = format!("--as archivist disposal propose --item {film} --basis 到期");
     assert_eq!(run(world, &format!("{propose} --dry-run"))[0]["staying"][0]["item"], *log);
     assert_eq!(run(world, &format!("{propose} --item {log} --dry-run"))[0]["staying"], json!([]));
+    run(world, &format!("item classify {film} trade-secret --basis 配方"));
+    run(world, &format!("item restrict {film} --kind non-duty --reason 误录"));
+    let protections = ["trade-secret", "non-duty"];
+    says(world, &format!("{propose} --dry-run"), &protections);
     says(world, &propose, &[log, "not proposed"]);
+    says(world, "disposal show DSP-1", &protections);
+    world.visitor("legal").get("/disposals/DSP-1").says("商业秘密");
     world.let_pass(8);
-    world.visitor("legal").get("/disposals/DSP-1/approve").says("有 1 件继续保存").says("B.GPS");
-    says(world, "disposal approve DSP-1", &[log]);
+    world
+        .visitor("legal")
+        .get("/disposals/DSP-1/approve")
+        .says("有 1 件继续保存")
+        .says("B.GPS")
+        .says("DSP-1 中有限制处理");
+    says(world, "disposal approve DSP-1", &[log, "DSP-1 has restricted or classified items", "trade-secret"]);
     run(world, "--as head disposal approve DSP-1");
     run(world, "--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
     let succeeds = |line: &str| world.cluster.run(&line.split(' ').collect::<Vec<_>>()).status.success();
