@@ -1,5 +1,6 @@
 //! `strongroom hold`: named legal matters that forbid disposal of what they cover.
 
+use bytes::Bytes;
 use clap::{Args, Subcommand};
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::cell::{self, Cell, Fields};
@@ -7,7 +8,7 @@ use strongroom_i18n::{columns, facts, fields, json};
 use strongroom_profile::words::Of;
 use strongroom_proto::hold::{
     Counts, Hold as WireHold, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest,
-    RemovedItem, Scope, ShowHoldRequest, Step,
+    RemovedItem, Scope, ShowHoldRequest, Step, Widening,
 };
 use strongroom_proto::request;
 use strongroom_terminal::session::{Globals, UsualRole};
@@ -84,12 +85,12 @@ impl Hold {
             Self::Place(place) => return place.run(globals, &client).await,
             Self::Release { hold, reason } => {
                 // A failure is left to the release, so that the attempt is recorded.
-                if let Ok(shown) = client.ask(ShowHoldRequest { hold_id: hold.to_string() }).await {
+                if let Ok(shown) = client.ask(request!(ShowHoldRequest { hold_id: &hold })).await {
                     globals.output().warn_page(|page| page.fields(hold_fields(&shown.hold.unwrap_or_default())));
                 }
                 effect::decide(globals, &client, request!(ReleaseHoldRequest { hold_id: hold, reason })).await?.hold
             }
-            Self::Show { hold } => client.ask(ShowHoldRequest { hold_id: hold.to_string() }).await?.hold,
+            Self::Show { hold } => return show(globals, &client, hold).await,
             Self::List { all } => {
                 let request = request!(ListHoldsRequest { released_too: all });
                 let columns = columns![it: WireHold;
@@ -103,6 +104,30 @@ impl Hold {
         let hold = hold.unwrap_or_default();
         globals.output().answer(&hold, hold_fields(&hold))
     }
+}
+
+async fn show(globals: &Globals, client: &Client, hold: HoldId) -> Result<(), Failure> {
+    let request = ShowHoldRequest { hold_id: hold.to_string(), with_coverage: true };
+    let hold = client.ask(request).await?.hold.unwrap_or_default();
+    let widenings = columns![it: Widening;
+        widened_by: it.placed_by, when: cell::time(it.placed_at_unix_ms), record: cell::record(it.record_seq), document,
+        reason,
+    ];
+    globals.output().show(&json::of(&hold), |page| {
+        page.fields(hold_fields(&hold));
+        // An earlier release does not say.
+        let Some(coverage) = &hold.coverage else { return };
+        page.sublist(&coverage.widenings, &widenings);
+        page.line("");
+        if coverage.widenings_cut {
+            page.print(msg!("hold-widenings-cut"));
+        }
+        page.print(msg!("hold-covers-items", count = coverage.item_count, listed = coverage.item_ids.len()));
+        if coverage.items_cut {
+            page.print(msg!("hold-items-cut"));
+        }
+        page.sublist(&coverage.item_ids, &columns![it: Bytes; item: it]);
+    })
 }
 
 fn hold_fields(it: &WireHold) -> Fields {

@@ -4,8 +4,8 @@ use maud::{Markup, html};
 use strongroom_profile::words::Of;
 use strongroom_proto::WireEnum as _;
 use strongroom_proto::hold::{
-    Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope,
-    ShowHoldRequest,
+    Coverage, Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest,
+    Scope, ShowHoldRequest,
 };
 use strongroom_types::{Role, Rule, msg};
 
@@ -52,8 +52,12 @@ async fn list(v: &PageRequest) -> Answer {
 }
 
 async fn show(v: &PageRequest) -> Answer {
-    let shown = v.ask(ShowHoldRequest { hold_id: v.text("id") }).await?;
+    let shown = v.ask(ShowHoldRequest { hold_id: v.text("id"), with_coverage: true }).await?;
     let (hold, items) = (shown.hold.unwrap_or_default(), v.items(&shown.item_ids).await);
+    let coverage = match &hold.coverage {
+        Some(found) => coverage(v, found).await,
+        None => html! {},
+    };
     let by = |role: &str| hold.release_steps.iter().find(|step| step.role == role);
     let mut offices = [Role::Legal, Role::Head];
     offices.sort_by_key(|role| by(role.name()).map_or(u64::MAX, |step| step.record_seq));
@@ -90,7 +94,27 @@ async fn show(v: &PageRequest) -> Answer {
             @if !items.is_empty() {
                 (parts::section(&t!(v, "hold-named-items-of", count = items.len(), items = hold.items), parts::items(v, &items)))
             }
+            (coverage)
         })
+}
+
+async fn coverage(v: &PageRequest, found: &Coverage) -> Markup {
+    let items = v.items(&found.item_ids).await;
+    let widenings = found.widenings.iter().map(|one| {
+        let taken = taken(v, &one.placed_by, one.placed_at_unix_ms, one.record_seq);
+        cells![parts::typed(&one.document), parts::typed(&one.reason), taken]
+    });
+    html! {
+        @if !found.widenings.is_empty() {
+            (parts::section(v.t("hold-widenings"), table(v, "hold-widening-heads").rows(widenings).show("")))
+        }
+        @if found.widenings_cut { (parts::note(Tone::Amber, v.render(&msg!("hold-widenings-cut")))) }
+        (parts::section(v.t("hold-covered-now"), html! {
+            p { (v.render(&msg!("hold-covers-items", count = found.item_count, listed = items.len()))) }
+            @if found.items_cut { (parts::note(Tone::Amber, v.render(&msg!("hold-items-cut")))) }
+            @if !items.is_empty() { (parts::items(v, &items)) }
+        }))
+    }
 }
 
 async fn place(v: &PageRequest) -> Answer {
@@ -203,7 +227,7 @@ fn covered(v: &PageRequest, hold: &Hold) -> Markup {
 }
 
 async fn read(v: &PageRequest) -> Result<Hold, Stop> {
-    Ok(v.ask(ShowHoldRequest { hold_id: v.text("id") }).await?.hold.unwrap_or_default())
+    Ok(v.ask(ShowHoldRequest { hold_id: v.text("id"), ..Default::default() }).await?.hold.unwrap_or_default())
 }
 
 fn back(v: &PageRequest) -> String {

@@ -92,7 +92,10 @@ pub(super) async fn of_disposal(reader: &mut Reader<'_>, id: &str) -> Result<Fac
 }
 
 pub(super) async fn of_hold(reader: &mut Reader<'_>, about: &FormSubject) -> Result<Facts, FormError> {
-    let hold = convert::required("hold", reader.ask(ShowHoldRequest { hold_id: about.subject.clone() }).await?.hold)?;
+    let hold = convert::required(
+        "hold",
+        reader.ask(ShowHoldRequest { hold_id: about.subject.clone(), ..Default::default() }).await?.hold,
+    )?;
     let mut facts = reader.begin(about.unit.as_deref().unwrap_or_default(), &hold.hold_id).await?;
     facts.values = values! {
         hold: hold.hold_id,

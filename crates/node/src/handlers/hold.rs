@@ -1,6 +1,8 @@
 //! Holds. `custody::keeping::hold` decides which items they cover and who releases them. Items are counted here,
 //! because the counts are only displayed and decide nothing.
 
+mod coverage;
+
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
@@ -34,7 +36,9 @@ service! { hold_service_server::HoldService, caller, asked;
     preview_hold(PreviewHoldRequest) => preview(caller, asked).await?;
     place_hold(PlaceHoldRequest) => place(caller, asked).await?;
     release_hold(ReleaseHoldRequest) => release(caller, asked).await?;
-    show_hold(ShowHoldRequest) => caller.look(Act::HoldShow, hold_id(&asked.hold_id)?, show).await?;
+    show_hold(ShowHoldRequest) => {
+        caller.look(Act::HoldShow, (hold_id(&asked.hold_id)?, asked), show).await?
+    };
     list_holds(ListHoldsRequest) => caller.look(Act::HoldList, asked, list).await?;
 }
 
@@ -92,9 +96,11 @@ async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<(Option<
     }
 }
 
-fn show(look: &ReadContext<'_>, id: HoldId) -> Result<ShowHoldResponse, Stop> {
+fn show(look: &ReadContext<'_>, (id, asked): (HoldId, ShowHoldRequest)) -> Result<ShowHoldResponse, Stop> {
     let removed_items = removal::removed_under(look.rows, &id)?.into_iter().map(removed).collect();
-    let hold = Hold { removed_items, ..message(look.rows, &hold::read(look.rows, &id)?, look.now()?)? };
+    let row = hold::read(look.rows, &id)?;
+    let coverage = asked.with_coverage.then(|| coverage::of(look, &row)).transpose()?;
+    let hold = Hold { removed_items, coverage, ..message(look.rows, &row, look.now()?)? };
     let mut item_ids = Vec::new();
     let placed = record::read(look.rows, RecordSeq(hold.record_seq))?;
     for id in placed.into_iter().flat_map(|(_, record)| record.items).take(ITEMS_SHOWN_MAX) {
@@ -316,6 +322,7 @@ fn message(rows: &dyn Rows, row: &HoldRow, now: UnixMillis) -> Result<Hold, Stop
         missing_typed: typed::all(&missing),
         removed_items: Vec::new(),
         activities: row.activities,
+        coverage: None,
     })
 }
 

@@ -19,6 +19,7 @@ fn those_who_decide_see_what_protects_an_item() {
     one_restriction_is_lifted_and_the_other_stays(&world, [&film, &log]);
     a_search_becomes_a_hold(&world, &other);
     a_hold_that_names_no_unit_reaches_the_system_of_one(&world);
+    a_hold_lists_its_items_and_later_letters(&world, [&film, &log, &other]);
 
     let (due, marked) = (film_with_log(&world, "B"), world.item("C_IMP.mp4"));
     let first = same_film_on(&world, "2026-02-01");
@@ -180,6 +181,18 @@ fn a_hold_that_names_no_unit_reaches_the_system_of_one(world: &World) {
     let feed = run(world, "--as cases event list");
     assert!(list(&feed["events"]).iter().any(|it| it["kind"] == "held" && it["subject"] == "H"), "{feed:#}");
     assert!(!feed.to_string().contains("xinhe"));
+}
+
+fn a_hold_lists_its_items_and_later_letters(world: &World, [film, log, other]: [&str; 3]) {
+    let coverage = |who: &str| run(world, &format!("--as {who} hold show H"))["coverage"].take();
+    assert_eq!(coverage("legal")["items"], json!([other]));
+    assert_eq!(coverage("unit-head")["items"], json!([]), "it would tell the words of a restricted item");
+    for _ in 0..2 {
+        run(world, "hold place H --authority 法院 --document 法函2号 --reason 追加 --case K-1");
+    }
+    says(world, "hold show H", &[film, log, other, "法函2号", "追加", "may see: 3"]);
+    assert_eq!(list(&coverage("legal")["widenings"]).len(), 1);
+    world.visitor("legal").get("/hold/H").says("法函2号").says("A.GPS");
 }
 
 fn an_open_question_is_no_term(world: &World, item: &str) {

@@ -141,6 +141,7 @@ fn of_holds() -> Vec<Call> {
             reason: why(),
         }),
         row("/strongroom.hold.v1.HoldService/ShowHold", Act::HoldShow, |_| ShowHoldRequest {
+            with_coverage: true,
             hold_id: NO_HOLD.to_owned(),
         }),
         row("/strongroom.hold.v1.HoldService/ListHolds", Act::HoldList, |_| ListHoldsRequest::default()),

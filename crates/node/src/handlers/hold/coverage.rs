@@ -1,0 +1,65 @@
+//! The items that a hold covers now, and its later letters. Neither is stored with it, so both are searched for, for a
+//! bounded time.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use strongroom_custody::{Fact, item::ITEMS, keeping::hold::HoldRow, retention::ReasonsToKeep};
+use strongroom_ledger::tree;
+use strongroom_proto::hold::{Coverage, Widening};
+use tokio::time::Instant;
+
+use crate::handlers::{concerned::Concerned, masking, prelude::*, record, recording};
+
+const LISTED_MAX: usize = 1000;
+const WIDENINGS_MAX: usize = 100;
+/// For checking the items that were found, and again for reading the ledger.
+const STEP_MAX: Duration = Duration::from_secs(2);
+
+pub(super) fn of(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Coverage, Stop> {
+    let (widenings, widenings_cut) = widenings(look.rows, hold)?;
+    let mut coverage = Coverage { widenings, widenings_cut, ..Coverage::default() };
+    if !hold.stands() {
+        return Ok(coverage);
+    }
+    let mut concerned = Concerned::new(look.rows);
+    concerned.hold(hold)?;
+    concerned.papers()?;
+    coverage.items_cut = concerned.is_cut;
+    let (keepers, deadline) = (ReasonsToKeep::load(look.rows)?, Instant::now() + STEP_MAX);
+    for id in concerned.items {
+        if Instant::now() >= deadline {
+            coverage.items_cut = true;
+            break;
+        }
+        let Some(row) = ITEMS.read(look.rows, &id)? else { continue };
+        if recording::reaches(look, id)?
+            && masking::hold_ids(look, id, &keepers.of(id, &row)?)?.iter().any(|name| name == hold.id.as_str())
+        {
+            coverage.item_count += 1;
+            coverage.item_ids.extend((coverage.item_ids.len() < LISTED_MAX).then(|| id.into()));
+        }
+    }
+    Ok(coverage)
+}
+
+/// Also says whether there may be more. A long list of items is placed in parts, which all have the same letter.
+fn widenings(rows: &dyn Rows, hold: &HoldRow) -> Result<(Vec<Widening>, bool), Stop> {
+    let (mut found, mut said) = (Vec::new(), BTreeSet::from([(hold.document.clone(), hold.reason.clone())]));
+    let deadline = Instant::now() + STEP_MAX;
+    for seq in hold.seq.0 + 1..tree::size(rows)? {
+        if found.len() == WIDENINGS_MAX || Instant::now() >= deadline {
+            return Ok((found, true));
+        }
+        let Some((_, record)) = record::read(rows, RecordSeq(seq))? else { continue };
+        if record.act != Act::HoldPlace || record.refused.is_some() || record.text(Fact::Hold) != Some(hold.id.as_str())
+        {
+            continue;
+        }
+        let [document, reason] = [Fact::Document, Fact::ReasonGiven].map(|fact| text(record.text(fact)));
+        if said.insert((document.clone(), reason.clone())) {
+            let placed_by = text(record.stamp.principal.as_ref());
+            found.push(Widening { document, reason, placed_by, placed_at_unix_ms: record.wall.0, record_seq: seq });
+        }
+    }
+    Ok((found, false))
+}
