@@ -14,6 +14,11 @@ pub(crate) fn percent(percent: u32) -> Cell {
     if percent == 0 { Cell::Empty } else { cell::text(format!("{percent} %")) }
 }
 
+/// All classes of an item. An earlier release tells only one, and `open` is never in the list.
+pub(crate) fn classes(all: &[String], strongest: &str) -> Cell {
+    if all.is_empty() { cell::code("class", strongest) } else { cell::codes("class", all) }
+}
+
 /// The holds on an item.
 pub(crate) fn holds(names: &[String]) -> Cell {
     cell::list(

@@ -10,7 +10,7 @@ use strongroom_types::{RequestId, msg};
 pub(crate) fn columns() -> Columns<'static, ProtectedItem> {
     columns![it: ProtectedItem;
         item: it.item_id, restriction: cell::codes("restriction", &it.restrictions),
-        class: cell::code("class", &it.class),
+        class: crate::cells::classes(&it.classes, &it.class),
     ]
 }
 

@@ -61,7 +61,8 @@ impl Client {
                 let made = show(id.clone()).await?;
                 let is_as_open = [(&made.restriction, &original.restriction), (&made.class, &original.class)]
                     .iter()
-                    .all(|(own, of_original)| own.is_empty() || own == of_original);
+                    .all(|(own, of_original)| own.is_empty() || own == of_original)
+                    && made.classes.iter().all(|class| original.classes.contains(class));
                 let is_usable = !made.quarantined && made.loss.is_none() && made.withdrawn_record_seq == 0;
                 sort(&made, is_as_open && is_usable && !ever.contains(id));
             }

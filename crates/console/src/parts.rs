@@ -147,7 +147,7 @@ pub(crate) fn items(v: &PageRequest, items: &[Item]) -> Markup {
         }
         let length = time::recorded(v, one.recorded_start_unix_ms, one.recorded_end_unix_ms, &one.media_type);
         let kinds = one.restrictions.iter().map(|it| &it.kind).chain([&one.restriction]);
-        let name = html! { (item(v, one)) (protections(v, kinds, [&one.class])) };
+        let name = html! { (item(v, one)) (protections(v, kinds, one.classes.iter().chain([&one.class]))) };
         cells![name, time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
     };
     let mut by_time: Vec<_> = items.iter().collect();
@@ -181,7 +181,7 @@ pub(crate) fn request_warnings(v: &PageRequest, request: &Request) -> Markup {
             (v.render(&strongroom_types::msg!("request-has-protected-items", request = &request.request_id)))
             @for one in &request.protected_items { div {
                 span.mono { "…" (link(v, &item_address(&one.item_id), &id_tail(&one.item_id))) }
-                (protections(v, &one.restrictions, [&one.class]))
+                (protections(v, &one.restrictions, one.classes.iter().chain([&one.class])))
             } }
         } })) }
     }

@@ -112,6 +112,8 @@ pub(crate) enum Item {
         class: String,
         #[arg(long, value_name = "TEXT")]
         basis: String,
+        #[arg(long)]
+        lift: bool,
     },
     ReleaseQuarantine {
         item: ItemId,
@@ -220,8 +222,11 @@ impl Item {
             Self::Withdraw { item, reason } => {
                 (item, client.ask(request!(WithdrawItemRequest { item_id: item, reason })).await?.record_seq)
             }
-            Self::Classify { item, class, basis } => {
-                let request = request!(ClassifyItemRequest { item_id: item, class, basis });
+            Self::Classify { item, class, basis, lift } => {
+                let request = match lift {
+                    true => request!(ClassifyItemRequest { item_id: item, lifted_class: class, basis }),
+                    false => request!(ClassifyItemRequest { item_id: item, class, basis }),
+                };
                 (item, effect::ask(globals, &client, request).await?.record_seq)
             }
             Self::ReleaseQuarantine { item, reason } => {

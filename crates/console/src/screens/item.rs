@@ -163,6 +163,7 @@ fn tags(v: &PageRequest, item: &Item) -> Markup {
     html! {
         @if !item.hold_ids.is_empty() { (parts::tag(Tone::Blue, v.t("ui-on-hold"))) }
         @if !item.class.is_empty() { (parts::tag(Tone::Plain, v.value("class", &item.class))) }
+        @for class in item.classes.iter().skip(1) { (parts::tag(Tone::Plain, v.value("class", class))) }
         @if !item.restriction.is_empty() {
             (parts::tag(Tone::Amber, t!(v, "item-restricted-restriction", restriction = v.value("restriction", &item.restriction))))
         }

@@ -223,6 +223,7 @@ async fn limits(v: &PageRequest, request: &Request) -> Result<Vec<String>, Stop>
         let all = states
             .chain(kinds)
             .chain([item.class.as_str(), &item.restriction])
+            .chain(item.classes.iter().skip(1).map(String::as_str))
             .filter(|name| !["", "open"].contains(name));
         limits.extend(all.map(|name| format!("{} {name}", hex::encode(&item.item_id))));
     }

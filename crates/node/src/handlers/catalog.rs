@@ -73,12 +73,7 @@ service! { catalog_service_server::CatalogService, caller, asked;
         Response { record_seq, also_item_ids }
     };
     unrestrict_item(UnrestrictItemRequest) => unrestrict(caller, asked).await?;
-    classify_item(ClassifyItemRequest) records ClassifyItem {
-        item: item_id(&asked.item_id)?,
-        class: convert::one_of("class", &asked.class, Class::from_name, &Class::ALL.map(Class::name))?,
-        basis: asked.basis,
-        lifts: false,
-    };
+    classify_item(ClassifyItemRequest) records classification(asked)?;
     list_misfiled(ListMisfiledRequest) => caller.look(Act::RefilingList, asked, super::refiling::list).await?;
     refile_items(RefileItemsRequest) => super::refiling::sign(caller, asked).await?;
     release_quarantine(ReleaseQuarantineRequest) => {
@@ -99,6 +94,16 @@ async fn unrestrict(caller: Caller, asked: UnrestrictItemRequest) -> Result<Unre
     let record_seq = caller.record(command).await?;
     let left = |look: &ReadContext<'_>, item| recording::restrictions(look, &keeping::in_effect(look.rows, item)?);
     Ok(UnrestrictItemResponse { record_seq, restrictions: caller.look(Act::ItemShow, item, left).await? })
+}
+
+fn classification(asked: ClassifyItemRequest) -> Result<ClassifyItem, Refusal> {
+    let lifts = !asked.lifted_class.is_empty();
+    if lifts && !asked.class.is_empty() {
+        return Err(Refusal::invalid(msg!("class-set-and-lifted")));
+    }
+    let (field, name) = if lifts { ("lifted_class", &asked.lifted_class) } else { ("class", &asked.class) };
+    let (item, names) = (item_id(&asked.item_id)?, Class::ALL.map(Class::name));
+    Ok(ClassifyItem { item, class: convert::one_of(field, name, Class::from_name, &names)?, basis: asked.basis, lifts })
 }
 
 fn item_id(bytes: &Bytes) -> Result<ItemId, Refusal> {
@@ -490,6 +495,7 @@ pub(super) fn item_message(
         findings: row.findings.clone(),
         hold_ids: masking::hold_ids(look, id, &kept)?,
         restriction: text(said.strongest().map(RestrictionKind::name)),
+        classes: texts(recording::classes(&said).into_iter().map(Class::name)),
         class: text(said.class.map(|set| set.class.name())),
         display_name: named.display_name.filter(|_| !hides).unwrap_or_default(),
         folders: if hides { Vec::new() } else { named.folders },

@@ -55,7 +55,7 @@ pub(super) fn restrictions(
 
 /// The classes that count for an item and are not `open`, the strongest first.
 pub(super) fn classes(protection: &RestrictionsAndClass) -> Vec<Class> {
-    protection.class.iter().map(|set| set.class).filter(|class| *class != Class::Open).collect()
+    protection.classes.iter().map(|set| set.class).collect()
 }
 
 /// What stays when these items go, apart from those for which `goes_too` holds.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strongroom_custody::{
     base::{clock, cluster::newest_first},
     inbox, item,
-    keeping::{self, Class, transfer::reaches_item},
+    keeping::{self, transfer::reaches_item},
     pending,
     registers::access::PrincipalRow,
     request::{
@@ -210,9 +210,10 @@ fn protected(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<ProtectedItem>, Ro
     for id in items {
         let said = keeping::in_effect(rows, *id)?;
         let kinds: BTreeSet<_> = said.restrictions.iter().map(|(_, row)| row.kind.name()).collect();
-        let class = said.class.filter(|set| set.class != Class::Open).map(|set| set.class.name());
-        if class.is_some() || !kinds.is_empty() {
-            protected.push(ProtectedItem { item_id: (*id).into(), restrictions: texts(kinds), class: text(class) });
+        let classes = texts(said.classes.iter().map(|set| set.class.name()));
+        if !classes.is_empty() || !kinds.is_empty() {
+            let class = text(classes.first());
+            protected.push(ProtectedItem { item_id: (*id).into(), restrictions: texts(kinds), class, classes });
         }
     }
     Ok(protected)

@@ -34,7 +34,7 @@ fn what_a_command_opens_or_frees_is_shown_before_it_is_done() {
     add_person(&world, "head-2", "--role unit-head --unit U2");
 
     a_lifted_restriction_opens_the_recording(&world, [&film, &log]);
-    only_a_lower_class_opens(&world, &other);
+    only_the_end_of_a_class_opens(&world, &other);
     a_quarantine_and_a_refiling_are_shown_to_the_first_office(&world);
     a_case_opens_its_items_to_the_unit_that_takes_it(&world, &other);
     run(&world, "takeover open old --system 原采集平台 --custodian custodian");
@@ -72,8 +72,26 @@ fn a_lifted_restriction_opens_the_recording(world: &World, [film, log]: [&str; 2
     assert_eq!(run(world, &format!("item show {log}"))["restriction"], Value::Null);
 }
 
-fn only_a_lower_class_opens(world: &World, item: &str) {
-    told(world, &format!("item classify {item} state-secret --basis 定密")).lacks("takes effect");
+fn only_the_end_of_a_class_opens(world: &World, item: &str) {
+    for class in ["state-secret", "personal-privacy", "trade-secret"] {
+        told(world, &format!("item classify {item} {class} --basis 定密")).lacks("takes effect");
+    }
+    let classes = || ["class", "classes"].map(|key| run(world, &format!("item show {item}"))[key].take());
+    assert_eq!(classes(), [json!("state-secret"), json!(["state-secret", "trade-secret", "personal-privacy"])]);
+    let text = world.cluster.run(&["item", "show", item]).stdout;
+    assert!(String::from_utf8_lossy(&text).contains("state-secret trade-secret personal-privacy"));
+
+    let lift = ["item", "classify", item, "trade-secret", "--lift", "--basis", "已公开"];
+    world.cluster.refused(3, &[&["--as", "custodian"][..], &lift].concat());
+    told(world, &lift.join(" ")).has(&["trade-secret ends", "the class state-secret"]).lacks("without a request");
+    world.cluster.refused(3, &lift);
+
+    let legal = world.visitor("legal");
+    legal.get(&format!("/items/{item}")).says("国家秘密").says("个人隐私");
+    let form = legal.get(&format!("/items/{item}/classify"));
+    let asked = legal.submit(&form, "classify", &[("class", "personal-privacy"), ("lift", "yes"), ("basis", "同意")]);
+    legal.submit(asked.says("解除密级“个人隐私”"), "classify", &[]).ok();
+    assert_eq!(classes(), [json!("state-secret"), json!(["state-secret"])]);
     told(world, &format!("item classify {item} open --basis 解密")).has(&["state-secret ends", "without a request"]);
 }
 

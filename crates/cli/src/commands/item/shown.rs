@@ -109,7 +109,7 @@ fn keeping(item: &Item) -> Fields {
         display_name, folders, kept_until: cells::kept_until(item.kept_until_unix_ms, item.waits), profile,
         holds: cells::holds(&item.hold_ids), off_site_copies: cell::list(&item.archives, archived),
         restriction: cell::code("restriction", &item.restriction),
-        class: cell::code("class", &item.class), quarantined, findings: cell::codes("findings", &item.findings),
+        class: cells::classes(&item.classes, &item.class), quarantined, findings: cell::codes("findings", &item.findings),
     ]
 }
 

@@ -155,12 +155,19 @@ pub(super) async fn withdraw(v: &PageRequest) -> Answer {
 pub(super) async fn classify(v: &PageRequest) -> Answer {
     let item = entry(v).await?;
     let classes = v.values("class", &["open", "personal-privacy", "trade-secret", "state-secret"]);
+    let lift = Field::check("lift", v.t("item-lift-class")).hint(v.t("item-lift-class-help"));
     form(v, &item, v.t("item-classify"))
+        .about(v.t("item-classify-help"))
+        .about(parts::protections(v, [], &item.classes))
         .field(Field::choice("class", v.t("item-class"), classes).preset(&item.class))
+        .fields((!item.classes.is_empty()).then_some(lift))
         .field(Field::area("basis", v.t("ui-basis")))
         .filled(v)?;
-    let (class, basis) = (v.text("class"), v.text("basis"));
-    let request = ClassifyItemRequest { item_id: item.item_id.clone(), class, basis, ..Default::default() };
+    let request = request!(ClassifyItemRequest { item_id: item.item_id.clone(), basis: v.text("basis") });
+    let request = match v.has("lift") {
+        true => ClassifyItemRequest { lifted_class: v.text("class"), ..request },
+        false => ClassifyItemRequest { class: v.text("class"), ..request },
+    };
     effect::submit(v, v.t("item-classify"), request, &item_address(&item.item_id)).await
 }
 

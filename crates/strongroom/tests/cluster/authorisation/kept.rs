@@ -62,6 +62,7 @@ fn of_items() -> Vec<Call> {
             reason: why(),
         }),
         row("/strongroom.catalog.v1.CatalogService/ClassifyItem", Act::ItemClassify, |key| ClassifyItemRequest {
+            lifted_class: String::new(),
             idempotency_key: key,
             item_id: NOTHING,
             class: "trade-secret".to_owned(),
