@@ -1,7 +1,7 @@
 //! Asks beforehand what a call would open or free.
 
 use strongroom_proto::plan::{PreviewEffectRequest, PreviewEffectResponse, preview_effect_request::Call};
-use strongroom_proto::{case, catalog, correction, device, hold, holder, loss, takeover};
+use strongroom_proto::{case, catalog, correction, hold, holder, loss, takeover};
 
 use crate::call::Client;
 use crate::error::ClientError;
@@ -36,7 +36,6 @@ loosening_calls! {
     BackdateTakeover: takeover::BackdateTakeoverRequest;
     ResumeDisposal: loss::ResumeDisposalRequest;
     ReleaseCopies: holder::ReleaseCopiesRequest;
-    RestoreDevice: device::RestoreDeviceRequest;
 }
 
 impl Client {

@@ -20,7 +20,6 @@ use strongroom_terminal::shown;
 use strongroom_types::{DeviceId, Message, PrincipalId, UnitId, UnixMillis, msg};
 
 use crate::cells;
-use crate::effect;
 use crate::import::Import;
 
 #[derive(Debug, Subcommand)]
@@ -312,7 +311,7 @@ impl Device {
             }
             Self::Restore { device, note } => {
                 let request = request!(RestoreDeviceRequest { device_id: &device, note });
-                (device, effect::ask(globals, &client, request).await?.record_seq)
+                (device, client.ask(request).await?.record_seq)
             }
             Self::DockCheck { device, offset_ms, against, battery, free_bytes, un_ingested, shows_time } => {
                 let request = request!(DockDeviceRequest {

@@ -7,7 +7,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use strongroom_custody::{
-    item::{ITEMS, ItemRow, index::ITEMS_BY_DEVICE, recording::Recording},
+    item::{ITEMS, ItemRow, recording::Recording},
     keeping::{
         case::CASE_ITEMS,
         hold::{HOLDS_BY_ACTIVITY, HOLDS_BY_ITEM, HoldRow},
@@ -60,10 +60,6 @@ impl<'a> Concerned<'a> {
     /// All that was ever bound to a case.
     pub(super) fn case(&mut self, case: &CaseId) -> Result<(), RowError> {
         self.each(&CASE_ITEMS, case, |this, key, _| this.item(ItemId::new(key_end(&CASE_ITEMS, key)?)))
-    }
-
-    pub(super) fn device(&mut self, device: &DeviceId) -> Result<(), RowError> {
-        self.each(&ITEMS_BY_DEVICE, device, |this, _, recorded| this.item(recorded.item))
     }
 
     pub(super) fn everything(&mut self) -> Result<(), RowError> {

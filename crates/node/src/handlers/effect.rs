@@ -65,7 +65,6 @@ async fn command_of(caller: &Caller, head: &Request<()>, call: Call) -> Option<C
         Call::BackdateTakeover(asked) => drop(ServesCall::serve(edge, within(head, &slot, asked)).await),
         Call::ResumeDisposal(asked) => drop(ServesCall::serve(edge, within(head, &slot, asked)).await),
         Call::ReleaseCopies(asked) => drop(edge.release_copies(within(head, &slot, asked)).await),
-        Call::RestoreDevice(asked) => drop(ServesCall::serve(edge, within(head, &slot, asked)).await),
     }
     slot.command()
 }

@@ -34,6 +34,7 @@ fn what_a_command_opens_or_frees_is_shown_before_it_is_done() {
     add_person(&world, "head-2", "--role unit-head --unit U2");
 
     a_lifted_restriction_opens_the_recording(&world, [&film, &log]);
+    a_grant_that_would_work_again_is_named(&world, &other);
     only_the_end_of_a_class_opens(&world, &other);
     a_quarantine_and_a_refiling_are_shown_to_the_first_office(&world);
     a_case_opens_its_items_to_the_unit_that_takes_it(&world, &other);
@@ -70,6 +71,17 @@ fn a_lifted_restriction_opens_the_recording(world: &World, [film, log]: [&str; 2
     assert_eq!(run(world, &format!("item show {log}"))["restriction"], "personal-information");
     legal.submit(&asked, "unrestrict", &[]).ok();
     assert_eq!(run(world, &format!("item show {log}"))["restriction"], Value::Null);
+}
+
+fn a_grant_that_would_work_again_is_named(world: &World, item: &str) {
+    let request = world.cluster.submit(item);
+    run(world, &format!("--as approver request approve {request}"));
+    run(world, &format!("item restrict {item} --kind non-duty --reason 误录"));
+    let state = || run(world, &format!("request show {request}"))["state"].take();
+    assert_eq!(state(), "ended");
+    let lifting = told(world, &format!("item unrestrict {item} --reason 有关"));
+    let is_named = lifting.messages.contains(&format!("under request {request} again"));
+    assert_eq!(is_named, state() == "approved", "{}", lifting.messages);
 }
 
 fn only_the_end_of_a_class_opens(world: &World, item: &str) {

@@ -15,7 +15,6 @@ use strongroom_types::Role;
 use super::{back, read};
 use crate::form::{Field, Form};
 use crate::page_request::PageRequest;
-use crate::parts::effect;
 use crate::parts::matter::{address_of, named};
 use crate::parts::{self, Tone};
 use crate::pick;
@@ -146,7 +145,7 @@ pub(super) async fn seal(v: &PageRequest) -> Answer {
 pub(super) async fn restore(v: &PageRequest) -> Answer {
     form(v, v.t("device-take-back-into-store")).field(Field::area("note", v.t("device-restore-reason"))).filled(v)?;
     let request = RestoreDeviceRequest { device_id: v.text("id"), note: v.text("note"), ..Default::default() };
-    effect::submit(v, v.t("device-take-back-into-store"), request, &back(v)).await
+    v.submit(request, &back(v)).await
 }
 
 pub(super) async fn check(v: &PageRequest) -> Answer {

@@ -2,11 +2,11 @@
 
 use strongroom_custody::{
     base::check::every,
-    field::device::numbers,
     holders::COPIES,
     ingest::takeover::{TAKEOVERS, TakeoverRow},
     item::bytes,
     keeping::{
+        self, RestrictionKind,
         correction::{self, Mistake},
         hold, transfer,
     },
@@ -51,17 +51,23 @@ pub(super) fn of<'a>(look: &ReadContext<'a>, command: &Command) -> Result<Scope<
         }
         Command::ResumeDisposal(_) => scope.resumption(look)?,
         Command::OrderCopies(says) => scope.copies(rows, says)?,
-        Command::RestoreDevice(says) => {
-            let names = [vec![says.device.clone()], numbers::of(rows, &says.device)?].concat();
-            names.iter().try_for_each(|name| concerned.device(name))?;
-        }
         other => return Err(unexpected(&other.act())),
     }
-    // A class and a unit keep nothing, so no paper follows them.
-    if scope.receiver.is_none() && !matches!(command, Command::ClassifyItem(_)) {
+    if scope.receiver.is_none() && may_free(rows, command)? {
         scope.concerned.papers()?;
     }
     Ok(scope)
+}
+
+/// A class keeps nothing, and of the restrictions only a suspicion does. Without those, no paper can be freed.
+fn may_free(rows: &dyn Rows, command: &Command) -> Result<bool, RowError> {
+    Ok(match command {
+        Command::ClassifyItem(_) => false,
+        Command::RestrictItem(RestrictItem { item, .. }) | Command::LiftRestriction(LiftRestriction { item, .. }) => {
+            keeping::in_effect(rows, *item)?.strongest() == Some(RestrictionKind::SuspectedSecret)
+        }
+        _ => true,
+    })
 }
 
 pub(super) fn takeover(rows: &dyn Rows, name: &str) -> Result<Option<TakeoverRow>, Stop> {
