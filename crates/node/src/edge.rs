@@ -104,6 +104,10 @@ impl Reading {
     pub(crate) const fn of_item(act: Act, item: ItemId) -> Self {
         Self { act, item: Some(item), call: None }
     }
+
+    pub(crate) const fn in_call(self, call: &'static str) -> Self {
+        Self { call: Some(call), ..self }
+    }
 }
 
 impl From<Act> for Reading {

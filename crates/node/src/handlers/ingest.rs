@@ -132,7 +132,8 @@ async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<Fet
     let reading = Reading::of_item(Act::ReceiptFetch, id);
     if asked.check_stored {
         // This comes before the unit check, because a client takes that refusal to mean that the item is stored.
-        caller.look(reading, id, |look, id| item::sealed(look.rows, id).map(drop)).await?;
+        let check = reading.in_call(strongroom_custody::holders::report::CHECK_OF_FILE);
+        caller.look(check, id, |look, id| item::sealed(look.rows, id).map(drop)).await?;
         if caller.engine().for_client(caller.key).check_stored(id).await? == ItemCheckResult::Lost {
             return Ok(FetchReceiptResponse { receipt: Bytes::new(), lost: true });
         }

@@ -1,6 +1,7 @@
 //! What the cluster makes of a form or a file that comes a second time.
 
 use serde_json::Value;
+use strongroom_testkit::wait_for;
 
 use crate::console::world::World;
 
@@ -16,6 +17,32 @@ fn a_second_click_on_the_proposal_for_a_month_leads_to_the_first_proposal() {
         let values = [("unit", "U1"), ("month", &sealed[..7]), ("basis", "期满")];
         archivist.submit(&form, "/disposals/month", &values).ok().says("DSP-1");
     }
+}
+
+#[test]
+fn the_secrecy_office_is_told_when_ingest_meets_a_removed_secret_that_it_had_sent() {
+    let world = World::up();
+    let (item, at) = (world.item("secret.mp4"), |name: &str| world.cluster.path(name).display().to_string());
+    let (keys, carrier, signature) = (at("keys"), at("carrier"), at("signature"));
+    let removal =
+        format!("--organ o --receiver r --receiver-key {keys}/r.pub --carrier JM-1 --executor archivist --basis b");
+    for line in [
+        format!("--as legal item restrict {item} --kind suspected-secret --reason r"),
+        format!("secret key r --to {keys}"),
+        format!("--as legal secret propose --item {item} {removal}"),
+        "--as secrecy secret approve RMV-1".to_owned(),
+        "--as head secret approve RMV-1".to_owned(),
+        format!("--as archivist secret hand-over RMV-1 --to {carrier}"),
+        format!("secret sign {carrier} --key {keys}/r.key --to {signature}"),
+        format!("--as archivist secret file-signature RMV-1 --signature {signature}"),
+        "--as archivist secret execute RMV-1 --supervisor inspector --supervisor unit-head".to_owned(),
+    ] {
+        world.cluster.done(&line.split(' ').collect::<Vec<_>>());
+    }
+    let inbox = || say(&world, "--as secrecy inbox").to_string();
+    assert!(!inbox().contains("trace-secret"), "{}", inbox());
+    assert_eq!(world.cluster.ingest(&world.cluster.path("secret.mp4"))["item"], item);
+    wait_for("the sighting", || inbox().contains("trace-secret"));
 }
 
 fn say(world: &World, line: &str) -> Value {
