@@ -349,21 +349,10 @@ fn list(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListItemsResp
             })?
         }
         (None, None) if latest.is_some() && goes_by_age(look.rows, &asked.page_token)? => {
-            let parts = due::oldest_part(look.rows, latest.unwrap_or_default())?;
-            let firsts: Vec<_> =
-                parts.iter().map(|(profile, from)| (profile.to_bytes(), (profile, from).to_bytes())).collect();
-            page.fill(look.rows, &ITEMS_BY_AGE, &(), |key, (of, id)| {
-                match firsts.iter().find(|(profile, _)| key.starts_with(profile)) {
-                    Some((_, first)) if key < first.as_slice() => page.skip_through(first.clone()),
-                    Some(_) if unit.has(&of) => return show(id),
-                    Some(_) => {}
-                    // This profile keeps everything for good.
-                    None => {
-                        page.skip_through([&key[..key.len() - size_of::<IndexPosition>()], &[u8::MAX; 16]].concat())
-                    }
-                }
-                Ok(None)
-            })?
+            let from = (&asked.page_token[..], page::ROWS_MAX);
+            let old = due::old_items(look.rows, |of| unit.has(of), latest.unwrap_or_default(), from)?;
+            let (items, token) = page.fill(&old.rows, &ITEMS_BY_AGE, &(), |_, (_, id)| show(id))?;
+            (items, if token.is_empty() { old.rest.unwrap_or_default().into() } else { token })
         }
         (None, _) => page.fill(look.rows, &ITEMS_BY_UNIT, &unit, |_, id| show(id))?,
     };
