@@ -547,7 +547,7 @@ fn judge(decision: &Decision<'_>, batch: &BatchRow, now: UnixMillis) -> Result<J
     for (id, listed) in items(&*decision.rows, batch.id)? {
         let checked = sealed(&*decision.rows, id).and_then(|item| {
             keepers.refuse(id, &item, now)?;
-            refuse_restricted_since(decision, batch, (id, &listed)).map(|()| item)
+            refuse_news(decision, batch, (id, &listed)).map(|()| item)
         });
         match checked {
             Ok(item) => judged.going.push((id, item, listed)),
@@ -558,14 +558,18 @@ fn judge(decision: &Decision<'_>, batch: &BatchRow, now: UnixMillis) -> Result<J
     Ok(judged)
 }
 
-/// The approvers may have read the list at any time since the proposal, so they do not answer for a later restriction.
-fn refuse_restricted_since(
-    decision: &Decision<'_>,
-    batch: &BatchRow,
-    (id, listed): (ItemId, &BatchItemRow),
-) -> Result<(), Stop> {
+/// The approvers may have read the list at any time since the proposal, so they do not answer for a later case or restriction.
+fn refuse_news(decision: &Decision<'_>, batch: &BatchRow, (id, listed): (ItemId, &BatchItemRow)) -> Result<(), Stop> {
     if !decision.rules.ends_decisions_alike() {
         return Ok(());
+    }
+    let listed_in = batch.approvals.first().map_or(batch.seq, |first| first.seq.min(batch.seq));
+    for member in recording::Recording::of(&*decision.rows, id)?.members() {
+        let cases = keeping::case::ever_of_item(&*decision.rows, member)?;
+        if let Some((_, binding)) = cases.iter().find(|(_, binding)| binding.seq > listed_in) {
+            let message = msg!("item-bound-after-proposal", item = id, record = binding.seq);
+            refuse!(RetentionActive, Rule::C4, message, msg!("hint-propose-item-again"));
+        }
     }
     let protection = keeping::in_effect(&*decision.rows, id)?;
     let proposed = listed.known.as_deref().map_or(Given::In(batch.seq), Given::Knowing);

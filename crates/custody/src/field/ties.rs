@@ -18,7 +18,7 @@ use crate::{
     field::ties::aliases::Aliases,
     item::{
         Description, ITEMS, ItemRow, bytes,
-        companion::{self, Kind, is_beside, stem},
+        companion::{self, Kind, common_stem, is_beside},
         derived::{self, SIBLINGS},
         ending::{self, Ending},
         index::ITEMS_BY_DEVICE,
@@ -197,13 +197,13 @@ fn is_within_reach(own: &Aliases, said: &Description, film: &ItemRow) -> bool {
 
 /// Files what the same cameras recorded under the same names at about the same times.
 fn file_namesakes(rows: &mut dyn Rows, own: &Aliases) -> Result<(), RowError> {
-    let stems: BTreeSet<_> = own.names.iter().map(|name| stem(name)).collect();
+    let stems: BTreeSet<_> = own.names.iter().map(|name| common_stem(name)).collect();
     let periods: Vec<_> = own.times(Kind::Film).iter().map(|time| companion::around(time.start)).collect();
     for camera in own.cameras.iter().flat_map(companion::spellings).collect::<BTreeSet<_>>() {
         for near in scan::values(&ITEMS_BY_DEVICE, rows, &camera)? {
             if periods.iter().any(|[first, last]| (*first..*last).contains(&near.start))
                 && let Some(item) = ITEMS.read(rows, &near.item)?
-                && stems.contains(&stem(&item.description.file_name))
+                && stems.contains(&common_stem(&item.description.file_name))
             {
                 file(rows, near.item, &item)?;
             }

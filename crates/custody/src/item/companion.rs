@@ -139,3 +139,13 @@ fn name_of(about: &Description, is_companion: bool) -> NameDigest {
 pub(crate) fn stem(file_name: &str) -> String {
     file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem).to_ascii_lowercase()
 }
+
+/// The part of a name that a film has in common with its companions. An important mark renames only the film, and a GoPro
+/// gives the preview of `GX010025.MP4` the name `GL010025.LRV`.
+pub(crate) fn common_stem(file_name: &str) -> String {
+    let stem = stem(file_name);
+    let stem = stem.strip_suffix("_imp").unwrap_or(&stem);
+    let is_number = |digits: &&str| digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit());
+    let chapter = ["gh", "gp", "gs", "gx"].iter().find_map(|letters| stem.strip_prefix(letters)).filter(is_number);
+    chapter.map_or_else(|| stem.to_owned(), |digits| format!("gl{digits}"))
+}

@@ -17,12 +17,9 @@ use crate::{
         rules::Rules,
         step::Stop,
     },
-    item::{
-        ItemRow,
-        recording::{MemberRelation, Recording},
-    },
+    item::{ItemRow, recording::Recording},
     keeping::{
-        self, Class, ConfidentialityRow, KEEPING,
+        self, Class, ConfidentialityRow, KEEPING, RestrictionsAndClass,
         restriction::{self, Restrictions},
     },
     registers::{access, decision::Decision},
@@ -102,9 +99,6 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
         }
         restriction::within_copies(&*decision.rows, &by, id)?;
     }
-    if ended.contains(&Class::StateSecret) {
-        refuse_secret_of_whole(decision, id, item)?;
-    }
 
     let (mut set, seq) = (keeping::read(&*decision.rows, id)?.classed(), decision.next_seq());
     ended.iter().for_each(|class| set.lift(*class, seq));
@@ -112,25 +106,33 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
         set.add(ConfidentialityRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     }
     write(decision.rows, id, set)?;
+    if ended.contains(&Class::StateSecret) {
+        refuse_secret_beside(decision, command, item)?;
+    }
     record(decision, id, &before, (&by.id, &command.basis), Facts::new())
 }
 
-/// A preview or a clip shows what its film does, so it is no less secret.
-fn refuse_secret_of_whole(decision: &Decision<'_>, id: ItemId, item: ItemRow) -> Result<(), Stop> {
-    let recording = Recording::of(&*decision.rows, id)?;
+/// Refuses the end of a state secret that is written already, if the item shows what another still keeps secret.
+fn refuse_secret_beside(decision: &Decision<'_>, command: &ClassifyItem, item: ItemRow) -> Result<(), Stop> {
+    let (rows, id) = (&*decision.rows, command.item);
+    let recording = Recording::of(rows, id)?;
     if restriction::may_differ(decision, (id, item), &recording)? {
         return Ok(());
     }
-    for (original, member) in recording.iter() {
-        let is_whole = member.is_stored && matches!(member.kin, MemberRelation::Whole(_));
-        // One that is secret only because of this item is freed with it.
-        let is_own = |set: &ConfidentialityRow| set.class == Class::StateSecret;
-        if is_whole
-            && keeping::read(&*decision.rows, original)?.classed().own.iter().any(is_own)
-            && of(&*decision.rows, original)?.contains(&Class::StateSecret)
-        {
-            let message = msg!("secret-is-of-original", item = id, original);
-            refuse!(WrongState, Rule::G11, message, msg!("hint-lift-on-original", original));
+    if let Some(original) = restriction::closed_whole(rows, &recording, RestrictionsAndClass::is_state_secret)? {
+        let message = msg!("secret-is-of-original", item = id, original);
+        refuse!(WrongState, Rule::G11, message, msg!("hint-lift-on-original", original));
+    }
+    // A film may lack what its transcript or its log has. Legal must say so: `open` may have been meant for another class.
+    for part in recording.stored().filter(|_| !command.lifts) {
+        let was_classed = keeping::read(rows, part)?.classed().own.iter().any(|set| set.class == Class::StateSecret);
+        if was_classed && keeping::in_effect(rows, part)?.is_state_secret() {
+            refuse!(
+                WrongState,
+                Rule::G11,
+                msg!("secret-is-of-part", item = id, part),
+                msg!("hint-end-secret-of-part", part)
+            );
         }
     }
     Ok(())

@@ -48,8 +48,11 @@ impl RestrictionsAndClass {
     /// Whether what people wrote about the item is only for those who pass [`super::sees_restricted`].
     #[must_use]
     pub fn is_guarded(&self) -> bool {
-        let is_secret = self.class.as_ref().is_some_and(|set| set.class == Class::StateSecret);
-        !self.restrictions.is_empty() || is_secret || self.is_removed
+        !self.restrictions.is_empty() || self.is_state_secret() || self.is_removed
+    }
+
+    pub(crate) fn is_state_secret(&self) -> bool {
+        self.class.as_ref().is_some_and(|set| set.class == Class::StateSecret)
     }
 
     #[must_use]

@@ -26,7 +26,8 @@ use crate::{
         trace::ItemForReports,
     },
     keeping::{
-        self, KEEPING, RestrictionKind, RestrictionRow, class::Classes, protection, transfer::within_item, twins,
+        self, KEEPING, RestrictionKind, RestrictionRow, RestrictionsAndClass, class::Classes, protection,
+        transfer::within_item, twins,
     },
     registers::{
         access::{self, PrincipalRow},
@@ -170,7 +171,34 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
         }
     };
     let step = (Act::ItemUnrestrict, Some(lifted.kind), set.own.iter().map(|own| own.kind).max());
-    save(decision, on, set, step, Said { facts: facts!(Entry = lifted.seq.0), ..said })
+    let seq = save(decision, on, set, step, Said { facts: facts!(Entry = lifted.seq.0), ..said })?;
+
+    let has_it = |whole: &RestrictionsAndClass| whole.records().any(|record| record == lifted.seq);
+    if !may_differ
+        && decision.rules.adds_protections_up()
+        && let Some(original) = closed_whole(&*decision.rows, &recording, has_it)?
+    {
+        let message = msg!("restriction-is-of-original", item = id, original);
+        refuse!(WrongState, Rule::C1, message, msg!("hint-lift-on-original", original));
+    }
+    Ok(seq)
+}
+
+/// A stored film or original that is closed. A part shows what that does, so it is not opened before it.
+pub(super) fn closed_whole(
+    rows: &dyn Rows,
+    recording: &Recording,
+    is_closed: impl Fn(&RestrictionsAndClass) -> bool,
+) -> Result<Option<ItemId>, Stop> {
+    for (whole, member) in recording.iter() {
+        if member.is_stored
+            && matches!(member.kin, MemberRelation::Whole(_))
+            && is_closed(&keeping::in_effect(rows, whole)?)
+        {
+            return Ok(Some(whole));
+        }
+    }
+    Ok(None)
 }
 
 /// Whether a part may not show what its film does: it is masked, or the cluster has tied it in doubt.
@@ -180,7 +208,12 @@ pub(super) fn may_differ(
     recording: &Recording,
 ) -> Result<bool, Stop> {
     if let Some(derived) = &item.description.derived {
-        return Ok(derived.method == Method::Masked);
+        let mut methods = vec![Some(derived.method)];
+        // Calling the same bytes masked masks nothing.
+        for copy in recording.stored().filter(|copy| recording.is_of(*copy) && decision.rules.adds_protections_up()) {
+            methods.push(sealed(&*decision.rows, copy)?.description.derived.map(|it| it.method));
+        }
+        return Ok(methods.iter().all(|method| *method == Some(Method::Masked)));
     }
     let is_plain = ending::is_plain_companion(&item);
     let wholes = derived::wholes(&*decision.rows, id, &ItemForReports { item, gone: None })?;

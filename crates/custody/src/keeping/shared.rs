@@ -126,8 +126,17 @@ pub fn read(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<Activi
 /// The triggers that were set on an item, whether they are stored with it or with its activities.
 pub(crate) fn triggers_through(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<TriggerRow>, RowError> {
     let mut triggers = keeping::read(rows, id)?.triggers;
-    for (seq, activity) in TRIGGERED_THROUGH.values(rows, &id)? {
-        triggers.extend(read(rows, &activity)?.triggers.into_iter().find(|one| one.seq == seq));
+    for (seq, first) in TRIGGERED_THROUGH.values(rows, &id)? {
+        let mut activities = BTreeSet::from([first]);
+        // A correction may have ended it in one activity and left it in another.
+        if Rules::read(rows)?.adds_protections_up()
+            && let Some(counted) = trace::read(rows, id)?
+        {
+            activities.extend(activities_of(rows, id, &counted.item)?);
+        }
+        for activity in activities {
+            triggers.extend(read(rows, &activity)?.triggers.into_iter().find(|one| one.seq == seq));
+        }
     }
     Ok(triggers)
 }

@@ -5,9 +5,9 @@ use strongroom_types::{RecordSeq, Rule, msg};
 
 use crate::{
     base::{check::check_given, step::Stop},
-    keeping::{self, ExtensionRow, KEEPING},
+    keeping::{self, ExtensionRow, KEEPING, case},
     registers::decision::Decision,
-    retention::ReasonsToKeep,
+    retention::{ReasonToKeep, ReasonsToKeep},
 };
 
 pub use crate::keeping::ExtendItem;
@@ -17,8 +17,13 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
     check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
     let mut terms = ReasonsToKeep::load(&*decision.rows)?.terms(command.item, &item)?;
     if decision.rules.yields_to_later_acts() {
-        // An extension that is being corrected will not keep the item, so it cannot stand in for this one.
+        // A term that is being corrected will not keep the item, so it cannot stand in for this one.
         terms.retain(|kept| !row.extensions.iter().any(|one| one.seq == kept.seq && one.corrected.is_some()));
+        for (case, binding) in case::ever_of_item(&*decision.rows, command.item)? {
+            if binding.corrected.is_some() || case.archives.iter().any(|archived| archived.corrected.is_some()) {
+                terms.retain(|kept| !matches!(&kept.by, ReasonToKeep::ArchivedCase(of) if *of == case.id));
+            }
+        }
     }
     let dated = terms.into_iter().filter_map(|kept| kept.until).max();
     if let Some(latest) = dated.filter(|latest| command.until <= *latest) {

@@ -30,7 +30,7 @@ fn withdraw(number: u64) -> Command {
     Command::WithdrawCorrection(WithdrawCorrection { correction: CorrectionId(number), reason })
 }
 
-fn recorded(answer: Answer) -> RecordSeq {
+pub(crate) fn recorded(answer: Answer) -> RecordSeq {
     match answer {
         Answer::Recorded(seq) => seq,
         other => panic!("no record but {other:?}"),

@@ -6,7 +6,8 @@ use strongroom_custody::{
     command::{AttestPaper, CloseList, ExtendItem, GiveList, RevokePrincipal},
     keeping::{
         RestrictionKind::{PersonalInformation, SuspectedSecret},
-        correction::{self, CorrectionStatus},
+        case::CaseFileTerm,
+        correction::{self, CorrectionStatus, Mistake},
     },
     registers::freeze::{FREEZE, FreezeRow},
     request::{self, reading, session::check_read},
@@ -197,4 +198,32 @@ fn so_does_one_that_is_restricted_while_its_approvers_read_the_list() {
         [1, 2].map(|it| disposals::keeps(cluster, it))
     });
     assert_eq!(kept, [[false; 2], [true, false]]);
+}
+
+#[test]
+fn so_does_one_that_is_bound_to_a_case_whose_term_is_over() {
+    let mut cluster = disposals::expired();
+    cluster.done("legal", cases::open("C-9", "U1"));
+    cluster.done("legal", cases::archive("C-9", START, Some(CaseFileTerm::Months(1))));
+    cluster.pass(800 * DAY);
+    cluster.done("archivist", disposals::propose(&[1, 2]));
+    cluster.pass(7 * DAY);
+    cluster.done("legal", disposals::approve());
+    cluster.done("head", disposals::approve());
+    let kept = before_and_now(&cluster, |cluster| {
+        cluster.done("legal", cases::bind("C-9", &[1]));
+        cluster.done("custodian", disposals::execute());
+        [1, 2].map(|it| disposals::keeps(cluster, it))
+    });
+    assert_eq!(kept, [[false; 2], [true, false]]);
+}
+
+#[test]
+fn a_case_whose_binding_is_being_corrected_stands_in_for_no_extension() {
+    let mut cluster = cases::with_case();
+    cluster.done("legal", cases::archive("C-1", START, Some(CaseFileTerm::Months(360))));
+    cluster.done("legal", corrections::propose(Mistake::Binding(id("C-1"), item(1))));
+    cluster.done("head", corrections::approve(1));
+    let right = ExtendItem { item: item(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
+    assert_eq!(before_and_now(&cluster, |cluster| cluster.by("legal", right.clone().into()).is_ok()), [false, true]);
 }

@@ -13,7 +13,7 @@ use crate::{
     field::{activity, device::numbers},
     item::{
         DEVICE_TIME_MIN, ItemRow,
-        companion::{APART_MS_MAX, Kind, Shelf, stem},
+        companion::{APART_MS_MAX, Kind, Shelf, common_stem, stem},
         derived,
         ending::Ending,
         history,
@@ -109,7 +109,10 @@ impl Aliases {
             true => format!("{camera} {}", self.unit),
             false => camera.to_string(),
         };
-        self.cameras.iter().map(|camera| Shelf::of(&place(camera), &stem(name), kind)).collect()
+        // What went under rules version 6 is shelved only by its whole name.
+        let stems = BTreeSet::from([common_stem(name), stem(name)]);
+        let places: Vec<_> = self.cameras.iter().map(place).collect();
+        stems.iter().flat_map(|stem| places.iter().map(move |place| Shelf::of(place, stem, kind))).collect()
     }
 
     /// A companion often has only the time at which it was copied or sent, so a film is known by its arrival too. A

@@ -10,11 +10,12 @@ use strongroom_types::{
 
 use super::{FILED, NAMESAKES, around, fits, may_accompany, name_of, namesakes, recorded, spellings};
 use crate::{
-    base::{record::Fact, scan},
+    base::{record::Fact, rules::Rules, scan},
     item::{
         Description, ITEMS, ItemRow,
         bytes::{self, BackfillPosition, CAUGHT_UP},
         derived,
+        ending::Ending,
         index::{self, IndexCoverage},
         recording::{Recording, SAME_PARTS_MAX},
         trace,
@@ -54,6 +55,13 @@ pub(crate) fn tie_under(
 }
 
 fn tie_namesakes(rows: &mut dyn Rows, id: ItemId, about: &Description) -> Result<(), RowError> {
+    // An upgrade from version 5 runs this under the newest rules, which take no log for a film.
+    if !about.is_companion()
+        && Ending::of(&about.file_name) == Ending::Companion
+        && Rules::read(rows)?.ties_by_every_name()
+    {
+        return Ok(());
+    }
     for other in namesakes(rows, about)?.into_iter().filter(|other| *other != id) {
         let (film, companion) = if about.is_companion() { (other, id) } else { (id, other) };
         derived::tie(rows, film, companion);

@@ -14,10 +14,16 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use crate::item::{bytes, derived, trace};
+use crate::{
+    base::rules::Rules,
+    item::{bytes, derived, trace},
+};
 
 /// A part whose bytes more items have says nothing of its film: a black preview, or an empty transcript.
 pub(crate) const SAME_PARTS_MAX: usize = 16;
+
+/// No two recordings give so many equal bytes by chance, so a part of this size is known by them however often it comes.
+const TELLING_PART_BYTES_MIN: u64 = 1 << 20;
 
 /// An item with every item that shows the same content, stored or gone.
 #[derive(Clone, Debug, Default)]
@@ -95,7 +101,7 @@ struct Walk {
     digests: BTreeSet<ItemDigest>,
     /// The next step up.
     wholes: Vec<ItemId>,
-    /// Those of the item itself, if it is a companion.
+    /// Those of the item and of its originals, if they are companions.
     siblings: Vec<ItemId>,
     /// Members whose parts are not found yet.
     unopened: Vec<ItemId>,
@@ -112,20 +118,21 @@ impl Walk {
             let Some(counted) = trace::read(rows, id)? else { continue };
             let (original, is_companion) = (counted.item.original, counted.item.description.is_companion());
             let wholes = derived::wholes(rows, id, &counted)?;
-            let is_part = is_companion || !wholes.is_empty();
+            let may_be_common = (is_companion || !wholes.is_empty())
+                && (original.size_bytes < TELLING_PART_BYTES_MIN || !Rules::read(rows)?.ties_by_every_name());
             let is_telling = bytes::are_telling(original.size_bytes, is_companion);
-            if id != first && (!is_telling || (is_part && is_common)) {
+            if id != first && (!is_telling || (may_be_common && is_common)) {
                 continue;
             }
             if is_telling && self.digests.insert(original.blake3) {
-                let limit = if is_part { SAME_PARTS_MAX + 1 } else { limits::PAGE_ROWS_MAX };
+                let limit = if may_be_common { SAME_PARTS_MAX + 1 } else { limits::PAGE_ROWS_MAX };
                 let same = bytes::first_with(rows, original.blake3, limit)?;
                 is_common = same.len() > SAME_PARTS_MAX;
-                open.extend(same.into_iter().filter(|_| !(is_part && is_common)));
+                open.extend(same.into_iter().filter(|_| !(may_be_common && is_common)));
             }
             self.found.0.insert(id, Member { kin, is_stored: counted.gone.is_none(), copy_of: first });
             self.wholes.extend(wholes);
-            if kin == MemberRelation::Same {
+            if kin != MemberRelation::Part {
                 self.siblings.extend(derived::siblings(rows, id, &counted)?);
             }
             self.unopened.push(id);

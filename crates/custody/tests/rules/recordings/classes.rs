@@ -11,7 +11,11 @@ use strongroom_custody::{
 use strongroom_profile::inbox::Kind;
 use strongroom_types::Reason;
 
-use super::{before_and_now, film, is_open, log, of_version_6, restrictions::classify, send, sent, upgrade_from_6};
+use super::{
+    before_and_now, film, is_open, log, of_version_6,
+    restrictions::{self, classify},
+    send, sent, upgrade_from_6,
+};
 use crate::{
     fixture::{Cluster, DAY, item},
     inboxes::told,
@@ -21,7 +25,7 @@ fn classes(cluster: &Cluster, number: u8) -> Vec<Class> {
     keeping::in_effect(&cluster.rows, item(number)).expect("reads").classes.iter().map(|set| set.class).collect()
 }
 
-fn lift(number: u8, class: Class) -> Command {
+pub(super) fn lift(number: u8, class: Class) -> Command {
     ClassifyItem { item: item(number), class, basis: "解密".to_owned(), lifts: true }.into()
 }
 
@@ -101,4 +105,17 @@ fn a_log_is_no_less_secret_than_its_film() {
     cluster.done("secrecy", classify(2, StateSecret));
     cluster.done("legal", lift(2, StateSecret));
     assert_eq!([1, 2].map(|it| classes(&cluster, it)), [[]; 2], "what was set on the log is ended there");
+}
+
+#[test]
+fn no_part_is_opened_before_the_film_that_another_part_has_closed() {
+    let mut cluster = sent([film(1, 1), log(2, 2, 1), log(3, 3, 1)]);
+    cluster.done("secrecy", classify(2, StateSecret));
+    let record = restrictions::restrict(&mut cluster, 2, keeping::RestrictionKind::NonDuty, "非执法内容");
+    for ending in [lift(3, StateSecret), classify(3, Open), restrictions::lift(3, None, Some(record))] {
+        cluster.refused("legal", ending, Reason::WrongState);
+    }
+    cluster.done("legal", lift(1, StateSecret));
+    cluster.done("legal", restrictions::lift(1, None, Some(record)));
+    assert_eq!([1, 2, 3].map(|it| is_open(&cluster, it)), [true, false, true]);
 }

@@ -6,6 +6,7 @@ use strongroom_custody::{
     field::activity::row::CorrectedField,
     item::query::HoldQuery,
     keeping::hold::{self, HoldScope},
+    keeping::{RestrictionKind::SuspectedSecret, correction::Mistake},
 };
 use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::Reason;
@@ -258,16 +259,36 @@ fn a_second_complaint_is_a_trigger_of_its_own() {
 #[test]
 fn a_hold_that_names_a_removed_film_keeps_what_stays_of_its_recording() {
     let is_held = before_and_now(&sent([film(1, 1), film(2, 2)]), |cluster| {
-        super::restrictions::restrict(
-            cluster,
-            1,
-            strongroom_custody::keeping::RestrictionKind::SuspectedSecret,
-            "疑似",
-        );
+        super::restrictions::restrict(cluster, 1, SuspectedSecret, "疑似");
         super::remove(cluster, &[1]);
         super::send(cluster, [super::loose(3, 1)]);
         cluster.done("legal", on_items("H", &[1, 2]));
         cluster.kept(3).iter().any(|kept| kept.by.hold().is_some())
     });
     assert_eq!(is_held, [false, true]);
+}
+
+#[test]
+fn a_trigger_that_is_corrected_in_one_visit_still_reaches_a_later_one() {
+    let is_kept = before_and_now(&sent([film(1, 1), film(2, 2), film(3, 3)]), |cluster| {
+        let join = |cluster: &mut Cluster, activity: &str, numbers: &[u8]| {
+            cluster.done("recorder", activities::open(activity, "U1"));
+            for number in numbers {
+                let attach =
+                    AttachItem { activity: id(activity), item: item(*number), phase: None, angle: None, detach: None };
+                cluster.done("custodian", attach.into());
+            }
+        };
+        join(cluster, "A-1", &[1, 2]);
+        join(cluster, "A-2", &[1]);
+        let trigger =
+            TriggerItem { item: item(1), code: "t1".to_owned(), basis: "投诉".to_owned(), whole_activity: true };
+        let record = corrections::recorded(cluster.done("legal", trigger.into()));
+        join(cluster, "A-3", &[1, 3]);
+        cluster.done("legal", corrections::propose(Mistake::Trigger(item(2), record)));
+        cluster.done("head", corrections::approve(1));
+        cluster.pass(200 * DAY);
+        [1, 3].map(|it| !may_go(cluster, it))
+    });
+    assert_eq!(is_kept, [[true, false], [true, true]]);
 }

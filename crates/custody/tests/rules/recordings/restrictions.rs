@@ -160,6 +160,8 @@ fn a_class_reaches_copies_and_parts_and_only_a_state_secret_goes_up() {
     cluster.done("legal", classify(2, Class::StateSecret));
     assert_eq!(classes(&cluster), [Class::StateSecret; 3]);
     assert!(!is_open(&cluster, 3) && keeping::in_effect(&cluster.rows, item(3)).expect("reads").is_guarded());
+    cluster.refused("legal", classify(1, Class::Open), Reason::WrongState);
+    cluster.done("legal", super::classes::lift(1, Class::StateSecret));
     cluster.done("legal", classify(1, Class::Open));
     assert_eq!(classes(&cluster), [Class::Open, Class::StateSecret, Class::Open]);
 }

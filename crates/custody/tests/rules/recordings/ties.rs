@@ -6,6 +6,7 @@ use strongroom_custody::{
     item::{Description, query::HoldQuery},
     keeping::RestrictionKind::SuspectedSecret,
 };
+use strongroom_profile::derived::Method;
 use strongroom_types::{MediaType, Reason, UnixMillis};
 
 use super::{
@@ -240,4 +241,51 @@ fn a_sealed_camera_keeps_its_numbers() {
     cluster.done("station", removals::seal("MF-1", None));
     cluster.refused("custodian", stations::number("D1", &["SN4712"]), Reason::WrongState);
     cluster.done("custodian", stations::number("D1", &["SN4712", "sn4711"]));
+}
+
+#[test]
+fn a_film_and_its_preview_are_tied_across_a_mark_and_a_gopros_letters() {
+    for (film, preview, is_tied) in [
+        ("A_0001_IMP.MP4", "A_0001.LRV", true),
+        ("GX010025.MP4", "GL010025.LRV", true),
+        ("GX010025.MP4", "GL020025.LRV", false),
+    ] {
+        let mut cluster = sent([named(1, film, |_| {}), named(2, preview, |_| {})]);
+        assert_eq!(follows_film(&mut cluster), [is_tied; 2], "{film} {preview}");
+    }
+}
+
+#[test]
+fn the_clip_of_a_preview_follows_the_log_of_the_same_name() {
+    let mut cluster = derived::with_derived();
+    let preview = crate::fixture::small(3, "U2").open.description;
+    let called = |number, bytes, name: &str| {
+        let mut seal = crate::fixture::small(bytes, "U2");
+        (seal.open.item, seal.open.description) =
+            (item(number), Description { file_name: name.to_owned(), ..preview.clone() });
+        Command::from(seal)
+    };
+    send(&mut cluster, [called(10, 3, "F7.LRV"), called(11, 11, "F7.GPS")]);
+    cluster.done("legal", on_items("H", &[11]));
+    restrict(&mut cluster, 11, SuspectedSecret, "疑似");
+    assert_eq!((is_open(&cluster, 7), is_held(&cluster, 7)), (false, true));
+}
+
+#[test]
+fn a_large_preview_is_known_by_its_bytes_however_often_it_comes() {
+    let copies = (10..30).map(|number| file(number, 9, 1 << 20, |about| as_log(about, None)));
+    let mut cluster = sent([film(1, 1), file(2, 9, 1 << 20, |about| as_log(about, Some(1)))]);
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    send(&mut cluster, copies);
+    assert_eq!([10, 29].map(|it| is_open(&cluster, it)), [false; 2]);
+}
+
+#[test]
+fn a_clip_is_not_released_by_calling_its_bytes_masked() {
+    let mut cluster = derived::with_derived();
+    let mut again = derived::made(7, Method::Masked);
+    again.open.item = item(9);
+    cluster.done("archivist", again.into());
+    let record = restrict(&mut cluster, 3, SuspectedSecret, "疑似");
+    cluster.refused("secrecy", lift(9, None, Some(record)), Reason::WrongState);
 }
