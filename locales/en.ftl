@@ -237,8 +237,8 @@ lost-closure-same-person = two people close what is lost
 to-lift-restriction = lift a restriction of the kind { $kind }
 restriction-is-of-original = item { $original } has this restriction, and item { $item } shows the same content
 secret-is-of-original = item { $original } is a state secret, and item { $item } shows the same content
-secret-is-of-part = item { $part } is a state secret, and belongs to item { $item }
-hint-end-secret-of-part = end the class on item { $part } first; if only that item shows the secret, end `state-secret` here by its name<cli>: `--lift`</cli>
+secret-is-of-member = item { $other } is a state secret, and is of the same recording as item { $item }
+hint-end-secret-of-member = end the class on item { $other } first; if only that item shows the secret, end `state-secret` here by its name<cli>: `--lift`</cli>
 hint-lift-on-original = lift it on item { $original }; only a masked copy can be released alone
 the-restriction-on-item = { $kind }, set on item { $item } by record { $record }
 restriction-not-named = it is not clear which restriction to lift; item { $item } has these: { $restrictions }
@@ -672,6 +672,7 @@ hint-name-class-of-item = name a class that the item has
 item-restricted = item { $item } is restricted ({ $kind }) by record { $record }
 item-restricted-after-proposal = the restriction or state secret of record { $record } reached item { $item } after its disposal was proposed
 item-bound-after-proposal = record { $record } made item { $item } evidence in a case after its disposal was proposed
+item-in-offered-case = item { $item } is evidence in a case that record { $record } offers to another unit
 hint-propose-item-again = if it should still go, propose it again, so that its approvers know of that
 hint-request-restricted-item = submit a request<cli>: `strongroom request submit`</cli>; legal or custodian can lift a restriction, and legal or secrecy a suspicion
     .roles = custodian legal
@@ -2511,7 +2512,7 @@ ingest-erased-item-not-resent = not sent again: the item was disposed of or remo
 ingest-quarantined-unregistered-device = in quarantine: no device is registered under this number. The footage is kept and receipted, and cannot be used until the custodian and the head of the unit release it<cli>: `strongroom item release-quarantine ITEM --reason …`</cli>. If the number was mistyped, `strongroom item label ITEM device=NUMBER` puts the right one beside it
 ingest-empty-file-kept = empty: the device wrote nothing to this file. It is kept as it is
 ingest-accepted-with-finding = taken as it is, with a finding
-ingest-sealed-field-differs = nothing was changed: it is in the cluster already, sealed with { $field } { $sealed }, and you say { $given }. What is sealed stays as it is; `strongroom item label ITEM { $field }={ $given }` puts the right one beside it
+ingest-sealed-field-differs = nothing was changed: it is in the cluster already, sealed with { $field } { $sealed }, and you say { $given }. What is sealed stays as it is; `strongroom item correct` puts a time right, and `strongroom item refile` a unit
 ingest-duplicate-of-file = the same original, and so the same item, as
 inspection-result-invalid = { $text } says neither `met` nor `not met`
 hint-inspection-result-syntax = write --head CODE=met, or --head CODE='not met: what was seen'

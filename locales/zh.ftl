@@ -255,8 +255,8 @@ lost-closure-same-person = 确认灭失须由两人办理
 to-lift-restriction = 解除“{ $kind }”的限制处理
 restriction-is-of-original = 资料 { $original } 受该限制处理，资料 { $item } 与其内容相同
 secret-is-of-original = 资料 { $original } 属国家秘密，资料 { $item } 与其内容相同
-secret-is-of-part = 资料 { $part } 属国家秘密，且与资料 { $item } 同源
-hint-end-secret-of-part = 请先解除资料 { $part } 的密级；如果只有该资料涉密，请在此单独解除“国家秘密”<cli>：`--lift`</cli>
+secret-is-of-member = 资料 { $other } 属国家秘密，且与资料 { $item } 同源
+hint-end-secret-of-member = 请先解除资料 { $other } 的密级；如果只有该资料涉密，请在此单独解除“国家秘密”<cli>：`--lift`</cli>
 hint-lift-on-original = 请对资料 { $original } 解除；只有遮挡处理件可以单独解除
 the-restriction-on-item = { $kind }（设在资料 { $item } 上，存证条目 { $record }）
 restriction-not-named = 无法确定要解除哪一项限制处理；资料 { $item } 现有：{ $restrictions }
@@ -676,6 +676,7 @@ hint-name-class-of-item = 请指定该资料现有的密级
 item-restricted = 资料 { $item } 已限制处理（{ $kind }），见存证条目 { $record }
 item-restricted-after-proposal = 资料 { $item } 在提出销毁后才受到存证条目 { $record } 的限制处理或定密
 item-bound-after-proposal = 资料 { $item } 在提出销毁后经存证条目 { $record } 成为案件证据
+item-in-offered-case = 资料 { $item } 所属案件正在移送其他单位，见存证条目 { $record }
 hint-propose-item-again = 如仍需销毁，请重新提出，以便批准人知悉该情况
 hint-request-restricted-item = 请提交申请<cli>：`strongroom request submit`</cli>；限制处理可由法制部门或保管人解除，疑似国家秘密由法制部门或保密办解除
 item-too-many-marks = 一份资料最多 { $max } 项{ $marks }
@@ -2488,7 +2489,7 @@ ingest-erased-item-not-resent = 未重新上传：该资料此后已销毁或已
 ingest-quarantined-unregistered-device = 隔离待核：该设备编号未登记。资料已入库并出具回执，须经保管人和部门负责人共同解除隔离后方可使用<cli>：`strongroom item release-quarantine ITEM --reason …`</cli>；编号输错的，可用 `strongroom item label ITEM device=编号` 注明正确编号
 ingest-empty-file-kept = 空文件：设备未写入任何内容，已按原样留存
 ingest-accepted-with-finding = 已按原样入库，并记录异常
-ingest-sealed-field-differs = 未作任何更改：该文件此前已入库，入库时 { $field } 为 { $sealed }，本次为 { $given }。入库内容不可更改；可用 `strongroom item label ITEM { $field }={ $given }` 注明正确内容
+ingest-sealed-field-differs = 未作任何更改：该文件此前已入库，入库时 { $field } 为 { $sealed }，本次为 { $given }。入库内容不可更改；时间有误的可用 `strongroom item correct` 更正，单位有误的可用 `strongroom item refile` 改归
 ingest-duplicate-of-file = 与下列文件为同一原件，属同一份资料：
 inspection-result-invalid = “{ $text }”既不是“符合”，也不是“不符合”
 hint-inspection-result-syntax = 请写 --head 项目=符合，或 --head 项目=不符合：所见问题

@@ -570,6 +570,13 @@ fn refuse_news(decision: &Decision<'_>, batch: &BatchRow, (id, listed): (ItemId,
             let message = msg!("item-bound-after-proposal", item = id, record = binding.seq);
             refuse!(RetentionActive, Rule::C4, message, msg!("hint-propose-item-again"));
         }
+        // The unit that takes the case may have to keep it longer.
+        for (case, _) in &cases {
+            if let Some(offer) = keeping::transfer::CASE_OFFERS.read(&*decision.rows, &case.id)? {
+                let message = msg!("item-in-offered-case", item = id, record = offer.offered.seq);
+                refuse!(RetentionActive, Rule::C4, message, msg!("hint-accept-or-decline-case"));
+            }
+        }
     }
     let protection = keeping::in_effect(&*decision.rows, id)?;
     let proposed = listed.known.as_deref().map_or(Given::In(batch.seq), Given::Knowing);

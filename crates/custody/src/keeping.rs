@@ -16,6 +16,7 @@ pub mod paper;
 pub(crate) mod protection;
 pub mod restriction;
 pub mod shared;
+pub(crate) mod spellings;
 pub mod standing;
 pub mod transfer;
 pub(crate) mod twins;
@@ -90,7 +91,7 @@ impl KeepingRow {
         restricted.classes.unwrap_or_else(|| class::Classes {
             own: self.class.iter().filter(|only| only.class != Class::Open).cloned().collect(),
             lifted: lowered.collect(),
-            restored: Vec::new(),
+            ..Default::default()
         })
     }
 }

@@ -146,7 +146,7 @@ pub(crate) fn change(rows: &mut dyn Rows, register: Register, name: &str, is_the
     Ok(())
 }
 
-fn spellings(rows: &(impl Rows + ?Sized), register: Register, name: &str) -> Result<Vec<String>, RowError> {
+pub(crate) fn spellings(rows: &(impl Rows + ?Sized), register: Register, name: &str) -> Result<Vec<String>, RowError> {
     Ok(SPELLINGS.read(rows, &form_of(register, name))?.unwrap_or_default())
 }
 

@@ -80,6 +80,7 @@
 //! - The holds and terms of a removed item go on keeping the rest of its recording, and so does a hold that names it.
 //! - A sealed camera keeps its numbers. A companion of several films is released only with all of them.
 //! - No part is opened before its film. A later binding takes an item out of its disposal.
+//! - All spellings of an activity are kept together. A hold that is widened beyond its unit is the agency's.
 //! - A companion that comes back is marked, is not late, and keeps its first retention.
 //! - A sender who checks the file of a removed secret is a sighting.
 //! - Archives count an erasure as done while an earlier series runs. A lost disk that erases in time joins the attestation.

@@ -33,6 +33,7 @@ pub(crate) enum Number {
     TiesFiled = 42,
     DecisionsReviewed = 43,
     SealsApplied = 44,
+    SentSpellings = 45,
     KeysPurged = 60,
     LostDiskParts = 61,
 }

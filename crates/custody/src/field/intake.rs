@@ -51,6 +51,7 @@ pub(crate) fn note_seal(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, profile
         let (at, seq) = (item.sealed_at, item.seq);
         let attached = ActivityAttachmentRow { phase: None, angle: None, by: None, at, seq, detached: None };
         ACTIVITY_ITEMS.write(rows, &(activity.clone(), id), &attached);
+        crate::keeping::spellings::note(rows, activity)?;
     }
     let mut times = times_at_seal(rows, &item.description)?;
     let rules = deadline::of_profile(profile);

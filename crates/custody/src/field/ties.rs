@@ -17,7 +17,7 @@ use crate::{
     base::scan,
     field::ties::aliases::Aliases,
     item::{
-        Description, ITEMS, ItemRow, bytes,
+        DEVICE_TIME_MIN, Description, ITEMS, ItemRow, bytes,
         companion::{self, Kind, common_stem, is_beside},
         derived::{self, SIBLINGS},
         ending::{self, Ending},
@@ -140,7 +140,11 @@ fn namesakes(
                 Kind::Film => is_beside(other, &time),
                 Kind::Companion => is_beside(&time, other) || (wanted == Kind::Companion && is_beside(other, &time)),
             };
-            near.extend(shelf.near(rows, time.start)?.into_iter().filter(fits).map(|other| other.item));
+            let fitting: Vec<_> = shelf.near(rows, time.start)?.into_iter().filter(fits).collect();
+            // A clock that was never set shows the same day for years. Then only the uploads tell what belongs together.
+            if time.start >= DEVICE_TIME_MIN || fitting.len() <= SAME_PARTS_MAX {
+                near.extend(fitting.iter().map(|other| other.item));
+            }
         }
     }
     near.remove(&own.item);
@@ -200,7 +204,11 @@ fn file_namesakes(rows: &mut dyn Rows, own: &Aliases) -> Result<(), RowError> {
     let stems: BTreeSet<_> = own.names.iter().map(|name| common_stem(name)).collect();
     let periods: Vec<_> = own.times(Kind::Film).iter().map(|time| companion::around(time.start)).collect();
     for camera in own.cameras.iter().flat_map(companion::spellings).collect::<BTreeSet<_>>() {
-        for near in scan::values(&ITEMS_BY_DEVICE, rows, &camera)? {
+        let of_camera = match camera.is_desk() {
+            true => scan::values(&ITEMS_BY_DEVICE, rows, &(&camera, &own.unit))?,
+            false => scan::values(&ITEMS_BY_DEVICE, rows, &camera)?,
+        };
+        for near in of_camera {
             if periods.iter().any(|[first, last]| (*first..*last).contains(&near.start))
                 && let Some(item) = ITEMS.read(rows, &near.item)?
                 && stems.contains(&common_stem(&item.description.file_name))

@@ -138,7 +138,10 @@ pub(crate) fn sight_checked(decision: &mut Decision<'_>, item: ItemId, by: &Prin
     let Some(was) = trace::read(rows, item)?.filter(|_| is_removed).map(|gone| gone.item) else { return Ok(()) };
     // A station also checks the copy in its spool, which the removal lists and has erased.
     let is_registered = holders::of_bytes(rows, was.original.blake3)?.iter().any(|holder| holder.principal == *by);
-    if is_registered || !bytes::are_telling(was.original.size_bytes, was.description.is_companion()) {
+    // An auditor checks receipts without their files.
+    let roles = crate::registers::access::principal(rows, by)?.map(|who| who.roles).unwrap_or_default();
+    let may_upload = Act::ItemSeal.roles().iter().any(|role| roles.contains(role));
+    if is_registered || !may_upload || !bytes::are_telling(was.original.size_bytes, was.description.is_companion()) {
         return Ok(());
     }
     sight(decision, item, by, None)

@@ -6,7 +6,7 @@ use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_types::{Role, Rule, SessionId, limits};
 
 use crate::{
-    base::step::Stop,
+    base::{rules::Rules, step::Stop},
     command::Command,
     disposal::{
         ApproveDisposal, BatchState, DISPOSALS, ExecuteDisposal, SignDisposal,
@@ -21,7 +21,7 @@ use crate::{
     keeping::transfer::within_item,
     keeping::{
         case::{ArchiveCase, CASES, CaseFileTerm, CaseState},
-        correction::{ApproveCorrection, CORRECTIONS},
+        correction::{self, ApproveCorrection, CORRECTIONS},
         hold::{HOLDS, HoldState, ReleaseHold},
         transfer::{AnswerCase, CASE_OFFERS},
     },
@@ -37,6 +37,7 @@ use crate::{
     registers::access::whole_agency,
     registers::freeze,
     registers::two_person,
+    registers::validity::{self, Stage},
     request::{
         self, ApproveRequest, REQUESTS_DUE, RequestRow, RequestState, RequestStatus,
         approval::{self, AttestPaper, ConfirmOral},
@@ -169,6 +170,14 @@ pub(super) fn corrections(desk: &mut Desk<'_>) -> Result<(), Stop> {
         let first = row.proposed;
         let entry = Entry::new(Kind::ApproveCorrection, &row.id).begun(&first.by, first.at, first.seq);
         let entry = Entry { text: row.reason, roles: others(Act::CorrectionApprove, first.role), ..entry };
+        // It keeps the case's items until somebody withdraws it.
+        if let Some(ending) = validity::ending(desk.rows, Stage::Incomplete, [&first])?
+            && Rules::read(desk.rows)?.ends_decisions_alike()
+            && correction::lengthens(desk.rows, &row.mistake)?
+        {
+            desk.add(Entry { concern: ending.message(), ..entry }, Act::CorrectionApprove);
+            return Ok(());
+        }
         desk.try_step(entry, ApproveCorrection { correction: row.id }.into())
     })
 }

@@ -17,7 +17,7 @@ use crate::{
         bytes::{FILLED, Filled, REVIEWED, TIES_FILED},
         index::{self, IndexCoverage},
     },
-    keeping::{KEEPING, class, restriction},
+    keeping::{KEEPING, class, restriction, spellings},
     organisation::voiding,
     registers::decision::Decision,
 };
@@ -66,6 +66,7 @@ pub(super) fn ties(decision: &mut Decision<'_>) -> Result<(), Stop> {
     }
     for (id, item) in index::next_page(decision.rows, &TIES_FILED.table, &(TIES_FILED.number, ()))? {
         ties::file(decision.rows, id, &item)?;
+        item.description.activity.iter().try_for_each(|activity| spellings::note(decision.rows, activity))?;
         // Earlier rules asked only about the camera that an item came under.
         for camera in item.filed_before.iter().chain([&item.description.device]).skip(1) {
             envelope::restrict(decision, (id, &item), camera)?;

@@ -31,12 +31,15 @@ pub struct Classes {
     /// Those that were set on this item and stand, each once.
     #[n(0)]
     pub own: Vec<ConfidentialityRow>,
-    /// For each class, the last record that ended it here. That overrules what other members were given before.
+    /// For each class, the last record that ended it here under earlier rules. That overrules all that came before it.
     #[n(1)]
     pub lifted: Vec<(Class, RecordSeq)>,
     /// Those that an upgrade has put in force again, by which record and when.
     #[n(2)]
     pub restored: Vec<(Class, RecordSeq, UnixMillis)>,
+    /// The records of other members' classes that legal has ended here. One that reaches the item later is not among them.
+    #[n(3)]
+    pub released_from: Vec<RecordSeq>,
 }
 
 /// Gives an item a class, or ends one.
@@ -64,7 +67,8 @@ impl ClassifyItem {
 impl Classes {
     /// Whether a class that another member was given by this row has been ended here since.
     pub(crate) fn overrules(&self, set: &ConfidentialityRow) -> bool {
-        self.lifted.iter().any(|(class, seq)| *class == set.class && *seq > set.seq)
+        self.released_from.contains(&set.seq)
+            || self.lifted.iter().any(|(class, seq)| *class == set.class && *seq > set.seq)
     }
 
     fn add(&mut self, set: ConfidentialityRow) {
@@ -72,9 +76,13 @@ impl Classes {
         self.own.push(set);
     }
 
-    fn lift(&mut self, class: Class, seq: RecordSeq) {
+    fn end_own(&mut self, class: Class) {
         self.own.retain(|own| own.class != class);
         self.restored.retain(|(restored, ..)| *restored != class);
+    }
+
+    fn lift(&mut self, class: Class, seq: RecordSeq) {
+        self.end_own(class);
         self.lifted.retain(|(lifted, _)| *lifted != class);
         self.lifted.push((class, seq));
     }
@@ -101,7 +109,12 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
     }
 
     let (mut set, seq) = (keeping::read(&*decision.rows, id)?.classed(), decision.next_seq());
-    ended.iter().for_each(|class| set.lift(*class, seq));
+    ended.iter().for_each(|class| set.end_own(*class));
+    for other in Recording::of(&*decision.rows, id)?.members().filter(|other| *other != id) {
+        let theirs = keeping::read(&*decision.rows, other)?.classed().own;
+        let reaching: Vec<_> = theirs.iter().filter(|one| ended.contains(&one.class) && !set.overrules(one)).collect();
+        set.released_from.extend(reaching.iter().map(|one| one.seq));
+    }
     if command.class != Class::Open && !command.lifts {
         set.add(ConfidentialityRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     }
@@ -116,23 +129,24 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
 fn refuse_secret_beside(decision: &Decision<'_>, command: &ClassifyItem, item: ItemRow) -> Result<(), Stop> {
     let (rows, id) = (&*decision.rows, command.item);
     let recording = Recording::of(rows, id)?;
-    if restriction::may_differ(decision, (id, item), &recording)? {
-        return Ok(());
-    }
-    if let Some(original) = restriction::closed_whole(rows, &recording, RestrictionsAndClass::is_state_secret)? {
+    let is_derived = item.description.derived.is_some();
+    let may_differ = restriction::may_differ(decision, (id, item), &recording)?;
+    if !may_differ
+        && let Some(original) = restriction::closed_whole(rows, &recording, RestrictionsAndClass::is_state_secret)?
+    {
         let message = msg!("secret-is-of-original", item = id, original);
         refuse!(WrongState, Rule::G11, message, msg!("hint-lift-on-original", original));
     }
-    // A film may lack what its transcript or its log has. Legal must say so: `open` may have been meant for another class.
-    for part in recording.stored().filter(|_| !command.lifts) {
-        let was_classed = keeping::read(rows, part)?.classed().own.iter().any(|set| set.class == Class::StateSecret);
-        if was_classed && keeping::in_effect(rows, part)?.is_state_secret() {
-            refuse!(
-                WrongState,
-                Rule::G11,
-                msg!("secret-is-of-part", item = id, part),
-                msg!("hint-end-secret-of-part", part)
-            );
+    // A film may lack what its log has, and a preview in doubt may be another film's. Legal must say so by name, because
+    // `open` may have been meant for another class. That a masked copy differs is known.
+    if command.lifts || (is_derived && may_differ) {
+        return Ok(());
+    }
+    for other in recording.members() {
+        let was_classed = keeping::read(rows, other)?.classed().own.iter().any(|set| set.class == Class::StateSecret);
+        if was_classed && keeping::in_effect(rows, other)?.is_state_secret() {
+            let message = msg!("secret-is-of-member", item = id, other);
+            refuse!(WrongState, Rule::G11, message, msg!("hint-end-secret-of-member", other));
         }
     }
     Ok(())

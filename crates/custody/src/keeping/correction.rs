@@ -330,7 +330,11 @@ pub(crate) fn end(
 ) -> Result<(), Stop> {
     row.withdrawn = Some(step);
     write(decision.rows, &row);
-    unmark(decision, &row)?;
+    match unmark(decision, &row) {
+        // What it named may be gone, and a revocation must not fail for that.
+        Err(Stop::Refused(_)) if decision.rules.ends_decisions_alike() => {}
+        unmarked => unmarked?,
+    }
     let facts = facts!(..facts(&row), ReasonGiven = reason);
     record(decision, Act::CorrectionWithdraw, &row, facts);
     Ok(())

@@ -70,7 +70,7 @@ pub struct HoldRow {
     pub reason: String,
     #[n(4)]
     pub placed_by: PrincipalId,
-    /// Unit of the person who placed it; none means the whole agency.
+    /// Unit of the person who placed it. None means the whole agency, also once that has widened it beyond the unit.
     #[n(5)]
     pub unit: Option<UnitId>,
     /// When, by the wall clock.
@@ -244,6 +244,13 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
             standing(command, &by.id, by.unit.clone(), decision)
         }
     };
+    if decision.rules.adds_protections_up()
+        && by.unit.is_none()
+        && !is_within(&*decision.rows, row.unit.as_ref(), &command.scope)?
+    {
+        // Nobody signs away a hold on another unit's footage.
+        row.unit = None;
+    }
     let activities = &activities_of(&*decision.rows, &command.scope)? | &of_gone;
     cover(decision, &mut row, &command.scope, &activities)?;
     let mut facts = placed_facts(command);
@@ -258,6 +265,19 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
         row.state = HoldState::Standing;
     }
     Ok((row, seq))
+}
+
+/// Whether a scope names nothing outside the unit of a hold.
+fn is_within(rows: &dyn Rows, unit: Option<&UnitId>, scope: &HoldScope) -> Result<bool, Stop> {
+    let Some(unit) = unit else { return Ok(true) };
+    let mut units: Vec<_> = scope.queries.iter().map(|query| query.unit.clone()).collect();
+    for item in &scope.items {
+        units.push(Some(sealed(rows, *item)?.description.unit));
+    }
+    for id in &scope.cases {
+        units.push(Some(case::read(rows, id)?.unit));
+    }
+    Ok(units.iter().all(|named| named.as_ref() == Some(unit)))
 }
 
 /// Places or widens a hold that a rule requires. The caller needs no right to place holds.

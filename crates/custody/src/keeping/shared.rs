@@ -19,7 +19,7 @@ use crate::{
         subtable::{Number, Subtable},
     },
     item::{ItemRow, recording::Recording, trace},
-    keeping::{self, TriggerRow},
+    keeping::{self, TriggerRow, spellings},
 };
 
 /// Activities that an item was attached to by hand; the one that its station named is in its description. No row is removed.
@@ -82,22 +82,30 @@ pub struct Detachment {
     pub seq: RecordSeq,
 }
 
-/// Activities that an item was ever part of.
+/// Activities that an item was ever part of, in all their spellings.
 pub fn activities_of(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
     item: &ItemRow,
 ) -> Result<BTreeSet<ActivityId>, RowError> {
+    let mut activities = as_spelt(rows, id, item)?;
+    for activity in activities.clone() {
+        activities.extend(spellings::others(rows, &activity)?);
+    }
+    Ok(activities)
+}
+
+fn as_spelt(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTreeSet<ActivityId>, RowError> {
     let attached = scan::values(&ACTIVITIES_BY_ITEM, rows, &id)?;
     Ok(item.description.activity.iter().cloned().chain(attached).collect())
 }
 
-/// The same of every member of an item's recording.
+/// Activities that any member of an item's recording was ever part of, as the members spell them.
 pub fn activities_of_recording(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<BTreeSet<ActivityId>, RowError> {
     let mut activities = BTreeSet::new();
     for member in Recording::of(rows, id)?.members() {
         if let Some(counted) = trace::read(rows, member)? {
-            activities.extend(activities_of(rows, member, &counted.item)?);
+            activities.extend(as_spelt(rows, member, &counted.item)?);
         }
     }
     Ok(activities)
@@ -110,7 +118,7 @@ pub fn current_activities(
     item: &ItemRow,
 ) -> Result<Vec<ActivityId>, RowError> {
     let mut current = Vec::new();
-    for activity in activities_of(rows, id, item)? {
+    for activity in as_spelt(rows, id, item)? {
         if ACTIVITY_ITEMS.read(rows, &(activity.clone(), id))?.is_some_and(|row| row.detached.is_none()) {
             current.push(activity);
         }

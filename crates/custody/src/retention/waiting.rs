@@ -12,7 +12,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{cluster::newest_first, scan},
+    base::{cluster::newest_first, rules::Rules, scan},
     field::{
         long_term, mark,
         matter::{self, DOUBTS, MATTERS},
@@ -128,7 +128,9 @@ pub(super) fn around(
         if let CorrectionEffect::Proposed(row) = correction::effect(rows, archived.corrected)?
             && let Mistake::Archive(_, _, right) = row.mistake
             && archived.is_shorter_than(right)
-            && (row.approved.is_some() || !validity::has_lost_access(rows, &row.proposed.by)?)
+            && (row.approved.is_some()
+                || Rules::read(rows)?.ends_decisions_alike()
+                || !validity::has_lost_access(rows, &row.proposed.by)?)
         {
             kept.push(KeptUntil {
                 until: archived.end(right),

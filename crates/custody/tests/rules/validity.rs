@@ -3,10 +3,10 @@
 use strongroom_custody::{
     Answer,
     base::step::Stop,
-    command::{AttestPaper, CloseList, ExtendItem, GiveList, RevokePrincipal},
+    command::{AttestPaper, CloseList, ExtendItem, GiveList, OfferCase, RevokePrincipal},
     keeping::{
         RestrictionKind::{PersonalInformation, SuspectedSecret},
-        case::CaseFileTerm,
+        case::{CaseArchiving, CaseFileTerm},
         correction::{self, CorrectionStatus, Mistake},
     },
     registers::freeze::{FREEZE, FreezeRow},
@@ -226,4 +226,38 @@ fn a_case_whose_binding_is_being_corrected_stands_in_for_no_extension() {
     cluster.done("head", corrections::approve(1));
     let right = ExtendItem { item: item(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
     assert_eq!(before_and_now(&cluster, |cluster| cluster.by("legal", right.clone().into()).is_ok()), [false, true]);
+}
+
+#[test]
+fn a_proposal_to_lengthen_a_term_keeps_when_its_proposer_is_gone() {
+    let mut cluster = cases::with_case();
+    let archived =
+        corrections::recorded(cluster.done("legal", cases::archive("C-1", START, Some(CaseFileTerm::Months(3)))));
+    let right = CaseArchiving { date: START, term: CaseFileTerm::Months(360) };
+    cluster.done("legal", corrections::propose(Mistake::Archive(id("C-1"), archived, right)));
+    let is_kept = before_and_now(&cluster, |cluster| {
+        revoke(cluster, "legal");
+        cluster.pass(800 * DAY);
+        let is_told =
+            crate::inboxes::told(cluster, strongroom_profile::inbox::Kind::ApproveCorrection).contains("head");
+        [cluster.refusal_to_dispose(1).is_some(), is_told]
+    });
+    assert_eq!(is_kept, [[false; 2], [true; 2]]);
+}
+
+#[test]
+fn the_evidence_of_a_case_on_offer_drops_out_of_its_disposal() {
+    let mut cluster = cases::with_case();
+    cluster.done("legal", cases::archive("C-1", START, Some(CaseFileTerm::Months(1))));
+    cluster.pass(800 * DAY);
+    cluster.done("archivist", disposals::propose(&[1]));
+    cluster.pass(7 * DAY);
+    cluster.done("legal", disposals::approve());
+    cluster.done("head", disposals::approve());
+    let (reason, document) = ("管辖".to_owned(), String::new());
+    cluster.done("legal", OfferCase { case: id("C-1"), to: id("U2"), reason, document }.into());
+    assert_eq!(
+        before_and_now(&cluster, |cluster| cluster.by("custodian", disposals::execute()).is_ok()),
+        [true, false]
+    );
 }

@@ -168,7 +168,13 @@ fn of_batch(batch: &Disposal, parts: &[DisposalPart]) -> FieldValues {
 /// A hold or a case may have come since the proposal.
 fn of_kept(item: &Item, batch: &Disposal) -> FieldValues {
     let free = match item.kept_until_unix_ms {
-        _ if !item.hold_ids.is_empty() => format!("不得销毁，暂缓销毁中：{}", item.hold_ids.join("、")),
+        _ if !item.hold_ids.is_empty() => {
+            let names = item
+                .hold_ids
+                .iter()
+                .map(|hold| if hold == strongroom_proto::UNNAMED_HOLD { "不予列明的事项" } else { hold });
+            format!("不得销毁，暂缓销毁中：{}", names.collect::<Vec<_>>().join("、"))
+        }
         _ if item.waits => "不得销毁，尚有待定事项".to_owned(),
         Some(end) if end <= batch.not_before_unix_ms => FREE.to_owned(),
         Some(_) | None => "提出后保存期限已延长，期满前不得销毁".to_owned(),

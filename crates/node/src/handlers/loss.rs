@@ -84,8 +84,11 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
             loss.case_ids = texts(case::ever_of_item(look.rows, row.item)?.iter().map(|(case, _)| &case.id));
             loss.hold_ids = super::masking::hold_ids(look, row.item, &keepers.of(row.item, &item)?)?;
         }
+        // A hold that the reader may not know could be the one that is asked for, so its item is listed.
+        let may_be =
+            |hold: &HoldId| loss.hold_ids.iter().any(|id| id == hold.as_str() || id == strongroom_proto::UNNAMED_HOLD);
         let fits = case.as_ref().is_none_or(|case| loss.case_ids.contains(&case.to_string()))
-            && hold.as_ref().is_none_or(|hold| loss.hold_ids.contains(&hold.to_string()));
+            && hold.as_ref().is_none_or(may_be);
         Ok(fits.then_some(loss))
     })?;
     Ok(ListLossesResponse { losses, next_page_token })

@@ -31,7 +31,7 @@ pub(super) struct Aliases {
     /// Whether a sender has called it a companion.
     pub(super) is_called_companion: bool,
     has_named_film: bool,
-    unit: UnitId,
+    pub(super) unit: UnitId,
     /// Each start with its latest end.
     spans: BTreeMap<UnixMillis, UnixMillis>,
     arrived_at: UnixMillis,

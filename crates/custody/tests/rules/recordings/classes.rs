@@ -119,3 +119,33 @@ fn no_part_is_opened_before_the_film_that_another_part_has_closed() {
     cluster.done("legal", restrictions::lift(1, None, Some(record)));
     assert_eq!([1, 2, 3].map(|it| is_open(&cluster, it)), [true, false, true]);
 }
+
+#[test]
+fn the_end_of_one_secret_does_not_end_another_that_is_tied_later() {
+    let preview = |number, name: &str| {
+        super::file(number, 2, 5000, |about| {
+            about.labels.clear();
+            about.file_name = name.to_owned();
+        })
+    };
+    let mut cluster = sent([film(1, 1), preview(2, "other.LRV")]);
+    cluster.done("secrecy", classify(1, StateSecret));
+    cluster.done("secrecy", classify(2, StateSecret));
+    cluster.done("legal", lift(2, StateSecret));
+    send(&mut cluster, [preview(9, "F1.LRV")]);
+    assert_eq!(classes(&cluster, 2), [StateSecret]);
+}
+
+#[test]
+fn open_frees_no_item_from_the_secret_of_one_that_is_gone_or_tied_in_doubt() {
+    let called = |number, name: &str| super::file(number, number, 5000, |about| about.file_name = name.to_owned());
+    let mut cluster = sent([film(1, 1), called(2, "F1.JPG"), called(3, "F1.LRV"), film(4, 4), log(5, 5, 4)]);
+    for number in [1, 5] {
+        cluster.done("secrecy", classify(number, StateSecret));
+    }
+    super::dispose(&mut cluster, &[5]);
+    for number in [3, 4] {
+        cluster.refused("legal", classify(number, Open), Reason::WrongState);
+        cluster.done("legal", lift(number, StateSecret));
+    }
+}

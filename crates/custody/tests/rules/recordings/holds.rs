@@ -292,3 +292,31 @@ fn a_trigger_that_is_corrected_in_one_visit_still_reaches_a_later_one() {
     });
     assert_eq!(is_kept, [[true, false], [true, true]]);
 }
+
+#[test]
+fn every_spelling_of_an_activity_is_held_also_if_it_came_before_the_opening() {
+    let named = |number, activity: &str| super::file(number, number, 1000, |about| about.activity = Some(id(activity)));
+    for (on, other) in [(1, 2), (2, 1)] {
+        let is_held = before_and_now(&Cluster::new(), |cluster| {
+            super::send(cluster, [named(1, "巡[2026]8号")]);
+            cluster.done("recorder", activities::open("巡〔2026〕8号", "U1"));
+            super::send(cluster, [named(2, "巡〔2026〕8号")]);
+            cluster.done("legal", whole("H", on));
+            let was_held = super::is_held(cluster, other);
+            super::upgrade_from_6(cluster);
+            assert!(super::is_held(cluster, other), "the upgrade joins them too");
+            was_held
+        });
+        assert_eq!(is_held, [false, true], "{on}");
+    }
+}
+
+#[test]
+fn a_units_hold_that_the_agency_widens_beyond_the_unit_is_the_agencys() {
+    let may_sign = before_and_now(&Cluster::with_items(), |cluster| {
+        cluster.done("legal-u2", on_items("H", &[3]));
+        cluster.done("legal", on_items("H", &[1]));
+        cluster.by("legal-u2", crate::holds::release("H")).is_ok()
+    });
+    assert_eq!(may_sign, [true, false]);
+}

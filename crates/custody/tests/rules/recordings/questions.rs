@@ -101,7 +101,7 @@ fn only_a_correction_that_lengthens_a_term_keeps_while_it_waits() {
         let mut approved = cluster.clone();
         approved.done("head", corrections::approve(1));
         [&mut cluster, &mut approved].into_iter().for_each(|cluster| revoke(cluster, "legal"));
-        assert_eq!((may_go(&cluster, 1), may_go(&approved, 1)), (true, !keeps));
+        assert_eq!((may_go(&cluster, 1), may_go(&approved, 1)), (!keeps, !keeps));
     }
 }
 

@@ -1,0 +1,46 @@
+//! An upload can name its activity before that is opened, and spell it otherwise. What keeps one spelling keeps all.
+
+use std::collections::BTreeSet;
+
+use strongroom_types::{
+    ActivityId, NameDigest,
+    rows::{RowError, Rows},
+    text,
+};
+
+use crate::base::{
+    check::sha256,
+    names::{self, Register},
+    rules::Rules,
+    subtable::{Number, Subtable},
+};
+
+/// The names that uploads gave to activities that were not open, by their normal form.
+const SENT: Subtable<(NameDigest, ActivityId), ActivityId> = Subtable::new(Number::SentSpellings, "sent_spellings");
+
+/// Notes the activity that an item was sent with.
+pub(crate) fn note(rows: &mut dyn Rows, activity: &ActivityId) -> Result<(), RowError> {
+    if Rules::read(rows)?.ties_by_every_name() && !opened(rows, activity)?.contains(activity) {
+        SENT.write(rows, (form(activity), activity.clone()), activity);
+    }
+    Ok(())
+}
+
+/// The other names of this activity. Two that were both opened, before such names were refused, stay apart.
+pub(super) fn others(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<BTreeSet<ActivityId>, RowError> {
+    let mut others = BTreeSet::from_iter(SENT.values(rows, &form(activity))?);
+    if others.remove(activity) {
+        let opened = opened(rows, activity)?;
+        others.extend(opened.iter().filter(|_| !opened.contains(activity)).cloned());
+    }
+    Ok(others)
+}
+
+fn opened(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<Vec<ActivityId>, RowError> {
+    let spellings = names::spellings(rows, Register::Activity, activity.as_str())?;
+    Ok(spellings.iter().filter_map(|name| name.parse().ok()).collect())
+}
+
+fn form(activity: &ActivityId) -> NameDigest {
+    NameDigest::new(sha256(text::folded(activity.as_str()).as_bytes()))
+}
