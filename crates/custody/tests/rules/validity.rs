@@ -12,7 +12,7 @@ use strongroom_custody::{
     registers::freeze::{FREEZE, FreezeRow},
     request::{self, reading, session::check_read},
 };
-use strongroom_profile::acts::RequestAct;
+use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::{CorrectionId, Reason, RecordSeq, RequestId};
 
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
     chains::{QIDONG, XIAMEN, five, standing},
     corrections, disposals,
     fixture::{Cluster, DAY, START, id, item, key, session, small, submit},
-    holds,
+    holds, inboxes,
     recordings::{before_and_now, upgrade_from_6},
     removals,
 };
@@ -238,8 +238,7 @@ fn a_proposal_to_lengthen_a_term_keeps_when_its_proposer_is_gone() {
     let is_kept = before_and_now(&cluster, |cluster| {
         revoke(cluster, "legal");
         cluster.pass(800 * DAY);
-        let is_told =
-            crate::inboxes::told(cluster, strongroom_profile::inbox::Kind::ApproveCorrection).contains("head");
+        let is_told = inboxes::of(cluster, "head").entries.iter().any(|entry| entry.kind == Kind::ApproveCorrection);
         [cluster.refusal_to_dispose(1).is_some(), is_told]
     });
     assert_eq!(is_kept, [[false; 2], [true; 2]]);
