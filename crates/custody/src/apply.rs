@@ -60,9 +60,10 @@ pub fn apply_with_ledger(
     });
     // Check the place of signing after the rule, so that nobody is sent to another console only to be refused there.
     let decided = decided.and_then(|answer| place.check(&mut decision, command.act()).map(|()| answer));
-    // The next four steps act on what the rule has recorded or removed. They share its overlay, so that the uploads
+    // The next five steps act on what the rule has recorded or removed. They share its overlay, so that the uploads
     // and package plans of a removed item go in the same log entry as the item.
     let decided = decided.and_then(|answer| voiding::follow(&mut decision).map(|()| answer));
+    let decided = decided.and_then(|answer| crate::keeping::hold::unit::follow(&mut decision).map(|()| answer));
     let decided = decided.and_then(|answer| tagging::follow(&mut decision).map(|()| answer));
     let decided = decided.and_then(|answer| upload::expire_those_of_gone(&mut decision).map(|()| answer));
     let decided = decided.and_then(|answer| request::package::erase_plans_of_gone(&mut decision).map(|()| answer));

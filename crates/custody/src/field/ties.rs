@@ -14,7 +14,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::scan,
+    base::{clock, scan},
     field::ties::aliases::Aliases,
     item::{
         DEVICE_TIME_MIN, Description, ITEMS, ItemRow, bytes,
@@ -43,6 +43,7 @@ pub(crate) fn hear(rows: &mut dyn Rows, (id, item): (ItemId, &ItemRow), said: &D
         return Ok(());
     }
     let mut aliases = Aliases::of_stored(rows, id, item)?;
+    aliases.came_again_at = Some(clock::read(rows)?.wall).filter(|now| *now > item.sealed_at);
     // The ties of an item that looks like a film in every way are not looked for, so a second sender cannot give it any.
     let may_be_companion = ending::may_be_companion(item);
     aliases.is_called_companion |= said.is_companion() && may_be_companion;

@@ -17,7 +17,11 @@ use crate::{
         recording::Recording,
         tombstone::{self, Tombstone},
     },
-    keeping::{hold::HoldScope, shared::ACTIVITIES_BY_ITEM, transfer::within_item},
+    keeping::{
+        hold::HoldScope,
+        shared::{ACTIVITIES_BY_ITEM, ACTIVITY_ITEMS},
+        transfer::within_item,
+    },
     registers::{access::PrincipalRow, decision::Decision},
 };
 
@@ -99,18 +103,31 @@ pub fn activities(
     Ok(activities)
 }
 
-/// The items of a hold, and for each that is gone what stays of its recording, as far as `who` reaches that.
-pub fn with_rest(rows: &dyn Rows, items: &[ItemId], who: &PrincipalRow) -> Result<Vec<ItemId>, RowError> {
-    let mut all = items.to_vec();
-    if items.len() > limits::BATCH_ITEMS_MAX || !Rules::read(rows)?.keeps_beyond_removal() {
+/// The items of a hold, and what stays of the recordings of those that are gone, as far as `who` reaches that. If nothing
+/// does, a stored item of their activities stands in for them.
+pub fn with_rest(rows: &dyn Rows, scope: &HoldScope, who: &PrincipalRow) -> Result<Vec<ItemId>, RowError> {
+    let mut all = scope.items.clone();
+    if all.len() > limits::BATCH_ITEMS_MAX || !Rules::read(rows)?.keeps_beyond_removal() {
         return Ok(all);
     }
-    let mut named: BTreeSet<_> = items.iter().copied().collect();
-    for gone in among(rows, items)?.into_keys() {
-        for member in Recording::of(rows, gone)?.stored() {
-            let is_reached = ITEMS.read(rows, &member)?.is_some_and(|row| within_item(rows, who, member, &row).is_ok());
-            if is_reached && named.insert(member) {
+    let is_reached = |id: ItemId| -> Result<bool, RowError> {
+        Ok(ITEMS.read(rows, &id)?.is_some_and(|row| within_item(rows, who, id, &row).is_ok()))
+    };
+    let (gone, mut named) = (among(rows, &all)?, BTreeSet::from_iter(all.clone()));
+    for id in gone.keys() {
+        for member in Recording::of(rows, *id)?.stored() {
+            if is_reached(member)? && named.insert(member) {
                 all.push(member);
+            }
+        }
+    }
+    for activity in activities(rows, scope, Some(who))?.iter().filter(|_| named.len() == gone.len()) {
+        for (key, _) in ACTIVITY_ITEMS.scan(rows, activity, None, limits::ACTIVITY_ITEMS_MAX)? {
+            if let Some(id) = key.last_chunk().map(|id| ItemId::new(*id))
+                && is_reached(id)?
+            {
+                all.push(id);
+                return Ok(all);
             }
         }
     }

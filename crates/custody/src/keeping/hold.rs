@@ -7,6 +7,8 @@
 //!
 //! One person can place a hold. A release exposes footage to disposal, and so takes two offices.
 
+pub(crate) mod unit;
+
 use std::collections::BTreeSet;
 
 use strongroom_profile::act::Act;
@@ -70,7 +72,7 @@ pub struct HoldRow {
     pub reason: String,
     #[n(4)]
     pub placed_by: PrincipalId,
-    /// Unit of the person who placed it. None means the whole agency, also once that has widened it beyond the unit.
+    /// Unit of the person who placed it. None means the whole agency, also once it names something outside the unit.
     #[n(5)]
     pub unit: Option<UnitId>,
     /// When, by the wall clock.
@@ -232,7 +234,7 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
     // Their activities are looked up first, while the scope still names those items.
     let of_gone = gone::activities(&*decision.rows, &command.scope, Some(&by))?;
     let keeps_more = !command.scope.cases.is_empty() || !command.scope.queries.is_empty();
-    let items = gone::with_rest(&*decision.rows, &command.scope.items, &by)?;
+    let items = gone::with_rest(&*decision.rows, &command.scope, &by)?;
     let (items, gone) = gone::set_apart(decision, &items, keeps_more)?;
     let command = &PlaceHold { scope: HoldScope { items, ..command.scope.clone() }, ..command.clone() };
     check_scope(decision, &by, &command.scope)?;
@@ -246,9 +248,8 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
     };
     if decision.rules.adds_protections_up()
         && by.unit.is_none()
-        && !is_within(&*decision.rows, row.unit.as_ref(), &command.scope)?
+        && !unit::is_within(&*decision.rows, row.unit.as_ref(), &command.scope)?
     {
-        // Nobody signs away a hold on another unit's footage.
         row.unit = None;
     }
     let activities = &activities_of(&*decision.rows, &command.scope)? | &of_gone;
@@ -265,19 +266,6 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
         row.state = HoldState::Standing;
     }
     Ok((row, seq))
-}
-
-/// Whether a scope names nothing outside the unit of a hold.
-fn is_within(rows: &dyn Rows, unit: Option<&UnitId>, scope: &HoldScope) -> Result<bool, Stop> {
-    let Some(unit) = unit else { return Ok(true) };
-    let mut units: Vec<_> = scope.queries.iter().map(|query| query.unit.clone()).collect();
-    for item in &scope.items {
-        units.push(Some(sealed(rows, *item)?.description.unit));
-    }
-    for id in &scope.cases {
-        units.push(Some(case::read(rows, id)?.unit));
-    }
-    Ok(units.iter().all(|named| named.as_ref() == Some(unit)))
 }
 
 /// Places or widens a hold that a rule requires. The caller needs no right to place holds.

@@ -14,6 +14,7 @@ use strongroom_types::{
 use crate::{
     base::rules::Rules,
     item::{
+        ITEMS, ending,
         recording::{Member, MemberRelation, Recording},
         tombstone::{self, Tombstone},
     },
@@ -173,17 +174,35 @@ fn is_ended_between(
     source: &Decided,
     ends: &dyn Fn(&Decided) -> bool,
 ) -> Result<bool, RowError> {
-    let ending: Vec<_> = decided.iter().filter(|other| ends(other)).map(|other| other.member).collect();
-    let has_ended = |member: &Member| ending.iter().any(|other| other.copy_of == member.copy_of);
+    let ended: Vec<_> = decided.iter().filter(|other| ends(other)).map(|other| other.member).collect();
+    let has_ended = |member: &Member| ended.iter().any(|other| other.copy_of == member.copy_of);
     if has_ended(&source.member) {
         return Ok(true);
     }
-    for nearer in ending.iter().filter(|other| other.kin < source.member.kin) {
+    for nearer in ended.iter().filter(|other| other.kin < source.member.kin) {
+        if nearer.kin != MemberRelation::Same && is_same_file(rows, recording, source)? {
+            continue;
+        }
         let mut is_reached = false;
         for (beside, _) in recording.iter().filter(|(_, member)| member.kin == nearer.kin && !has_ended(member)) {
             is_reached |= Recording::of(rows, beside)?.member(source.id).is_some();
         }
         if !is_reached {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Whether the item may be a cut or a longer copy of the part `source`. A release of their film then says nothing of it.
+fn is_same_file(rows: &(impl Rows + ?Sized), recording: &Recording, source: &Decided) -> Result<bool, RowError> {
+    let name = |id| -> Result<Option<String>, RowError> {
+        let companion = ITEMS.read(rows, &id)?.filter(ending::is_plain_companion);
+        Ok(companion.map(|it| it.description.file_name.to_ascii_lowercase()))
+    };
+    let Some(theirs) = name(source.id)? else { return Ok(false) };
+    for own in recording.stored().filter(|own| recording.is_of(*own)) {
+        if name(own)?.as_ref() == Some(&theirs) {
             return Ok(true);
         }
     }

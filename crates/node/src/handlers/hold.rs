@@ -130,7 +130,7 @@ async fn counted(rows: Snapshot, mut scope: HoldScope, who: PrincipalRow) -> Res
     }
     let gone = keeping::gone::among(&*rows, &scope.items)?;
     let of_gone = keeping::gone::activities(&*rows, &scope, Some(&who))?;
-    scope.items = keeping::gone::with_rest(&*rows, &scope.items, &who)?;
+    scope.items = keeping::gone::with_rest(&*rows, &scope, &who)?;
     scope.items.retain(|item| !gone.contains_key(item));
     let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, (&scope, &of_gone), &who)).await;
     let gone_item_ids = gone.into_keys().map(Into::into).collect();

@@ -35,6 +35,8 @@ pub(super) struct Aliases {
     /// Each start with its latest end.
     spans: BTreeMap<UnixMillis, UnixMillis>,
     arrived_at: UnixMillis,
+    /// Set while its bytes come again.
+    pub(super) came_again_at: Option<UnixMillis>,
 }
 
 impl Aliases {
@@ -49,6 +51,7 @@ impl Aliases {
             unit: about.unit.clone(),
             spans: BTreeMap::new(),
             arrived_at: item.sealed_at,
+            came_again_at: None,
         };
         for camera in item.filed_before.iter().chain([&about.device]) {
             aliases.add_camera(rows, camera)?;
@@ -123,6 +126,9 @@ impl Aliases {
             |start: &UnixMillis| (DEVICE_TIME_MIN..=self.arrived_at.plus_ms(APART_MS_MAX)).contains(start);
         if kind == Kind::Film || !spans.keys().all(is_plausible) {
             spans.entry(self.arrived_at).or_insert(self.arrived_at);
+        }
+        if let Some(again) = self.came_again_at.filter(|_| kind == Kind::Film) {
+            spans.entry(again).or_insert(again);
         }
         // A clock that was never set shows the same day for years, and would join all that the camera has ever named so.
         if kind == Kind::Companion && self.has_named_film {

@@ -5,8 +5,11 @@ use strongroom_custody::{
     command::{AttachItem, CorrectActivity, CorrectItem, ReleaseQuarantine, RevokePrincipal, TriggerItem},
     field::activity::row::CorrectedField,
     item::query::HoldQuery,
-    keeping::hold::{self, HoldScope},
-    keeping::{RestrictionKind::SuspectedSecret, correction::Mistake},
+    keeping::{
+        RestrictionKind::SuspectedSecret,
+        correction::Mistake,
+        hold::{self, HoldScope},
+    },
 };
 use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::Reason;
@@ -319,4 +322,29 @@ fn a_units_hold_that_the_agency_widens_beyond_the_unit_is_the_agencys() {
         cluster.by("legal-u2", crate::holds::release("H")).is_ok()
     });
     assert_eq!(may_sign, [true, false]);
+}
+
+#[test]
+fn so_is_one_whose_case_moves_to_another_unit() {
+    let mut cluster = Cluster::with_items();
+    cluster.done("legal-u2", crate::cases::open("C-1", "U2"));
+    cluster.done("legal-u2", crate::holds::on_case("H", "C-1"));
+    let offer = crate::transfers::give(&mut cluster, "legal-u2", "C-1", "U1");
+    let may_sign = before_and_now(&cluster, |cluster| {
+        cluster.done("legal", crate::transfers::take("C-1", offer));
+        cluster.by("legal-u2", crate::holds::release("H")).is_ok()
+    });
+    assert_eq!(may_sign, [true, false]);
+}
+
+#[test]
+fn a_hold_that_names_only_a_removed_film_keeps_the_rest_of_its_visit() {
+    let mut cluster = sent([film(1, 1), film(2, 2)]);
+    cluster.done("recorder", activities::open("A-1", "U1"));
+    attach(&mut cluster, &[1, 2]);
+    super::restrictions::restrict(&mut cluster, 1, SuspectedSecret, "疑似");
+    super::remove(&mut cluster, &[1]);
+    let is_held =
+        before_and_now(&cluster, |cluster| cluster.by("legal", whole("H", 1)).is_ok() && super::is_held(cluster, 2));
+    assert_eq!(is_held, [false, true]);
 }

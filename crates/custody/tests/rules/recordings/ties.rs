@@ -289,3 +289,23 @@ fn a_clip_is_not_released_by_calling_its_bytes_masked() {
     let record = restrict(&mut cluster, 3, SuspectedSecret, "疑似");
     cluster.refused("secrecy", lift(9, None, Some(record)), Reason::WrongState);
 }
+
+#[test]
+fn the_release_of_a_film_does_not_open_a_longer_copy_of_its_restricted_preview() {
+    let mut cluster = sent([film(1, 1), named(2, "F1.LRV", |_| {}), named(3, "F1.gps", |_| {})]);
+    let record = restrict(&mut cluster, 2, SuspectedSecret, "疑似");
+    cluster.done("secrecy", lift(1, None, Some(record)));
+    send(&mut cluster, [named(4, "F1.LRV", |_| {})]);
+    assert_eq!([1, 3, 4].map(|it| is_open(&cluster, it)), [true, true, false]);
+}
+
+#[test]
+fn a_preview_that_is_dated_at_the_second_upload_of_its_film_is_tied() {
+    let first = |number| {
+        file(number, 1, 1000, |about| (about.labels, about.file_name) = (Default::default(), "F1.MP4".to_owned()))
+    };
+    let mut cluster = sent([first(1)]);
+    cluster.pass(5 * DAY);
+    send(&mut cluster, [first(9), named(2, "F1.LRV", at(START.plus_ms(5 * DAY)))]);
+    assert_eq!(follows_film(&mut cluster), [true; 2]);
+}
