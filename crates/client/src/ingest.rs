@@ -331,11 +331,13 @@ impl Ingest<'_> {
         self.receipt_beside(name, progress).await
     }
 
-    /// Whether a known original comes with a camera, activity, label or mark that the cluster may not have heard of. A
+    /// Whether a known original comes with a mark, a label or an activity that the cluster may not have heard of. A
     /// takeover compares with the old store by itself.
     async fn has_news(&self, name: &EntryName, known: &IngestedItem) -> Result<bool, IngestError> {
-        let news =
-            &self.claims() - &station::placing_claims(&known.sealed_as.device, known.sealed_as.activity.as_ref());
+        let mut news = self.claims();
+        if let Some(activity) = &known.sealed_as.activity {
+            news.remove(&station::activity_claim(activity));
+        }
         if news.is_empty() || known.is_gone || self.is_taken_over() {
             return Ok(false);
         }

@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use strongroom_types::{ActivityId, ClusterId, DeviceId, IdempotencyKey, ItemDigest, ItemId, media_facts::Finding};
+use strongroom_types::{ActivityId, ClusterId, IdempotencyKey, ItemDigest, ItemId, media_facts::Finding};
 use tokio::sync::OwnedMutexGuard;
 
 use super::{IngestError, OriginalDetails};
@@ -270,20 +270,17 @@ pub(super) fn fingerprint(original: &OriginalDetails) -> String {
     hex::encode(Sha256::digest([facts.to_string().into_bytes(), derived, read.unwrap_or_default()].concat()))
 }
 
-/// What a sender says that can keep footage: its camera and activity, each label, and a mark. As digests, because labels name people.
+/// What a sender says that can keep footage: its activity, each label, and a mark. As digests, because labels name people.
 pub(super) fn claims(original: &OriginalDetails) -> BTreeSet<String> {
     let stem = Path::new(&original.file_name).file_stem().unwrap_or_default().to_string_lossy();
     let is_marked = stem.to_ascii_uppercase().ends_with("_IMP")
         || original.facts.as_ref().is_some_and(|facts| facts.findings.contains(&Finding::Marked));
     let labels = original.labels.iter().map(|(name, value)| claim(&["label", name, value]));
-    let placing = placing_claims(&original.device, original.activity.as_ref());
-    labels.chain(placing).chain(is_marked.then(|| claim(&["mark"]))).collect()
+    labels.chain(original.activity.as_ref().map(activity_claim)).chain(is_marked.then(|| claim(&["mark"]))).collect()
 }
 
-/// Those that a receipt shows too.
-pub(super) fn placing_claims(device: &DeviceId, activity: Option<&ActivityId>) -> BTreeSet<String> {
-    let activity = activity.map(|activity| claim(&["activity", activity.as_str()]));
-    activity.into_iter().chain([claim(&["device", device.as_str()])]).collect()
+pub(super) fn activity_claim(activity: &ActivityId) -> String {
+    claim(&["activity", activity.as_str()])
 }
 
 fn claim(parts: &[&str]) -> String {

@@ -604,16 +604,13 @@ fn a_station_remembers_where_state_belongs() {
 }
 
 #[tokio::test]
-async fn a_known_original_is_sent_again_once_for_each_new_mark_label_activity_or_camera() {
+async fn a_known_original_is_sent_again_once_for_each_new_mark_label_or_activity() {
     let running = Running::start().await;
     let path = write(&running, &footage(2 * MIB));
     let marked = OriginalDetails { file_name: "a_IMP.mp4".to_owned(), ..original() };
     let labelled = OriginalDetails { labels: [("content".to_owned(), "投诉".to_owned())].into(), ..marked.clone() };
     let attached = OriginalDetails { activity: "A-1".parse().ok(), ..labelled.clone() };
-    let of_other = OriginalDetails { device: "DSJ-2".parse().expect("a name"), ..original() };
-    for (details, uploads) in
-        [(original(), 1), (marked, 2), (labelled, 3), (attached, 4), (original(), 4), (of_other, 5)]
-    {
+    for (details, uploads) in [(original(), 1), (marked, 2), (labelled, 3), (attached, 4), (original(), 4)] {
         for _ in 0..2 {
             running.client().ingest_file(&path, &details, &options(&running), &verify, |_| {}).await.expect("ingested");
             assert_eq!(running.fake.state().uploads.len(), uploads, "{details:?}");

@@ -90,7 +90,13 @@ fn a_card_is_docked_whole_and_once() {
     // With another device: what is there, what differs, and how it is put right.
     let (other, said) = ingest(&cluster, &["--device", "D9", text(&card.join("DCIM/100/a.mp4"))]);
     assert_eq!(other[0]["sealed_otherwise"]["device"]["sealed"], "D1", "{other:#?}");
-    assert!(said.contains("nothing was changed") && said.contains("device=D9"), "{said}");
+    assert!(said.contains("nothing was changed") && said.contains("--label device=D9"), "{said}");
+    let wrong = cluster.path("wrong.mp4");
+    fs::write(&wrong, bytes(5000, 9)).expect("writes");
+    let (slip, _) = ingest(&cluster, &["--device", "D1", text(&wrong)]);
+    let (right, _) = ingest(&cluster, &["--device", "D9", "--label", "device=D9", text(&wrong)]);
+    let shown = cluster.json(&["--as", "legal", "item", "show", &id(&right[0])]).to_string();
+    assert!(id(&slip[0]) != id(&right[0]) && shown.contains(&id(&slip[0])), "{shown}");
 
     // A device that nobody knows, and a clock that was set back.
     let odd = cluster.path("odd.mp4");

@@ -111,7 +111,11 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
     }
     if item.already_ingested {
         for Difference { what, sealed, given } in differences(asked, &item.sealed_as) {
-            notes.push(output.lang.render(&msg!("ingest-sealed-field-differs", field = what, sealed, given)));
+            let told = match what {
+                "device" => msg!("ingest-sealed-device-differs", sealed, given),
+                _ => msg!("ingest-sealed-field-differs", field = what, sealed, given),
+            };
+            notes.push(output.lang.render(&told));
         }
     }
     notes.extend(
