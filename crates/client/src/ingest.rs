@@ -331,7 +331,7 @@ impl Ingest<'_> {
         self.receipt_beside(name, progress).await
     }
 
-    /// Whether a known original comes with a mark, a label or an activity that the cluster may not have heard of. A
+    /// Whether a known original comes with a mark, label, activity or name that the cluster may not have heard of. A
     /// takeover compares with the old store by itself.
     async fn has_news(&self, name: &EntryName, known: &IngestedItem) -> Result<bool, IngestError> {
         let mut news = self.claims();
@@ -456,7 +456,7 @@ impl Ingest<'_> {
             self.put_receipt(&facts, receipt.clone()).await?
         };
         let done = IngestedItem { already_ingested: true, ..item_of(&facts, receipt, path) };
-        self.remember(name, &done, BTreeSet::new()).await?;
+        self.remember(name, &done, station::name_claim(self.original).into_iter().collect()).await?;
         Ok(Some(done))
     }
 

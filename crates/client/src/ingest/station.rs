@@ -270,13 +270,20 @@ pub(super) fn fingerprint(original: &OriginalDetails) -> String {
     hex::encode(Sha256::digest([facts.to_string().into_bytes(), derived, read.unwrap_or_default()].concat()))
 }
 
-/// What a sender says that can keep footage: its activity, each label, and a mark. As digests, because labels name people.
+/// What a sender says that can keep footage: its activity, each label, a mark, and a companion's name. As digests, because labels name people.
 pub(super) fn claims(original: &OriginalDetails) -> BTreeSet<String> {
     let stem = Path::new(&original.file_name).file_stem().unwrap_or_default().to_string_lossy();
     let is_marked = stem.to_ascii_uppercase().ends_with("_IMP")
         || original.facts.as_ref().is_some_and(|facts| facts.findings.contains(&Finding::Marked));
     let labels = original.labels.iter().map(|(name, value)| claim(&["label", name, value]));
-    labels.chain(original.activity.as_ref().map(activity_claim)).chain(is_marked.then(|| claim(&["mark"]))).collect()
+    let others =
+        [original.activity.as_ref().map(activity_claim), is_marked.then(|| claim(&["mark"])), name_claim(original)];
+    labels.chain(others.into_iter().flatten()).collect()
+}
+
+/// A companion finds its film by its name.
+pub(super) fn name_claim(original: &OriginalDetails) -> Option<String> {
+    original.facts.as_ref().is_some_and(|facts| facts.is_companion).then(|| claim(&["name", &original.file_name]))
 }
 
 pub(super) fn activity_claim(activity: &ActivityId) -> String {

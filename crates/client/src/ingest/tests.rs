@@ -604,13 +604,20 @@ fn a_station_remembers_where_state_belongs() {
 }
 
 #[tokio::test]
-async fn a_known_original_is_sent_again_once_for_each_new_mark_label_or_activity() {
+async fn a_known_original_is_sent_again_once_for_each_piece_of_news() {
     let running = Running::start().await;
     let path = write(&running, &footage(2 * MIB));
     let marked = OriginalDetails { file_name: "a_IMP.mp4".to_owned(), ..original() };
     let labelled = OriginalDetails { labels: [("content".to_owned(), "投诉".to_owned())].into(), ..marked.clone() };
     let attached = OriginalDetails { activity: "A-1".parse().ok(), ..labelled.clone() };
-    for (details, uploads) in [(original(), 1), (marked, 2), (labelled, 3), (attached, 4), (original(), 4)] {
+    let facts = Some(MediaFacts { is_companion: true, ..MediaFacts::UNKNOWN });
+    let [log, renamed] = ["a.gps", "b.gps"].map(|name| OriginalDetails {
+        file_name: name.to_owned(),
+        facts: facts.clone(),
+        ..original()
+    });
+    let steps = [(original(), 1), (marked, 2), (labelled, 3), (attached, 4), (original(), 4), (log, 5), (renamed, 6)];
+    for (details, uploads) in steps {
         for _ in 0..2 {
             running.client().ingest_file(&path, &details, &options(&running), &verify, |_| {}).await.expect("ingested");
             assert_eq!(running.fake.state().uploads.len(), uploads, "{details:?}");

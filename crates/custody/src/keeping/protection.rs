@@ -14,9 +14,9 @@ use strongroom_types::{
 use crate::{
     base::rules::Rules,
     item::{
-        ITEMS, ending,
         recording::{Member, MemberRelation, Recording},
         tombstone::{self, Tombstone},
+        trace,
     },
     keeping::{
         Class, ConfidentialityRow, KEEPING, RestrictionKind, RestrictionRow, class::Classes, restriction::Restrictions,
@@ -180,7 +180,7 @@ fn is_ended_between(
         return Ok(true);
     }
     for nearer in ended.iter().filter(|other| other.kin < source.member.kin) {
-        if nearer.kin != MemberRelation::Same && is_same_file(rows, recording, source)? {
+        if are_companions_below(rows, recording, source, nearer)? {
             continue;
         }
         let mut is_reached = false;
@@ -194,15 +194,32 @@ fn is_ended_between(
     Ok(false)
 }
 
-/// Whether the item may be a cut or a longer copy of the part `source`. A release of their film then says nothing of it.
-fn is_same_file(rows: &(impl Rows + ?Sized), recording: &Recording, source: &Decided) -> Result<bool, RowError> {
-    let name = |id| -> Result<Option<String>, RowError> {
-        let companion = ITEMS.read(rows, &id)?.filter(ending::is_plain_companion);
-        Ok(companion.map(|it| it.description.file_name.to_ascii_lowercase()))
-    };
-    let Some(theirs) = name(source.id)? else { return Ok(false) };
-    for own in recording.stored().filter(|own| recording.is_of(*own)) {
-        if name(own)?.as_ref() == Some(&theirs) {
+/// Whether the item and the `source` both hang on companions of this `film`. One may be a cut or a longer copy of the
+/// other, so a decision about the film says nothing of the item.
+fn are_companions_below(
+    rows: &(impl Rows + ?Sized),
+    recording: &Recording,
+    source: &Decided,
+    film: &Member,
+) -> Result<bool, RowError> {
+    if source.member.kin != MemberRelation::Part || !has_companion_below(rows, recording, film.kin)? {
+        return Ok(false);
+    }
+    let theirs = Recording::of(rows, source.id)?;
+    has_companion_below(rows, &theirs, theirs.member(film.copy_of).map_or(MemberRelation::Part, |it| it.kin))
+}
+
+fn has_companion_below(
+    rows: &(impl Rows + ?Sized),
+    recording: &Recording,
+    film: MemberRelation,
+) -> Result<bool, RowError> {
+    for (id, member) in recording.iter().filter(|(_, member)| member.kin < film) {
+        let Some(about) = trace::read(rows, id)?.map(|it| it.item.description) else { continue };
+        // The trace of a derived item says only that it was made at a desk.
+        let is_derived =
+            about.derived.is_some() || (!member.is_stored && about.device.is_desk() && !about.is_companion());
+        if !is_derived {
             return Ok(true);
         }
     }

@@ -117,6 +117,8 @@ fn no_part_is_opened_before_the_film_that_another_part_has_closed() {
     }
     cluster.done("legal", lift(1, StateSecret));
     cluster.done("legal", restrictions::lift(1, None, Some(record)));
+    cluster.done("legal", lift(3, StateSecret));
+    cluster.done("legal", restrictions::lift(3, None, Some(record)));
     assert_eq!([1, 2, 3].map(|it| is_open(&cluster, it)), [true, false, true]);
 }
 

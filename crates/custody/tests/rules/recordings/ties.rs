@@ -231,6 +231,7 @@ fn a_shared_preview_stays_closed_until_each_of_its_films_is_released() {
     cluster.done("secrecy", lift(2, None, Some(record)));
     assert_eq!([1, 2, 3].map(|it| is_open(&cluster, it)), [false, true, false]);
     cluster.done("secrecy", lift(1, None, Some(record)));
+    cluster.done("secrecy", lift(3, None, Some(record)));
     assert_eq!([1, 3, 4].map(|it| is_open(&cluster, it)), [true, true, false]);
 }
 
@@ -291,12 +292,17 @@ fn a_clip_is_not_released_by_calling_its_bytes_masked() {
 }
 
 #[test]
-fn the_release_of_a_film_does_not_open_a_longer_copy_of_its_restricted_preview() {
-    let mut cluster = sent([film(1, 1), named(2, "F1.LRV", |_| {}), named(3, "F1.gps", |_| {})]);
-    let record = restrict(&mut cluster, 2, SuspectedSecret, "疑似");
-    cluster.done("secrecy", lift(1, None, Some(record)));
-    send(&mut cluster, [named(4, "F1.LRV", |_| {})]);
-    assert_eq!([1, 3, 4].map(|it| is_open(&cluster, it)), [true, true, false]);
+fn the_release_of_a_film_opens_no_companion_that_may_be_a_longer_copy_of_the_restricted_one() {
+    for name in ["F1.LRV", "F1_IMP.LRV", "F1.PRV"] {
+        let mut cluster = sent([film(1, 1), named(2, "F1.LRV", |_| {})]);
+        let record = restrict(&mut cluster, 2, SuspectedSecret, "疑似");
+        cluster.done("secrecy", lift(1, None, Some(record)));
+        remove(&mut cluster, &[2]);
+        send(&mut cluster, [named(4, name, |_| {})]);
+        assert_eq!([1, 4].map(|it| is_open(&cluster, it)), [true, false], "{name}");
+        cluster.done("secrecy", lift(4, None, Some(record)));
+        assert!(is_open(&cluster, 4), "{name}");
+    }
 }
 
 #[test]
