@@ -138,7 +138,8 @@ rule = "R-004-RET"\
 article = "省卫生健康委员会行政执法全过程记录实施办法"\
 ' "$profiles/$profile.toml" >"$folder/second-version.toml"
 run security profile preview "$folder/second-version.toml"
-shows ending 4
+# The film of the complaint stays without an end.
+shows ending 3
 new_version "$folder/second-version.toml"
 run archivist disposal propose --dry-run --basis x --item "$statement"
 shows eligible true
