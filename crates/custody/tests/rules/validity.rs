@@ -25,6 +25,9 @@ use crate::{
     removals,
 };
 
+type Event<'a> = &'a dyn Fn(&mut Cluster);
+type EndOfList<'a> = &'a dyn Fn(&mut Cluster, RecordSeq);
+
 fn next_seq(cluster: &Cluster) -> RecordSeq {
     RecordSeq(cluster.records.len() as u64)
 }
@@ -139,8 +142,7 @@ fn an_old_secret_ends_a_grant_when_it_reaches_the_item_later() {
 fn a_paper_counts_from_the_submission() {
     let (cluster, request) = approvals::with_form();
     let restrict = |cluster: &mut Cluster| drop(cluster.done("legal", removals::restrict(QIDONG, SuspectedSecret)));
-    let events: [(&dyn Fn(&mut Cluster), _); 2] =
-        [(&restrict, Reason::Restricted), (&restore, Reason::ApprovalMissing)];
+    let events: [(Event<'_>, _); 2] = [(&restrict, Reason::Restricted), (&restore, Reason::ApprovalMissing)];
     for (event, reason) in events {
         let refusals = before_and_now(&cluster, |cluster| {
             let paper = next_seq(cluster);
@@ -157,7 +159,7 @@ fn a_view_ends_with_its_list_and_a_list_with_its_giver() {
     let close = |cluster: &mut Cluster, list| {
         cluster.done("unit-head", CloseList { viewer: id("legal"), list, result: "给错了".to_owned() }.into());
     };
-    let ends: [&dyn Fn(&mut Cluster, RecordSeq); 3] =
+    let ends: [EndOfList<'_>; 3] =
         [&close, &|cluster, _| revoke(cluster, "unit-head"), &|cluster, _| cluster.pass(DAY / 2)];
     for end in ends {
         let refusals = before_and_now(&five(), |cluster| {
