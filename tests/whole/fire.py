@@ -28,6 +28,10 @@ def play(world: World, lives: list[Life], feed: Feed | None) -> None:
     eventually(is_off_site, "a hold goes off-site", world.archive_status)
     before, holds = catalogue(world), world.look("legal", "hold list")
     of_systems = systems_lists(world) if feed else None
+    for takeover in of_systems[0] if of_systems else []:
+        # A first signature does not outlast a restore.
+        if len(takeover["backdated_by"]) == 1:
+            takeover["backdated_by"] = []
     if feed:
         feed.read()
     loaded = world.run(None, f"archive load {world.archive} --home c/nodes/n1")
@@ -44,7 +48,8 @@ def play(world: World, lives: list[Life], feed: Feed | None) -> None:
         else:
             require(not came_back and set(after) == set(before), "a restore has every item, and no other")
             require(world.look("legal", "hold list") == holds, "a restore has every hold")
-            require(not feed or systems_lists(world) == of_systems, "a restore has every takeover and doubt")
+            found = systems_lists(world) if feed else None
+            require(found == of_systems, "a restore has every takeover and doubt", (of_systems, found))
             for key in ("restriction", "restrictions", "class", "quarantined"):
                 require(all(before[it][key] == after[it][key] for it in after), "a restore has every restriction")
             require(not world.archive_status()["forks"], "a restore from the newest state leaves nothing behind")
