@@ -2513,7 +2513,7 @@ ingest-quarantined-unregistered-device = in quarantine: no device is registered 
 ingest-empty-file-kept = empty: the device wrote nothing to this file. It is kept as it is
 ingest-accepted-with-finding = taken as it is, with a finding
 ingest-sealed-field-differs = nothing was changed: it is in the cluster already, sealed with { $field } { $sealed }, and you say { $given }. What is sealed stays as it is; `strongroom item correct` puts a time right, and `strongroom item refile` a unit
-ingest-sealed-device-differs = nothing was changed: it is in the cluster already, sealed with device { $sealed }, and you say { $given }. No hold or seal on { $given } reaches it. If { $given } is right, upload it again with `--label device={ $given }`: it is then stored under both, as one recording
+ingest-sealed-device-differs = nothing was changed: it is in the cluster already, sealed with device { $sealed }, and you say { $given }. No hold or seal on that device reaches it. If that device is right, upload it again with `--label device={ $given }`: it is then stored under both, as one recording
 ingest-duplicate-of-file = the same original, and so the same item, as
 inspection-result-invalid = { $text } says neither `met` nor `not met`
 hint-inspection-result-syntax = write --head CODE=met, or --head CODE='not met: what was seen'
