@@ -130,7 +130,7 @@ fn refuse_secret_beside(decision: &Decision<'_>, command: &ClassifyItem, item: I
     let (rows, id) = (&*decision.rows, command.item);
     let recording = Recording::of(rows, id)?;
     let is_derived = item.description.derived.is_some();
-    let may_differ = restriction::may_differ(decision, (id, item), &recording)?;
+    let may_differ = restriction::may_differ(rows, (id, item), &recording)?;
     if !may_differ
         && let Some(original) = restriction::closed_whole(rows, &recording, RestrictionsAndClass::is_state_secret)?
     {

@@ -19,7 +19,9 @@ use crate::{
         trace,
     },
     keeping::{
-        Class, ConfidentialityRow, KEEPING, RestrictionKind, RestrictionRow, class::Classes, restriction::Restrictions,
+        Class, ConfidentialityRow, KEEPING, RestrictionKind, RestrictionRow,
+        class::Classes,
+        restriction::{self, Restrictions},
     },
 };
 
@@ -31,9 +33,13 @@ pub struct RestrictionsAndClass {
     pub class: Option<ConfidentialityRow>,
     /// Every class but `open`, each once, the strongest first.
     pub classes: Vec<ConfidentialityRow>,
+    /// The record of each class of a state secret that reaches it. `classes` has only the newest.
+    secrets: Vec<RecordSeq>,
     is_removed: bool,
     /// The records of restrictions in its recording that do not reach it.
     released_from: Vec<RecordSeq>,
+    /// Whether a state secret in its recording does not reach it.
+    is_released_from_secret: bool,
 }
 
 /// When a decision about items was given.
@@ -66,10 +72,9 @@ impl RestrictionsAndClass {
         self.restrictions.iter().filter(|(_, one)| one.kind == RestrictionKind::SuspectedSecret).map(|(_, one)| one.seq)
     }
 
-    /// The records of its restrictions and of its class of a state secret, which a decision about it must know of.
+    /// The records of its restrictions and of its classes of a state secret, which a decision about it must know of.
     pub(crate) fn records(&self) -> impl Iterator<Item = RecordSeq> {
-        let secret = self.classes.iter().filter(|set| set.class == Class::StateSecret).map(|set| set.seq);
-        secret.chain(self.restrictions.iter().map(|(_, restriction)| restriction.seq))
+        self.secrets.iter().copied().chain(self.restrictions.iter().map(|(_, restriction)| restriction.seq))
     }
 
     /// One of those that reached the `item` after a decision was given, which ends that decision.
@@ -109,7 +114,34 @@ pub(crate) fn known_now(rows: &dyn Rows, items: &[ItemId]) -> Result<Option<Vec<
 }
 
 /// The protection of the item whose recording this is.
+///
+/// A part shows what its film does. So a release that it was given before the film arrived counts only once the film has one.
 pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<RestrictionsAndClass, RowError> {
+    let own = as_decided(rows, recording, &OnWholes::default())?;
+    if (own.released_from.is_empty() && !own.is_released_from_secret) || restriction::any_may_differ(rows, recording)? {
+        return Ok(own);
+    }
+    let mut on_wholes = OnWholes::default();
+    for whole in recording.stored_wholes() {
+        let theirs = as_decided(rows, &Recording::of(rows, whole)?, &OnWholes::default())?;
+        on_wholes.restrictions.extend(theirs.restrictions.iter().map(|(_, restriction)| restriction.seq));
+        on_wholes.is_state_secret |= theirs.is_state_secret();
+    }
+    as_decided(rows, recording, &on_wholes)
+}
+
+/// What closes an item's films and originals, and so counts for the item whatever it was released from.
+#[derive(Default)]
+struct OnWholes {
+    restrictions: Vec<RecordSeq>,
+    is_state_secret: bool,
+}
+
+fn as_decided(
+    rows: &(impl Rows + ?Sized),
+    recording: &Recording,
+    on_wholes: &OnWholes,
+) -> Result<RestrictionsAndClass, RowError> {
     let mut decided = Vec::new();
     for (id, member) in recording.iter() {
         let Some(row) = KEEPING.read(rows, &id)? else { continue };
@@ -129,30 +161,51 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
     }
 
     let (mut restrictions, mut released_from, mut classes) = (Vec::new(), Vec::new(), Vec::new());
+    let mut is_released_from_secret = false;
     for source in &decided {
         let is_ended = |ends: &dyn Fn(&Decided) -> bool| is_ended_between(rows, (recording, &decided), source, ends);
         for restriction in &source.restrictions.own {
-            if is_ended(&|other| other.restrictions.released_from.contains(&restriction.seq))? {
+            let is_on_whole = on_wholes.restrictions.contains(&restriction.seq);
+            if !is_on_whole && is_ended(&|other| other.restrictions.released_from.contains(&restriction.seq))? {
                 released_from.push(restriction.seq);
             } else {
                 restrictions.push((source.id, restriction.clone()));
             }
         }
         for set in &source.classes.own {
-            let reaches = source.member.kin != MemberRelation::Part || set.class == Class::StateSecret;
-            if reaches && !is_ended(&|other| other.classes.overrules(set))? {
+            let is_secret = set.class == Class::StateSecret;
+            if source.member.kin == MemberRelation::Part && !is_secret {
+                continue;
+            }
+            let is_on_whole = is_secret && on_wholes.is_state_secret;
+            if !is_on_whole && is_ended(&|other| other.classes.overrules(set))? {
+                is_released_from_secret |= is_secret;
+            } else {
                 classes.push(in_force_since(set, &decided));
             }
         }
     }
     restrictions.sort_by_key(|(_, restriction)| Reverse((restriction.kind, restriction.seq)));
     classes.sort_by_key(|set| Reverse((set.class, set.seq)));
+    let secrets = secrets_among(&classes);
     classes.dedup_by_key(|set| set.class);
     let said =
         decided.iter().filter(|one| one.member.kin != MemberRelation::Part).filter_map(|one| one.last_class.as_ref());
     let open = said.filter(|set| set.class == Class::Open).max_by_key(|set| set.seq);
     let class = classes.first().or(open).cloned();
-    Ok(RestrictionsAndClass { restrictions, class, classes, is_removed: false, released_from })
+    Ok(RestrictionsAndClass {
+        restrictions,
+        class,
+        classes,
+        secrets,
+        is_removed: false,
+        released_from,
+        is_released_from_secret,
+    })
+}
+
+fn secrets_among(classes: &[ConfidentialityRow]) -> Vec<RecordSeq> {
+    classes.iter().filter(|set| set.class == Class::StateSecret).map(|set| set.seq).collect()
 }
 
 /// What people have decided about one member of a recording.

@@ -9,18 +9,20 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::{act::Act, derived::Method};
 use strongroom_types::{
-    ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Role, Rule, UnixMillis, msg, rows::Rows,
+    ItemId, Joint, Message, PrincipalId, RecordSeq, Refusal, Role, Rule, UnixMillis, msg,
+    rows::{RowError, Rows},
 };
 
 use crate::{
     base::{
         check::{check_given, form},
         record::{Fact, Facts},
+        rules::Rules,
         step::Stop,
         subtable::{Number, Subtable},
     },
     item::{
-        ItemRow, derived, ending,
+        ITEMS, ItemRow, derived, ending,
         recording::{Member, MemberRelation, Recording},
         sealed,
         trace::ItemForReports,
@@ -144,12 +146,22 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
     }
 
     let recording = Recording::of(&*decision.rows, id)?;
-    let (source, lifted) = chosen(command, &recording, protection::within(&*decision.rows, &recording)?.restrictions)?;
+    let standing = protection::within(&*decision.rows, &recording)?.restrictions;
+    let is_absent = |record: &RecordSeq| !standing.is_empty() && standing.iter().all(|(_, one)| one.seq != *record);
+    if let Some(record) = command.record.filter(is_absent).filter(|_| decision.rules.adds_protections_up()) {
+        refuse!(
+            WrongState,
+            Rule::C1,
+            msg!("restriction-not-of-item", item = id, record),
+            msg!("hint-see-restrictions")
+        );
+    }
+    let (source, lifted) = chosen(command, &recording, standing)?;
     if !by.roles.iter().any(|role| lifted.kind.lifted_by().contains(role)) {
         let what = msg!("to-lift-restriction", kind = Message::term(lifted.kind.name()));
         return Err(access::role_refused(&by, what, lifted.kind.lifted_by(), Rule::B10).into());
     }
-    let may_differ = may_differ(decision, (id, item), &recording)?;
+    let may_differ = may_differ(&*decision.rows, (id, item), &recording)?;
     let (on, set) = match recording.member(source).expect("a restriction comes from a member") {
         Member { kin: MemberRelation::Same, is_stored: true, .. } => {
             within_item(&*decision.rows, &by, source, &sealed(&*decision.rows, source)?)?;
@@ -190,11 +202,8 @@ pub(super) fn closed_whole(
     recording: &Recording,
     is_closed: impl Fn(&RestrictionsAndClass) -> bool,
 ) -> Result<Option<ItemId>, Stop> {
-    for (whole, member) in recording.iter() {
-        if member.is_stored
-            && matches!(member.kin, MemberRelation::Whole(_))
-            && is_closed(&keeping::in_effect(rows, whole)?)
-        {
+    for whole in recording.stored_wholes() {
+        if is_closed(&keeping::in_effect(rows, whole)?) {
             return Ok(Some(whole));
         }
     }
@@ -203,23 +212,36 @@ pub(super) fn closed_whole(
 
 /// Whether a part may not show what its film does: it is masked, or the cluster has tied it in doubt.
 pub(super) fn may_differ(
-    decision: &Decision<'_>,
+    rows: &(impl Rows + ?Sized),
     (id, item): (ItemId, ItemRow),
     recording: &Recording,
-) -> Result<bool, Stop> {
+) -> Result<bool, RowError> {
+    let rules = Rules::read(rows)?;
     if let Some(derived) = &item.description.derived {
         let mut methods = vec![Some(derived.method)];
         // Calling the same bytes masked masks nothing.
-        for copy in recording.stored().filter(|copy| recording.is_of(*copy) && decision.rules.adds_protections_up()) {
-            methods.push(sealed(&*decision.rows, copy)?.description.derived.map(|it| it.method));
+        for copy in recording.stored().filter(|copy| recording.is_of(*copy) && rules.adds_protections_up()) {
+            methods.push(ITEMS.read(rows, &copy)?.and_then(|row| row.description.derived).map(|it| it.method));
         }
         return Ok(methods.iter().all(|method| *method == Some(Method::Masked)));
     }
     let is_plain = ending::is_plain_companion(&item);
-    let wholes = derived::wholes(&*decision.rows, id, &ItemForReports { item, gone: None })?;
+    let wholes = derived::wholes(rows, id, &ItemForReports { item, gone: None })?;
     let films: BTreeSet<_> =
         wholes.into_iter().filter_map(|whole| recording.member(whole)).map(|it| it.copy_of).collect();
-    Ok(decision.rules.ties_by_every_name() && !films.is_empty() && (!is_plain || films.len() > 1))
+    Ok(rules.ties_by_every_name() && !films.is_empty() && (!is_plain || films.len() > 1))
+}
+
+/// The same for the item whose recording this is, or for one of its copies, since a release counts for them all.
+pub(super) fn any_may_differ(rows: &(impl Rows + ?Sized), recording: &Recording) -> Result<bool, RowError> {
+    for copy in recording.stored().filter(|copy| recording.is_of(*copy)) {
+        if let Some(item) = ITEMS.read(rows, &copy)?
+            && may_differ(rows, (copy, item), recording)?
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// A decision that narrows an item's protection counts for its copies too, so it takes rights over all of them.

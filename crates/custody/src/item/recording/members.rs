@@ -79,6 +79,12 @@ impl Recording {
         self.iter().filter(|(_, member)| member.is_stored).map(|(id, _)| id)
     }
 
+    /// The item's films and originals that are not gone.
+    pub(crate) fn stored_wholes(&self) -> impl Iterator<Item = ItemId> {
+        let wholes = self.iter().filter(|(_, member)| matches!(member.kin, MemberRelation::Whole(_)));
+        wholes.filter(|(_, member)| member.is_stored).map(|(id, _)| id)
+    }
+
     pub fn iter(&self) -> impl Iterator<Item = (ItemId, Member)> {
         self.0.iter().map(|(id, member)| (*id, *member))
     }

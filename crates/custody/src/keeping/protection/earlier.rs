@@ -46,8 +46,9 @@ pub(crate) fn within(rows: &(impl Rows + ?Sized), recording: &Recording) -> Resu
     }
     restrictions.sort_by_key(|(_, restriction)| Reverse((restriction.kind, restriction.seq)));
     let class = classes.into_iter().max_by_key(|set| (set.class, set.seq)).cloned();
-    let classes = class.iter().filter(|only| only.class != Class::Open).cloned().collect();
-    Ok(RestrictionsAndClass { restrictions, class, classes, is_removed: false, released_from })
+    let classes: Vec<_> = class.iter().filter(|only| only.class != Class::Open).cloned().collect();
+    let secrets = super::secrets_among(&classes);
+    Ok(RestrictionsAndClass { restrictions, class, classes, secrets, released_from, ..Default::default() })
 }
 
 /// Before rules version 6, only a stored part had anything from another item, and only from its original.
@@ -61,12 +62,13 @@ pub(super) fn with_original(rows: &(impl Rows + ?Sized), item: ItemId) -> Result
     };
     let class = original.class.filter(wins).or(own.class);
     let restrictions = Some(item).zip(own.last_restriction).into_iter().chain(source.zip(original.last_restriction));
-    let classes = class.iter().filter(|only| only.class != Class::Open).cloned().collect();
+    let classes: Vec<_> = class.iter().filter(|only| only.class != Class::Open).cloned().collect();
     Ok(RestrictionsAndClass {
+        secrets: super::secrets_among(&classes),
         restrictions: restrictions.collect(),
         class,
         classes,
         is_removed,
-        released_from: Vec::new(),
+        ..RestrictionsAndClass::default()
     })
 }

@@ -309,3 +309,51 @@ fn two_offices_that_give_the_same_reason_set_two_restrictions() {
     });
     assert_eq!(is_open_after_one_lifting, [true, false]);
 }
+
+#[test]
+fn a_preview_that_was_released_before_its_film_came_is_closed_with_that_film() {
+    let beside = |number, ending: &str| {
+        file(number, number, 100, |about| {
+            about.file_name = format!("F1.{ending}");
+            super::as_log(about, None);
+        })
+    };
+    let mut cluster = sent([beside(2, "GPS"), beside(3, "LRV")]);
+    let record = restrict(&mut cluster, 2, SuspectedSecret, "疑似涉密");
+    cluster.done("legal", classify(2, Class::StateSecret));
+    cluster.done("legal", lift(3, None, Some(record)));
+    cluster.done("legal", super::classes::lift(3, Class::StateSecret));
+    assert_eq!((kinds(&cluster, 3), class(&cluster, 3)), (vec![], Class::Open));
+
+    send(&mut cluster, [film(1, 1)]);
+    assert_eq!((kinds(&cluster, 3), class(&cluster, 3)), (vec![SuspectedSecret], Class::StateSecret));
+    cluster.done("legal", lift(1, None, Some(record)));
+    cluster.done("legal", super::classes::lift(1, Class::StateSecret));
+    assert!(is_open(&cluster, 1) && is_open(&cluster, 3) && !is_open(&cluster, 2));
+}
+
+#[test]
+fn a_restriction_that_is_lifted_twice_is_said_to_be_lifted() {
+    let mut cluster = sent([film(1, 1)]);
+    let record = restrict(&mut cluster, 1, PersonalInformation, "张三申请");
+    restrict(&mut cluster, 1, SuspectedSecret, "疑似涉密");
+    cluster.done("legal", lift(1, None, Some(record)));
+    let refusal = cluster.refused("legal", lift(1, None, Some(record)), Reason::WrongState);
+    assert_eq!(refusal.message.id(), Some("restriction-not-of-item"));
+}
+
+#[test]
+fn a_grant_on_a_state_secret_ends_when_an_older_one_is_tied_to_it() {
+    let mut cluster = sent([film(1, 1), loose(2, 9)]);
+    cluster.done("legal", classify(2, Class::StateSecret));
+    cluster.done("legal", classify(1, Class::StateSecret));
+    let request = cluster.request("legal", submit(RequestAct::Copy, &[1], &[("reason", "保密审查")]));
+    cluster.approve("approver", request);
+    let has_ended = |cluster: &Cluster| {
+        let row = request::read(&cluster.rows, request).expect("is there");
+        reading::ended(&cluster.rows, &row).expect("reads").is_some()
+    };
+    assert!(!has_ended(&cluster));
+    send(&mut cluster, [film(9, 1)]);
+    assert!(has_ended(&cluster));
+}
