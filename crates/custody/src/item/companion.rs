@@ -8,6 +8,7 @@ use std::{collections::BTreeSet, ops::Bound};
 use strongroom_types::{
     DeviceId, ItemId, NameDigest, UnixMillis, limits,
     rows::{Key, RowError, Rows, encode},
+    text,
     time::DAY_MS,
 };
 
@@ -141,9 +142,9 @@ pub(crate) fn stem(file_name: &str) -> String {
 }
 
 /// The part of a name that a film has in common with its companions. An important mark renames only the film, and a GoPro
-/// gives the preview of `GX010025.MP4` the name `GL010025.LRV`.
+/// gives the preview of `GX010025.MP4` the name `GL010025.LRV`. A person who types a name may use full-width characters.
 pub(crate) fn common_stem(file_name: &str) -> String {
-    let stem = stem(file_name);
+    let stem = stem(&file_name.chars().map(text::narrow).collect::<String>());
     let stem = stem.strip_suffix("_imp").unwrap_or(&stem);
     let is_number = |digits: &&str| digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit());
     let chapter = ["gh", "gp", "gs", "gx"].iter().find_map(|letters| stem.strip_prefix(letters)).filter(is_number);

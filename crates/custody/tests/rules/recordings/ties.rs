@@ -315,3 +315,14 @@ fn a_preview_that_is_dated_at_the_second_upload_of_its_film_is_tied() {
     send(&mut cluster, [first(9), named(2, "F1.LRV", at(START.plus_ms(5 * DAY)))]);
     assert_eq!(follows_film(&mut cluster), [true; 2]);
 }
+
+#[test]
+fn full_width_letters_and_digits_in_a_name_tie_as_plain_ones() {
+    for name in ["F１.LRV", "Ｆ1.LRV"] {
+        let preview = super::file(2, 2, 100, |about| {
+            name.clone_into(&mut about.file_name);
+            super::as_log(about, None);
+        });
+        assert_eq!(super::members(&super::sent([super::film(1, 1), preview]), 1), [1, 2], "{name}");
+    }
+}
