@@ -1,13 +1,16 @@
 //! Extensions: an office keeps an item until a later date than its own terms do.
 
 use strongroom_profile::act::Act;
-use strongroom_types::{RecordSeq, Rule, msg};
+use strongroom_types::{
+    ItemId, RecordSeq, Rule, msg,
+    rows::{RowError, Rows},
+};
 
 use crate::{
     base::{check::check_given, step::Stop},
     keeping::{self, ExtensionRow, KEEPING, case},
     registers::decision::Decision,
-    retention::{ReasonToKeep, ReasonsToKeep},
+    retention::{KeptUntil, ReasonToKeep, ReasonsToKeep},
 };
 
 pub use crate::keeping::ExtendItem;
@@ -17,13 +20,7 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
     check_given(msg!("the-reason"), &command.reason, Rule::C1)?;
     let mut terms = ReasonsToKeep::load(&*decision.rows)?.terms(command.item, &item)?;
     if decision.rules.yields_to_later_acts() {
-        // A term that is being corrected will not keep the item, so it cannot stand in for this one.
-        terms.retain(|kept| !row.extensions.iter().any(|one| one.seq == kept.seq && one.corrected.is_some()));
-        for (case, binding) in case::ever_of_item(&*decision.rows, command.item)? {
-            if binding.corrected.is_some() || case.archives.iter().any(|archived| archived.corrected.is_some()) {
-                terms.retain(|kept| !matches!(&kept.by, ReasonToKeep::ArchivedCase(of) if *of == case.id));
-            }
-        }
+        terms = not_being_corrected(&*decision.rows, command.item, terms)?;
     }
     let dated = terms.into_iter().filter_map(|kept| kept.until).max();
     if let Some(latest) = dated.filter(|latest| command.until <= *latest) {
@@ -51,4 +48,26 @@ pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Resul
     KEEPING.write(decision.rows, &command.item, &row);
     let facts = facts!(Until = command.until, ReasonGiven = &command.reason);
     Ok(decision.record(Act::ItemExtend, Rule::C1, vec![command.item], facts))
+}
+
+/// A term that is being corrected will not keep the item, so it cannot stand in for an extension.
+fn not_being_corrected(rows: &dyn Rows, item: ItemId, terms: Vec<KeptUntil>) -> Result<Vec<KeptUntil>, RowError> {
+    let mut staying = Vec::new();
+    for term in terms {
+        let (of, by) = match &term.by {
+            ReasonToKeep::Footage(footage, by) => (*footage, &**by),
+            own => (item, own),
+        };
+        let extensions = keeping::read(rows, of)?.extensions;
+        let mut is_corrected = extensions.iter().any(|one| one.seq == term.seq && one.corrected.is_some());
+        for (case, binding) in case::ever_of_item(rows, of)? {
+            let is_its_term = matches!(by, ReasonToKeep::ArchivedCase(archived) if *archived == case.id);
+            let is_term_corrected = case.archives.iter().any(|archived| archived.corrected.is_some());
+            is_corrected |= is_its_term && (binding.corrected.is_some() || is_term_corrected);
+        }
+        if !is_corrected {
+            staying.push(term);
+        }
+    }
+    Ok(staying)
 }
