@@ -227,7 +227,7 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
     let trigger = TriggerRow { code, basis, by: by.id, seq: decision.next_seq(), corrected: None };
     let mut facts = trigger_facts(&trigger);
     let activities = match command.whole_activity {
-        true => shared::activities_of(decision.rows, command.item, &item)?,
+        true => shared::as_spelt(decision.rows, command.item, &item)?,
         false => BTreeSet::new(),
     };
     if activities.is_empty() {

@@ -82,6 +82,7 @@
 //! - No part is opened before its film. A later binding takes an item out of its disposal.
 //! - All spellings of an activity are kept together. A hold that is widened beyond its unit is the agency's.
 //! - A companion that comes back is marked, is not late, and keeps its first retention.
+//! - A hold that names a disposed item covers its footage when that comes back. A removal records a triggered activity.
 //! - A sender who checks the file of a removed secret is a sighting.
 //! - Archives count an erasure as done while an earlier series runs. A lost disk that erases in time joins the attestation.
 //!

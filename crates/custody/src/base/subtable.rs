@@ -34,6 +34,7 @@ pub(crate) enum Number {
     DecisionsReviewed = 43,
     SealsApplied = 44,
     SentSpellings = 45,
+    HoldsOnGone = 46,
     KeysPurged = 60,
     LostDiskParts = 61,
 }

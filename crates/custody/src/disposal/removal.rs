@@ -369,7 +369,10 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     let gone: Vec<_> = going.into_iter().map(|(id, _)| id).collect();
     facts.extend(disposal::staying::facts(decision, &gone)?);
     awaited.tell(decision, &execution, &mut facts);
-    decision.record(Act::SecretExecute, Rule::B10, gone, facts);
+    decision.record(Act::SecretExecute, Rule::B10, gone.clone(), facts);
+    if decision.rules.keeps_beyond_removal() {
+        gone.into_iter().try_for_each(|id| crate::keeping::gone::keep_activity(decision, id))?;
+    }
     Ok(row)
 }
 

@@ -39,7 +39,7 @@ pub(super) fn decisions(decision: &mut Decision<'_>) -> Result<(), Stop> {
         return Ok(());
     }
     if after.is_none() {
-        voiding::sweep(decision)?;
+        voiding::after_upgrade(decision)?;
     }
     let page = KEEPING.scan(&*decision.rows, &(), after.as_deref(), ROWS_PER_TICK)?;
     let mut last = page.get(ROWS_PER_TICK - 1).map(|(key, _)| key);

@@ -6,10 +6,12 @@
 //! that keeps an item goes on keeping it. A correction of outages changes only the value that the clock is compared
 //! with (`crate::keeping::outage`).
 
+use std::collections::BTreeSet;
+
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, Rule, UnitId, UnixMillis, limits, msg,
-    named,
+    ActivityId, CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, Rule, UnitId, UnixMillis,
+    limits, msg, named,
     rows::{RowError, Rows, Table},
 };
 
@@ -20,14 +22,15 @@ use crate::{
         cluster::newest_first,
         record::{Fact, Facts},
         rules::Rules,
+        scan,
         step::{RoleStepRow, Stop},
     },
-    item::{ItemRow, sealed, tombstone, trace},
+    item::{sealed, tombstone},
     keeping::{
         self, KEEPING, KeepingRow,
         case::{self, CASE_ITEMS, CASES, CaseArchiving, CaseRow},
         outage::{self, CorrectedOutage, OUTAGE_CORRECTION},
-        shared::{self, ACTIVITY_KEEPING},
+        shared::{self, ACTIVITIES_BY_ITEM, ACTIVITY_KEEPING},
     },
     registers::{
         access::{self, PrincipalRow, whole_agency, within_unit},
@@ -447,7 +450,7 @@ fn edit_trigger(
         return Ok(changed);
     }
     let (mut code, mut changed, mut standing) = (None, Vec::new(), None);
-    for activity in shared::activities_of(decision.rows, item, &named_by(decision.rows, item, change)?)? {
+    for activity in activities_through(decision.rows, item)? {
         let mut row = shared::read(decision.rows, &activity)?;
         let Some(one) = row.triggers.iter_mut().find(|one| one.seq == seq) else { continue };
         code = Some(one.code.clone());
@@ -469,13 +472,15 @@ fn edit_trigger(
     ))
 }
 
-/// The item that a correction names. It may have been removed while the correction waited, which must not keep that from
-/// being withdrawn.
-fn named_by(rows: &dyn Rows, item: ItemId, change: Renamed) -> Result<ItemRow, Stop> {
-    match trace::read(rows, item)? {
-        Some(counted) if change.to.is_none() && Rules::read(rows)?.ends_decisions_alike() => Ok(counted.item),
-        Some(_) | None => sealed(rows, item),
+/// The activities whose triggers a correction reaches through this item. Once it is removed, those are the ones that records
+/// have attached it to ([`super::gone::keep_activity`]).
+fn activities_through(rows: &dyn Rows, item: ItemId) -> Result<BTreeSet<ActivityId>, Stop> {
+    let attached = BTreeSet::from_iter(scan::values(&ACTIVITIES_BY_ITEM, rows, &item)?);
+    let is_gone = tombstone::tombstone(rows, item)?.is_some();
+    if is_gone && !attached.is_empty() && Rules::read(rows)?.ends_decisions_alike() {
+        return Ok(attached);
     }
+    Ok(shared::as_spelt(rows, item, &sealed(rows, item)?)?)
 }
 
 fn edit_keeping<T>(
@@ -503,7 +508,10 @@ fn reaches(rows: &dyn Rows, by: &PrincipalRow, mistake: &Mistake) -> Result<(), 
         }
         Mistake::Trigger(item, seq) => {
             refuse_others_trigger(rows, by, *item, *seq)?;
-            sealed(rows, *item)?.description.unit
+            match tombstone::tombstone(rows, *item)? {
+                Some(was) => was.unit().clone(),
+                None => sealed(rows, *item)?.description.unit,
+            }
         }
         Mistake::Extension(item, _) => sealed(rows, *item)?.description.unit,
         Mistake::Binding(case, _) | Mistake::Archive(case, ..) => case::read(rows, case)?.unit,
@@ -523,7 +531,7 @@ fn set_on_gone(rows: &dyn Rows, item: ItemId, seq: RecordSeq) -> Result<Option<U
 /// A station may name an activity of another unit. A trigger of that activity can be taken back only by people whose
 /// rights reach the unit of the person who set it, as with a hold.
 fn refuse_others_trigger(rows: &dyn Rows, by: &PrincipalRow, item: ItemId, seq: RecordSeq) -> Result<(), Stop> {
-    for activity in shared::activities_of(rows, item, &sealed(rows, item)?)? {
+    for activity in activities_through(rows, item)? {
         let row = shared::read(rows, &activity)?;
         let Some(trigger) = row.triggers.iter().find(|one| one.seq == seq) else { continue };
         match access::principal(rows, &trigger.by)?.and_then(|setter| setter.unit) {

@@ -6,20 +6,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ActivityId, ItemId, RecordSeq, Refusal, RemovalId, UnitId, UnixMillis, limits,
+    ActivityId, HoldId, ItemId, RecordSeq, Refusal, RemovalId, Rule, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::{rules::Rules, scan},
+    base::{
+        rules::Rules,
+        scan,
+        subtable::{Number, Subtable},
+    },
     item::{
         ITEMS, ReceivedOriginal,
         recording::Recording,
         tombstone::{self, Tombstone},
     },
     keeping::{
-        hold::HoldScope,
-        shared::{ACTIVITIES_BY_ITEM, ACTIVITY_ITEMS},
+        hold::{HOLDS, HoldRow, HoldScope},
+        shared::{self, ACTIVITIES_BY_ITEM, ACTIVITY_ITEMS},
         transfer::within_item,
     },
     registers::{access::PrincipalRow, decision::Decision},
@@ -27,6 +31,10 @@ use crate::{
 
 /// The items of each removal.
 pub const REMOVAL_ITEMS: Table<(RemovalId, ItemId), RemovalItemRow> = Table::new(97, "removal_items");
+
+/// Holds that named an item when it was gone, released ones too. Their records leave the item out, and so does the retention
+/// digest. They count for footage that comes back.
+const HOLDS_ON_GONE: Subtable<(ItemId, HoldId), (ItemId, HoldId)> = Subtable::new(Number::HoldsOnGone, "holds_on_gone");
 
 /// One item of a removal. Kept for good.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -134,6 +142,36 @@ pub fn with_rest(rows: &dyn Rows, scope: &HoldScope, who: &PrincipalRow) -> Resu
     Ok(all)
 }
 
+/// Notes those of a hold's items that are gone, as far as `who` reaches them.
+pub(super) fn hold(
+    rows: &mut dyn Rows,
+    hold: &HoldId,
+    who: &PrincipalRow,
+    items: impl Iterator<Item = ItemId>,
+) -> Result<(), RowError> {
+    for item in items {
+        if tombstone::tombstone(&*rows, item)?.is_some_and(|was| who.covers(was.unit())) {
+            HOLDS_ON_GONE.write(rows, (item, hold.clone()), &(item, hold.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// The holds that stand, and that named this item when it was gone.
+pub(crate) fn holds(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<HoldRow>, RowError> {
+    let mut holds = Vec::new();
+    for (_, hold) in HOLDS_ON_GONE.values(rows, &item)? {
+        holds.extend(HOLDS.read(rows, &hold)?.filter(HoldRow::stands));
+    }
+    Ok(holds)
+}
+
+/// The items that this hold named when they were gone.
+pub fn held_by(rows: &(impl Rows + ?Sized), hold: &HoldId) -> Result<Vec<ItemId>, RowError> {
+    let all = HOLDS_ON_GONE.values(rows, &())?;
+    Ok(all.into_iter().filter(|(_, by)| by == hold).map(|(item, _)| item).collect())
+}
+
 /// The items that are left, and the others. A list of which nothing is left stays whole, and is refused, unless the command has
 /// more to keep.
 pub(super) fn set_apart(
@@ -153,4 +191,23 @@ pub(super) fn set_apart(
 
 pub(super) fn record(decision: &mut Decision<'_>, act: Act, gone: BTreeMap<ItemId, Refusal>) {
     gone.into_iter().for_each(|(item, refusal)| decision.record_left_out(act, &refusal, item, BTreeMap::new()));
+}
+
+/// Records that a removed item belongs to the activity that it was sent with, if a trigger keeps that activity.
+///
+/// Auditors' programs forget the activity with the item, and could not follow a correction of that trigger which names the item.
+pub(crate) fn keep_activity(decision: &mut Decision<'_>, item: ItemId) -> Result<(), RowError> {
+    let rows = &*decision.rows;
+    let (Some(was), Some(activity)) = (tombstone::tombstone(rows, item)?, tombstone::SENT_WITH.read(rows, &item)?)
+    else {
+        return Ok(());
+    };
+    let key = (item, activity.clone());
+    if shared::read(rows, &activity)?.triggers.is_empty() || ACTIVITIES_BY_ITEM.read(rows, &key)?.is_some() {
+        return Ok(());
+    }
+    ACTIVITIES_BY_ITEM.write(decision.rows, &key, &activity);
+    let facts = facts!(Activity = activity.as_str(), Unit = was.unit().as_str(), State = "attached");
+    decision.record(Act::ActivityAttach, Rule::B10, vec![item], facts);
+    Ok(())
 }

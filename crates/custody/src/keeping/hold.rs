@@ -259,6 +259,9 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
         facts.insert(Fact::Activity, shared::lines(&activities).into());
     }
     decision.record(Act::HoldPlace, Rule::G3, command.scope.items.clone(), facts);
+    if decision.rules.keeps_beyond_removal() {
+        gone::hold(decision.rows, &row.id, &by, gone.keys().copied())?;
+    }
     gone::record(decision, Act::HoldPlace, gone);
     // Cancel a pending release: its first signer did not know what the hold covers now.
     if let HoldState::Releasing(first, _) = &row.state {

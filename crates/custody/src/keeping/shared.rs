@@ -95,7 +95,12 @@ pub fn activities_of(
     Ok(activities)
 }
 
-fn as_spelt(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTreeSet<ActivityId>, RowError> {
+/// The same without their other spellings. A trigger is set on these and corrected on these, because auditors know no others.
+pub(crate) fn as_spelt(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<BTreeSet<ActivityId>, RowError> {
     let attached = scan::values(&ACTIVITIES_BY_ITEM, rows, &id)?;
     Ok(item.description.activity.iter().cloned().chain(attached).collect())
 }

@@ -25,7 +25,7 @@ use crate::{
     },
     registers::{decision::Decision, two_person, validity::Step},
     rulebook::{
-        in_force::{PROFILES, ProfileRow},
+        in_force::{PROFILES, ProfileRow, newest_profile},
         minimum_retention::{self, PROFILE_VERSIONS, VersionRow, VersionsRow},
     },
 };
@@ -224,6 +224,17 @@ pub fn check_next(rows: &(impl Rows + ?Sized), profile: &Profile) -> Result<u64,
     let current = current.ok_or_else(|| corrupt(format!("there is no {}@{newest}", profile.name)))?.profile;
     refuse_loosening(profile, &current)?;
     Ok(newest + 1)
+}
+
+/// Whether this version differs from the one in force only by a longer minimum retention.
+pub(super) fn only_lengthens(rows: &dyn Rows, profile: &Profile) -> Result<bool, Stop> {
+    if PROFILE_VERSIONS.read(rows, &profile.name)?.is_none() {
+        return Ok(false);
+    }
+    let (_, row) = newest_profile(rows, &profile.name)?;
+    let current = &row.profile;
+    let is_longer = current.floor.as_ref().zip(profile.floor.as_ref()).is_some_and(|(was, is)| was.months < is.months);
+    Ok(is_longer && Profile { floor: current.floor.clone(), ..profile.clone() } == *current)
 }
 
 /// Stored items keep the highest floor that they ever had. So a lower one must say that it is for later items only: its

@@ -6,10 +6,13 @@ use strongroom_types::{PrincipalId, Role, rows::Rows};
 
 use crate::{
     base::{clock, scan::every, step::Stop},
-    keeping::correction::{self, CORRECTIONS, CorrectionStatus},
+    keeping::{
+        correction::{self, CORRECTIONS, CorrectionStatus, Mistake},
+        gone,
+    },
     organisation::{
         orphans::FIRST_SIGNED,
-        proposal::{self, PROPOSALS},
+        proposal::{self, PROPOSALS, ProposalRow},
         restore, unit_change,
     },
     registers::{
@@ -40,13 +43,32 @@ pub(crate) fn follow(decision: &mut Decision<'_>) -> Result<(), Stop> {
             decision.rows.remove(FIRST_SIGNED.id, &key);
         }
     }
-    sweep(decision)
+    let profiles = every(&PROPOSALS, &*decision.rows)?;
+    sweep(decision, profiles)
 }
 
-/// It reads each of the five tables whole.
-pub(crate) fn sweep(decision: &mut Decision<'_>) -> Result<(), Stop> {
-    corrections(decision)?;
+/// Ends what earlier rules let stand. An upgrade only adds protection, so it leaves a profile that only keeps for longer.
+pub(crate) fn after_upgrade(decision: &mut Decision<'_>) -> Result<(), Stop> {
+    let t = clock::read(&*decision.rows)?.t;
+    for row in every(&CORRECTIONS, &*decision.rows)? {
+        let waits = matches!(correction::standing(&row, t), CorrectionStatus::Proposed | CorrectionStatus::Approved);
+        if let (Mistake::Trigger(item, _), true) = (row.mistake, waits) {
+            gone::keep_activity(decision, item)?;
+        }
+    }
+    let mut profiles = Vec::new();
     for row in every(&PROPOSALS, &*decision.rows)? {
+        if !proposal::only_lengthens(&*decision.rows, &row.profile)? {
+            profiles.push(row);
+        }
+    }
+    sweep(decision, profiles)
+}
+
+/// It reads the tables of the other decisions whole.
+fn sweep(decision: &mut Decision<'_>, profiles: Vec<ProposalRow>) -> Result<(), Stop> {
+    corrections(decision)?;
+    for row in profiles {
         let Some(approval) = &row.approval else { continue };
         let steps = [Step { by: &row.proposed_by, seq: row.seq }, approval.step()];
         if let Some(ending) = validity::ending(&*decision.rows, Stage::Delayed, steps)? {

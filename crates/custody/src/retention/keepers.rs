@@ -193,10 +193,12 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
         if gone.is_none() {
             return self.of_stored(id, &item);
         }
-        match gone::obligations(self.rows, id)? {
-            Some(obligations) => self.of_removed(id, &item, &obligations),
-            None => self.of_disposed(id, &item),
-        }
+        let mut kept = match gone::obligations(self.rows, id)? {
+            Some(obligations) => self.of_removed(id, &item, &obligations)?,
+            None => self.of_disposed(id, &item)?,
+        };
+        kept.extend(gone::holds(self.rows, id)?.iter().map(held));
+        Ok(kept)
     }
 
     fn of_stored(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {

@@ -616,6 +616,8 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         }
         // What rests on a signature that no longer counts is withdrawn, and so is the correction of what is bound again.
         (Command::RevokePrincipal(_) | Command::RevokePasskey(_) | Command::BindCase(_), _) => 1 + voided,
+        // A removed item is attached to an activity that a trigger keeps.
+        (Command::ExecuteRemoval(_), _) => 1 + records.iter().filter(|one| one.act == Act::ActivityAttach).count(),
         // A camera's seal restricts what is filed under it.
         (Command::NumberDevice(_), _) => 1 + records.iter().filter(|one| one.act == Act::ItemRestrict).count(),
         _ => 1,

@@ -2,6 +2,8 @@
 
 use strongroom_custody::{
     Answer, Command, Fact, Record,
+    base::rules::VERSION,
+    command::RevokePrincipal,
     keeping::{ExtendItem, TriggerItem},
     organisation::{
         preview::{self, ProfileEffectCounts},
@@ -407,4 +409,19 @@ fn a_profile_has_so_many_versions_at_most() {
     }
     cluster.refused("security", propose(&dev("months = 600")), Reason::InvalidArgument);
     assert_eq!(version(&cluster, "dev"), limits::PROFILE_VERSIONS_MAX as u64);
+}
+
+#[test]
+fn the_upgrade_leaves_a_waiting_profile_that_only_keeps_for_longer() {
+    let of_other_agency = dev("months = 12").replacen("agency = \"", "agency = \"另", 1);
+    for (toml, version_then) in [(dev("months = 12"), 2), (of_other_agency, 1)] {
+        let mut cluster = Cluster::new();
+        VERSION.write(&mut cluster.rows, &(), &6);
+        let seq = proposed(&mut cluster, &toml);
+        cluster.done("head", approve("dev", seq));
+        cluster.done("security", RevokePrincipal { principal: id("head"), reason: "调离".to_owned() }.into());
+        crate::recordings::upgrade_from_6(&mut cluster);
+        cluster.pass(DAY);
+        assert_eq!(version(&cluster, "dev"), version_then);
+    }
 }

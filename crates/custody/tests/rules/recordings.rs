@@ -2,6 +2,7 @@
 
 mod classes;
 mod companions;
+mod corrections;
 mod holds;
 mod questions;
 mod restrictions;

@@ -10,6 +10,7 @@ use strongroom_custody::{
     item::{ITEMS, ItemRow, recording::Recording},
     keeping::{
         case::CASE_ITEMS,
+        gone,
         hold::{HOLDS_BY_ACTIVITY, HOLDS_BY_ITEM, HoldRow},
         paper::{ACTIVITIES_BY_PAPER, ITEMS_BY_PAPER},
         shared::{self, ACTIVITY_ITEMS},
@@ -69,6 +70,7 @@ impl<'a> Concerned<'a> {
     /// All that a hold may cover.
     pub(super) fn hold(&mut self, hold: &HoldRow) -> Result<(), RowError> {
         hold.cases.iter().try_for_each(|case| self.case(case))?;
+        gone::held_by(self.rows, &hold.id)?.into_iter().try_for_each(|item| self.item(item))?;
         if hold.items > 0 {
             self.each(&HOLDS_BY_ITEM, &(), |this, key, id| match id == hold.id {
                 true => this.item_and_activities(first_item(&HOLDS_BY_ITEM, key)?),

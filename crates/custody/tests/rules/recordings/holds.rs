@@ -348,3 +348,18 @@ fn a_hold_that_names_only_a_removed_film_keeps_the_rest_of_its_visit() {
         before_and_now(&cluster, |cluster| cluster.by("legal", whole("H", 1)).is_ok() && super::is_held(cluster, 2));
     assert_eq!(is_held, [false, true]);
 }
+
+#[test]
+fn a_hold_that_names_a_disposed_film_covers_it_when_it_comes_back() {
+    let mut cluster = sent([film(1, 1), film(2, 2)]);
+    super::dispose(&mut cluster, &[1]);
+    let is_held = before_and_now(&cluster, |cluster| {
+        cluster.done("legal", on_items("H", &[1, 2]));
+        send(cluster, [film(3, 1)]);
+        let is_held_now = is_held(cluster, 3);
+        cluster.done("legal", release("H"));
+        cluster.done("head", release("H"));
+        [is_held_now, is_held(cluster, 3)]
+    });
+    assert_eq!(is_held, [[false, false], [true, false]]);
+}
