@@ -21,6 +21,7 @@ pub(crate) fn warn(globals: &Globals, request: &Request) {
             page.list(&request.protected_items, &columns());
         });
     }
+    request.withdrawn_twins.iter().for_each(|twin| globals.output().warn(twin.warning()));
 }
 
 /// Warns before a step. A refusal is left to that step, so that the ledger records what was attempted.

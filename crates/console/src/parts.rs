@@ -177,6 +177,7 @@ pub(crate) fn protections<'a>(
 pub(crate) fn request_warnings(v: &PageRequest, request: &Request) -> Markup {
     html! {
         @if !request.ended.is_empty() { (note(Tone::Amber, v.tell(&request.ended, request.ended_typed.as_ref()))) }
+        @for twin in &request.withdrawn_twins { (note(Tone::Amber, v.render(&twin.warning()))) }
         @if !request.protected_items.is_empty() { (note(Tone::Amber, html! { div {
             (v.render(&strongroom_types::msg!("request-has-protected-items", request = &request.request_id)))
             @for one in &request.protected_items { div {

@@ -6,6 +6,7 @@ pub mod convert;
 pub mod gap;
 pub mod growth;
 pub mod media_facts;
+mod protected;
 pub mod rpc;
 pub mod sent;
 pub mod status;

@@ -229,6 +229,7 @@ fn show(globals: &Globals, it: &WireRequest) -> Result<(), Failure> {
     output.show(&json::of(it), |page| {
         page.fields(fields);
         page.sublist(&it.protected_items, &protected::columns());
+        it.withdrawn_twins.iter().for_each(|twin| page.print(twin.warning()));
         page.sublist(&it.steps, &steps);
     })
 }

@@ -60,6 +60,14 @@ pub fn record_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<Rec
     derived.map_or(Ok(None), |row| Ok(of_bytes(rows, row.original.blake3)?.or(own(rows, item)?)))
 }
 
+/// The record that has withdrawn a derived item with the bytes of this original. Those who hand the original out are told.
+///
+/// It is not refused, because the withdrawn item may have been a camera's film that somebody imported by mistake.
+pub fn of_twin(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
+    let original = ITEMS.read(rows, &item)?.filter(|row| row.description.derived.is_none());
+    original.map_or(Ok(None), |row| of_bytes(rows, row.original.blake3))
+}
+
 /// The latest record that has withdrawn an item with these bytes.
 pub(crate) fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Option<RecordSeq>, RowError> {
     bytes::items_with(rows, blake3)?.into_iter().try_fold(None, |latest, item| Ok(own(rows, item)?.max(latest)))

@@ -202,7 +202,12 @@ fn in_full(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
     let warnings = people::warnings(rows, row, &rule, now)?;
     told.next.extend(typed::english(&warnings));
     told.next_typed.extend(typed::all(&warnings));
-    Ok(Request { to_register, protected_items: protected(rows, &row.items)?, ..told })
+    let mut withdrawn_twins = Vec::new();
+    for id in &row.items {
+        let withdrawn = keeping::withdrawal::of_twin(rows, *id)?;
+        withdrawn_twins.extend(withdrawn.map(|seq| WithdrawnTwin { item_id: (*id).into(), record_seq: seq.0 }));
+    }
+    Ok(Request { to_register, protected_items: protected(rows, &row.items)?, withdrawn_twins, ..told })
 }
 
 fn protected(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<ProtectedItem>, RowError> {
@@ -259,6 +264,7 @@ fn message(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
         ended: ended.english(),
         ended_typed: typed::one(&ended),
         protected_items: Vec::new(),
+        withdrawn_twins: Vec::new(),
         requester: row.requester.to_string(),
         submitted_at_unix_ms: row.submitted_at.0,
         approvals: approvals.collect(),
