@@ -323,7 +323,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
         size: item.size_bytes,
         sha256: hex::encode(&item.sha256),
         sealed_at: time(item.sealed_at_unix_ms),
-        class: chinese::of_code("class", &item.class),
+        class: classes(item),
         department: reader.unit_name(&item.unit_id),
         device: item.device_id,
         unit: item.unit_id,
@@ -370,6 +370,12 @@ fn record_item<'a>(kind: &'a str, item: &'a Item, matter: &'a str) -> &'a str {
     if is_clause { or(or(labelled(item), matter), kind) } else { kind }
 }
 
+/// All of an item's classes, or the one that a node of an earlier release names.
+fn classes(item: &Item) -> String {
+    let all = if item.classes.is_empty() { item.class.clone() } else { item.classes.join(" ") };
+    chinese::of_code("class", &all)
+}
+
 #[cfg(test)]
 mod tests {
     use super::{DeviceId, Hit, Item, common_cases, recorder};
@@ -391,6 +397,16 @@ mod tests {
         let labels = [("recorder".to_owned(), "李娜".to_owned())].into();
         let both = Item { labels, recorded_by: "王强".to_owned(), ..Item::default() };
         assert_eq!(recorder(&both, &[]), "李娜（据标注；登记为王强）");
+    }
+
+    #[test]
+    fn a_form_shows_every_class() {
+        let class = "state-secret".to_owned();
+        let both = Item { classes: vec![class.clone(), "personal-privacy".to_owned()], ..Item::default() };
+        assert_eq!(
+            [both, Item { class, ..Item::default() }].map(|item| super::classes(&item)),
+            ["国家秘密、个人隐私", "国家秘密"]
+        );
     }
 
     #[test]
