@@ -90,6 +90,12 @@ impl Failure {
         self
     }
 
+    /// The same, with this remedy in place of the cluster's.
+    #[must_use]
+    pub fn with_hint(self, hint: Message) -> Self {
+        Self { hint, ..self }
+    }
+
     /// The first failure of several, which were told already.
     #[must_use]
     pub fn of_several(mut self, failed: usize, of: usize) -> Self {

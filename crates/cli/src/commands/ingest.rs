@@ -242,7 +242,11 @@ impl Run<'_> {
         if ingested.as_ref().is_err_and(IngestError::is_outage) {
             self.waited_in_vain.store(true, Ordering::Relaxed);
         }
-        let ingested = ingested?;
+        let ingested = ingested.map_err(Failure::from).map_err(|failure| match failure.reason() {
+            // Only the state folder's memory of the file leads to this refusal.
+            Some(Reason::Disposed) => failure.with_hint(msg!("hint-ingest-disposed-again")),
+            _ => failure,
+        })?;
         check_proof(original.device_proof.as_ref(), &ingested)?;
         Ok(ingested)
     }

@@ -42,6 +42,29 @@ fn those_who_decide_see_what_protects_an_item() {
 }
 
 /// Who has signed for the backdating of the takeover, and for the list of consoles.
+#[test]
+fn who_hands_out_an_original_is_told_that_it_is_a_withdrawn_masked_copy() {
+    let world = World::up();
+    let film = world.item("A.MP4");
+    run(&world, &format!("request submit --act copy --item {film} --reason 制作遮挡件"));
+    run(&world, "--as approver request approve REQ-1");
+    run(&world, &format!("copy-out REQ-1 --to {}", world.cluster.path("original").display()));
+    let file = world.cluster.path("masked.mp4").display().to_string();
+    std::fs::write(&file, strongroom_testkit::bytes(20_000, 7)).expect("writes");
+    let made =
+        run(&world, &format!("derive import {file} --from {film} --request REQ-1 --method masked --tool ffmpeg"));
+    run(&world, &format!("item withdraw {} --reason 漏遮人脸", made[0]["item"].as_str().expect("an item")));
+
+    let sent = run(&world, &format!("ingest {file} --device D1 --unit U1 --state {file}.state"));
+    let twin = sent[0]["item"].as_str().expect("an item");
+    let warning = [twin, "Do not take it for masked"];
+    says(&world, &format!("request submit --act copy --item {twin} --reason 诉讼"), &warning);
+    world.visitor("approver").get("/requests/REQ-2/approve").says("请勿当作已遮挡的资料");
+    says(&world, "--as approver request approve REQ-2", &warning);
+    says(&world, "request show REQ-2", &warning);
+    says(&world, &format!("copy-out REQ-2 --to {}", world.cluster.path("out").display()), &warning);
+}
+
 fn first_signatures(world: &World) -> Value {
     json!([run(world, "takeover list")[0]["backdated_by"], run(world, "passkey consoles")["proposed_by"]])
 }
@@ -242,6 +265,10 @@ fn a_preview_counts_what_has_returned(world: &World, first: &str) {
     run(world, "disposal approve DSP-2");
     run(world, "--as head disposal approve DSP-2");
     run(world, "--as custodian disposal execute DSP-2 --supervisor inspector --supervisor unit-head");
+    let [sent, renamed] = ["2026-02-01.mp4", "renamed.mp4"].map(|name| world.cluster.path(name).display().to_string());
+    std::fs::rename(&sent, &renamed).expect("renames");
+    let times = "--recorded-start 2026-02-01T09:30:00 --recorded-end 2026-02-01T09:31:00";
+    refuses(world, &format!("ingest {renamed} --device D1 --unit U1 {times} --state {sent}.state"), "with `--state`");
     assert_ne!(same_film_on(world, "2026-02-10"), first);
     assert_eq!(run(world, "hold place R --authority 法院 --reason 诉讼 --dry-run --to 2026-02-02")["matched"], 1);
 }
