@@ -405,8 +405,13 @@ fn b10_a_state_secret_leaves_for_a_carrier_and_no_byte_of_it_stays(cluster: &Clu
     assert_eq!(explained["reasons"].as_array().expect("reasons").len(), 2);
     let hold = cluster.json(&["--as", "legal", "hold", "show", "matter"]);
     assert_eq!(hold["removed"][0]["removal"], "RMV-1", "{hold:#}");
-    let said = cluster.refused(REFUSED, &[&["--as", "legal", "hold", "place", "later"], &matter[5..]].concat());
+    let later = [&["--as", "legal", "hold", "place", "later"], &matter[5..]].concat();
+    let said = cluster.refused(REFUSED, &[&later[..], &["--only-this"]].concat());
     assert!(said.contains("transferred to carrier JM-2026-014"), "{said}");
+    // A hold on an item covers its activity, of which the other item stays.
+    cluster.json(&later);
+    let other = cluster.json(&["--as", "legal", "item", "show", &items[1]]);
+    assert!(other["holds"].as_array().expect("holds").contains(&"later".into()), "{other:#}");
 
     // It is complete when every copy is ticked off, and not before.
     let close = |who| vec!["--as", who, "secret", "close", "RMV-1"];
