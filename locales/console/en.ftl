@@ -1740,6 +1740,7 @@ report-group-upload = 2. Uploads
 report-group-labels = 3. Labels and gaps
 report-group-checks = 4. Spot checks and devices
 report-group-use = 5. Use of footage
+report-group-later = 6. Figures of a later release
 report-how-it-counts = In which month, and for whom
 report-holder-unknown = Holder not registered
 report-of-no-unit = No single unit

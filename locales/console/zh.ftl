@@ -1670,6 +1670,7 @@ report-group-upload = 二、资料入库
 report-group-labels = 三、标注与完整性
 report-group-checks = 四、抽查与设备
 report-group-use = 五、调取使用
+report-group-later = 六、较新版本的统计项
 report-how-it-counts = 统计口径
 report-holder-unknown = 未登记持机人
 report-of-no-unit = 不分单位

@@ -33,7 +33,7 @@ const SHOWING: &str = "ShowItem ShowRequest ApproveRequest BeginCopyOut PreviewP
 
 /// Each cause, with the gap that it leaves in the answers of these calls. Calls that read the tables themselves while
 /// their index is unfilled are only slower, and have no line.
-const GAPS: [(Cause, AnswerGap, &str); 13] = [
+const GAPS: [(Cause, AnswerGap, &str); 15] = [
     (Cause::RulesBefore(5), AnswerGap::GrantsStay, SECRETS),
     (Cause::RulesBefore(6), AnswerGap::SingleItems, PROTECTION),
     (Cause::Unfilled("bytes"), AnswerGap::Recordings, PROTECTION),
@@ -45,6 +45,8 @@ const GAPS: [(Cause, AnswerGap, &str); 13] = [
     (Cause::Unfilled("bytes"), AnswerGap::OlderEntries, "LookUpBytes ListCopies ListMisfiled"),
     (Cause::Unfilled("recordings"), AnswerGap::OlderEntries, "ListInbox"),
     (Cause::Unfilled("search"), AnswerGap::OlderEntries, "SearchItems CountItems ListDue"),
+    (Cause::RulesBefore(5), AnswerGap::Digests, "SearchItems"),
+    (Cause::Unfilled("bytes"), AnswerGap::Digests, "SearchItems"),
     (Cause::Unfilled("quotas"), AnswerGap::OlderEntries, "ListQuotas"),
     (Cause::Unfilled("names"), AnswerGap::OlderEntries, "ListLookAlikes"),
 ];

@@ -21,10 +21,12 @@ pub enum AnswerGap {
     Recordings,
     /// An index lacks older rows.
     OlderEntries,
+    /// Not all items can be found by their digest yet.
+    Digests,
 }
 
 impl AnswerGap {
-    const ALL: [Self; 4] = [Self::GrantsStay, Self::SingleItems, Self::Recordings, Self::OlderEntries];
+    const ALL: [Self; 5] = [Self::GrantsStay, Self::SingleItems, Self::Recordings, Self::OlderEntries, Self::Digests];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -33,6 +35,7 @@ impl AnswerGap {
             Self::SingleItems => "single-items",
             Self::Recordings => "recordings",
             Self::OlderEntries => "older-entries",
+            Self::Digests => "digests",
         }
     }
 
@@ -42,6 +45,7 @@ impl AnswerGap {
             Self::SingleItems => msg!("incomplete-single-items"),
             Self::Recordings => msg!("incomplete-recordings"),
             Self::OlderEntries => msg!("incomplete-older-entries"),
+            Self::Digests => msg!("incomplete-digests"),
         }
     }
 }
