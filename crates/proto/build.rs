@@ -4,6 +4,9 @@
 //! Services come out as tonic's own generator writes them, but for one thing: how a message is sent and answered stands
 //! in `src/rpc.rs` and is compiled once, not for every call (`docs/dev/design/data-path.md`).
 
+#[path = "build/shapes.rs"]
+mod shapes;
+
 use std::{
     collections::{HashMap, HashSet},
     env,
@@ -13,9 +16,9 @@ use std::{
 };
 
 use prost_build::{Config, Method, Service, ServiceGenerator};
-use prost_types::{
-    DescriptorProto, EnumDescriptorProto, EnumValueDescriptorProto, FileDescriptorProto, field_descriptor_proto::Label,
-};
+use prost_types::{DescriptorProto, FileDescriptorProto, field_descriptor_proto::Label};
+
+use crate::shapes::Shapes;
 
 macro_rules! declared {
     ($($_act:tt $_command:tt $package:ident $request:ident $_fields:tt;)*) => {
@@ -52,14 +55,16 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         file.message_type.iter().filter_map(row)
     });
     let paged = paged.collect();
-    fs::write(out.join("words.rs"), descriptors.file.iter().map(words_of).collect::<String>())?;
+    let shapes = Shapes::of(&descriptors.file);
+    fs::write(out.join("shapes.rs"), shapes.tables())?;
+    fs::write(out.join("words.rs"), shapes.words())?;
     fs::write(out.join("client_port.rs"), client_port(&descriptors.file))?;
     Config::new()
         .bytes(["."])
         .btree_map(["."])
         .enable_type_names()
         .include_file("packages.rs")
-        .service_generator(Box::new(Services { keyed, paged }))
+        .service_generator(Box::new(Services { keyed, paged, shapes }))
         .compile_fds(descriptors)?;
     Ok(())
 }
@@ -80,21 +85,6 @@ fn client_port(files: &[FileDescriptorProto]) -> String {
     )
 }
 
-/// Implements `WireEnum` for the enumerations of a file.
-fn words_of(file: &FileDescriptorProto) -> String {
-    let one = |all: &EnumDescriptorProto| {
-        let shared = all.value[0].name().trim_end_matches("UNSPECIFIED");
-        let arm = |value: &EnumValueDescriptorProto| {
-            let word = value.name().trim_start_matches(shared).to_lowercase().replace('_', "-");
-            format!("{} => {word:?},", value.number())
-        };
-        let (module, arms) = (file.package().replace('.', "::"), all.value[1..].iter().map(arm).collect::<String>());
-        let word = format!("fn word(self) -> &'static str {{ match self as i32 {{ {arms} _ => \"\" }} }}");
-        format!("impl crate::WireEnum for {module}::{} {{ {word} }}\n", all.name())
-    };
-    file.enum_type.iter().map(one).collect()
-}
-
 /// The field that holds the rows, and their type, of an answer that is one page of a list.
 fn row_of(answer: &DescriptorProto) -> Option<(String, String)> {
     answer.field.iter().find(|field| field.name() == "next_page_token")?;
@@ -110,6 +100,7 @@ struct Services {
     keyed: HashSet<String>,
     /// Answers that are a page of a list, with the field that holds the rows, and the rows' type.
     paged: HashMap<String, (String, String)>,
+    shapes: Shapes,
 }
 
 impl ServiceGenerator for Services {
@@ -121,7 +112,7 @@ impl ServiceGenerator for Services {
         for method in &service.methods {
             let (request, answer) = (&method.input_type, &method.output_type);
             let is_keyed = self.keyed.contains(&method.input_proto_type);
-            write_call(&mut calls, method, &path(method), is_keyed);
+            write_call(&mut calls, (method, &path(method)), is_keyed, &self.shapes);
             if let Some((rows, row)) = self.paged.get(&method.output_proto_type) {
                 writeln!(
                     calls,
@@ -209,16 +200,19 @@ pub mod {module}_client {{
     }
 }
 
-fn write_call(code: &mut String, method: &Method, path: &str, is_keyed: bool) {
+fn write_call(code: &mut String, (method, path): (&Method, &str), is_keyed: bool, shapes: &Shapes) {
     let (request, answer) = (&method.input_type, &method.output_type);
     let key = if is_keyed {
         "fn idempotency_key(&mut self) -> Option<&mut String> { Some(&mut self.idempotency_key) }"
     } else {
         ""
     };
+    let (asked, answered) = (shapes.message(&method.input_proto_type), shapes.message(&method.output_proto_type));
     writeln!(
         code,
-        "impl crate::rpc::Call for {request} {{ type Answer = {answer}; const PATH: &'static str = \"{path}\"; {key} }}"
+        "impl crate::rpc::Call for {request} {{ type Answer = {answer}; const PATH: &'static str = \"{path}\"; \
+         const SHAPE: &'static crate::shape::Shape = {asked}; \
+         const ANSWER_SHAPE: &'static crate::shape::Shape = {answered}; {key} }}"
     )
     .expect("a string grows");
 }

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use strongroom_proto::backup::{BackupHead, FinishBackupRequest, TakeBackupRequest};
 use strongroom_proto::rpc;
 use strongroom_types::{Message, ToMessage, msg};
-use tonic::{Request, Status};
+use tonic::Status;
 
 use crate::broken;
 use crate::call::{Attempts, Client, Endpoint};
@@ -119,7 +119,7 @@ impl Run<'_> {
     async fn fetch(&mut self, client: &Client, endpoint: &Endpoint) -> Result<BackupHead, Broken> {
         let wrong = || BackupError::from(ClientError::protocol(msg!("backup-differs-from-manifest")));
         let early = broken::ended_early;
-        let call = rpc::listen(endpoint.channel.clone(), Request::new(self.request.clone()));
+        let call = rpc::listen(endpoint.channel.clone(), client.request(self.request.clone()));
         let mut stream = in_time(call).await?.into_inner();
         let head = in_time(stream.message()).await?.ok_or_else(early)?.head;
         let head = head.filter(|head| head.cluster_id == client.cluster().as_bytes()[..]).ok_or_else(wrong)?;

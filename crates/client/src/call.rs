@@ -1,6 +1,7 @@
 //! Makes one call: chooses the node, sets deadlines, and tries again.
 
 mod attempts;
+mod handshake;
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -9,21 +10,21 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use strongroom_net::channel::{Channels, split};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::gap::AnswerGaps;
+use strongroom_proto::handshake::{RELEASE_HEADER, Release};
 use strongroom_proto::rpc::{self, Call, Paged};
 use strongroom_proto::{
-    BATCHES_HEADER, DECISION_HEADER, EFFECTS_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, SOURCE_HEADER,
-    TRIAL_HEADER, convert, status,
+    BATCHES_HEADER, DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, SOURCE_HEADER, TRIAL_HEADER, convert,
+    status,
 };
-use strongroom_types::{
-    Cite, ClusterId, DecisionText, IdempotencyKey, Message, Reason, Refusal, UnixMillis, limits, msg,
-};
+use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Reason, Refusal, UnixMillis, limits, msg};
 use tokio::time::Instant;
-use tonic::codegen::BoxFuture;
 use tonic::metadata::{Binary, MetadataMap, MetadataValue};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
@@ -36,6 +37,7 @@ use crate::gateways::Gateways;
 use crate::login::LoginToken;
 pub(crate) use attempts::{Attempts, PAUSE_LONGEST};
 use attempts::{PUT_OFF_HOLDS, Verdict};
+use handshake::{Handshakes, Method};
 
 #[derive(Clone)]
 pub struct ClientSettings {
@@ -104,9 +106,7 @@ impl ClientSettings {
 }
 
 /// One attempt at a node.
-type Sending<'a, A> = dyn Fn(Channel) -> BoxFuture<Response<A>, Status> + Send + Sync + 'a;
-
-const HEALTH_PATH: &str = "/grpc.health.v1.Health/Check";
+type Sending<'a, A> = dyn Fn(Endpoint) -> BoxFuture<'a, Result<Response<A>, Status>> + Send + Sync + 'a;
 
 /// Rows that one call of a list asks for.
 const PAGE_ROWS: usize = 100;
@@ -139,6 +139,7 @@ struct Inner {
     gateways: Mutex<Gateways>,
     /// Whether the last successful answer offered `IngestOriginals`.
     takes_batches: AtomicBool,
+    handshakes: Handshakes,
     channels: Channels,
     /// Connections of their own for the streams of uploads: small calls do not wait behind footage.
     upload_channels: Channels,
@@ -172,6 +173,7 @@ impl Client {
                 server_name: context.server_name.clone(),
                 gateways: Mutex::new(gateways),
                 takes_batches: AtomicBool::new(false),
+                handshakes: Handshakes::default(),
                 channels: Channels::new(Arc::clone(&tls), settings.tuning.for_paused()),
                 upload_channels: Channels::new(tls, settings.tuning),
                 certificate,
@@ -263,25 +265,17 @@ impl Client {
     pub(crate) async fn for_upload(&self) -> Self {
         if self.gateways().has_to_ask() {
             // Every answer names the nodes. Without one, the upload goes where other calls go.
-            let send = |channel| rpc::ask_encoded(channel, HEALTH_PATH, Request::new(Bytes::new()));
-            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.attempt(Duration::ZERO, &send).await;
+            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.greet().await;
         }
         let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
         let next = self.gateways().next_upload(&endpoints, self.now());
         next.map_or_else(|| self.clone(), |index| Self { preferred: Arc::new(index.into()), ..self.clone() })
     }
 
-    /// Whether the node that is asked next knows `PreviewEffect`. A health check asks, because it leaves no record.
-    pub(crate) async fn previews_effects(&self) -> Result<bool, ClientError> {
-        let send = |channel| -> BoxFuture<Response<bool>, Status> {
-            let asking = rpc::ask_encoded(channel, HEALTH_PATH, Request::new(Bytes::new()));
-            Box::pin(async move {
-                let answer = asking.await?;
-                let is_known = answer.metadata().contains_key(EFFECTS_HEADER);
-                Ok(answer.map(|_| is_known))
-            })
-        };
-        self.attempt(Duration::ZERO, &send).await
+    /// Waits until a node answers at all. A health check asks, because it leaves no record.
+    pub(crate) async fn greet(&self) -> Result<(), ClientError> {
+        let send = |to: Endpoint| async move { self.inner.handshakes.greet(&to).await }.boxed();
+        self.attempt(Duration::ZERO, &send).await.map(drop)
     }
 
     pub(crate) fn takes_batches(&self) -> bool {
@@ -292,9 +286,10 @@ impl Client {
         self.inner.gateways.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A message as it is sent: with the login, where there is one.
+    /// A message as it is sent: with this program's release, and the login where there is one.
     pub(crate) fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
+        request.metadata_mut().insert(RELEASE_HEADER, Release::OWN.to_string().parse().expect("it is ASCII"));
         if let Some(token) = &self.login {
             let mut value = MetadataValue::from_bytes(token.as_bytes());
             value.set_sensitive(true);
@@ -421,26 +416,40 @@ impl Client {
         request: Q,
         signature: Option<Signature>,
     ) -> Result<Q::Answer, ClientError> {
-        let request = Bytes::from(request.encode_to_vec());
+        let method = Method { path: Q::PATH, request: Q::SHAPE, answer: Q::ANSWER_SHAPE };
+        let answer = self.call_encoded(method, request.encode_to_vec().into(), signature.as_ref()).await?;
+        rpc::decode(answer).map_err(|status| ClientError::Refused(status::to_refusal(&status)))
+    }
+
+    async fn call_encoded(
+        &self,
+        method: Method,
+        request: Bytes,
+        signature: Option<&Signature>,
+    ) -> Result<Bytes, ClientError> {
         let sending = Duration::from_secs(request.len() as u64 / limits::CALL_BYTES_PER_SECOND_MIN);
         let deadline = self.inner.settings.call_deadline + sending;
-        let send = |channel| {
-            let mut message = self.request(request.clone());
-            message.set_timeout(deadline);
-            if let Some((name, signature)) = &signature {
-                message.metadata_mut().insert_bin(*name, signature.clone());
+        let (handshakes, request) = (&self.inner.handshakes, &request);
+        let send = move |to: Endpoint| {
+            async move {
+                let mut message = self.request(handshakes.fit(&to, method, request.clone()).await?);
+                message.set_timeout(deadline);
+                if let Some((name, signature)) = signature {
+                    message.metadata_mut().insert_bin(*name, signature.clone());
+                }
+                let answer = rpc::ask_encoded(to.channel.clone(), method.path, message).await?;
+                handshakes.answered(&to, method, &answer).await;
+                Ok(answer)
             }
-            rpc::ask_encoded(channel, Q::PATH, message)
+            .boxed()
         };
-        let answer = self.attempt(sending, &send).await.map_err(|error| match error {
-            // The node takes an unknown call for an attempt to delete. This one is in our own descriptors.
-            ClientError::Refused(refusal) if refusal.reason == Reason::NoSuchAct => {
-                let message = msg!("node-lacks-call", call = Q::PATH.rsplit('/').next().unwrap_or_default());
-                Refusal::new(refusal.reason, Cite::NONE, message, msg!("hint-upgrade-nodes-first")).into()
+        self.attempt(sending, &send).await.map_err(|error| match error {
+            // A build between two releases can lack a call of its release, and takes it for an attempt to delete.
+            ClientError::Refused(refusal) if refusal.reason == Reason::NoSuchAct && !handshake::is_own(&refusal) => {
+                handshake::lacks_call(method).into()
             }
             other => other,
-        })?;
-        rpc::decode(answer).map_err(|status| ClientError::Refused(status::to_refusal(&status)))
+        })
     }
 
     fn sign(&self, assent: &DecisionText, key: &IdempotencyKey) -> Result<Signature, ClientError> {
@@ -462,7 +471,7 @@ impl Client {
             let endpoint = self.endpoint()?;
             let deadline = longest.min(attempts.time_left());
             let said_before = said.take().filter(|(by, _)| deadline < longest && *by == endpoint.address);
-            let status = match tokio::time::timeout(deadline, send(endpoint.channel.clone())).await {
+            let status = match tokio::time::timeout(deadline, send(endpoint.clone())).await {
                 Ok(Ok(response)) => {
                     self.notice(response.metadata());
                     self.inner.takes_batches.store(response.metadata().contains_key(BATCHES_HEADER), Ordering::Relaxed);
@@ -541,7 +550,10 @@ impl Client {
                 let detail = self.own_certificate_fault().unwrap_or(detail);
                 return Err(ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail });
             }
-            Verdict::Elsewhere => self.gateways().note_silence(&endpoint.address, self.now()),
+            Verdict::Elsewhere => {
+                self.inner.handshakes.forget(endpoint);
+                self.gateways().note_silence(&endpoint.address, self.now());
+            }
             Verdict::Later => attempts.put_off = Some((Instant::now(), status.clone())),
             Verdict::NotTrusted(_) => {}
         }
@@ -596,6 +608,7 @@ pub struct FirstRows<T> {
 }
 
 /// A node to call.
+#[derive(Clone)]
 pub(crate) struct Endpoint {
     index: usize,
     pub(crate) address: String,

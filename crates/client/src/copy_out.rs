@@ -40,8 +40,6 @@ use crate::error::{ClientError, ExitKind};
 use part::{Part, Wanted};
 use strongroom_files::file;
 
-pub(crate) use paper::act_name;
-
 pub const STATE_FILE: &str = ".strongroom-copy-out";
 const PART_ENDING: &str = ".part";
 const RECEIPT_ENDING: &str = ".receipt";

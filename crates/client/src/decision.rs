@@ -19,7 +19,6 @@ use strongroom_types::{
 };
 
 use crate::call::Client;
-use crate::copy_out::act_name;
 use crate::error::ClientError;
 
 /// A request that the person who decides must sign.
@@ -52,7 +51,7 @@ looked_up! {
         let request = parsed("request_id", &asked.request_id).map_err(ClientError::Refused)?;
         let shown = client.show_request(request).await?;
         let items = items(shown.item_ids.iter())?;
-        DecisionText::approve_request(request, &shown.requester, act_name(shown.act()), items, &shown.fields)
+        DecisionText::approve_request(request, &shown.requester, shown.act_word(), items, &shown.fields)
     };
     disposal::ApproveDisposalRequest: |asked, client| {
         let batch = parsed("disposal_id", &asked.disposal_id).map_err(ClientError::Refused)?;

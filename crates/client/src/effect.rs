@@ -42,10 +42,10 @@ impl Client {
     /// None if the cluster does not say, as one of an earlier release does not. That stands in the way of no call, so
     /// the only error is that no node answers at all.
     pub async fn effect(&self, asked: PreviewEffectRequest) -> Result<Option<PreviewEffectResponse>, ClientError> {
-        match self.previews_effects().await {
-            Ok(true) => Ok(self.ask(asked).await.ok()),
+        match self.greet().await {
+            Ok(()) => Ok(self.ask(asked).await.ok()),
             Err(error) if error.is_outage() => Err(error),
-            Ok(false) | Err(_) => Ok(None),
+            Err(_) => Ok(None),
         }
     }
 }

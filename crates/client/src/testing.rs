@@ -17,6 +17,7 @@ use strongroom_proto::access::{
     BeginViewResponse, CheckPreviewsRequest, CheckPreviewsResponse, EndSessionRequest, EndSessionResponse, GrantedItem,
     ReadRequest, ReadResponse,
 };
+use strongroom_proto::handshake::{RELEASE_HEADER, Release};
 use strongroom_proto::ingest::ingest_service_server::{IngestService, IngestServiceServer};
 use strongroom_proto::ingest::upload_request::Part as Sent;
 use strongroom_proto::ingest::upload_response::Part as Told;
@@ -600,6 +601,11 @@ pub(crate) struct Running {
 
 impl Running {
     pub(crate) async fn start() -> Self {
+        Self::with_routes(|routes| of_release(routes, Some(Release::OWN))).await
+    }
+
+    /// With the fake's services as `change` leaves them.
+    pub(crate) async fn with_routes(change: impl FnOnce(Routes) -> Routes) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let authority = Authority::create(AuthorityKind::Client, CLUSTER, NOW).expect("an authority");
         let year = Validity::days_from(NOW, 365);
@@ -629,7 +635,7 @@ impl Running {
         let routes = Routes::new(ingest)
             .add_service(AccessServiceServer::new(fake.clone()))
             .add_service(RequestServiceServer::new(fake.clone()));
-        let served = serve(routes, &NetTuning::LAN, Box::pin(connections), Box::pin(std::future::pending()));
+        let served = serve(change(routes), &NetTuning::LAN, Box::pin(connections), Box::pin(std::future::pending()));
         tokio::spawn(async move { served.await.expect("serves") });
 
         let context = ContextFile {
@@ -667,6 +673,17 @@ impl Running {
         let settings = ClientSettings { time: time(), ..settings };
         Client::connect_with(&context, None, settings).expect("a client")
     }
+}
+
+/// Adds the health check, and names the release in every answer if there is one.
+pub(crate) fn of_release(routes: Routes, release: Option<Release>) -> Routes {
+    let name = move |mut answer: axum::response::Response| async move {
+        let said = release.map(|release| release.to_string().parse().expect("it is ASCII"));
+        answer.headers_mut().extend(said.map(|said| (http::HeaderName::from_static(RELEASE_HEADER), said)));
+        answer
+    };
+    let router = routes.add_service(tonic_health::server::health_reporter().1).into_axum_router();
+    Routes::from(router.layer(axum::middleware::map_response(name)))
 }
 
 fn time() -> TlsTime {

@@ -59,9 +59,10 @@ mod work;
 use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
+use strongroom_custody::base::rules::Rules;
+use strongroom_proto::handshake::{RELEASE_HEADER, RULES_HEADER, Release};
 use strongroom_proto::{
-    BATCHES_HEADER, COMMENTED_DESCRIPTORS, EFFECTS_HEADER, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER,
-    add_client_services,
+    BATCHES_HEADER, COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services,
 };
 use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::limits;
@@ -96,16 +97,21 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
     Ok(Routes::from(router).prepare())
 }
 
-/// Adds the headers that list the nodes' addresses, mark a trial cluster and offer batches and previews.
+/// Adds the headers that list the nodes' addresses, mark a trial cluster, offer batches, and name the release and the rules.
 fn marked(node: &Node, mut response: Response) -> Response {
     let headers = response.headers_mut();
     if node.genesis.create.cluster.trial {
         headers.insert(TRIAL_HEADER, HeaderValue::from_static("1"));
     }
-    if ingest::all_know_batches(&*node.metastore.view().rows()) {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    if ingest::all_know_batches(&*rows) {
         headers.insert(BATCHES_HEADER, HeaderValue::from_static("1"));
     }
-    headers.insert(EFFECTS_HEADER, HeaderValue::from_static("1"));
+    headers.insert(RELEASE_HEADER, HeaderValue::from_str(&Release::OWN.to_string()).expect("it is ASCII"));
+    if let Ok(rules) = Rules::read(&*rows) {
+        headers.insert(RULES_HEADER, rules.0.into());
+    }
     let nodes = node.directory.nodes();
     let serves = |row: &&NodeRow| row.state == NodeState::InService && row.kind.serves();
     let serving = nodes.iter().filter(serves).take(limits::NODES_TOLD_MAX);

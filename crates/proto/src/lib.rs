@@ -5,10 +5,12 @@
 pub mod convert;
 pub mod gap;
 pub mod growth;
+pub mod handshake;
 pub mod media_facts;
 mod protected;
 pub mod rpc;
 pub mod sent;
+pub mod shape;
 pub mod status;
 pub mod typed;
 
@@ -99,8 +101,6 @@ pub const GATEWAYS_HEADER: &str = "strongroom-gateways";
 /// Header of every answer once all nodes know `IngestOriginals`. A client must not just try that call: an older node
 /// records an unknown call as an attempt to delete.
 pub const BATCHES_HEADER: &str = "strongroom-batches";
-/// Header of every answer of a node that knows `PreviewEffect`, which a client must not just try either.
-pub const EFFECTS_HEADER: &str = "strongroom-effects";
 
 /// Metadata of a call that decides something: the caller's time (milliseconds since 1970, eight bytes, big-endian), then their
 /// signature over the [`strongroom_types::DecisionText`] of that time by the key of their certificate.

@@ -10,6 +10,7 @@ use std::{
     collections::HashMap,
     convert::Infallible,
     fmt,
+    marker::PhantomData,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll, ready},
@@ -23,7 +24,7 @@ use tonic::{
     Code, Request, Response, Status, Streaming,
     body::Body,
     client,
-    codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
+    codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
     codegen::{
         BoxFuture, Service,
         http::{self, uri::PathAndQuery},
@@ -32,7 +33,16 @@ use tonic::{
     server,
     transport::Channel,
 };
-use tonic_prost::ProstCodec;
+use tonic_prost::{ProstCodec, ProstEncoder};
+
+use crate::{
+    handshake::{self, Release},
+    shape::Shape,
+    status,
+};
+
+/// How the paths of the calls between nodes begin.
+const PEERS: &str = "/strongroom.peer.";
 
 /// A request: it knows its method and its answer.
 pub trait Call: Message + Default + 'static {
@@ -40,6 +50,8 @@ pub trait Call: Message + Default + 'static {
     type Answer: Message + Default + 'static;
     /// Path of its method.
     const PATH: &'static str;
+    const SHAPE: &'static Shape;
+    const ANSWER_SHAPE: &'static Shape;
 
     /// The key by which a request that changes something is known when it comes again; none where it changes nothing.
     fn idempotency_key(&mut self) -> Option<&mut String> {
@@ -126,6 +138,50 @@ impl Decoder for Wire {
 /// A message from its bytes. `INTERNAL` if the other side sent something else.
 pub fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
     M::decode(bytes).map_err(|error| Status::internal(error.to_string()))
+}
+
+/// A request as a node reads it. Nodes of two releases work together, and must pass over each other's newer fields.
+fn decode_request<Q: Call>(bytes: Bytes) -> Result<Q, Status> {
+    let encoded = bytes.clone();
+    let request = decode(bytes)?;
+    if !Q::PATH.starts_with(PEERS) {
+        handshake::refuse_unknown(Q::SHAPE, &encoded).map_err(|refusal| status::from_refusal(&refusal))?;
+    }
+    Ok(request)
+}
+
+/// Decodes the requests of a streaming call.
+struct Requests<Q>(PhantomData<Q>);
+
+impl<Q: Call> Decoder for Requests<Q> {
+    type Item = Q;
+    type Error = Status;
+
+    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Q>, Status> {
+        decode_request(buffer.copy_to_bytes(buffer.remaining())).map(Some)
+    }
+}
+
+/// The codec of one call.
+struct Halves<E, D>(Option<E>, Option<D>);
+
+impl<E, D> Codec for Halves<E, D>
+where
+    E: Encoder<Item: Send + 'static, Error = Status> + Send + 'static,
+    D: Decoder<Item: Send + 'static, Error = Status> + Send + 'static,
+{
+    type Encode = E::Item;
+    type Decode = D::Item;
+    type Encoder = E;
+    type Decoder = D;
+
+    fn encoder(&mut self) -> E {
+        self.0.take().expect("a call has one encoder")
+    }
+
+    fn decoder(&mut self) -> D {
+        self.1.take().expect("a call has one decoder")
+    }
 }
 
 // --- Asking ---
@@ -284,11 +340,19 @@ pub fn unary<T: Send + Sync + 'static, Q: Call>(
         let handlers = Arc::clone(&handlers);
         Box::pin(async move {
             let (metadata, extensions, message) = request.into_parts();
-            let answer = answer(handlers, Request::from_parts(metadata, extensions, decode(message)?)).await?;
-            Ok(answer.map(|message| Box::new(message) as Outgoing))
+            let caller = Release::said_in(&metadata).map_err(|refusal| status::from_refusal(&refusal))?;
+            let answer = answer(handlers, Request::from_parts(metadata, extensions, decode_request(message)?)).await?;
+            Ok(answer.map(|message| for_caller::<Q>(message, caller.unwrap_or(Release::UNSAID))))
         })
     });
     (Q::PATH, Arc::new(move |request| answer_encoded(Arc::clone(&encoding), request)))
+}
+
+fn for_caller<Q: Call>(answer: Q::Answer, caller: Release) -> Outgoing {
+    if Q::PATH.starts_with(PEERS) || handshake::understands_all(caller) {
+        return Box::new(answer);
+    }
+    Box::new(Written(handshake::for_caller(Q::ANSWER_SHAPE, &answer.encode_to_vec(), caller).into()))
 }
 
 fn answer_encoded(
@@ -344,7 +408,8 @@ macro_rules! streaming {
             let handlers = Arc::clone(handlers);
             let answering = move |request| -> BoxFuture<http::Response<Body>, Infallible> {
                 let method = Method { handlers: Arc::clone(&handlers), answer };
-                let mut grpc = sized(server::Grpc::new(ProstCodec::<Q::Answer, Q>::default()));
+                let encoder = ProstEncoder::<Q::Answer>::new(BufferSettings::default());
+                let mut grpc = sized(server::Grpc::new(Halves(Some(encoder), Some(Requests::<Q>(PhantomData)))));
                 let request = $body(request);
                 Box::pin(async move { Ok(grpc.$way(method, request).await) })
             };
@@ -395,6 +460,8 @@ mod tests {
     impl Call for () {
         type Answer = ();
         const PATH: &'static str = "/test";
+        const SHAPE: &'static Shape = &Shape { name: "Empty", fields: &[] };
+        const ANSWER_SHAPE: &'static Shape = Self::SHAPE;
     }
 
     /// The data of a request, and whether its client ended it.

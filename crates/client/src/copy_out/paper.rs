@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use strongroom_proto::request::{Act, Request};
+use strongroom_proto::request::Request;
 use strongroom_types::{RecordSeq, RemovalId, SessionId, UnixMillis};
 
 use super::{CopiedItem, CopyOutError};
@@ -90,7 +90,7 @@ fn request_json(request: &Request, session: SessionId, begun: RecordSeq, items: 
         .collect();
     json!({
         "request": request.request_id,
-        "act": act_name(request.act()),
+        "act": request.act_word(),
         "requester": request.requester,
         "submitted_at": UnixMillis(request.submitted_at_unix_ms).to_string(),
         "fields": request.fields.iter().collect::<std::collections::BTreeMap<_, _>>(),
@@ -99,15 +99,4 @@ fn request_json(request: &Request, session: SessionId, begun: RecordSeq, items: 
         "session_record": begun.0,
         "files": files,
     })
-}
-
-pub(crate) const fn act_name(act: Act) -> &'static str {
-    match act {
-        Act::Unspecified => "unspecified",
-        Act::View => "view",
-        Act::Copy => "copy",
-        Act::Transfer => "transfer",
-        Act::Provide => "provide",
-        Act::Publish => "publish",
-    }
 }

@@ -9,6 +9,7 @@ mod sending;
 
 use std::{
     convert::Infallible,
+    marker::PhantomData,
     sync::Arc,
     task::{Context, Poll},
 };
@@ -20,7 +21,7 @@ use tonic::{
     Request, Response, Status, Streaming,
     body::Body,
     client,
-    codec::{BufferSettings, Codec, Decoder, Encoder},
+    codec::BufferSettings,
     codegen::{
         BoxFuture, Service,
         http::{self, uri::PathAndQuery},
@@ -31,7 +32,7 @@ use tonic::{
 };
 use tonic_prost::{ProstDecoder, ProstEncoder};
 
-use super::{Answering, Call, Handler, Method, sized, whole};
+use super::{Answering, Call, Halves, Handler, Method, Requests, sized, whole};
 use crate::{
     access::{ReadRequest, ReadResponse},
     ingest::{UploadData, UploadRequest, UploadResponse, upload_request::Part},
@@ -94,7 +95,7 @@ where
     let answering = move |request: http::Request<Body>| -> BoxFuture<http::Response<Body>, Infallible> {
         let method = Method { handlers: Arc::clone(&handlers), answer };
         let (encoder, wrap) = sending::pair::<Q::Answer, Q::Answer>(Ok);
-        let codec = Halves(Some(encoder), Some(ProstDecoder::<Q>::new(BufferSettings::default())));
+        let codec = Halves(Some(encoder), Some(Requests::<Q>(PhantomData)));
         Box::pin(async move { Ok(sized(server::Grpc::new(codec)).server_streaming(method, request).await.map(wrap)) })
     };
     (Q::PATH, Arc::new(answering))
@@ -108,6 +109,10 @@ pub(crate) trait Carrier: Message + Default + 'static {
     fn of(offset_bytes: u64, data: Bytes) -> Self;
 
     fn piece(&self) -> Option<(u64, &Bytes)>;
+
+    fn read(encoded: Bytes) -> Result<Self, Status> {
+        super::decode(encoded)
+    }
 }
 
 impl Carrier for UploadRequest {
@@ -120,6 +125,10 @@ impl Carrier for UploadRequest {
     fn piece(&self) -> Option<(u64, &Bytes)> {
         let Self { part: Some(Part::Data(UploadData { offset_bytes, data })) } = self else { return None };
         Some((*offset_bytes, data))
+    }
+
+    fn read(encoded: Bytes) -> Result<Self, Status> {
+        super::decode_request(encoded)
     }
 }
 
@@ -138,28 +147,6 @@ impl Carrier for ReadResponse {
 
 /// Puts the other end of an encoder's or decoder's queue around a body.
 type Wrap = Box<dyn FnOnce(Body) -> Body + Send>;
-
-/// The codec of one call.
-struct Halves<E, D>(Option<E>, Option<D>);
-
-impl<E, D> Codec for Halves<E, D>
-where
-    E: Encoder<Item: Send + 'static, Error = Status> + Send + 'static,
-    D: Decoder<Item: Send + 'static, Error = Status> + Send + 'static,
-{
-    type Encode = E::Item;
-    type Decode = D::Item;
-    type Encoder = E;
-    type Decoder = D;
-
-    fn encoder(&mut self) -> E {
-        self.0.take().expect("a call has one encoder")
-    }
-
-    fn decoder(&mut self) -> D {
-        self.1.take().expect("a call has one decoder")
-    }
-}
 
 /// The channel of one call.
 struct Wrapped {

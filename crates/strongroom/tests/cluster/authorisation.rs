@@ -6,6 +6,7 @@ mod certificates;
 mod counted;
 mod footage;
 mod grants;
+mod handshake;
 mod identity;
 mod json;
 mod kept;

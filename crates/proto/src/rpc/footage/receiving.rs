@@ -21,7 +21,6 @@ use tonic::{
 };
 
 use super::{Carrier, DATA_FIELD, OFFSET_FIELD, PREFIX_BYTES, SHARED_BYTES_MIN, Wrap};
-use crate::rpc;
 
 /// The prefix, three keys, an offset and two lengths.
 const HEAD_BYTES_MAX: usize = PREFIX_BYTES + 3 + 10 + 2 * 4;
@@ -43,7 +42,7 @@ impl<M: Carrier> Decoder for Queued<M> {
 
     fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<M>, Status> {
         let piece = self.0.try_recv().map_err(|error| Status::internal(error.to_string()))?;
-        piece.map_or_else(|| rpc::decode(buffer.copy_to_bytes(buffer.remaining())), Ok).map(Some)
+        piece.map_or_else(|| M::read(buffer.copy_to_bytes(buffer.remaining())), Ok).map(Some)
     }
 }
 

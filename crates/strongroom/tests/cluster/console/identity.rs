@@ -2,7 +2,7 @@
 
 use futures::future::BoxFuture;
 use strongroom_client::{Client, ClientError, Context, SignableCall, invitation_code};
-use strongroom_proto::rpc::Call;
+use strongroom_proto::{rpc::Call, shape::Shape};
 use strongroom_testkit::passkey::{Algorithm, Passkey};
 use strongroom_types::DecisionText;
 
@@ -52,6 +52,8 @@ struct Disputed {}
 impl Call for Disputed {
     type Answer = ();
     const PATH: &'static str = "";
+    const SHAPE: &'static Shape = &Shape { name: "", fields: &[] };
+    const ANSWER_SHAPE: &'static Shape = Self::SHAPE;
 }
 
 impl SignableCall for Disputed {

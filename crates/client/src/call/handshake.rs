@@ -1,0 +1,259 @@
+//! The client's side of the handshake (`docs/dev/design/upgrades.md`): it sends no node what that would drop, and learns the
+//! names of states that only a later release has.
+//!
+//! Nodes before 0.4.0 ignore an unknown field, and record an unknown call as an attempt to delete. So the client asks first. A
+//! health check tells the node's release, and a node of another release describes its API by gRPC's reflection.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use prost::Message as _;
+use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto};
+use strongroom_proto::{
+    handshake::Release,
+    rpc,
+    shape::{self, Edit, Enumeration, Found, Shape},
+    status,
+};
+use strongroom_types::{Cite, Message, Reason, Refusal, msg};
+use tokio::time::Instant;
+use tonic::{Code, Request, Response, Status, metadata::MetadataMap};
+use tonic_reflection::pb::v1::{
+    ServerReflectionRequest, server_reflection_client::ServerReflectionClient,
+    server_reflection_request::MessageRequest, server_reflection_response::MessageResponse,
+};
+
+use super::Endpoint;
+
+const HEALTH_PATH: &str = "/grpc.health.v1.Health/Check";
+
+/// A node that has not answered for longer may have been restarted with another release.
+const TRUSTED_FOR: Duration = Duration::from_secs(1);
+
+/// Fields that are left out for a node that lacks them, because the caller copes with what it then gets.
+const DISPENSABLE: [&str; 11] = [
+    // The node answers whole, and the client sees that.
+    "strongroom.disposal.v1.FetchCertificateRequest.part_bytes",
+    "strongroom.disposal.v1.FetchCertificateRequest.part_token",
+    "strongroom.secret.v1.FetchRemovalCertificateRequest.part_bytes",
+    "strongroom.secret.v1.FetchRemovalCertificateRequest.part_token",
+    "strongroom.inspection.v1.ShowSheetRequest.first_line_index",
+    "strongroom.report.v1.ListFiguresRequest.summed",
+    // The answer has another order, or lacks a part that is then not shown.
+    "strongroom.search.v1.ListDueRequest.ended_first",
+    "strongroom.hold.v1.ShowHoldRequest.with_coverage",
+    // The login is refused if the node would have needed it.
+    "strongroom.identity.v1.OpenSsoLoginRequest.access_token",
+    // The item then says that it was not checked, and the footage must not wait for an upgrade.
+    "strongroom.ingest.v1.MediaFacts.dark",
+    "strongroom.ingest.v1.MediaFacts.silent",
+];
+
+/// A call without its types, so that sending it is compiled once.
+#[derive(Clone, Copy)]
+pub(super) struct Method {
+    pub(super) path: &'static str,
+    pub(super) request: &'static Shape,
+    pub(super) answer: &'static Shape,
+}
+
+/// What the nodes have lately said of themselves, by address.
+#[derive(Default)]
+pub(super) struct Handshakes(Mutex<BTreeMap<String, Heard>>);
+
+#[derive(Clone)]
+struct Heard {
+    release: Release,
+    at: Instant,
+    api: Arc<tokio::sync::Mutex<Api>>,
+}
+
+/// As much of a node's API as it has been asked for.
+#[derive(Default)]
+struct Api {
+    /// Services, messages and enumerations that need not be asked for again.
+    asked: BTreeSet<String>,
+    methods: BTreeSet<String>,
+    /// Fields and values, by the name of their message or enumeration.
+    numbers: BTreeSet<(String, i64)>,
+}
+
+impl Method {
+    /// Those of its service and of itself.
+    fn names(self) -> (&'static str, &'static str) {
+        self.path[1..].split_once('/').expect("a path names a service and a method")
+    }
+}
+
+impl Handshakes {
+    /// The request as this node may get it. The error is a refusal if the node would not do what it says.
+    pub(super) async fn fit(&self, endpoint: &Endpoint, method: Method, request: Bytes) -> Result<Bytes, Status> {
+        let heard = match self.lately(endpoint) {
+            Some(heard) => heard,
+            None => self.hear(endpoint, check_health(endpoint).await?.metadata()),
+        };
+        if heard.release >= Release::OWN {
+            return Ok(request);
+        }
+        let mut api = heard.api.lock().await;
+        api.ask_for(endpoint, method.names().0).await?;
+        if !api.methods.contains(method.path) {
+            return Err(status::from_refusal(&lacks_call(method)));
+        }
+        let mut types = BTreeSet::new();
+        shape::walk(method.request, &request, &mut |found| {
+            types.insert(found.within.name);
+            types.extend(found.value().map(|(enumeration, _)| enumeration.name));
+        });
+        for name in types {
+            api.ask_for(endpoint, name).await?;
+        }
+        api.without_dispensable(method.request, &request).map_err(|refusal| status::from_refusal(&refusal))
+    }
+
+    /// Asks a node of a later release for the names of the states in its answer. A state stays "unknown" if that fails.
+    pub(super) async fn answered(&self, endpoint: &Endpoint, method: Method, answer: &Response<Bytes>) {
+        let heard = self.hear(endpoint, answer.metadata());
+        if heard.release <= Release::OWN {
+            return;
+        }
+        let mut unnamed = BTreeSet::new();
+        shape::walk(method.answer, answer.get_ref(), &mut |found| {
+            let unknown = found.value().filter(|(enumeration, value)| enumeration.known_word(*value).is_none());
+            unnamed.extend(unknown.map(|(enumeration, _)| enumeration.name));
+        });
+        for name in unnamed {
+            if let Err(status) = heard.api.lock().await.ask_for(endpoint, name).await {
+                tracing::debug!(endpoint = %endpoint.address, error = status.message(), "states stay unnamed");
+            }
+        }
+    }
+
+    /// After a failure, the next answer may come from another process.
+    pub(super) fn forget(&self, endpoint: &Endpoint) {
+        self.all().remove(&endpoint.address);
+    }
+
+    pub(super) async fn greet(&self, endpoint: &Endpoint) -> Result<Response<Bytes>, Status> {
+        check_health(endpoint).await.inspect(|answer| drop(self.hear(endpoint, answer.metadata())))
+    }
+
+    fn hear(&self, endpoint: &Endpoint, headers: &MetadataMap) -> Heard {
+        let release = Release::said_in(headers).ok().flatten().unwrap_or(Release::UNSAID);
+        let api = self.lately(endpoint).filter(|heard| heard.release == release).map(|heard| heard.api);
+        let heard = Heard { release, at: Instant::now(), api: api.unwrap_or_default() };
+        self.all().insert(endpoint.address.clone(), heard.clone());
+        heard
+    }
+
+    fn lately(&self, endpoint: &Endpoint) -> Option<Heard> {
+        self.all().get(&endpoint.address).filter(|heard| heard.at.elapsed() < TRUSTED_FOR).cloned()
+    }
+
+    fn all(&self) -> MutexGuard<'_, BTreeMap<String, Heard>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Api {
+    /// Takes in the file that describes this service, message or enumeration, if the node has one.
+    async fn ask_for(&mut self, endpoint: &Endpoint, name: &str) -> Result<(), Status> {
+        if self.asked.contains(name) {
+            return Ok(());
+        }
+        match described(endpoint, name).await {
+            Ok(files) => files.iter().for_each(|file| self.add_file(file)),
+            Err(status) if status.code() == Code::NotFound => {}
+            Err(status) => return Err(status),
+        }
+        self.asked.insert(name.to_owned());
+        Ok(())
+    }
+
+    fn add_file(&mut self, file: &FileDescriptorProto) {
+        for service in &file.service {
+            let name = format!("{}.{}", file.package(), service.name());
+            self.methods.extend(service.method.iter().map(|method| format!("/{name}/{}", method.name())));
+            self.asked.insert(name);
+        }
+        file.message_type.iter().for_each(|message| self.add_message(file.package(), message));
+        file.enum_type.iter().for_each(|enumeration| self.add_enumeration(file.package(), enumeration));
+    }
+
+    fn add_message(&mut self, scope: &str, message: &DescriptorProto) {
+        let name = format!("{scope}.{}", message.name());
+        self.numbers.extend(message.field.iter().map(|field| (name.clone(), field.number().into())));
+        message.nested_type.iter().for_each(|entry| self.add_message(&name, entry));
+        self.asked.insert(name);
+    }
+
+    fn add_enumeration(&mut self, scope: &str, described: &EnumDescriptorProto) {
+        let name = format!("{scope}.{}", described.name());
+        self.numbers.extend(described.value.iter().map(|value| (name.clone(), value.number().into())));
+        if let (Some(own), Some(unspecified)) = (Enumeration::named(&name), described.value.first()) {
+            let shared = unspecified.name().trim_end_matches("UNSPECIFIED");
+            for value in described.value.iter().filter(|value| !own.has(value.number())) {
+                own.learn(value.number(), &value.name().trim_start_matches(shared).to_lowercase().replace('_', "-"));
+            }
+        }
+        self.asked.insert(name);
+    }
+
+    fn without_dispensable(&self, shape: &'static Shape, request: &[u8]) -> Result<Bytes, Refusal> {
+        let mut needed = None;
+        let fitted = shape::rewrite(shape, request, &mut |found| {
+            let Some(field) = found.field.filter(|_| !self.has(found)) else { return Edit::Keep };
+            if !DISPENSABLE.contains(&format!("{}.{}", found.within.name, field.name).as_str()) {
+                needed.get_or_insert(field.name);
+            }
+            Edit::Drop
+        });
+        needed.map_or_else(|| Ok(fitted.into()), |field| Err(lacking(msg!("node-lacks-field", field))))
+    }
+
+    fn has(&self, found: &Found<'_>) -> bool {
+        let has = |name: &str, number: i64| self.numbers.contains(&(name.to_owned(), number));
+        has(found.within.name, found.number.into())
+            && found.value().is_none_or(|(enumeration, value)| has(enumeration.name, value.into()))
+    }
+}
+
+async fn check_health(endpoint: &Endpoint) -> Result<Response<Bytes>, Status> {
+    rpc::ask_encoded(endpoint.channel.clone(), HEALTH_PATH, Request::new(Bytes::new())).await
+}
+
+async fn described(endpoint: &Endpoint, name: &str) -> Result<Vec<FileDescriptorProto>, Status> {
+    let message_request = Some(MessageRequest::FileContainingSymbol(name.to_owned()));
+    let question = tokio_stream::once(ServerReflectionRequest { host: String::new(), message_request });
+    let mut answers = ServerReflectionClient::new(endpoint.channel.clone()).server_reflection_info(question).await?;
+    match answers.get_mut().message().await?.and_then(|answer| answer.message_response) {
+        Some(MessageResponse::FileDescriptorResponse(found)) => {
+            let decoded = found.file_descriptor_proto.iter().map(|file| FileDescriptorProto::decode(file.as_slice()));
+            decoded.collect::<Result<_, _>>().map_err(|error| Status::internal(error.to_string()))
+        }
+        Some(MessageResponse::ErrorResponse(error)) => Err(Status::new(error.error_code.into(), error.error_message)),
+        Some(MessageResponse::AllExtensionNumbersResponse(_) | MessageResponse::ListServicesResponse(_)) | None => {
+            Err(crate::broken::ended_early())
+        }
+    }
+}
+
+pub(super) fn lacks_call(method: Method) -> Refusal {
+    lacking(msg!("node-lacks-call", call = method.names().1))
+}
+
+/// Whether this module has made the refusal.
+pub(super) fn is_own(refusal: &Refusal) -> bool {
+    matches!(refusal.message.id(), Some("node-lacks-call" | "node-lacks-field"))
+}
+
+fn lacking(message: Message) -> Refusal {
+    Refusal::new(Reason::NoSuchAct, Cite::NONE, message, msg!("hint-upgrade-nodes-first"))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,156 @@
+//! What a caller and a node tell each other of their releases, and the node's side of that (`docs/dev/design/upgrades.md`).
+//!
+//! A node refuses a request with a field or a value that it does not know. It gives a caller no state or figure that is
+//! newer than the caller's release.
+
+use std::{fmt, str::FromStr};
+
+use prost::Message as _;
+use strongroom_types::{Message, Refusal, msg};
+use tonic::metadata::MetadataMap;
+
+use crate::{
+    report::Counted,
+    request::RequestState,
+    shape::{self, Edit, Found, Shape},
+};
+
+/// Header of a call: the release whose states and figures the caller understands. Of an answer: the node's release.
+pub const RELEASE_HEADER: &str = "strongroom-release";
+
+/// Header of every answer: the rules version in force.
+pub const RULES_HEADER: &str = "strongroom-rules";
+
+/// A state that callers of earlier releases do not know. The message must tell it in another field too.
+struct NewerState {
+    enumeration: &'static str,
+    value: i32,
+    since: Release,
+    /// What such callers get.
+    before: i32,
+}
+
+const NEWER_STATES: [NewerState; 1] = [NewerState {
+    enumeration: "strongroom.request.v1.RequestState",
+    value: RequestState::Ended as i32,
+    since: Release::new(0, 3),
+    before: RequestState::Approved as i32,
+}];
+
+/// Figures that callers of earlier releases do not get. Whatever they count, an older figure must go on counting.
+pub const NEWER_FIGURES: [(&str, Release); 4] = [
+    ("interruptions", Release::new(0, 3)),
+    ("docked-in-time", Release::new(0, 3)),
+    ("backfilled", Release::new(0, 3)),
+    ("unapproved", Release::new(0, 3)),
+];
+
+/// The first two parts of a version. The last part counts fixes, which add nothing to the API.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Release {
+    major: u16,
+    minor: u16,
+}
+
+impl Release {
+    pub const OWN: Self = Self::new(part(env!("CARGO_PKG_VERSION_MAJOR")), part(env!("CARGO_PKG_VERSION_MINOR")));
+
+    /// The last release whose programs do not name theirs.
+    pub const UNSAID: Self = Self::new(0, 3);
+
+    #[must_use]
+    pub const fn new(major: u16, minor: u16) -> Self {
+        Self { major, minor }
+    }
+
+    /// The release that the other side has named. None if it has named none.
+    pub fn said_in(headers: &MetadataMap) -> Result<Option<Self>, Refusal> {
+        headers.get(RELEASE_HEADER).map(|said| String::from_utf8_lossy(said.as_bytes()).parse()).transpose()
+    }
+}
+
+impl FromStr for Release {
+    type Err = Refusal;
+
+    fn from_str(text: &str) -> Result<Self, Refusal> {
+        match text.splitn(4, '.').map(str::parse).collect::<Result<Vec<u16>, _>>().as_deref() {
+            Ok([major, minor] | [major, minor, _]) => Ok(Self::new(*major, *minor)),
+            Ok(_) | Err(_) => {
+                let given = Message::quoted(text.chars().take(40).collect::<String>());
+                Err(Refusal::invalid(msg!(
+                    "release-header-invalid",
+                    header = RELEASE_HEADER,
+                    given,
+                    own = Self::OWN.to_string()
+                )))
+            }
+        }
+    }
+}
+
+impl fmt::Display for Release {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.major, self.minor)
+    }
+}
+
+/// Refuses a request that says something which this program would not hear.
+pub(crate) fn refuse_unknown(shape: &'static Shape, request: &[u8]) -> Result<(), Refusal> {
+    let mut unknown = None;
+    shape::walk(shape, request, &mut |found| {
+        if unknown.is_none() {
+            unknown = unknown_in(found);
+        }
+    });
+    unknown.map_or(Ok(()), |message| {
+        Err(Refusal { remedy: msg!("hint-upgrade-nodes-first"), ..Refusal::invalid(message) })
+    })
+}
+
+fn unknown_in(found: &Found<'_>) -> Option<Message> {
+    let (within, number) = (found.within.name, found.number);
+    let Some(field) = found.field else {
+        return Some(msg!("request-field-unknown", number, within, release = Release::OWN.to_string()));
+    };
+    let (_, value) = found.value().filter(|(enumeration, value)| !enumeration.has(*value))?;
+    Some(msg!(
+        "request-value-unknown",
+        value = value.to_string(),
+        field = field.name,
+        release = Release::OWN.to_string()
+    ))
+}
+
+/// Whether this caller may get answers as they are.
+pub(crate) fn understands_all(caller: Release) -> bool {
+    let changes = NEWER_STATES.iter().map(|state| state.since).chain(NEWER_FIGURES.map(|(_, since)| since));
+    changes.max().is_none_or(|newest| newest <= caller)
+}
+
+/// An answer as a node of the caller's release would have given it, with any newer fields beside that.
+pub(crate) fn for_caller(shape: &'static Shape, answer: &[u8], caller: Release) -> Vec<u8> {
+    shape::rewrite(shape, answer, &mut |found| {
+        if let Some((enumeration, value)) = found.value() {
+            return Edit::Set(state_for(caller, enumeration.name, value));
+        }
+        let is_count = found.message().is_some_and(|shape| shape.name == "strongroom.report.v1.Counted");
+        let figure = is_count.then(|| Counted::decode(found.contents).ok()).flatten().map(|counted| counted.figure);
+        let is_newer = |figure: String| NEWER_FIGURES.iter().any(|(newer, since)| *newer == figure && caller < *since);
+        if figure.is_some_and(is_newer) { Edit::Drop } else { Edit::Keep }
+    })
+}
+
+fn state_for(caller: Release, enumeration: &str, value: i32) -> i32 {
+    let newer = NEWER_STATES.iter().find(|state| state.enumeration == enumeration && state.value == value);
+    newer.filter(|state| caller < state.since).map_or(value, |state| state_for(caller, enumeration, state.before))
+}
+
+const fn part(digits: &str) -> u16 {
+    match u16::from_str_radix(digits, 10) {
+        Ok(part) => part,
+        Err(_) => panic!("a part of the version is a small number"),
+    }
+}
+
+#[cfg(test)]
+mod tests;
