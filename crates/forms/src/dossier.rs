@@ -163,7 +163,11 @@ impl RequestDossier {
         let request = convert::required("request", request)?;
         let mut facts = items::facts(reader, &request.request_id, &request.item_ids).await?;
         let act = match request.act() {
-            Act::View | Act::Unspecified => RequestAct::View,
+            Act::Unspecified => {
+                let unknown = msg!("request-act-of-later-release", request = id, act = request.act_word());
+                return Err(strongroom_client::ClientError::from(Refusal::invalid(unknown)).into());
+            }
+            Act::View => RequestAct::View,
             Act::Copy => RequestAct::Copy,
             Act::Transfer => RequestAct::Transfer,
             Act::Provide => RequestAct::Provide,
@@ -298,7 +302,7 @@ async fn of_request(reader: &Reader<'_>, request: &Request, act: RequestAct) -> 
     for name in OF_SESSION {
         known.insert(name.to_owned(), if name.ends_with("_at") { at.clone() } else { by.to_owned() });
     }
-    let state = request.state().as_str_name().trim_start_matches("REQUEST_STATE_").to_lowercase();
+    let state = request.state_word().to_owned();
     let state = if state == "spent" { "已批准并使用".to_owned() } else { chinese::of_code("state", &state) };
     let approvals: Vec<_> = request.approvals.iter().map(|one| approval(reader, one)).collect();
     known.extend([uses::approved_org(&request.fields)]);

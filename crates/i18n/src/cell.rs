@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use serde_json::Value;
 use strongroom_profile::words::Of;
-use strongroom_proto::{WireEnum, message::Message as WireMessage, typed};
+use strongroom_proto::{message::Message as WireMessage, typed};
 use strongroom_types::{self as ours, Message, NodeId, RecordSeq, UnixMillis};
 
 use crate::facts::LabelledTexts;
@@ -151,11 +151,6 @@ pub fn code(set: &'static str, code: impl ToString) -> Cell {
 
 pub fn codes(set: &'static str, codes: impl IntoIterator<Item = impl ToString>) -> Cell {
     list(codes, |one| code(set, one))
-}
-
-/// A value of an enumeration on the wire, as a code of a set.
-pub fn variant(set: &'static str, value: impl WireEnum) -> Cell {
-    code(set, value.word())
 }
 
 /// A code of the agency. [`Cell::of_agency`] says which agency, where a cluster has several.

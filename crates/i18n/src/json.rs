@@ -5,10 +5,9 @@
 mod descriptors;
 
 use prost::{Message, Name};
-use prost_reflect::{
-    DynamicMessage, EnumValueDescriptor, FieldDescriptor, Kind, MapKey, ReflectMessage, Value as Field,
-};
+use prost_reflect::{DynamicMessage, FieldDescriptor, MapKey, ReflectMessage, Value as Field};
 use serde_json::{Map, Value};
+use strongroom_proto::shape::Enumeration;
 use strongroom_types::{NodeId, UnixMillis};
 
 /// Fields whose name in JSON is another than their name on the wire gives. One with a point is within a part; where there is no
@@ -194,24 +193,14 @@ fn plain(given: &Field) -> Value {
 }
 
 /// The value of an enumeration without what it shares with the others: `HOLD_STATE_STANDING` is `standing`.
-fn word(field: &FieldDescriptor, number: i32) -> String {
-    let Kind::Enum(all) = field.kind() else { return number.to_string() };
-    all.get_value(number).map_or_else(|| number.to_string(), |value| word_of(&value))
-}
-
-fn word_of(value: &EnumValueDescriptor) -> String {
-    let zero = value.parent_enum().default_value();
-    let shared = zero.name().trim_end_matches("UNSPECIFIED");
-    value.name().trim_start_matches(shared).to_lowercase().replace('_', "-")
+fn word(field: &FieldDescriptor, number: i32) -> &'static str {
+    let all = field.kind().as_enum().and_then(|all| Enumeration::named(all.full_name()));
+    all.expect("the tables and the descriptors come from one build").word(number)
 }
 
 /// The words of all enumerations.
 pub fn words() -> impl Iterator<Item = String> {
-    let mut words = Vec::new();
-    for enumeration in descriptors::all().all_enums() {
-        words.extend(enumeration.values().skip(1).map(|value| word_of(&value)));
-    }
-    words.into_iter()
+    Enumeration::all().iter().flat_map(|enumeration| &enumeration.values[1..]).map(|(_, word)| (*word).to_owned())
 }
 
 /// The key of a field in JSON, with a point if it lies within a part. Empty if its fields stand in its place.

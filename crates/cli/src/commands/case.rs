@@ -168,7 +168,7 @@ impl Case {
             }
             Self::List => {
                 let columns = columns![it: wire::Case;
-                    case: it.case_id, state: cell::variant("case_state", it.state()), unit: it.unit_id, title, items,
+                    case: it.case_id, state: cell::code("case_state", it.state_word()), unit: it.unit_id, title, items,
                     kept_until: cell::kept_until(it.kept_until_unix_ms),
                 ];
                 return shown::pages(globals, &client, ListCasesRequest::default(), usize::MAX, &columns).await;
@@ -234,7 +234,7 @@ fn show(globals: &Globals, case: &wire::Case) -> Result<(), Failure> {
     };
     let fields = fields![case;
         case: case.case_id, former_numbers: cell::list(&case.former_numbers, former),
-        state: cell::variant("case_state", case.state()), outcome: cell::variant("outcome", case.outcome()),
+        state: cell::code("case_state", case.state_word()), outcome: cell::code("outcome", case.outcome_word()),
         unit: case.unit_id, title, opened_by, record: cell::record(case.record_seq), items,
         archived: cell::list(&case.archives, archive), kept_until: cell::kept_until(case.kept_until_unix_ms),
     ];

@@ -148,7 +148,7 @@ impl Correction {
             Self::List => {
                 let all = shown::fetch(globals, &client, ListCorrectionsRequest::default(), usize::MAX).await?;
                 let columns = columns![it: WireCorrection;
-                    correction: it.correction_id, state: cell::variant("state", it.state()), mistake: mistake(lang, it),
+                    correction: it.correction_id, state: cell::code("state", it.state_word()), mistake: mistake(lang, it),
                     proposed_by: it.proposed.as_ref().map(step), in_force_from: cell::time(it.in_force_unix_ms),
                 ];
                 return shown::rows(globals, &all, &columns, correction_json);
@@ -161,7 +161,7 @@ impl Correction {
 
 fn correction_fields(lang: Lang, it: &WireCorrection) -> Fields {
     fields![it;
-        correction: it.correction_id, state: cell::variant("state", it.state()), mistake: mistake(lang, it),
+        correction: it.correction_id, state: cell::code("state", it.state_word()), mistake: mistake(lang, it),
         reason, proposed_by: it.proposed.as_ref().map(step), approved_by: it.approved.as_ref().map(step),
         withdrawn_by: it.withdrawn.as_ref().map(step), in_force_from: cell::time(it.in_force_unix_ms),
     ]

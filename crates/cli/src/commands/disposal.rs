@@ -236,7 +236,7 @@ impl Disposal {
             Self::List { open, limit } => {
                 let request = request!(ListDisposalsRequest { open_only: open });
                 let columns = columns![it: disposal::Disposal;
-                    batch: it.disposal_id, state: cell::variant("state", it.state()),
+                    batch: it.disposal_id, state: cell::code("state", it.state_word()),
                     proposed_by: it.proposal.as_ref().map(|step| &step.principal),
                     items: it.item_count, units, basis,
                 ];
@@ -339,7 +339,7 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
         restriction: cell::codes("restriction", &it.restrictions), class: cell::codes("class", &it.classes),
     ];
     let batches = columns![it: disposal::Disposal;
-        batch: it.disposal_id, state: cell::variant("state", it.state()), items: it.item_count,
+        batch: it.disposal_id, state: cell::code("state", it.state_word()), items: it.item_count,
         disposed: it.execution.as_ref().map(|done| done.disposed_count),
         dropped_out: it.execution.as_ref().map(|done| done.dropped_count),
         withdrawn: it.withdrawn_reason,
@@ -361,7 +361,7 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
 fn batch_page(page: &mut Page, batch: &disposal::Disposal) {
     let step = |step: &Step| cell::step(&step.principal, "", step.at_unix_ms, step.record_seq);
     let proposed = fields![batch;
-        batch: batch.disposal_id, state: cell::variant("state", batch.state()), basis, items: batch.item_count,
+        batch: batch.disposal_id, state: cell::code("state", batch.state_word()), basis, items: batch.item_count,
         series: batch.series_id, units, proposed: batch.proposal.as_ref().map(step),
         not_before: cell::time(batch.not_before_unix_ms), approved: cell::list(&batch.approvals, step), withdrawn_by,
         withdrawn: batch.withdrawn_reason,

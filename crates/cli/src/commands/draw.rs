@@ -94,7 +94,7 @@ impl Draw {
             Self::Show { draw } => show(globals, &globals.client(UsualRole::Inspector)?, draw).await,
             Self::List { limit } => {
                 let columns = columns![it: WireDraw;
-                    draw: it.draw_id, state: cell::variant("state", it.state()), inspector,
+                    draw: it.draw_id, state: cell::code("state", it.state_word()), inspector,
                     covers: it.query.as_ref().map(query), ratio: cells::percent(it.ratio_percent), items: it.item_count,
                     sample: it.sample_count, repeats: it.repeats_draw_id,
                     missing: cell::list(it.missing_node_ids.iter().copied(), cell::node),
@@ -134,7 +134,7 @@ impl Record {
 
 fn draw_fields(it: &WireDraw) -> Fields {
     fields![it;
-        draw: it.draw_id, state: cell::variant("state", it.state()), inspector, office: cell::code("role", &it.role),
+        draw: it.draw_id, state: cell::code("state", it.state_word()), inspector, office: cell::code("role", &it.role),
         covers: it.query.as_ref().map(query), ratio: cells::percent(it.ratio_percent), rule, items: it.item_count,
         sample: it.sample_count, repeats: it.repeats_draw_id, reason, recorded: cell::time(it.recorded_at_unix_ms),
         record: cell::record(it.record_seq),

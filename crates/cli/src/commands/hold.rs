@@ -94,7 +94,7 @@ impl Hold {
             Self::List { all } => {
                 let request = request!(ListHoldsRequest { released_too: all });
                 let columns = columns![it: WireHold;
-                    hold: it.hold_id, state: cell::variant("state", it.state()), authority,
+                    hold: it.hold_id, state: cell::code("state", it.state_word()), authority,
                     placed_at: cell::time(it.placed_at_unix_ms), items, case: it.case_ids,
                     covers: cell::list(&it.queries, query), missing: cell::sentences(&it.missing, &it.missing_typed),
                 ];
@@ -134,7 +134,7 @@ fn hold_fields(it: &WireHold) -> Fields {
     let step = |it: &Step| cell::step(&it.principal_id, &it.role, it.taken_at_unix_ms, it.record_seq);
     let removed = |it: &RemovedItem| Cell::Named(fields![item: it.item_id, removal: it.removal_id]);
     fields![it;
-        hold: it.hold_id, state: cell::variant("state", it.state()), authority, document, reason, placed_by,
+        hold: it.hold_id, state: cell::code("state", it.state_word()), authority, document, reason, placed_by,
         placed_at: cell::time(it.placed_at_unix_ms), record: cell::record(it.record_seq), items, activities,
         case: it.case_ids, covers: cell::list(&it.queries, query), released_by: cell::list(&it.release_steps, step),
         release_reason,

@@ -70,7 +70,7 @@ impl Holder {
                     blake3, device: it.device_id, recorded_start: UnixMillis(it.recorded_start_unix_ms),
                     size: cell::size(it.size_bytes), item: it.item_id,
                     copy_standing: cell::code("copy_standing", &it.standing),
-                    copy_order: cell::variant("copy_order", it.order()), erasure_signed_by,
+                    copy_order: cell::code("copy_order", it.order_word()), erasure_signed_by,
                 ];
                 return shown::pages(globals, &client, request, usize::MAX, &columns).await;
             }

@@ -183,7 +183,7 @@ impl Show {
 struct Sum<'a> {
     unit: &'a str,
     person: &'a str,
-    figure: Option<&'static str>,
+    figure: &'a str,
     detail: &'a str,
     count: u64,
     month_before: u64,
@@ -201,7 +201,7 @@ fn print(
     heading: impl FnOnce(&mut Page),
 ) -> Result<(), Failure> {
     let output = globals.output();
-    let figure = |it: &Sum<'_>| it.figure.map(|figure| cell::code("figure", figure));
+    let figure = |it: &Sum<'_>| cell::code("figure", it.figure);
     let detail = |it: &Sum<'_>| detail(output.lang, it.detail, it.unit);
     let columns: Columns<'_, _> = if people {
         columns![it: Sum<'_>; unit, person, figure: figure(it), detail: detail(it), count, month_before]
@@ -214,7 +214,7 @@ fn print(
     output.show(json, |page| {
         heading(page);
         page.list(sums, &columns);
-        let shown = Figure::ALL.iter().filter(|figure| sums.iter().any(|sum| sum.figure == Some(figure.name())));
+        let shown = Figure::ALL.iter().filter(|figure| sums.iter().any(|sum| sum.figure == figure.name()));
         page.sublist(
             shown,
             &columns![it: Figure; figure: cell::code("figure", it.name()), meaning: figures::meaning(*it)],
@@ -244,24 +244,32 @@ fn sums<'a>(months: [&'a [Counted]; 2], asked: Option<&'a str>, people: bool) ->
             let person = if people { one.person.as_str() } else { "" };
             // Each gap has a time of its own, which only the list of them tells.
             let detail = if figure == Some(Figure::Gaps) { "" } else { one.detail.as_str() };
-            sums.entry((unit, person, figure, detail)).or_insert([0_u64; 2])[index] += figures::count(one);
-            there.insert((unit, figure));
+            sums.entry((unit, person, in_order(&one.figure), detail)).or_insert([0_u64; 2])[index] +=
+                figures::count(one);
+            there.insert((unit, one.figure.as_str()));
         }
     }
     if !people {
         let units: BTreeSet<_> = there.iter().map(|(unit, _)| *unit).chain(asked).collect();
-        let all = units.iter().flat_map(|unit| Figure::ALL.map(|figure| (*unit, Some(figure))));
-        sums.extend(all.filter(|one| !there.contains(one)).map(|(unit, figure)| ((unit, "", figure, ""), [0; 2])));
+        let all = units.iter().flat_map(|unit| Figure::ALL.map(|figure| (*unit, figure.name())));
+        sums.extend(
+            all.filter(|one| !there.contains(one)).map(|(unit, figure)| ((unit, "", in_order(figure), ""), [0; 2])),
+        );
     }
-    let sum = |((unit, person, figure, detail), [count, month_before]): (_, [u64; 2])| Sum {
+    let sum = |((unit, person, (_, figure), detail), [count, month_before]): (_, [u64; 2])| Sum {
         unit,
         person,
-        figure: Option::map(figure, Figure::name),
+        figure,
         detail,
         count,
         month_before,
     };
     sums.into_iter().map(sum).collect()
+}
+
+/// A figure of a later release comes last, under the name that the node has sent.
+fn in_order(figure: &str) -> (usize, &str) {
+    (Figure::ALL.iter().position(|known| known.name() == figure).unwrap_or(usize::MAX), figure)
 }
 
 #[cfg(test)]
@@ -274,11 +282,29 @@ mod tests {
     }
 
     #[test]
+    fn figures_of_a_later_release_keep_their_names_and_come_last() {
+        let counted = [one("muted", "", "li"), one("blurred", "", "li"), one("muted", "", "li"), one("late", "", "li")];
+        let sums: Vec<_> = sums([&counted, &[]], None, true).iter().map(|sum| (sum.figure, sum.count)).collect();
+        assert_eq!(sums, [("late", 1), ("blurred", 1), ("muted", 2)]);
+    }
+
+    #[test]
+    fn a_caller_that_names_no_release_gets_only_the_figures_of_the_last_such_release() {
+        use strongroom_proto::handshake::{NEWER_FIGURES, Release};
+
+        let is_withheld = |figure: &&Figure| {
+            NEWER_FIGURES.iter().any(|(newer, since)| *newer == figure.name() && Release::UNSAID < *since)
+        };
+        assert_eq!(Figure::ALL.iter().filter(|it| !is_withheld(it)).count(), 28, "add the figure to NEWER_FIGURES");
+        assert!(NEWER_FIGURES.iter().all(|(newer, _)| Figure::from_name(newer).is_some()));
+    }
+
+    #[test]
     fn a_unit_without_anything_late_is_told_so_and_a_person_only_what_is_theirs() {
         let counted =
             [one("gaps", "9:00 – 9:20", "li"), one("gaps", "9:40 – 9:50", "li"), one("met", "conduct", "wang")];
         let count = |sums: &[Sum<'_>], figure: &str| {
-            sums.iter().filter(|sum| sum.figure == Some(figure)).map(|sum| sum.count).collect::<Vec<_>>()
+            sums.iter().filter(|sum| sum.figure == figure).map(|sum| sum.count).collect::<Vec<_>>()
         };
         let units = sums([&counted, &[]], None, false);
         assert_eq!((count(&units, "gaps"), count(&units, "late")), (vec![2], vec![0]));

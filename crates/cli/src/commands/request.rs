@@ -129,8 +129,8 @@ impl Request {
                 }
                 all.iter().for_each(|request| protected::warn(globals, request));
                 let columns = columns![it: WireRequest;
-                    request: it.request_id, act: cell::variant("act", it.act()),
-                    state: cell::variant("state", it.state()), items: it.item_ids.len(),
+                    request: it.request_id, act: cell::code("act", it.act_word()),
+                    state: cell::code("state", it.state_word()), items: it.item_ids.len(),
                     waits_for: cell::sentences(&it.missing, &it.missing_typed),
                 ];
                 return globals.output().rows(&all, &columns);
@@ -197,8 +197,8 @@ impl Request {
                     item_id: item
                 });
                 let columns = columns![it: WireRequest;
-                    request: it.request_id, act: cell::variant("act", it.act()),
-                    state: cell::variant("state", it.state()), requester,
+                    request: it.request_id, act: cell::code("act", it.act_word()),
+                    state: cell::code("state", it.state_word()), requester,
                     submitted: cell::time(it.submitted_at_unix_ms), items: it.item_ids.len(),
                     waits_for: cell::sentences(&it.missing, &it.missing_typed),
                 ];
@@ -214,7 +214,7 @@ fn show(globals: &Globals, it: &WireRequest) -> Result<(), Failure> {
     let output = globals.output();
     let rejection = it.rejection.split_once(": ").map(|(person, reason)| output.lang.pair(person, reason));
     let fields = fields![it;
-        request: it.request_id, state: cell::variant("state", it.state()), act: cell::variant("act", it.act()),
+        request: it.request_id, state: cell::code("state", it.state_word()), act: cell::code("act", it.act_word()),
         items: it.item_ids, lost_items: it.lost_item_ids, facts: facts::given(Of::Field, &it.fields), requester,
         submitted: cell::time(it.submitted_at_unix_ms), approved_by: cell::list(&it.approvals, approval),
         waits_for: cell::sentences(&it.missing, &it.missing_typed),

@@ -53,7 +53,7 @@ async fn list(v: &PageRequest) -> Answer {
     let (cases, next) = find(v, v.get("q"), v.get("state")).await?;
     let offers = v.ask(ListTransfersRequest::default()).await?.transfers;
     let rows = cases.iter().map(|case| {
-        let state = matter::state(v, "case.state", case.state().word());
+        let state = matter::state(v, "case.state", case.state_word());
         cells![named(v, "case", &case.case_id), case.title, v.unit(&case.unit_id), case.items, state, kept(v, case)]
     });
     let table = table(v, "case-heads").numbers(&[3]).rows(rows).next(v, &next);
@@ -111,7 +111,7 @@ async fn show(v: &PageRequest) -> Answer {
     let actions = actions(v, &case, &items).await?;
     films::page(&case.case_id)
         .crumb("/cases", v.t("ui-cases"))
-        .beside(matter::state(v, "case.state", case.state().word()))
+        .beside(matter::state(v, "case.state", case.state_word()))
         .action(html! { @if films.may_view_any() { (player::watch(v, &Scope::Case(case.case_id.clone()), &[], v.t("player-watch-all"))) } })
         .action(actions)
         .show(html! {
@@ -172,7 +172,7 @@ async fn actions(v: &PageRequest, case: &Case, items: &[Item]) -> Result<Markup,
 }
 
 fn steps(v: &PageRequest, case: &Case) -> Markup {
-    let ended = (case.state() != CaseState::Open).then(|| outcome(v, case.outcome()).render());
+    let ended = (case.state() != CaseState::Open).then(|| said(v, "outcome", case.outcome_word()).render());
     let archived = case.archives.last().filter(|_| case.state() == CaseState::Archived);
     let either = |one: &str, other: &str| t!(v, "case-first-or-second", first = v.role(one), second = v.role(other));
     let steps = Steps::default()

@@ -2,7 +2,6 @@
 
 use maud::{Markup, Render as _, html};
 use strongroom_profile::act::Act;
-use strongroom_proto::WireEnum as _;
 use strongroom_proto::catalog::{ExplainItemRequest, ListItemRecordsRequest};
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, Archive, Binding, Correction, CorrectionState, ListCorrectionsRequest, Mark, Mistake,
@@ -38,7 +37,7 @@ async fn list(v: &PageRequest) -> Answer {
             named(v, "corrections", &one.correction_id),
             two_lines(effect(v, one), &one.reason),
             step(v, one.proposed.as_ref()).unwrap_or_default(),
-            matter::state(v, "state", one.state().word()),
+            matter::state(v, "state", one.state_word()),
         ]
     });
     let table = table(v, "correction-heads").rows(rows).next(v, &next);
@@ -63,7 +62,7 @@ async fn show(v: &PageRequest) -> Answer {
     let waits = one.state() == CorrectionState::Proposed;
     Page::new(t!(v, "correction-correction", correction = one.correction_id))
         .crumb("/corrections", v.t("ui-corrections"))
-        .beside(matter::state(v, "state", one.state().word()))
+        .beside(matter::state(v, "state", one.state_word()))
         .action(html! {
             @if waits {
                 (parts::sign_button(v, &format!("{}/approve", back(v)), v.t("correction-approve")))

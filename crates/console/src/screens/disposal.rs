@@ -4,7 +4,6 @@ mod month;
 
 use maud::{Markup, html};
 use strongroom_profile::act::Act;
-use strongroom_proto::WireEnum as _;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::disposal::{
     ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalItem, DisposalPart, DisposalState,
@@ -111,7 +110,7 @@ async fn list(v: &PageRequest) -> Answer {
             two_lines(&batch.basis, v.join(batch.units.iter().map(|unit| v.unit(unit)))),
             batch.item_count,
             step(v, batch.proposal.as_ref()).unwrap_or_default(),
-            matter::state(v, "state", batch.state().word()),
+            matter::state(v, "state", batch.state_word()),
             next_step(v, batch),
         ]
     });
@@ -182,7 +181,7 @@ async fn show(v: &PageRequest) -> Answer {
     let (pending, next) = (pending(v, &shown.parts), next_step(v, &batch));
     Page::new(t!(v, "disposal-disposal", disposal = batch.disposal_id))
         .crumb("/disposals", v.t("disposal-batches"))
-        .beside(matter::state(v, "state", batch.state().word()))
+        .beside(matter::state(v, "state", batch.state_word()))
         .action(actions(v, &batch))
         .action(super::forms::button(v, "disposals", &batch.disposal_id))
         .action(parts::print_button(v))
@@ -418,7 +417,7 @@ async fn going(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
                 batch.item_count,
                 disposed,
                 dropped,
-                matter::state(v, "state", batch.state().word())
+                matter::state(v, "state", batch.state_word())
             ]
         });
         return table(v, "disposal-series-heads").numbers(&[1, 2, 3]).rows(rows).show("");

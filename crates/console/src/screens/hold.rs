@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 use strongroom_profile::words::Of;
-use strongroom_proto::WireEnum as _;
 use strongroom_proto::hold::{
     Coverage, Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest,
     Scope, ShowHoldRequest,
@@ -38,7 +37,7 @@ async fn list(v: &PageRequest) -> Answer {
             two_lines(&hold.authority, &hold.document),
             covered(v, hold),
             taken(v, &hold.placed_by, hold.placed_at_unix_ms, hold.record_seq),
-            matter::state(v, "state", hold.state().word()),
+            matter::state(v, "state", hold.state_word()),
         ]
     });
     let table = table(v, "hold-heads").rows(rows).next(v, &next);
@@ -82,7 +81,7 @@ async fn show(v: &PageRequest) -> Answer {
     Page::new(&hold.hold_id)
         .crumb("/holds", v.t("ui-holds"))
         .action(super::forms::button(v, "holds", &hold.hold_id))
-        .beside(matter::state(v, "state", hold.state().word()))
+        .beside(matter::state(v, "state", hold.state_word()))
         .action(html! { @if hold.state() != HoldState::Released {
             (parts::sign_button(v, &format!("{}/release", back(v)), v.t("hold-release")))
             (parts::button(v, &widen, v.t("hold-widen")))

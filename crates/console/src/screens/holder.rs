@@ -67,6 +67,7 @@ async fn copies(v: &PageRequest) -> Answer {
                     Order::Erase => (v.t("holder-to-be-erased")),
                     Order::Recover | Order::Resend => (v.t("holder-to-be-sent-again")),
                     Order::Withhold => { (v.t("holder-withheld")) (parts::button(v, &with("/holders/release"), v.t("holder-release"))) },
+                    Order::Unspecified if one.order != 0 => (v.value("copy_order", one.order_word())),
                     Order::Unspecified => (parts::button(v, &with("/holders/resend"), v.t("holder-check-and-resend"))),
                 }
                 @if !one.erasure_signed_by.is_empty() { div { (t!(v, "holder-signed-for-erasure", erasure_signed_by = one.erasure_signed_by)) } }

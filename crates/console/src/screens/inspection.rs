@@ -3,7 +3,6 @@
 mod enter;
 
 use maud::{Markup, html};
-use strongroom_proto::WireEnum as _;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::inspection::{
     Draw, DrawState, FetchDrawProofRequest, InspectionRef, ListDrawsRequest, ListTargetsRequest, ResultEntry,
@@ -197,9 +196,7 @@ fn drawn(v: &PageRequest, draw: &Draw) -> Markup {
     match draw.state() {
         DrawState::Completed => parts::tag(Tone::Green, v.t("inspection-drawn")),
         DrawState::Committing | DrawState::Revealing => parts::tag(Tone::Blue, v.t("inspection-drawing")),
-        state @ (DrawState::Overdue | DrawState::Void | DrawState::Unspecified) => {
-            matter::state(v, "state", state.word())
-        }
+        DrawState::Overdue | DrawState::Void | DrawState::Unspecified => matter::state(v, "state", draw.state_word()),
     }
 }
 

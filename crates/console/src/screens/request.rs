@@ -8,7 +8,6 @@ use strongroom_profile::{
     acts::{ActRule, RequestAct},
     fields::PURPOSE,
 };
-use strongroom_proto::WireEnum as _;
 use strongroom_proto::convert::required;
 use strongroom_proto::identity::Person;
 use strongroom_proto::request::{Act, Approval, ListRequestsRequest, Request, RequestState, ShowRequestRequest};
@@ -197,7 +196,7 @@ fn chain(v: &PageRequest, request: &Request, people: &[Person], unit: &str) -> V
         | RequestState::Revoked
         | RequestState::Lapsed => {
             steps.extend((request.uses > 0).then(|| step(Progress::Done, handing, cells![uses])));
-            let ended = v.value("state", request.state().word());
+            let ended = v.value("state", request.state_word());
             let why = request.rejection.split_once(": ").map(|(person, reason)| v.lang.pair(person, reason));
             steps.push(step(Progress::Ended, &ended, cells![why.as_ref().unwrap_or(&request.rejection)]));
         }
@@ -276,7 +275,7 @@ fn title(v: &PageRequest, request: &Request) -> String {
 fn state(v: &PageRequest, request: &Request) -> Markup {
     let tones = [(RequestState::Pending, Tone::Amber), (RequestState::Approved, Tone::Green)];
     let tone = tones.into_iter().find(|(state, _)| *state == request.state()).map_or(Tone::Plain, |(_, tone)| tone);
-    parts::tag(tone, v.value("state", request.state().word()))
+    parts::tag(tone, v.value("state", request.state_word()))
 }
 
 fn has_part(request: &Request, person: &str) -> bool {

@@ -136,7 +136,7 @@ async fn staying_notes(reader: &Reader<'_>, all: &Staying) -> Result<Vec<String>
 fn of_batch(batch: &Disposal, parts: &[DisposalPart]) -> FieldValues {
     let step = |step: &Step| format!("{}，{}，存证条目 {}", step.principal, time(step.at_unix_ms), step.record_seq);
     let taken = |taken: Option<&Step>| taken.map(step).unwrap_or_default();
-    let state = batch.state().as_str_name().trim_start_matches("DISPOSAL_STATE_").to_lowercase().replace('_', "-");
+    let state = batch.state_word().to_owned();
     let mut values = values! {
         batch: batch.disposal_id,
         state: chinese::of_code("state", &state),

@@ -27,10 +27,6 @@ pub(super) fn of<M: Name>() -> MessageDescriptor {
     pool.get_message_by_name(&name).expect("every message is described")
 }
 
-pub(super) fn all() -> DescriptorPool {
-    DescriptorPool::decode(strongroom_proto::DESCRIPTORS).expect("the build wrote them")
-}
-
 struct File {
     head: Head,
     encoded: Bytes,
@@ -73,7 +69,7 @@ mod tests {
 
     #[test]
     fn each_file_loads_alone_with_its_imports_and_no_others() {
-        let all = all();
+        let all = DescriptorPool::decode(strongroom_proto::DESCRIPTORS).expect("the build wrote them");
         assert_eq!(FILES.len(), all.files().len());
         for file in FILES.iter() {
             let mut pool = DescriptorPool::new();

@@ -6,7 +6,6 @@ use bytes::Bytes;
 use maud::{Markup, html};
 use strongroom_forms::verdict_label;
 use strongroom_profile::{Profile, act::Act, words::Of};
-use strongroom_proto::WireEnum as _;
 use strongroom_proto::case::Case;
 use strongroom_proto::catalog::{Item, LabelItemRequest, ShowItemRequest};
 use strongroom_proto::inspection::{HeadResult, InspectionRef, RecordResultRequest, Rectification, ResultEntry};
@@ -268,7 +267,7 @@ fn forms(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice<'_>) -> Mark
 
 async fn decision(v: &PageRequest, request: &Request) -> Result<Markup, Stop> {
     let to = |verb: &str| format!("{}/{verb}", matter::address_of("requests", &request.request_id));
-    let facts = parts::request_facts(v, request).fact(v.t("report-act"), v.value("request act", request.act().word()));
+    let facts = parts::request_facts(v, request).fact(v.t("report-act"), v.value("request act", request.act_word()));
     let approval = may::verdict(v, &to("approve")).await?;
     Ok(html! { .stack {
         (facts)

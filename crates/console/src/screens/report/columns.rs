@@ -105,6 +105,8 @@ pub(super) struct Whose {
 pub(super) struct Tally {
     pub(super) month: Month,
     pub(super) counts: BTreeMap<Whose, BTreeMap<F, u64>>,
+    /// The figures that only a later release has, by the names that its node has sent.
+    pub(super) later: BTreeMap<String, BTreeMap<Whose, u64>>,
 }
 
 impl Column {
@@ -214,14 +216,22 @@ impl Whose {
 
 impl Tally {
     pub(super) fn of(month: Month, counted: &[Counted]) -> Self {
-        let mut counts = BTreeMap::<_, BTreeMap<_, u64>>::new();
-        for (one, figure) in counted.iter().filter_map(|one| Some((one, F::from_name(&one.figure)?))) {
+        let mut tally = Self { month, counts: BTreeMap::new(), later: BTreeMap::new() };
+        for one in counted {
             let unit = Whose::of_unit(&one.unit_id);
             for whose in [Whose::ALL, Whose { person: Some(one.person.clone()), ..unit.clone() }, unit] {
-                *counts.entry(whose).or_default().entry(figure).or_default() += figures::count(one);
+                let count = match F::from_name(&one.figure) {
+                    Some(figure) => tally.counts.entry(whose).or_default().entry(figure).or_default(),
+                    None => tally.later.entry(one.figure.clone()).or_default().entry(whose).or_default(),
+                };
+                *count += figures::count(one);
             }
         }
-        Self { month, counts }
+        tally
+    }
+
+    pub(super) fn sum_of_later(&self, whose: &Whose, figure: &str) -> u64 {
+        self.later.get(figure).and_then(|counts| counts.get(whose)).copied().unwrap_or(0)
     }
 
     pub(super) fn sum(&self, whose: &Whose, figures: &[F]) -> u64 {
@@ -256,6 +266,23 @@ impl Tally {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_figure_of_a_later_release_is_counted_under_its_name() {
+        let calendar = strongroom_profile::figures::Month::parse("2026-12").expect("a month");
+        let muted =
+            Counted { figure: "muted".to_owned(), unit_id: "U1".to_owned(), count: Some(3), ..Counted::default() };
+        let tally = Tally::of(Month::of(calendar), &[muted]);
+        assert_eq!(
+            [Whose::ALL, Whose::of_unit("U1"), Whose::of_unit("U2")].map(|it| tally.sum_of_later(&it, "muted")),
+            [3, 3, 0]
+        );
+    }
+
+    #[test]
+    fn no_column_is_added_before_those_of_the_month_before() {
+        assert_eq!(Column::in_files().count(), 30, "put a new figure at the end of the file, with its month before");
+    }
 
     #[test]
     fn every_figure_is_on_the_page_and_in_the_file_once() {

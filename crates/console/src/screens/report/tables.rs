@@ -1,6 +1,6 @@
 //! A month's figures beside those of the month before: as tables for screen and paper, or as one sheet for a file.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 use strongroom_i18n::{figures, pages};
@@ -8,7 +8,7 @@ use strongroom_i18n::{figures, pages};
 use super::columns::{Column, GROUPS, Tally, Whose};
 use super::units;
 use crate::page_request::PageRequest;
-use crate::parts::sheet::Sheet;
+use crate::parts::sheet::{Cell, Sheet};
 use crate::parts::{self, filter};
 use crate::words::t;
 
@@ -40,6 +40,7 @@ impl Compared<'_> {
     pub(super) fn show(self, v: &PageRequest) -> Markup {
         html! {
             @for (title, columns) in GROUPS { (self.table(v, v.t(title), columns)) }
+            (self.table_of_later(v))
             section.box.rules {
                 h2 { (v.t("report-how-it-counts")) }
                 @for rule in figures::rules() { p.small { (pages::render(v.lang, &rule)) } }
@@ -70,12 +71,41 @@ impl Compared<'_> {
         } }
     }
 
+    /// The figures that only a later release has.
+    fn later(&self) -> BTreeSet<&str> {
+        self.now.later.keys().chain(self.before.later.keys()).map(String::as_str).collect()
+    }
+
+    fn table_of_later(self, v: &PageRequest) -> Markup {
+        let figures = self.later();
+        html! { @if !figures.is_empty() { section.box.report {
+            h2 { (v.t("report-group-later")) small { (t!(v, "report-month-before-in-brackets", month = self.before.month.name)) } }
+            .scroll tabindex="0" { table {
+                thead { tr {
+                    th scope="col" { (if v.has("by") { v.t("ui-person") } else { v.t("ui-unit") }) }
+                    @for figure in &figures { th.number scope="col" { (figure) } }
+                } }
+                tbody { @for whose in self.lines(v, &[]) { tr {
+                    th.person[whose.person.is_some()] scope="row" { (parts::typed(&whose.name(v))) }
+                    @for figure in &figures { td.number {
+                        (self.now.sum_of_later(&whose, figure)) " "
+                        small.before { "(" (self.before.sum_of_later(&whose, figure)) ")" }
+                    } }
+                } } }
+            } }
+        } } }
+    }
+
     pub(super) fn sheet(self, v: &PageRequest, title: &str) -> Sheet {
         let columns: Vec<_> = Column::in_files().collect();
         let earlier: Vec<_> = columns.iter().map(|it| t!(v, "report-of-month-before", figure = it.head(v))).collect();
         let mut heads = vec![if v.has("by") { v.t("ui-person") } else { v.t("ui-unit") }];
         heads.extend(columns.iter().map(|column| column.head(v)));
         heads.extend(earlier.iter().map(String::as_str));
+        let later = self.later();
+        let later_before: Vec<_> =
+            later.iter().map(|figure| t!(v, "report-of-month-before", figure = figure)).collect();
+        heads.extend(later.iter().zip(&later_before).flat_map(|(now, before)| [*now, before.as_str()]));
         let mut lines = self.lines(v, &columns);
         // A file has no subtotals, which a formula would add again.
         lines.retain(|whose| whose.unit.is_some() && whose.person.is_some() == v.has("by"));
@@ -87,6 +117,9 @@ impl Compared<'_> {
                 sheet.texts([format!("{unit} {}", whose.person.as_deref().unwrap_or_default()).trim().to_owned()]);
             for tally in [self.now, self.before] {
                 row.extend(columns.iter().map(|column| tally.cell(&whose, *column)));
+            }
+            for figure in &later {
+                row.extend([self.now, self.before].map(|tally| Cell::Number(tally.sum_of_later(&whose, figure), None)));
             }
         }
         sheet
@@ -101,8 +134,9 @@ impl Compared<'_> {
         };
         let mut lines: BTreeSet<_> = units(v).iter().filter(|id| !had_ended(id)).map(|id| Whose::of_unit(id)).collect();
         for tally in [self.now, self.before] {
-            let asked = tally.counts.keys().filter(|it| it.unit.is_some() && (it.person.is_none() || v.has("by")));
-            lines.extend(asked.filter(|whose| tally.has_any(whose, columns)).cloned());
+            let known = tally.counts.keys().filter(|whose| tally.has_any(whose, columns));
+            let counted = known.chain(tally.later.values().flat_map(BTreeMap::keys));
+            lines.extend(counted.filter(|it| it.unit.is_some() && (it.person.is_none() || v.has("by"))).cloned());
         }
         let has_total = lines.iter().filter(|whose| whose.person.is_none()).count() > 1;
         let mut lines = Vec::from_iter(lines);
