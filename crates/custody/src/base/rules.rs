@@ -85,6 +85,7 @@
 //! - A hold that names a disposed item covers its footage when that comes back. A removal records a triggered activity.
 //! - A sender who checks the file of a removed secret is a sighting.
 //! - Archives count an erasure as done while an earlier series runs. A lost disk that erases in time joins the attestation.
+//! - The execution of a joint attestation has no counts of 0, so verifiers up to 0.2.0 decline its certificate.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -432,6 +433,12 @@ impl Rules {
     /// Whether a disk that was closed as lost joins a joint attestation if it returns before a supervisor signs.
     #[must_use]
     pub const fn attests_returned_disks(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether the execution of a joint attestation leaves out the counts of records, which are 0.
+    #[must_use]
+    pub const fn omits_counts_of_joint_erasures(self) -> bool {
         self.0 >= 7
     }
 

@@ -230,7 +230,11 @@ impl Awaited<'_> {
             None if decision.rules.erases_by_placement() => (AwaitedSites::Placed, all),
             None => (AwaitedSites::Everybody, all),
         };
-        facts.extend([(Fact::DiskCount, records.disks.into()), (Fact::ReplicaCount, records.replicas.into())]);
+        // Verifiers up to 0.2.0 cannot count a joint attestation. With 0 here they accept it as erased by nobody, and with
+        // the true counts they say that a disk has not erased. Without the counts, they cannot read the record.
+        if execution.joint.is_none() || !decision.rules.omits_counts_of_joint_erasures() {
+            facts.extend([(Fact::DiskCount, records.disks.into()), (Fact::ReplicaCount, records.replicas.into())]);
+        }
         scope.add_to(facts);
     }
 

@@ -12,8 +12,8 @@ use strongroom_custody::{
     item::loss::RECOVERED,
 };
 use strongroom_package::{
-    CertificateVerdict, FactsError, RecordReader, UnknownPartsFinder,
-    certificate::{CertifiedDisposal, DisposalFacts},
+    CertificateVerdict, FactsError, Proof, ProofError, Provable, RecordReader, UnknownPartsFinder,
+    certificate::CertifiedDisposal, removal::Removal,
 };
 use strongroom_topology::{CloseReason, NodeKind, NodeState, PlanMoves, SlotMove, moves, narrow::Stage};
 use strongroom_types::Unknown;
@@ -83,6 +83,14 @@ impl World {
             self.by(Role::Archivist, ProposeSeries { series: (index > 0).then_some(BATCH), batch }.into())
                 .expect("proposes");
         }
+        self.approve_and_execute();
+        for _ in batches {
+            let next = CarryOutSeries { series: BATCH, disks: Vec::new(), replicas: Vec::new() };
+            self.by_node(1, Custody::from(Box::new(next))).expect("executes a batch");
+        }
+    }
+
+    fn approve_and_execute(&mut self) {
         self.pass(7 * DAY);
         for role in [Role::Legal, Role::Head] {
             self.by(role, ApproveDisposal { batch: BATCH }.into()).expect("approves");
@@ -90,10 +98,6 @@ impl World {
         let supervisors = vec![id("inspector"), id("unit-head")];
         let execute = ExecuteDisposal { batch: BATCH, supervisors, disks: Vec::new(), replicas: Vec::new() };
         self.by(Role::Custodian, Box::new(execute).into()).expect("executes");
-        for _ in batches {
-            let next = CarryOutSeries { series: BATCH, disks: Vec::new(), replicas: Vec::new() };
-            self.by_node(1, Custody::from(Box::new(next))).expect("executes a batch");
-        }
     }
 
     /// The nodes whose disks a disposal of item 1 would wait for now.
@@ -125,13 +129,17 @@ impl World {
         }
     }
 
-    /// Closes a series of two batches, and returns their certificates.
-    fn certify(&mut self) -> [Vec<u8>; 2] {
+    fn close_jointly(&mut self) {
         self.attest_jointly();
         for role in [Role::Inspector, Role::UnitHead] {
             self.sign(role).expect("signs");
         }
         self.publish();
+    }
+
+    /// Closes a series of two batches, and returns their certificates.
+    fn certify(&mut self) -> [Vec<u8>; 2] {
+        self.close_jointly();
         [2, 3].map(|batch| certificate(&self.rows, BatchId(batch), None).expect("is certified"))
     }
 }
@@ -215,11 +223,61 @@ impl UnknownPartsFinder for Replacing {
     }
 }
 
-impl RecordReader<CertifiedDisposal> for Replacing {
-    fn facts(&self, about: &CertifiedDisposal, record: &[u8]) -> Result<DisposalFacts, FactsError> {
+impl<T: Provable> RecordReader<T> for Replacing
+where
+    CustodyRecordParser: RecordReader<T>,
+{
+    fn facts(&self, about: &T, record: &[u8]) -> Result<T::Facts, FactsError> {
         let mut record = Record::from_bytes(record).expect("a record");
         record.facts.entry(Fact::Form).and_modify(|form| *form = form.to_string().replace(self.0, self.1).into());
         RecordReader::facts(&CustodyRecordParser, about, &record.to_bytes())
+    }
+}
+
+/// The verifiers up to 0.2.0 pass over the lines about an erasure, and count only the records of disks and replicas.
+const UP_TO_0_2_0: Replacing = Replacing("erasure.", "unread.");
+
+/// They must neither count nobody, nor say that somebody has not erased.
+#[track_caller]
+fn early_verifiers_cannot_read<T: Provable>(certificate: &[u8])
+where
+    Replacing: RecordReader<T>,
+{
+    match Proof::<T>::parse_canonical(certificate).expect("reads").verify(&UP_TO_0_2_0) {
+        Err(ProofError::Record { source, .. }) => assert_eq!(source.0, "the record does not name disk_count"),
+        Err(other) => panic!("they allege a fault: {other:?}"),
+        Ok(_) => panic!("they accept it, although they cannot count who has erased"),
+    }
+}
+
+#[test]
+fn verifiers_that_cannot_count_a_joint_attestation_decline_a_single_batch_of_a_large_cluster() {
+    let mut world = World::of_nodes(100);
+    world.seal_on(1, &[4, 6, 7]);
+    world.pass(200 * DAY);
+    let items = vec![ProposedItem { item: item(1), basis: String::new() }];
+    world.by(Role::Archivist, ProposeDisposal { items, basis: "到期鉴定".to_owned() }.into()).expect("proposes");
+    world.approve_and_execute();
+    world.close_jointly();
+    let bytes = certificate(&world.rows, BATCH, None).expect("is certified");
+    let verdict = verified(&bytes, &CustodyRecordParser).expect("verifies");
+    assert_eq!((verdict.disks_erased, verdict.replicas_clean), (3, 23));
+    early_verifiers_cannot_read::<CertifiedDisposal>(&bytes);
+}
+
+#[test]
+fn a_series_that_rules_6_executed_is_still_certified_with_its_true_counts() {
+    let mut world = World::of_nodes(10);
+    world.seal_on(1, &[4, 6, 7]);
+    world.seal_on(2, &[7, 8, 9]);
+    VERSION.write(&mut world.rows, &(), &6);
+    world.execute_series(&[&[1], &[2]]);
+    VERSION.write(&mut world.rows, &(), &Rules::NEWEST.0);
+    for bytes in world.certify() {
+        let counts = |verdict: CertificateVerdict| (verdict.disks_erased, verdict.replicas_clean);
+        assert_eq!(verified(&bytes, &CustodyRecordParser).map(counts), Some((5, 5)));
+        // These records cannot change, so `docs/verify.md` has to warn of this.
+        assert_eq!(verified(&bytes, &UP_TO_0_2_0).map(counts), Some((0, 0)));
     }
 }
 
@@ -244,9 +302,7 @@ fn a_joint_certificate_needs_each_record_and_each_signature_and_names_what_was_l
             cut["records"].as_array_mut().expect("records").remove(position);
             assert_eq!(verified(&rendered(&cut), &CustodyRecordParser), None, "without record {position}");
         }
-        // The verifiers of 0.2.0 pass over these lines.
-        let unread = verified(bytes, &Replacing("erasure.", "unread.")).expect("verifies");
-        assert_eq!((unread.disks_erased, unread.replicas_clean, unread.lost), (0, 0, 1));
+        early_verifiers_cannot_read::<CertifiedDisposal>(bytes);
     }
     for (true_text, false_text) in [
         (" 1 8000 ", " 2 8000 "),
@@ -281,4 +337,5 @@ fn b10_a_removal_in_a_large_cluster_waits_for_its_own_disks_and_is_attested_in_o
     let verdict =
         RemovalCertificate::parse_canonical(&bytes).expect("reads").verify(&CustodyRecordParser).expect("verifies");
     assert_eq!((verdict.disks_erased, verdict.replicas_clean, verdict.lost), (3, 23, 0));
+    early_verifiers_cannot_read::<Removal>(&bytes);
 }
