@@ -116,7 +116,8 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     }
     jobs.spawn("wards", wards::run(Arc::clone(node)));
     jobs.spawn("sweep", erasure::sweep_rows(Arc::clone(node)));
-    jobs.once("join", join::run(Arc::clone(node)));
+    let has_joined = Arc::default();
+    jobs.once("join", join::run(Arc::clone(node), Arc::clone(&has_joined)));
     jobs.spawn("topology", topology::run(Arc::clone(node)));
     jobs.spawn("disk changes", disk_changes::run(Arc::clone(node), config.clone()));
     jobs.spawn("pings", pings::run(Arc::clone(node)));
@@ -138,7 +139,7 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("key erasure", key_erasure::run(Arc::clone(node), config.meta_dir.with_file_name("rotated")));
     jobs.spawn("key device", key_device::run(Arc::clone(node), config.clone()));
     jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
-    jobs.spawn("upgrade", upgrade::run(Arc::clone(node)));
+    jobs.spawn("upgrade", upgrade::run(Arc::clone(node), has_joined));
     jobs.spawn("gauges", gauges::run(Arc::clone(node)));
     jobs.spawn("samples", samples::run(Arc::clone(node)));
     jobs.spawn("certificates", certificates::run(Arc::clone(node)));

@@ -1,7 +1,13 @@
 //! A node that is not in the genesis file asks to join, and a known node reports new addresses and disks. The node
 //! signs these messages, because the node that forwards them is not trusted (`docs/dev/design/consensus.md`).
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use strongroom_machine::{registrations, rules};
 use strongroom_proto::{peer::JoinRequest, status};
@@ -19,17 +25,18 @@ const AFTER_CONFLICT: Duration = Duration::from_secs(60);
 /// The timeout of one call.
 const DEADLINE: Duration = Duration::from_secs(5);
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn run(node: Arc<Node>, has_joined: Arc<AtomicBool>) {
     let Some(registration) = &node.registration else { return };
     let mut joining = Joining::default();
     loop {
         match request(&node, registration) {
-            Ok(Some(request)) if joining.attempt(&node, &request).await => return,
+            Ok(Some(request)) if joining.attempt(&node, &request).await => break,
             Ok(_) => {}
             Err(error) => tracing::error!(%error, "rows could not be read"),
         }
         tokio::time::sleep(INTERVAL).await;
     }
+    has_joined.store(true, Ordering::Relaxed);
 }
 
 /// This node's signed request to join. A node of the genesis file sends none until the genesis has registered it.

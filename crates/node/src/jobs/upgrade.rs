@@ -1,6 +1,12 @@
 //! A node's part in an upgrade: it follows the operators' hold on the rules, and as the leader it fills new indexes.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use strongroom_custody::{
     Actor,
@@ -22,11 +28,14 @@ use crate::{handlers, metrics, node::Node};
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The backoff after the rules refused a command: each refusal is a record.
 const AFTER_REFUSAL: Duration = Duration::from_secs(60);
+/// A node's request to join reports the hold too. Of two reports that cross, one is refused, which is a record. So a node
+/// follows the hold only once it has joined, or has tried for this long.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Other commands wait while a page is applied. So the leader rests this many times as long as the page took, which
 /// leaves them more than half of the time on any machine.
 const REST: f32 = 1.2;
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn run(node: Arc<Node>, has_joined: Arc<AtomicBool>) {
     let gauges = async {
         loop {
             if let Err(error) = set_gauges(&node) {
@@ -35,7 +44,7 @@ pub(super) async fn run(node: Arc<Node>) {
             sleep(2 * INTERVAL).await;
         }
     };
-    tokio::join!(gauges, work(&node));
+    tokio::join!(gauges, work(&node, &has_joined));
 }
 
 /// Reports this node's registration with a new decision, or else with the newest one of any node.
@@ -52,10 +61,13 @@ pub(crate) async fn report(node: &Node, decision: Option<hold::HoldOrCommit>) ->
     node.catalog.submit(Actor::Node(node.id), command, None).await.map(drop)
 }
 
-async fn work(node: &Node) {
+async fn work(node: &Node, has_joined: &AtomicBool) {
+    let start = Instant::now();
     loop {
         let stepped = async {
-            follow_hold(node).await?;
+            if has_joined.load(Ordering::Relaxed) || start.elapsed() > JOIN_TIMEOUT {
+                follow_hold(node).await?;
+            }
             fill_page(node).await
         };
         let pause = Box::pin(stepped).await.unwrap_or_else(|refusal| {
