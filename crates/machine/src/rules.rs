@@ -6,6 +6,7 @@
 //! A new cluster starts on the version in its genesis file. `docs/dev/releases.md` says how to change the rules.
 
 pub mod hold;
+pub mod notice;
 
 use strongroom_custody::base::rules::{Rules, VERSION};
 use strongroom_topology::{NodeOrDisk, NodeRow, NodeState, read, unreachable};

@@ -3,6 +3,7 @@
 //! The earlier release must be able to apply every entry meanwhile, so a hold can be no command of its own. Nodes that
 //! hold report the version in force as their newest, and note the decision in a label of their registration. Each node
 //! copies the newest decision that it finds, so a hold outlasts the node that took it (`docs/dev/design/upgrades.md`).
+//! Where no node could hold yet, the first decision is a [`notice`].
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,8 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::{NEWEST, known, version};
+use super::{NEWEST, known, notice, version};
+use crate::error::broken;
 
 /// Its value is such as `held 5 turn 1 supports 6`. After a commit it begins with `committed`.
 const LABEL: &str = "rules-hold";
@@ -31,6 +33,12 @@ impl HoldOrCommit {
     pub fn reversing(rows: &dyn Rows) -> Result<Self, RowError> {
         let turn = newest(rows)?.map_or(0, |last| last.turn).saturating_add(1);
         Ok(Self { version: version(rows)?, turn, is_held: !is_held(rows)? })
+    }
+
+    /// What the ledger says of it.
+    #[must_use]
+    pub const fn notice(self) -> notice::Notice {
+        if self.is_held { notice::Notice::Held } else { notice::Notice::Committed }
     }
 
     /// Notes it in a registration, where [`report`] finds it.
@@ -53,15 +61,20 @@ pub fn report(rows: &dyn Rows, registration: &Registration) -> Result<(Registrat
     Ok((registration, if decision.is_held { decision.version } else { NEWEST }))
 }
 
-/// Puts off a voter that would forget its own decision. After a power cut, every node may report from rows that are
-/// older than the hold. A voter whose address is the same catches up without being registered, and reports again.
-pub fn refuse_stale(in_force: u32, node: &NodeRow, said: &Registration, says: Option<u32>) -> Result<(), Refusal> {
+/// Puts off a voter that would forget its own decision, or has not seen a hold ahead. After a power cut, every node may
+/// report from rows that are older than the hold. A voter whose address is the same catches up without being registered,
+/// and reports again.
+pub fn refuse_stale(rows: &dyn Rows, node: &NodeRow, said: &Registration, says: Option<u32>) -> Result<(), Refusal> {
+    let in_force = version(rows).map_err(broken)?;
+    let is_unaware = noted(&said.labels).is_none()
+        && says >= Some(notice::HEEDED_SINCE)
+        && notice::is_held_ahead(rows).map_err(broken)?;
     let forgets = noted(&node.labels).is_some_and(|(decision, supported)| {
         // A node that has gone back to the earlier release supports less, and knows no label.
         let is_older = noted(&said.labels).map_or_else(|| says >= Some(supported), |(now, _)| now < decision);
         decision.version == in_force && is_older
     });
-    if forgets && node.voter && node.peer_address == said.peer_address {
+    if (forgets || is_unaware) && node.voter && node.peer_address == said.peer_address {
         return Err(Refusal::new(Reason::NoLeader, Cite::NONE, msg!("startup-receiving-metadata"), Message::none()));
     }
     Ok(())
@@ -80,7 +93,10 @@ pub fn supported(rows: &dyn Rows, node: &NodeRow) -> Result<u32, RowError> {
 fn newest(rows: &dyn Rows) -> Result<Option<HoldOrCommit>, RowError> {
     let (in_force, nodes) = (version(rows)?, read::nodes(rows)?);
     let noted = nodes.iter().filter(|node| node.state != NodeState::Removed).filter_map(|node| noted(&node.labels));
-    Ok(noted.map(|(decision, _)| decision).filter(|decision| decision.version == in_force).max())
+    let noted = noted.map(|(decision, _)| decision).filter(|decision| decision.version == in_force).max();
+    // The decisions that nodes take count from turn 1, so each of them overrules this one.
+    let ahead = notice::is_held_ahead(rows)?.then_some(HoldOrCommit { version: in_force, turn: 0, is_held: true });
+    Ok(noted.max(ahead))
 }
 
 /// A node's decision, and the version that its program supports.

@@ -1,8 +1,9 @@
 //! Where an upgrade stands, and the operators' decision to hold the rules or to commit.
 
 use strongroom_custody::indexes::{self, Progress};
+use strongroom_engine::Catalog;
 use strongroom_i18n::units::short_size;
-use strongroom_machine::rules::{self, AwaitedNodes, hold};
+use strongroom_machine::rules::{self, AwaitedNodes, hold, notice::NodeMaintenance};
 use strongroom_proto::{cluster::*, peer::ArrivingSnapshot};
 use strongroom_types::{Cite, time::HOUR_MS};
 
@@ -34,14 +35,12 @@ pub(super) async fn hold(caller: &Caller, asked: HoldRulesRequest) -> Result<Hol
         Ok((decision, rules::version(look.rows)?))
     };
     let (decision, rules_version) = caller.look(Act::NodeMaintenance, asked, plan).await?;
-    decide(caller, decision).await?;
-    Ok(HoldRulesResponse { rules_version })
+    Ok(HoldRulesResponse { rules_version, recorded: decide(caller, decision).await? })
 }
 
 pub(super) async fn commit(caller: &Caller, asked: CommitRulesRequest) -> Result<CommitRulesResponse, Stop> {
     let (decision, rules_version) = caller.look(Act::NodeMaintenance, asked, plan_commit).await?;
-    decide(caller, decision).await?;
-    Ok(CommitRulesResponse { rules_version })
+    Ok(CommitRulesResponse { rules_version, recorded: decide(caller, decision).await? })
 }
 
 /// The decision, if one is needed, and the version that it puts in force.
@@ -61,11 +60,20 @@ fn plan_commit(look: &ReadContext<'_>, _: CommitRulesRequest) -> Result<(Option<
     Ok((hold::is_held(rows)?.then_some(hold::HoldOrCommit::reversing(rows)?), version))
 }
 
-/// If the rules rise meanwhile, the cluster refuses the report of a hold.
-async fn decide(caller: &Caller, decision: Option<hold::HoldOrCommit>) -> Result<(), Refusal> {
-    if let Some(decision) = decision {
-        jobs::upgrade::report(&caller.edge.node, Some(decision)).await?;
-        tracing::info!(key = %caller.key, ?decision, "an operator has decided about the rules version");
+/// Returns whether it has written a record. That comes first, so that no decision is in force without one. If the rules
+/// rise meanwhile, the cluster refuses the report of a hold.
+async fn decide(caller: &Caller, decision: Option<hold::HoldOrCommit>) -> Result<bool, Stop> {
+    let Some(decision) = decision else { return Ok(false) };
+    let plan = |look: &ReadContext<'_>, ()| -> Result<_, Stop> {
+        let (now, in_force) = (look.now()?, rules::version(look.rows)?);
+        Ok(decision.notice().command(in_force, now, &NodeMaintenance::read_all(look.rows, now)?))
+    };
+    let (node, notice) = (&caller.edge.node, caller.look(Act::NodeMaintenance, (), plan).await?);
+    let is_recorded = notice.is_some();
+    if let Some(notice) = notice {
+        node.catalog.submit(caller.actor(), strongroom_custody::Command::from(notice).into(), None).await?;
     }
-    Ok(())
+    jobs::upgrade::report(node, Some(decision)).await?;
+    tracing::info!(key = %caller.key, ?decision, "an operator has decided about the rules version");
+    Ok(is_recorded)
 }

@@ -268,7 +268,7 @@ impl Meta {
             // Refuse here, before the refusal becomes a record: the node retries every second.
             says.map_or(Ok(()), |says| rules::refuse_older(version, says))?;
             if let Some(row) = read::node(&*rows, registration.id).map_err(broken)? {
-                rules::hold::refuse_stale(version, &row, &registration, says)?;
+                rules::hold::refuse_stale(&*rows, &row, &registration, says)?;
             }
             let has_said = rules::known(&*rows, registration.id).map_err(broken)?;
             let row = read::node(&*rows, registration.id).map_err(broken)?;

@@ -11,6 +11,7 @@ use strongroom_terminal::{parse::moment, session::Globals};
 use strongroom_types::{Joint, Message, UnixMillis, msg};
 
 use super::machines::to_stop;
+use super::rules::notices;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Maintenance {
@@ -49,7 +50,13 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Mainten
     };
     let planned = client.ask(to_stop(&what)?).await?;
     let node_ids = to_stop(&planned.nodes)?.node_ids;
-    let mut replaced = client.show_status().await?.maintenances;
+    let status = client.show_status().await?;
+    let holding = notices::holding_ahead(&status);
+    if !holding.is_empty() && holding.iter().all(|one| planned.nodes.contains(&one.node)) {
+        let nodes = Joint::Comma.of(holding.iter().map(|one| &one.node));
+        return Err(Failure::failed(msg!("maintenance-would-end-hold", nodes)).hint(msg!("hint-maintenance-keep-hold")));
+    }
+    let mut replaced = status.maintenances;
     replaced.retain(|old| length_ms.is_some() && planned.nodes.contains(&old.node));
     let request = request!(AnnounceMaintenanceRequest { node_ids, from_unix_ms, length_ms, reason });
     let record = client.ask(request).await?.record_seq;

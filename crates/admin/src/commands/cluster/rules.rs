@@ -1,5 +1,7 @@
 //! `strongroom cluster rules`: where an upgrade stands, and the operator's decision to hold the rules or to commit.
 
+pub(super) mod notices;
+
 use std::cmp::Reverse;
 use std::time::Duration;
 
@@ -7,6 +9,7 @@ use clap::Subcommand;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{fields, json, upgrade};
+use strongroom_machine::rules::notice::Notice;
 use strongroom_proto::cluster::{CommitRulesRequest, HoldRulesRequest, NodeStatus, ShowStatusResponse};
 use strongroom_terminal::session::Globals;
 use strongroom_types::{Joint, msg};
@@ -27,11 +30,20 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Rules>)
     let upgraded = upgraded_node(client).await?;
     match (step, &upgraded) {
         (None, _) => {}
-        (Some(_), None) => return Err(cannot_hold()),
-        (Some(Rules::Hold), Some(node)) => _ = node.ask(HoldRulesRequest {}).await?,
+        (Some(Rules::Hold), None) => {
+            if !hold_ahead(client).await? {
+                return Err(cannot_hold());
+            }
+            globals.output().warn(msg!("rules-held-ahead"));
+        }
+        (Some(Rules::Commit), None) => end_hold_ahead(globals, client).await?,
+        (Some(Rules::Hold), Some(node)) => hold(node).await?,
         (Some(Rules::Commit), Some(node)) => commit(globals, node).await?,
     }
-    let status = upgraded.as_ref().unwrap_or(client).show_status().await?;
+    let mut status = upgraded.as_ref().unwrap_or(client).show_status().await?;
+    if is_held(&status) {
+        status.upgrade.get_or_insert_default().held = true;
+    }
     let mut json = json::of(&status.upgrade.clone().unwrap_or_default());
     json["rules_version"] = status.rules_version.into();
     json["rules_held_back_by"] = status.rules_held_back_by.clone().into();
@@ -63,13 +75,48 @@ pub(super) async fn upgraded_node(client: &Client) -> Result<Option<Client>, Fai
     Ok(None)
 }
 
+pub(super) fn is_held(status: &ShowStatusResponse) -> bool {
+    status.upgrade.as_ref().is_some_and(|upgrade| upgrade.held) || !notices::holding_ahead(status).is_empty()
+}
+
+/// Holds the rules at a node that knows of holds.
+pub(super) async fn hold(node: &Client) -> Result<(), Failure> {
+    let before = node.show_status().await?;
+    if !node.ask(HoldRulesRequest {}).await?.recorded && !is_held(&before) {
+        notices::announce(node, &before, Notice::Held).await?;
+    }
+    Ok(())
+}
+
+/// Holds the rules for the nodes to come, where none knows of holds. Returns whether the cluster can do that.
+pub(super) async fn hold_ahead(client: &Client) -> Result<bool, Failure> {
+    let status = client.show_status().await?;
+    if notices::has_newer_node(&status) {
+        return Ok(false);
+    }
+    Ok(is_held(&status) || notices::announce(client, &status, Notice::HeldAhead).await?)
+}
+
 pub(super) fn cannot_hold() -> Failure {
     Failure::failed(msg!("rules-hold-unsupported")).hint(msg!("hint-upgrade-one-node-first"))
 }
 
+async fn end_hold_ahead(globals: &Globals, client: &Client) -> Result<(), Failure> {
+    if !is_held(&client.show_status().await?) {
+        return Err(Failure::failed(msg!("rules-commit-unsupported")));
+    }
+    globals.agree(&globals.output().lang.render(&msg!("confirm-rules-commit")))?;
+    notices::announce(client, &client.show_status().await?, Notice::Committed).await.map(drop)
+}
+
 async fn commit(globals: &Globals, node: &Client) -> Result<(), Failure> {
     globals.agree(&globals.output().lang.render(&msg!("confirm-rules-commit")))?;
-    let version = node.ask(CommitRulesRequest {}).await?.rules_version;
+    let before = node.show_status().await?;
+    let committed = node.ask(CommitRulesRequest {}).await?;
+    if !committed.recorded && is_held(&before) {
+        notices::announce(node, &before, Notice::Committed).await?;
+    }
+    let version = committed.rules_version;
     let deadline = Instant::now() + COMMIT_TIMEOUT;
     loop {
         let status = node.show_status().await?;
