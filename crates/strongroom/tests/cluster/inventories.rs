@@ -131,6 +131,39 @@ fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
 }
 
 #[test]
+fn an_upgrade_begins_with_the_duties_of_this_cluster() {
+    let town = Town::up();
+    let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::NEWEST + 1);
+    MACHINES.iter().for_each(|machine| town.install(machine, EARLIER[1]));
+    let duties = |flags: &str| {
+        let planned = town.upgrade(&newer, &format!("--dry-run --output json{flags}"));
+        let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
+        let all = plan["duties"].as_array().expect("a list").iter();
+        all.map(|it| json!([it["duty"], it["readers"], it["applies"]])).collect::<Vec<_>>()
+    };
+    let (hold, commit) = (json!(["duty-hold", ["ops"], "yes"]), json!(["duty-commit", ["ops"], "yes"]));
+    let backups = json!(["duty-restore-backups", ["ops"], "yes"]);
+    let before = duties("");
+    assert!(
+        before.contains(&hold) && before.contains(&json!(["duty-upgrade-clients", ["ops"], "unknown"])),
+        "{before:?}"
+    );
+    assert!(before.iter().all(|it| !it.to_string().contains("restore")), "it has no archive and no backup: {before:?}");
+
+    assert!(town.run("backup write backups").status.success());
+    let after = duties(" --no-commit");
+    assert!(after.contains(&backups) && after.contains(&commit) && !after.contains(&hold), "{after:?}");
+    let chinese = String::from_utf8(town.upgrade(&newer, "--dry-run --lang zh").stderr).expect("text");
+    assert!(
+        chinese.contains("- 系统管理员：请将新版本与备份一并保存") && chinese.contains("是否适用未知"),
+        "{chinese}"
+    );
+    let records = town.0.json(&["ledger", "records", "--limit", "1000"]);
+    let is_refusal = |record: &&Value| record["result"] != "done";
+    assert_eq!(records.as_array().expect("a list").iter().find(is_refusal), None);
+}
+
+#[test]
 fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_request() {
     let town = Town::up();
     let build = |number, commit| format!("{number} (commit {commit}, data version 3, rules version {})", rules::NEWEST);

@@ -3,7 +3,9 @@
 //! It keeps no state of its own. Each run asks the machines how far they are, so it can be repeated after any interruption. It signs
 //! nothing in anybody's name: where an officer must decide, it prints the command.
 
+mod check;
 mod compare;
+mod duties;
 mod host;
 mod install;
 mod inventory;

@@ -34,6 +34,11 @@ impl Release {
     pub(super) fn is_before(&self, other: &Self) -> bool {
         (&self.number, self.rules) < (&other.number, other.rules)
     }
+
+    /// For a program that reports only its number. One that is unreadable counts as earlier.
+    pub(super) fn is_after_number(&self, number: &str) -> bool {
+        !number.parse::<Version>().is_ok_and(|number| number >= self.number)
+    }
 }
 
 impl fmt::Display for Release {

@@ -1,7 +1,8 @@
 //! `strongroom cluster upgrade`: a package goes to one machine after another. A node is restarted only while the cluster can spare it,
 //! and the first failure ends the run. Machines remember the package that they were restarted with, so a second run goes on.
 //! A package of an earlier release is installed only on request, and only if it knows the cluster's rules.
-//! A run that must leave the way back open holds the rules as soon as one node can.
+//! A run begins with the duties that this cluster has. One that must leave the way back open holds the rules before the
+//! first node, or else as soon as one node can.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -9,11 +10,13 @@ use std::path::PathBuf;
 use clap::Args;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::{columns, fields, keys};
-use strongroom_proto::cluster::HoldRulesRequest;
+use strongroom_machine::rules::notice;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_types::{DistrictName, Joint, msg, with_causes};
 
+use super::check::Findings;
+use super::duties::{Duties, Step};
 use super::host::{Host, is_unreached, left_out, on_each};
 use super::inventory::{Inventory, Node};
 use super::packages::{Packages, SYSTEM, Source};
@@ -79,14 +82,13 @@ impl Upgrade {
         open.sort_by_key(|(.., said)| !has_line(said, "down"));
         let installed: Vec<_> =
             open.iter().map(|((host, ..), _, said)| (host.name(), Release::in_output(said))).collect();
-        if !open.is_empty() {
-            self.refuse_earlier(&client, output, &release, &installed).await?;
-        }
+        let duties = self.check(&client, output, &inventory, &release, &installed).await?;
         let (from, to) = (|found: &Option<Release>| found.as_ref().map(Release::to_string), release.to_string());
         let steps: Vec<_> = installed.iter().map(|(machine, found)| fields![machine, from: from(found), to]).collect();
         let machines: Vec<_> = installed.iter().map(|(machine, _)| machine).collect();
-        let json = keys![machines, steps, left_out: unreached].json();
+        let json = keys![machines, steps, left_out: unreached, duties: duties.cell()].json();
         output.warn_page(|page| {
+            duties.show(page);
             if open.is_empty() && unreached.is_empty() {
                 page.print(msg!("deploy-nothing-to-do"))
             } else {
@@ -155,9 +157,13 @@ impl Upgrade {
         Ok(nodes.map(|node| (node.host(), "strongroom", Some(node))).chain(consoles).collect())
     }
 
+    fn holds(&self) -> bool {
+        self.no_commit || !self.district.is_empty()
+    }
+
     /// Holds the rules if this run must not commit. If no node can do that yet, `next` must not be the last old one.
     async fn hold(&self, client: &Client, release: &Release, next: Option<&Node>) -> Result<(), Failure> {
-        if !self.no_commit && self.district.is_empty() {
+        if !self.holds() {
             return Ok(());
         }
         let status = client.show_status().await?;
@@ -165,7 +171,9 @@ impl Upgrade {
             return Ok(());
         }
         if let Some(node) = rules::upgraded_node(client).await? {
-            node.ask(HoldRulesRequest {}).await?;
+            return rules::hold(&node).await;
+        }
+        if release.rules >= notice::HEEDED_SINCE && rules::hold_ahead(client).await? {
             return Ok(());
         }
         let mut old =
@@ -189,22 +197,41 @@ impl Upgrade {
         Ok(())
     }
 
-    async fn refuse_earlier(
+    /// Refuses a package that does not fit, and finds the duties that it brings. `installed` has the machines that lack it.
+    async fn check(
         &self,
         client: &Client,
         output: Output,
+        inventory: &Inventory,
+        release: &Release,
+        installed: &[(&str, Option<Release>)],
+    ) -> Result<Duties, Failure> {
+        let found = match client.show_status().await {
+            Ok(status) => Findings::ask(client, &status, inventory, release).await,
+            // Another package may be what brings the cluster back.
+            Err(error) => {
+                output.warn(msg!("upgrade-rules-unknown", error = with_causes!(error)));
+                Findings::default()
+            }
+        };
+        if !installed.is_empty() {
+            self.refuse_earlier(found.rules, release, installed)?;
+        }
+        let earliest = installed.iter().filter_map(|(_, installed)| Some(installed.as_ref()?.rules)).min();
+        let from = found.rules.or(earliest).unwrap_or(release.rules);
+        Ok(Duties::of(Step { from, to: release.rules, holds: self.holds() }, &found))
+    }
+
+    fn refuse_earlier(
+        &self,
+        in_force: Option<u32>,
         release: &Release,
         installed: &[(&str, Option<Release>)],
     ) -> Result<(), Failure> {
         let version = release.to_string();
-        match client.show_status().await.map(|status| status.rules_version.unwrap_or(1)) {
-            Ok(rules) if release.rules < rules => {
-                let message = msg!("upgrade-rules-too-old", version, rules);
-                return Err(Failure::failed(message).hint(msg!("hint-upgrade-package")));
-            }
-            Ok(_) => {}
-            // Another package may be what brings the cluster back.
-            Err(error) => output.warn(msg!("upgrade-rules-unknown", error = with_causes!(error))),
+        if let Some(rules) = in_force.filter(|rules| release.rules < *rules) {
+            let message = msg!("upgrade-rules-too-old", version, rules);
+            return Err(Failure::failed(message).hint(msg!("hint-upgrade-package")));
         }
         let mut known = installed.iter().filter_map(|(machine, installed)| Some((*machine, installed.as_ref()?)));
         let later = known.find(|(_, installed)| release.is_before(installed) && !self.allow_downgrade);
