@@ -129,7 +129,7 @@ fn rules_of_upload(open: &OpenUpload) -> Rules {
 }
 
 fn rules_of_hold(place: &PlaceHold) -> Rules {
-    Rules(if place.scope.queries.iter().all(|query| query.text.is_empty()) { 1 } else { 6 })
+    place.scope.first_rules()
 }
 
 fn rules_of_docking(DockDevice { docking, .. }: &DockDevice) -> Rules {

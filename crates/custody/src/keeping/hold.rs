@@ -23,6 +23,7 @@ use crate::{
         check::{check_given, check_text},
         names,
         record::{Fact, Facts},
+        rules::Rules,
         scan,
         step::{RoleStepRow, Stop},
     },
@@ -138,6 +139,12 @@ pub struct HoldScope {
 }
 
 impl HoldScope {
+    /// The first rules that know all its conditions.
+    #[must_use]
+    pub fn first_rules(&self) -> Rules {
+        Rules(if self.queries.iter().all(|query| query.text.is_empty()) { 1 } else { 6 })
+    }
+
     /// A hold on nothing is a mistake, in its preview too.
     pub fn refuse_empty(&self) -> Result<(), Refusal> {
         if self.items.is_empty() && self.cases.is_empty() && self.queries.is_empty() {

@@ -46,6 +46,8 @@ async fn preview(caller: Caller, asked: PreviewHoldRequest) -> Result<PreviewHol
     let scope = scope(asked.scope)?;
     let known = |look: &ReadContext<'_>, scope: &HoldScope| {
         scope.refuse_empty()?;
+        // Earlier rules would count as if the words were not there.
+        strongroom_machine::rules::refuse_newer(Rules::read(look.rows)?.0, scope.first_rules().0)?;
         if scope.queries.iter().any(|query| query.from.zip(query.to).is_some_and(|(from, to)| from >= to)) {
             return Err(Stop::from(Refusal::invalid(msg!("query-times-reversed"))));
         }

@@ -31,6 +31,11 @@ fn held_rules_outlast_a_power_cut_and_are_warned_of_until_the_commit() {
     };
     let said = restrict("held");
     assert!(said.contains("ends no earlier grant") && said.contains("request revoke"), "{said}");
+    let by_words = "--as legal hold place W --authority 法院 --reason 诉讼 --text 张三 --dry-run";
+    assert!(messages(&root, by_words, 3).contains("needs rules version 6"));
+    let digest = stored.say(&format!("--as legal item show {}", stored.item("late")))["sha256"].clone();
+    let by_digest = format!("--as legal item find {}", digest.as_str().expect("a digest"));
+    assert!(messages(&root, &by_digest, 0).contains("can miss a stored item"));
     let places = stored.say("dev up --dir cluster");
     for (who, page, words) in [
         ("legal", format!("/items/{}", stored.item("held")), "不会终止此前的使用许可"),
@@ -44,6 +49,8 @@ fn held_rules_outlast_a_power_cut_and_are_warned_of_until_the_commit() {
     let shown = stored.say("cluster rules commit");
     assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([rules::NEWEST, false]));
     wait_for("whole indexes", || stored.say("cluster rules")["fillings"] == json!([]));
+    assert!(!messages(&root, &by_digest, 0).contains("can miss"));
+    assert!(stored.say(&by_digest).to_string().contains(&stored.item("late")));
     let said = restrict("late");
     assert!(!said.contains("upgrade"), "{said}");
 }
