@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use strongroom_i18n::columns;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::search::{CountItemsRequest, CountItemsResponse, Hit, SearchItemsRequest, SearchItemsResponse};
-use strongroom_types::UnixMillis;
+use strongroom_types::{Reason, UnixMillis};
 
 use super::films::{self, Film, Films};
 use crate::handler::routes;
@@ -40,7 +40,7 @@ async fn search(v: &PageRequest) -> Answer {
     let last_day_unix_ms = if v.has("bars") { Some(v.instant("bars")?) } else { around };
     let matching = ["q", "mark"].into_iter().chain(FURTHER).any(|name| v.has(name)).then(|| request.clone());
     let days =
-        v.ask(CountItemsRequest { unit_id: request.unit_id.clone(), last_day_unix_ms, days: BAR_DAYS, matching });
+        days(v, CountItemsRequest { unit_id: request.unit_id.clone(), last_day_unix_ms, days: BAR_DAYS, matching });
     let (found, days) = futures::future::try_join(find(v, request), days).await?;
     let count = parts::count(found.count);
     let count = if found.count_is_exact {
@@ -59,6 +59,14 @@ async fn search(v: &PageRequest) -> Answer {
         }
         (results)
     })
+}
+
+/// A node of an earlier release cannot count what a search finds, and the page then has no bars.
+async fn days(v: &PageRequest, request: CountItemsRequest) -> Result<CountItemsResponse, Stop> {
+    match v.ask(request).await {
+        Err(Stop::Failed(error)) if error.is(Reason::NoSuchAct) => Ok(CountItemsResponse::default()),
+        counted => counted,
+    }
 }
 
 fn asked(v: &PageRequest) -> Result<SearchItemsRequest, Stop> {
