@@ -49,13 +49,6 @@ pub(crate) fn follow(decision: &mut Decision<'_>) -> Result<(), Stop> {
 
 /// Ends what earlier rules let stand. An upgrade only adds protection, so it leaves a profile that only keeps for longer.
 pub(crate) fn after_upgrade(decision: &mut Decision<'_>) -> Result<(), Stop> {
-    let t = clock::read(&*decision.rows)?.t;
-    for row in every(&CORRECTIONS, &*decision.rows)? {
-        let waits = matches!(correction::standing(&row, t), CorrectionStatus::Proposed | CorrectionStatus::Approved);
-        if let (Mistake::Trigger(item, _), true) = (row.mistake, waits) {
-            gone::keep_activity(decision, item)?;
-        }
-    }
     let mut profiles = Vec::new();
     for row in every(&PROPOSALS, &*decision.rows)? {
         if !proposal::only_lengthens(&*decision.rows, &row.profile)? {
@@ -89,9 +82,14 @@ fn sweep(decision: &mut Decision<'_>, profiles: Vec<ProposalRow>) -> Result<(), 
 fn corrections(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let t = clock::read(&*decision.rows)?.t;
     for row in every(&CORRECTIONS, &*decision.rows)? {
-        let (Some(approved), CorrectionStatus::Approved) = (&row.approved, correction::standing(&row, t)) else {
-            continue;
-        };
+        let status = correction::standing(&row, t);
+        // Earlier rules may have removed its item, and auditors could then not follow its withdrawal.
+        if let (Mistake::Trigger(item, _), CorrectionStatus::Proposed | CorrectionStatus::Approved) =
+            (&row.mistake, status)
+        {
+            gone::keep_activity(decision, *item)?;
+        }
+        let (Some(approved), CorrectionStatus::Approved) = (&row.approved, status) else { continue };
         let ending = validity::ending(&*decision.rows, Stage::Delayed, [&row.proposed, &approved.step])?;
         // A longer term protects, as a hold does, and stands whatever becomes of those who asked for it.
         if let Some(ending) = ending

@@ -615,7 +615,9 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
             1 + voided + records.iter().filter(|one| matches!(one.act, Act::PasskeyRevoke | Act::SsoUnlink)).count()
         }
         // What rests on a signature that no longer counts is withdrawn, and so is the correction of what is bound again.
-        (Command::RevokePrincipal(_) | Command::RevokePasskey(_) | Command::BindCase(_), _) => 1 + voided,
+        (Command::RevokePrincipal(_) | Command::RevokePasskey(_) | Command::BindCase(_), _) => {
+            1 + voided + records.iter().filter(|one| one.rule == "B10" && one.act == Act::ActivityAttach).count()
+        }
         // A removed item is attached to an activity that a trigger keeps.
         (Command::ExecuteRemoval(_), _) => 1 + records.iter().filter(|one| one.act == Act::ActivityAttach).count(),
         // A camera's seal restricts what is filed under it.

@@ -2,6 +2,7 @@
 
 use strongroom_custody::{
     Command,
+    base::rules::{Rules, VERSION},
     command::{ExtendItem, RevokePrincipal, TriggerItem, WithdrawCorrection},
     keeping::{RestrictionKind::SuspectedSecret, correction::Mistake},
 };
@@ -55,10 +56,12 @@ fn a_correction_is_withdrawn_after_its_film_was_removed() {
         cluster.done("legal", propose(mistake));
         cluster.done("head", approve(1));
         remove_secret(&mut cluster, 1);
+        // The revocation comes before the upgrade's first tick.
+        let mut revoked = cluster.clone();
+        VERSION.write(&mut revoked.rows, &(), &Rules::NEWEST.0);
         if is_removed_before_upgrade {
             upgrade_from_6(&mut cluster);
         }
-        let mut revoked = cluster.clone();
         revoked.done("security", RevokePrincipal { principal: id("head"), reason: "密钥被盗".to_owned() }.into());
         cluster.done("legal", withdraw());
         for mut cluster in [cluster, revoked] {
