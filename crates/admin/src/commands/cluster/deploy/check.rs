@@ -3,6 +3,7 @@
 //! It asks only what the role `ops` may read, and only what every node understands: a refusal would be a record.
 
 use strongroom_client::Client;
+use strongroom_machine::rules::notice;
 use strongroom_proto::archive::ListArchivesRequest;
 use strongroom_proto::backup::ListFoldersRequest;
 use strongroom_proto::cluster::ShowStatusResponse;
@@ -46,6 +47,10 @@ impl Findings {
         release: &Release,
     ) -> Self {
         let mut found = Self::of_status(status);
+        // The nodes of such a package pass over a hold that was announced ahead.
+        if release.rules < notice::HEEDED_SINCE {
+            found.is_held = Some(status.upgrade.as_ref().is_some_and(|upgrade| upgrade.held));
+        }
         if found.rules < Some(CALLS_SINCE) {
             return found;
         }
