@@ -432,7 +432,7 @@ impl Client {
         let (handshakes, request) = (&self.inner.handshakes, &request);
         let send = move |to: Endpoint| {
             async move {
-                let mut message = self.request(handshakes.fit(&to, method, request.clone()).await?);
+                let mut message = self.request(handshakes.fit(&to, method, request.clone(), &self.gaps).await?);
                 message.set_timeout(deadline);
                 if let Some((name, signature)) = signature {
                     message.metadata_mut().insert_bin(*name, signature.clone());

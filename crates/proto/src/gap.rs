@@ -23,10 +23,13 @@ pub enum AnswerGap {
     OlderEntries,
     /// Not all items can be found by their digest yet.
     Digests,
+    /// A node before 0.3.0 does not count all figures. Only the client can tell.
+    NewerFigures,
 }
 
 impl AnswerGap {
-    const ALL: [Self; 5] = [Self::GrantsStay, Self::SingleItems, Self::Recordings, Self::OlderEntries, Self::Digests];
+    const ALL: [Self; 6] =
+        [Self::GrantsStay, Self::SingleItems, Self::Recordings, Self::OlderEntries, Self::Digests, Self::NewerFigures];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -36,6 +39,7 @@ impl AnswerGap {
             Self::Recordings => "recordings",
             Self::OlderEntries => "older-entries",
             Self::Digests => "digests",
+            Self::NewerFigures => "newer-figures",
         }
     }
 
@@ -46,6 +50,7 @@ impl AnswerGap {
             Self::Recordings => msg!("incomplete-recordings"),
             Self::OlderEntries => msg!("incomplete-older-entries"),
             Self::Digests => msg!("incomplete-digests"),
+            Self::NewerFigures => msg!("incomplete-newer-figures"),
         }
     }
 }
@@ -59,6 +64,10 @@ impl AnswerGaps {
         let Some(names) = headers.get(HEADER).and_then(|names| names.to_str().ok()) else { return };
         let gaps = names.split(',').map(|name| AnswerGap::ALL.into_iter().find(|gap| gap.name() == name));
         self.0.lock().unwrap_or_else(PoisonError::into_inner).extend(gaps);
+    }
+
+    pub fn add(&self, gap: AnswerGap) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(Some(gap));
     }
 
     /// One for each gap that was noted.

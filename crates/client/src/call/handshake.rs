@@ -14,6 +14,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto};
 use strongroom_proto::{
+    gap::{AnswerGap, AnswerGaps},
     handshake::Release,
     rpc,
     shape::{self, Edit, Enumeration, Found, Shape},
@@ -34,6 +35,9 @@ const HEALTH_PATH: &str = "/grpc.health.v1.Health/Check";
 /// A node that has not answered for longer may have been restarted with another release.
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
 
+/// It came with four figures, so a node that lacks it does not count those.
+const SUMMED: &str = "strongroom.report.v1.ListFiguresRequest.summed";
+
 /// Fields that are left out for a node that lacks them, because the caller copes with what it then gets.
 const DISPENSABLE: [&str; 11] = [
     // The node answers whole, and the client sees that.
@@ -42,7 +46,7 @@ const DISPENSABLE: [&str; 11] = [
     "strongroom.secret.v1.FetchRemovalCertificateRequest.part_bytes",
     "strongroom.secret.v1.FetchRemovalCertificateRequest.part_token",
     "strongroom.inspection.v1.ShowSheetRequest.first_line_index",
-    "strongroom.report.v1.ListFiguresRequest.summed",
+    SUMMED,
     // The answer has another order, or lacks a part that is then not shown.
     "strongroom.search.v1.ListDueRequest.ended_first",
     "strongroom.hold.v1.ShowHoldRequest.with_coverage",
@@ -91,7 +95,13 @@ impl Method {
 
 impl Handshakes {
     /// The request as this node may get it. The error is a refusal if the node would not do what it says.
-    pub(super) async fn fit(&self, endpoint: &Endpoint, method: Method, request: Bytes) -> Result<Bytes, Status> {
+    pub(super) async fn fit(
+        &self,
+        endpoint: &Endpoint,
+        method: Method,
+        request: Bytes,
+        gaps: &AnswerGaps,
+    ) -> Result<Bytes, Status> {
         let heard = match self.lately(endpoint) {
             Some(heard) => heard,
             None => self.hear(endpoint, check_health(endpoint).await?.metadata()),
@@ -112,7 +122,7 @@ impl Handshakes {
         for name in types {
             api.ask_for(endpoint, name).await?;
         }
-        api.without_dispensable(method.request, &request).map_err(|refusal| status::from_refusal(&refusal))
+        api.without_dispensable(method.request, &request, gaps).map_err(|refusal| status::from_refusal(&refusal))
     }
 
     /// Asks a node of a later release for the names of the states in its answer. A state stays "unknown" if that fails.
@@ -203,12 +213,16 @@ impl Api {
         self.asked.insert(name);
     }
 
-    fn without_dispensable(&self, shape: &'static Shape, request: &[u8]) -> Result<Bytes, Refusal> {
+    fn without_dispensable(&self, shape: &'static Shape, request: &[u8], gaps: &AnswerGaps) -> Result<Bytes, Refusal> {
         let mut needed = None;
         let fitted = shape::rewrite(shape, request, &mut |found| {
             let Some(field) = found.field.filter(|_| !self.has(found)) else { return Edit::Keep };
-            if !DISPENSABLE.contains(&format!("{}.{}", found.within.name, field.name).as_str()) {
+            let name = format!("{}.{}", found.within.name, field.name);
+            if !DISPENSABLE.contains(&name.as_str()) {
                 needed.get_or_insert(field.name);
+            }
+            if name == SUMMED {
+                gaps.add(AnswerGap::NewerFigures);
             }
             Edit::Drop
         });

@@ -4,6 +4,7 @@ use strongroom_proto::{
     catalog::{UnrestrictItemRequest, UnrestrictItemResponse},
     hold::{Hold, PreviewHoldRequest, Query, Scope, ShowHoldRequest, ShowHoldResponse},
     permission::CheckActionsRequest,
+    report::ListFiguresRequest,
     rpc::{Call, ServiceMethods},
 };
 use tonic::service::Routes;
@@ -29,6 +30,9 @@ async fn node(release: Option<Release>, change: fn(&mut FileDescriptorProto)) ->
     let reflection = tonic_reflection::server::Builder::configure().register_file_descriptor_set(files);
     let received = Arc::new(Received::default());
     let served = ServiceMethods::new([
+        rpc::unary(&received, |_, _: Request<ListFiguresRequest>| {
+            Box::pin(async { Ok(Response::new(Default::default())) })
+        }),
         rpc::unary(&received, |received, request: Request<UnrestrictItemRequest>| {
             note(&received, &request);
             Box::pin(async { Ok(Response::new(UnrestrictItemResponse::default())) })
@@ -48,7 +52,12 @@ async fn node(release: Option<Release>, change: fn(&mut FileDescriptorProto)) ->
 }
 
 fn earlier(file: &mut FileDescriptorProto) {
-    let lacked = [("UnrestrictItemRequest", "kind"), ("Query", "text"), ("ShowHoldRequest", "with_coverage")];
+    let lacked = [
+        ("UnrestrictItemRequest", "kind"),
+        ("Query", "text"),
+        ("ShowHoldRequest", "with_coverage"),
+        ("ListFiguresRequest", "summed"),
+    ];
     for message in &mut file.message_type {
         let name = message.name().to_owned();
         message.field.retain(|field| !lacked.contains(&(&name, field.name())));
@@ -96,6 +105,14 @@ async fn a_field_that_the_caller_can_do_without_is_left_out_only_for_a_node_that
         let sent = ShowHoldRequest { with_coverage, ..asked }.encode_to_vec();
         assert_eq!(*received.lock().expect("nobody panicked"), [(ShowHoldRequest::PATH, sent)]);
     }
+}
+
+#[tokio::test]
+async fn the_figures_of_a_node_that_does_not_count_them_all_come_with_a_warning() {
+    let (node, _) = node(None, earlier).await;
+    let client = node.client();
+    client.ask(ListFiguresRequest { summed: true, ..Default::default() }).await.expect("is answered");
+    assert_eq!(client.gaps().warnings(), [msg!("incomplete-newer-figures")]);
 }
 
 #[tokio::test]
