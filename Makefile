@@ -143,10 +143,11 @@ disasters: build ## losses beyond the policy, restores and old disk images: make
 	@scripts/bootstrap.sh --test
 	STRONGROOM_TRIAL_SPEED=3 DISASTERS=$(or $(DISASTERS),0..300) $(LONG) --no-capture losses::rounds::
 
-upgrade: ## a cluster of the last release, built from the history, is upgraded node by node under load
+upgrade: ## clusters of 0.2.0 and 0.3.0, built from the history, are upgraded node by node under load
 	@scripts/bootstrap.sh --dev
+	tests/releases/build.sh 6ccf61a
 	tests/releases/build.sh 3cae7d9
-	$(MAKE) --no-print-directory long TESTS='test(releases::rolling::)' ARGS='--run-ignored only'
+	$(MAKE) --no-print-directory long TESTS='test(releases::rolling::)' ARGS='--run-ignored only --test-threads 1'
 
 ## What we ship, and its tests
 build: bootstrap ## the binary that we ship, in target/release/strongroom

@@ -7,6 +7,7 @@ mod held;
 mod later;
 mod migration;
 mod newer;
+mod ordinary;
 mod rolling;
 mod unfinished;
 mod wording;

@@ -1,6 +1,6 @@
-//! A cluster that the last release started gets today's binary node by node, while clients of both work and are refused.
-//! It has an archive, a station of the last release, and unfinished work.
-//! With the rules held, all nodes go to today's binary, back to the last release, and forward again. Then comes the commit.
+//! A cluster that a release started gets today's binary node by node, while clients of both work and are refused.
+//! It has an archive, a station of that release, and unfinished work.
+//! With the rules held, all nodes go to today's binary, back to that release, and forward again. Then comes the commit.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -19,9 +19,8 @@ use super::{RELEASES, all, command, open, replicas_agree, say};
 use crate::BINARY;
 use crate::upgrades::Ends;
 
-const RELEASE: &str = "3cae7d9";
-/// The rules that it knows.
-const ITS_RULES: u32 = 6;
+const RELEASE_0_2_0: Release = Release { commit: "6ccf61a", rules: 5 };
+const RELEASE_0_3_0: Release = Release { commit: "3cae7d9", rules: 6 };
 const CLIP_BYTES: usize = 300_000;
 pub(super) const TIMES: &str = "--recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:31:00";
 
@@ -44,9 +43,40 @@ const REFUSED: [&str; 14] = [
 ];
 
 #[test]
-#[ignore = "builds the last release: make upgrade"]
-fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
-    let world = World::up();
+#[ignore = "builds that release: make upgrade"]
+fn a_cluster_of_0_2_0_is_upgraded_node_by_node() {
+    is_upgraded_node_by_node(RELEASE_0_2_0);
+}
+
+#[test]
+#[ignore = "builds that release: make upgrade"]
+fn a_cluster_of_0_3_0_is_upgraded_node_by_node() {
+    is_upgraded_node_by_node(RELEASE_0_3_0);
+}
+
+#[test]
+#[ignore = "builds that release: make upgrade"]
+fn todays_client_leaves_no_refusal_at_nodes_of_0_2_0() {
+    todays_client_leaves_no_refusal(RELEASE_0_2_0);
+}
+
+#[test]
+#[ignore = "builds that release: make upgrade"]
+fn todays_client_leaves_no_refusal_at_nodes_of_0_3_0() {
+    todays_client_leaves_no_refusal(RELEASE_0_3_0);
+}
+
+/// A node records a call that it lacks as refused, under the caller's name.
+fn todays_client_leaves_no_refusal(release: Release) {
+    let world = World::up(release, Shape::three());
+    world.ordinary_day(BINARY.as_ref(), 0);
+    let records = world.say(&world.old, "ledger records --limit 1000");
+    let refused: Vec<_> = all(&records).iter().filter(|record| record["result"] != "done").collect();
+    assert!(refused.is_empty(), "{refused:#?}");
+}
+
+fn is_upgraded_node_by_node(release: Release) {
+    let world = World::up(release, Shape::default());
     let (old, new) = (world.old.as_path(), Path::new(BINARY));
     let mut unfinished = Unfinished::begin(&world);
     let refusals = world.refusals();
@@ -54,6 +84,7 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
     assert!(reasons.len() >= 8, "only {reasons:?}");
 
     let (done, rounds) = (AtomicBool::new(false), [const { AtomicUsize::new(0) }; 3]);
+    let mut days = 0;
     let written = thread::scope(|scope| {
         let shift = Ends(&done);
         let rounds_of = |worker: usize| {
@@ -73,14 +104,18 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
         let office = scope.spawn(move || {
             for number in turns {
                 for (position, (line, expected)) in refused.iter().enumerate() {
-                    assert_eq!(world.refusal([old, new][(number + position) % 2], line), *expected, "{line}");
+                    assert_eq!(world.last_refusal([old, new][(number + position) % 2], line), *expected, "{line}");
                 }
             }
         });
-        // So that every mix of releases has had an upload from each station, and every refusal.
+        // So that every mix of releases has had an upload from each station, every refusal, and a day of each client.
         let mut work = || {
             unfinished.dock_a_card();
             let before = rounds.each_ref().map(|count| count.load(Ordering::Relaxed));
+            for client in [old, new] {
+                world.ordinary_day(client, days);
+                days += 1;
+            }
             wait_for("a whole round of work", || {
                 assert!(!office.is_finished() && !stations.iter().any(ScopedJoinHandle::is_finished), "a call failed");
                 rounds.iter().zip(before).all(|(count, before)| count.load(Ordering::Relaxed) > before + 1)
@@ -96,7 +131,7 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
 
     world.cluster.wait_until_repaired();
     let others = unfinished.finish();
-    world.old_client_works(&written, others);
+    world.old_client_works(&written, others + days);
     world.say(new, "dev down --dir cluster");
     replicas_agree(&world.cluster);
     for node in world.cluster.names() {
@@ -104,18 +139,36 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
     }
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct Release {
+    commit: &'static str,
+    /// The rules that it knows.
+    rules: u32,
+}
+
+impl Release {
+    fn holds_rules(self) -> bool {
+        self.rules >= RELEASE_0_3_0.rules
+    }
+
+    pub(super) fn refiles(self) -> bool {
+        self.rules >= RELEASE_0_3_0.rules
+    }
+}
+
 pub(super) struct World {
+    pub(super) release: Release,
     /// Its own commands are those of the old binary.
     pub(super) cluster: Cluster,
     pub(super) old: PathBuf,
 }
 
 impl World {
-    fn up() -> Self {
-        let built = Command::new(format!("{RELEASES}/build.sh")).arg(RELEASE).output().expect("runs");
+    fn up(release: Release, shape: Shape) -> Self {
+        let built = Command::new(format!("{RELEASES}/build.sh")).arg(release.commit).output().expect("runs");
         assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
         let old = PathBuf::from(String::from_utf8(built.stdout).expect("UTF-8").trim_end());
-        Self { cluster: Cluster::up(&old, Shape::default()), old }
+        Self { release, cluster: Cluster::up(&old, shape), old }
     }
 
     /// The commands that are refused, each with what the old cluster answers.
@@ -136,18 +189,23 @@ impl World {
         REFUSED.map(with_items).map(|line| (line.clone(), self.refusal(&self.old, &line))).into()
     }
 
-    /// Today's binary erases, archives and backs up on its own. The last release then goes on with what it has left.
+    /// Today's binary erases, archives and backs up on its own. The old one then goes on with what it has left.
     fn try_and_go_back(&self, work: &mut dyn FnMut()) {
         let (old, new, nodes) = (self.old.as_path(), Path::new(BINARY), self.cluster.names());
         work();
-        // The last release takes the hold, and today's has to find it.
-        self.say(old, "cluster rules hold");
+        // Where the old release can take the hold, today's has to find it.
+        if self.release.holds_rules() {
+            self.say(old, "cluster rules hold");
+        }
         for node in nodes.iter().rev() {
             self.restart(node, "stop", new, &mut || ());
+            if !self.release.holds_rules() {
+                assert_eq!(self.say(new, "cluster rules hold")["rules_version"], self.release.rules);
+            }
         }
         work();
         let shown = self.say(new, "cluster rules");
-        assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([ITS_RULES, true]));
+        assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([self.release.rules, true]));
         self.dispose_and_archive(new, "DSP-2");
         self.say(new, "backup write backups");
         assert_eq!(self.say(new, "cluster rules")["rules_held_back_by"], json!([]));
@@ -155,12 +213,14 @@ impl World {
             self.restart(node, end, old, &mut || ());
         }
         work();
-        let shown = self.say(old, "cluster rules");
-        assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([ITS_RULES, true]), "the hold stays");
+        assert_eq!(self.say(old, "cluster status")["rules_version"], self.release.rules);
         self.dispose_and_archive(old, "DSP-3");
         self.say(old, "backup write backups");
-        // No node supports newer rules, so this only ends the hold.
-        assert_eq!(self.say(old, "cluster rules commit")["rules_version"], ITS_RULES);
+        if self.release.holds_rules() {
+            assert_eq!(self.say(old, "cluster rules")["held"], true, "the hold stays");
+            // No node supports newer rules, so this only ends the hold.
+            assert_eq!(self.say(old, "cluster rules commit")["rules_version"], self.release.rules);
+        }
     }
 
     /// Answers the rules version of a node that was stopped in order.
@@ -186,10 +246,10 @@ impl World {
         // Whichever upgraded voter leads, if one does.
         let leads = self.cluster.leader_and_others().0;
         restart(if leads == *last { first } else { &leads }, "kill", new);
-        assert_eq!(restart(first, "stop", old), Some(ITS_RULES), "a node can go back");
+        assert_eq!(restart(first, "stop", old), Some(self.release.rules), "a node can go back");
         restart(first, "stop", new);
-        assert_eq!(restart(last, "stop", new), Some(ITS_RULES), "until the last one is upgraded");
-        assert_eq!(restart(&learners[0], "stop", new), Some(ITS_RULES), "and after that until the commit");
+        assert_eq!(restart(last, "stop", new), Some(self.release.rules), "until the last one is upgraded");
+        assert_eq!(restart(&learners[0], "stop", new), Some(self.release.rules), "and after that until the commit");
         assert_eq!(self.say(new, "cluster rules commit")["rules_version"], rules::NEWEST);
         wait_for("whole indexes", || self.say(new, "cluster rules")["fillings"] == json!([]));
         wait_for("the newest rules", || restart(&learners[0], "stop", new) == Some(rules::NEWEST));
@@ -242,6 +302,18 @@ impl World {
         let text = |value: &Value| value.as_str().expect("a text").to_owned();
         assert_eq!(all(&sealed).len(), files.len(), "{sealed:#}");
         all(&sealed).iter().map(|row| (text(&row["file"]), text(&row["item"]))).collect()
+    }
+
+    /// After the commit, a disposal is told to try again until the indexes are filled, which can outlast a client's patience.
+    fn last_refusal(&self, binary: &Path, line: &str) -> (Option<i32>, Reason) {
+        let mut refusal = self.refusal(binary, line);
+        if refusal.1 == Reason::Overloaded && line.contains("disposal propose") {
+            wait_for("an end to the wait of disposals", || {
+                refusal = self.refusal(binary, line);
+                refusal.1 != Reason::Overloaded
+            });
+        }
+        refusal
     }
 
     /// The exit code and the reason.

@@ -1,4 +1,4 @@
-//! Work that the last release began before the rolling upgrade, and what its programs make of the upgraded cluster.
+//! Work that a release began before the rolling upgrade, and what its programs make of the upgraded cluster.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -17,15 +17,15 @@ use crate::BINARY;
 const FIELDS: &str = "--field applicant=赵某 --field applicant_unit=某法院 --field category=行政处罚 \
     --field purpose_of_proof=占道经营 --field witness=陈某 --field case_no=C-1";
 
-/// The last release's station, and what the office has begun.
+/// The old release's station, and what the office has begun.
 pub(super) struct Unfinished<'a> {
     world: &'a World,
     dock: Dock<'a>,
     cards: u32,
     /// The command that makes a set of two discs, and the digest of the first disc, which is finished.
     package: (String, String),
-    /// The command that refiles an item, which legal has signed.
-    refiling: String,
+    /// The command that refiles an item, which legal has signed, if the release can refile.
+    refiling: Option<String>,
 }
 
 impl<'a> Unfinished<'a> {
@@ -39,13 +39,13 @@ impl<'a> Unfinished<'a> {
         say(&format!("archive approve {}", proposal["record"]));
         say("device add D2 --unit U1 --type bwc");
         let dock = Dock::new(&world.cluster, "old", 1, "");
-        let mut begun = Self { world, dock, cards: 0, package: Default::default(), refiling: String::new() };
+        let mut begun = Self { world, dock, cards: 0, package: Default::default(), refiling: None };
         begun.dock.start();
         // Two of the disposals are executed while the rules are held, and after the way back.
         (0..3).for_each(|_| begun.dock_a_card());
         world.approve_disposals(&world.old, 3);
         world.execute(&world.old, "DSP-1");
-        begun.refiling = begun.sign_a_refiling();
+        begun.refiling = world.release.refiles().then(|| begun.sign_a_refiling());
         begun.package = begun.break_off_a_package();
         begun.break_off_an_upload();
         begun
@@ -63,12 +63,14 @@ impl<'a> Unfinished<'a> {
         self.dock.wait(1, "idle 0/0 -0");
     }
 
-    /// Today's program finishes it all, and the last release's verifies what comes of it. Answers how many items it leaves.
+    /// Today's program finishes it all, and the old release's verifies what comes of it. Answers how many items it leaves.
     pub(super) fn finish(self) -> usize {
         let (world, new) = (self.world, Path::new(BINARY));
         // The first signature lapses when months pass further on.
-        assert_eq!(world.say(new, &format!("--as head {}", self.refiling))["refiled"], true);
-        assert_eq!(all(&world.say(&world.old, "--as legal item list --unit U2")).len(), 1);
+        if let Some(refiling) = &self.refiling {
+            assert_eq!(world.say(new, &format!("--as head {refiling}"))["refiled"], true);
+            assert_eq!(all(&world.say(&world.old, "--as legal item list --unit U2")).len(), 1);
+        }
 
         let resumed = world.say(new, &upload());
         let copy = world.cluster.copy_out(resumed[0]["item"].as_str().expect("an item"), "copy-long");
@@ -92,7 +94,7 @@ impl<'a> Unfinished<'a> {
             world.say(&world.old, "archive status")["archives"][0]["archived"] == kept
         });
         assert_eq!(world.say(&world.old, "archive verify nas")["damaged"], 0);
-        docked + 4
+        docked + 3 + usize::from(self.refiling.is_some())
     }
 
     /// The item is misfiled because its camera is registered late, and with another unit.
@@ -145,7 +147,7 @@ impl<'a> Unfinished<'a> {
 }
 
 impl World {
-    /// Executes an approved disposal, and has the last release check the certificate and the archive.
+    /// Executes an approved disposal, and has the old release check the certificate and the archive.
     pub(super) fn dispose_and_archive(&self, binary: &Path, batch: &str) {
         self.execute(binary, batch);
         self.certify(batch);
@@ -191,7 +193,7 @@ impl World {
         assert!(names(["holders_erased", "holders_pending"]), "it names the station: {verdict:#}");
     }
 
-    /// Answers what the last release says.
+    /// Answers what the old release says.
     fn both_verify(&self, path: &str) -> Value {
         self.say(BINARY.as_ref(), &format!("verify {path}"));
         self.say(&self.old, &format!("verify {path}"))
