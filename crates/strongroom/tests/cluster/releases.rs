@@ -3,6 +3,7 @@
 //!
 //! Their authorities end in December 2046. Ports, certificates and boot ids are set anew for each run.
 
+mod answers;
 mod held;
 mod later;
 mod migration;
