@@ -69,6 +69,10 @@ fn todays_client_leaves_no_refusal_at_nodes_of_0_3_0() {
 /// A node records a call that it lacks as refused, under the caller's name.
 fn todays_client_leaves_no_refusal(release: Release) {
     let world = World::up(release, Shape::three());
+    for line in ["--as legal item misfiled", "--as inspector report issue 2026-03"] {
+        let done = command(BINARY.as_ref(), &world.cluster.path(""), line).output().expect("runs");
+        assert_eq!(done.status.success(), release.rules >= RELEASE_0_3_0.rules, "{line} came with 0.3.0: {done:?}");
+    }
     world.ordinary_day(BINARY.as_ref(), 0);
     let records = world.say(&world.old, "ledger records --limit 1000");
     let refused: Vec<_> = all(&records).iter().filter(|record| record["result"] != "done").collect();
