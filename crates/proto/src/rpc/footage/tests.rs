@@ -104,7 +104,7 @@ fn frames_may_end_anywhere() {
 }
 
 #[test]
-fn an_unusual_or_damaged_message_means_what_prost_says() {
+fn an_unusual_or_damaged_message_means_what_it_does_in_any_other_call() {
     let usual = UploadRequest::of(300, footage(20_000)).encode_to_vec();
     let (later_offset, unknown) = (UploadRequest::of(9, Bytes::new()).encode_to_vec(), [0x78, 1]);
     let mut messages =
@@ -114,9 +114,10 @@ fn an_unusual_or_damaged_message_means_what_prost_says() {
         messages.last_mut().expect("just added")[bit / 8] ^= 1 << (bit % 8);
     }
     for message in messages {
-        let expected = UploadRequest::decode(&message[..]).map(|one| vec![one]).map_err(|_| Code::Internal);
-        assert_eq!(received([framed(&message)]), expected);
+        let expected = crate::rpc::decode_request::<UploadRequest>(message.clone().into());
+        assert_eq!(received([framed(&message)]), expected.map(|one| vec![one]).map_err(|status| status.code()));
     }
+    assert_eq!(received::<UploadRequest>([framed(&[&usual[..], &unknown].concat())]), Err(Code::InvalidArgument));
 }
 
 #[test]
