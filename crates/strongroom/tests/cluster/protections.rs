@@ -55,7 +55,9 @@ fn who_hands_out_an_original_is_told_that_it_is_a_withdrawn_masked_copy() {
         run(&world, &format!("derive import {file} --from {film} --request REQ-1 --method masked --tool ffmpeg"));
     run(&world, &format!("item withdraw {} --reason 漏遮人脸", made[0]["item"].as_str().expect("an item")));
 
-    let sent = run(&world, &format!("ingest {file} --device D1 --unit U1 --state {file}.state"));
+    let copy = world.cluster.path("B.MP4").display().to_string();
+    std::fs::copy(&file, &copy).expect("copies");
+    let sent = run(&world, &format!("ingest {copy} --device D1 --unit U1 --state {copy}.state"));
     let twin = sent[0]["item"].as_str().expect("an item");
     let warning = [twin, "Do not take it for masked"];
     says(&world, &format!("request submit --act copy --item {twin} --reason 诉讼"), &warning);
