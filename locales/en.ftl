@@ -2516,7 +2516,7 @@ ingest-outcome-counts = { $ingested } ingested, { $already_ingested } were there
 label-more-names-count = {" "}and more:
 ingest-lost-item-resent = sent again: the cluster no longer knew it, as happens after a restore from a backup. Its old receipt is kept as `*.receipt.lost`
 ingest-erased-item-not-resent = not sent again: the item was disposed of or removed since. Ask the custodian what is to become of this copy. If it was removed as a state secret, tell the secrecy office at once
-hint-ingest-disposed-again = this machine has uploaded the file before, and its item was disposed of. To store the footage again, name a new folder with `--state`
+hint-ingest-disposed-again = this machine has uploaded the file before, and its item was disposed of. To store the footage again, upload it from a new state folder<cli>: `--state`</cli>
 ingest-quarantined-unregistered-device = in quarantine: no device is registered under this number. The footage is kept and receipted, and cannot be used until the custodian and the head of the unit release it<cli>: `strongroom item release-quarantine ITEM --reason …`</cli>. If the number was mistyped, `strongroom item label ITEM device=NUMBER` puts the right one beside it
 ingest-empty-file-kept = empty: the device wrote nothing to this file. It is kept as it is
 ingest-accepted-with-finding = taken as it is, with a finding

@@ -2493,7 +2493,7 @@ ingest-outcome-counts = 新入库 { $ingested }，此前已入库 { $already_ing
 label-more-names-count = {" "}等，另有
 ingest-lost-item-resent = 已重新上传：集群中已没有该资料（如从备份恢复之后）。原入库回执保留为 `*.receipt.lost`
 ingest-erased-item-not-resent = 未重新上传：该资料此后已销毁或已涉密移交。本副本如何处理，请询问保管人；如属涉密移交，请立即报告保密办
-hint-ingest-disposed-again = 本机曾上传过该文件，其资料已销毁。如需重新入库，请用 `--state` 另指定一个新目录
+hint-ingest-disposed-again = 本机曾上传过该文件，其资料已销毁。如需重新入库，请另用一个新的状态目录上传<cli>（`--state`）</cli>
 ingest-quarantined-unregistered-device = 隔离待核：该设备编号未登记。资料已入库并出具回执，须经保管人和部门负责人共同解除隔离后方可使用<cli>：`strongroom item release-quarantine ITEM --reason …`</cli>；编号输错的，可用 `strongroom item label ITEM device=编号` 注明正确编号
 ingest-empty-file-kept = 空文件：设备未写入任何内容，已按原样留存
 ingest-accepted-with-finding = 已按原样入库，并记录异常
