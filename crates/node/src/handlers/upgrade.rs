@@ -50,7 +50,8 @@ fn plan_commit(look: &ReadContext<'_>, _: CommitRulesRequest) -> Result<(Option<
     for node in rules::awaited_nodes(rows, AwaitedNodes::NotLost)? {
         supported.push((node.id, hold::supported(rows, &node)?.max(in_force)));
     }
-    let version = supported.iter().map(|(_, version)| *version).max().unwrap_or(in_force);
+    // Just after its start, this node may not have reported what it supports.
+    let version = supported.iter().map(|(_, version)| *version).fold(rules::NEWEST, u32::max);
     supported.retain(|(_, known)| *known < version);
     if !supported.is_empty() {
         let nodes = Joint::Comma.of(supported.iter().map(|(node, _)| node.to_string()));
