@@ -4,6 +4,7 @@ use maud::{Markup, html};
 use strongroom_i18n::figures::{self, FigureChange};
 use strongroom_profile::figures::Figure;
 use strongroom_proto::report::{Counted, Edition, IssueReportRequest, ShowReportRequest, ShowReportResponse};
+use strongroom_types::Reason;
 
 use super::columns::{Column, Tally, Whose};
 use super::tables::{self, Compared};
@@ -17,7 +18,11 @@ use crate::time;
 use crate::words::t;
 
 pub(super) async fn read(v: &PageRequest, month: &Month, record_seq: Option<u64>) -> Result<ShowReportResponse, Stop> {
-    v.ask(ShowReportRequest { month: month.name.clone(), unit_id: v.text("unit"), record_seq }).await
+    match v.ask(ShowReportRequest { month: month.name.clone(), unit_id: v.text("unit"), record_seq }).await {
+        // A node of an earlier release has issued none.
+        Err(Stop::Failed(error)) if error.is(Reason::NoSuchAct) => Ok(ShowReportResponse::default()),
+        shown => shown,
+    }
 }
 
 /// How the present figures differ from an issued report. They may also have units that were merged into the reader's.
