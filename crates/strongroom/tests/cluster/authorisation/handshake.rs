@@ -42,7 +42,7 @@ async fn a_node_refuses_a_field_that_it_does_not_know_and_gives_no_state_that_it
     };
     assert_eq!(refusal_of_later(&world, Role::Legal, restrict).await, unknown);
     assert_eq!(refusal_of_later(&world, Role::Legal, ReadRequest::default()).await, unknown);
-    let header = UploadHeader { item_id: item_id.clone(), ..Default::default() };
+    let header = UploadHeader { item_id: item_id.clone() };
     assert_eq!(
         refusal_of_later(&world, Role::Station, UploadRequest { part: Some(Part::Header(header)) }).await,
         unknown

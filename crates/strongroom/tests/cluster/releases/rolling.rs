@@ -79,6 +79,7 @@ fn todays_client_leaves_no_refusal(release: Release) {
     assert!(refused.is_empty(), "{refused:#?}");
 }
 
+#[expect(clippy::print_stderr, reason = "the test runner shows how much work the upgrade has met")]
 fn is_upgraded_node_by_node(release: Release) {
     let world = World::up(release, Shape::default());
     let (old, new) = (world.old.as_path(), Path::new(BINARY));
