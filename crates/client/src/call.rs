@@ -265,17 +265,18 @@ impl Client {
     pub(crate) async fn for_upload(&self) -> Self {
         if self.gateways().has_to_ask() {
             // Every answer names the nodes. Without one, the upload goes where other calls go.
-            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.greet().await;
+            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.rules_in_force().await;
         }
         let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
         let next = self.gateways().next_upload(&endpoints, self.now());
         next.map_or_else(|| self.clone(), |index| Self { preferred: Arc::new(index.into()), ..self.clone() })
     }
 
-    /// Waits until a node answers at all. A health check asks, because it leaves no record.
-    pub(crate) async fn greet(&self) -> Result<(), ClientError> {
+    /// Waits until a node answers at all, and gives the rules version that it names. Nodes before 0.4.0 name none. A health
+    /// check asks, because it leaves no record.
+    pub(crate) async fn rules_in_force(&self) -> Result<Option<u32>, ClientError> {
         let send = |to: Endpoint| async move { self.inner.handshakes.greet(&to).await }.boxed();
-        self.attempt(Duration::ZERO, &send).await.map(drop)
+        self.attempt(Duration::ZERO, &send).await
     }
 
     pub(crate) fn takes_batches(&self) -> bool {

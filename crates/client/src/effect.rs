@@ -42,8 +42,8 @@ impl Client {
     /// None if the cluster does not say, as one of an earlier release does not. That stands in the way of no call, so
     /// the only error is that no node answers at all.
     pub async fn effect(&self, asked: PreviewEffectRequest) -> Result<Option<PreviewEffectResponse>, ClientError> {
-        match self.greet().await {
-            Ok(()) => Ok(self.ask(asked).await.ok()),
+        match self.rules_in_force().await {
+            Ok(_) => Ok(self.ask(asked).await.ok()),
             Err(error) if error.is_outage() => Err(error),
             Err(_) => Ok(None),
         }

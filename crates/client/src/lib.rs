@@ -22,6 +22,7 @@ mod effect;
 mod gateways;
 mod inspection;
 mod login;
+mod replacing;
 
 pub mod reading;
 

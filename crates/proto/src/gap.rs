@@ -25,11 +25,20 @@ pub enum AnswerGap {
     Digests,
     /// A node before 0.3.0 does not count all figures. Only the client can tell.
     NewerFigures,
+    /// The node leaves empty what its release lacks. Only the client can tell.
+    EarlierNode,
 }
 
 impl AnswerGap {
-    const ALL: [Self; 6] =
-        [Self::GrantsStay, Self::SingleItems, Self::Recordings, Self::OlderEntries, Self::Digests, Self::NewerFigures];
+    const ALL: [Self; 7] = [
+        Self::GrantsStay,
+        Self::SingleItems,
+        Self::Recordings,
+        Self::OlderEntries,
+        Self::Digests,
+        Self::NewerFigures,
+        Self::EarlierNode,
+    ];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -40,6 +49,7 @@ impl AnswerGap {
             Self::OlderEntries => "older-entries",
             Self::Digests => "digests",
             Self::NewerFigures => "newer-figures",
+            Self::EarlierNode => "earlier-node",
         }
     }
 
@@ -51,6 +61,7 @@ impl AnswerGap {
             Self::OlderEntries => msg!("incomplete-older-entries"),
             Self::Digests => msg!("incomplete-digests"),
             Self::NewerFigures => msg!("incomplete-newer-figures"),
+            Self::EarlierNode => msg!("incomplete-earlier-node"),
         }
     }
 }

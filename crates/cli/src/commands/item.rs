@@ -198,7 +198,9 @@ impl Item {
                 });
             }
             Self::Restrict { item, kind, reason } => {
-                let answer = client.ask(request!(RestrictItemRequest { item_id: item, kind, reason })).await?;
+                let request = request!(RestrictItemRequest { item_id: item, kind, reason });
+                client.refuse_replacing_restriction(&request).await?;
+                let answer = client.ask(request).await?;
                 return globals.output().show(&cells::json_with(&answer, "item", item.to_string()), |page| {
                     page.fields(
                         fields![item, record: cell::record(answer.record_seq), also_restricted: answer.also_item_ids],
@@ -227,6 +229,7 @@ impl Item {
                     true => request!(ClassifyItemRequest { item_id: item, lifted_class: class, basis }),
                     false => request!(ClassifyItemRequest { item_id: item, class, basis }),
                 };
+                client.refuse_replacing_class(&request).await?;
                 (item, effect::ask(globals, &client, request).await?.record_seq)
             }
             Self::ReleaseQuarantine { item, reason } => {

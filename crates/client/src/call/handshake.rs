@@ -15,7 +15,7 @@ use prost::Message as _;
 use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto};
 use strongroom_proto::{
     gap::{AnswerGap, AnswerGaps},
-    handshake::Release,
+    handshake::{RULES_HEADER, Release},
     rpc,
     shape::{self, Edit, Enumeration, Found, Shape},
     status,
@@ -109,6 +109,7 @@ impl Handshakes {
         if heard.release >= Release::OWN {
             return Ok(request);
         }
+        gaps.add(AnswerGap::EarlierNode);
         let mut api = heard.api.lock().await;
         api.ask_for(endpoint, method.names().0).await?;
         if !api.methods.contains(method.path) {
@@ -148,8 +149,12 @@ impl Handshakes {
         self.all().remove(&endpoint.address);
     }
 
-    pub(super) async fn greet(&self, endpoint: &Endpoint) -> Result<Response<Bytes>, Status> {
-        check_health(endpoint).await.inspect(|answer| drop(self.hear(endpoint, answer.metadata())))
+    /// The answer has the rules version, if the node names one.
+    pub(super) async fn greet(&self, endpoint: &Endpoint) -> Result<Response<Option<u32>>, Status> {
+        let answer = check_health(endpoint).await?;
+        self.hear(endpoint, answer.metadata());
+        let rules = answer.metadata().get(RULES_HEADER).and_then(|said| said.to_str().ok()?.parse().ok());
+        Ok(answer.map(|_| rules))
     }
 
     fn hear(&self, endpoint: &Endpoint, headers: &MetadataMap) -> Heard {

@@ -112,7 +112,7 @@ async fn the_figures_of_a_node_that_does_not_count_them_all_come_with_a_warning(
     let (node, _) = node(None, earlier).await;
     let client = node.client();
     client.ask(ListFiguresRequest { summed: true, ..Default::default() }).await.expect("is answered");
-    assert_eq!(client.gaps().warnings(), [msg!("incomplete-newer-figures")]);
+    assert_eq!(client.gaps().warnings(), [msg!("incomplete-newer-figures"), msg!("incomplete-earlier-node")]);
 }
 
 #[tokio::test]

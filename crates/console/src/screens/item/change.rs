@@ -110,6 +110,7 @@ pub(super) async fn restrict(v: &PageRequest) -> Answer {
         .filled(v)?;
     let (kind, reason) = (v.text("kind"), v.text("reason"));
     let request = RestrictItemRequest { item_id: item.item_id.clone(), kind, reason, ..Default::default() };
+    v.client.refuse_replacing_restriction(&request).await?;
     v.submit(request, &item_address(&item.item_id)).await
 }
 
@@ -158,7 +159,7 @@ pub(super) async fn classify(v: &PageRequest) -> Answer {
     let lift = Field::check("lift", v.t("item-lift-class")).hint(v.t("item-lift-class-help"));
     form(v, &item, v.t("item-classify"))
         .about(v.t("item-classify-help"))
-        .about(parts::protections(v, [], &item.classes))
+        .about(parts::protections(v, [], item.classes.iter().chain([&item.class])))
         .field(Field::choice("class", v.t("item-class"), classes).preset(&item.class))
         .fields((!item.classes.is_empty()).then_some(lift))
         .field(Field::area("basis", v.t("ui-basis")))
@@ -168,6 +169,7 @@ pub(super) async fn classify(v: &PageRequest) -> Answer {
         true => ClassifyItemRequest { lifted_class: v.text("class"), ..request },
         false => ClassifyItemRequest { class: v.text("class"), ..request },
     };
+    v.client.refuse_replacing_class(&request).await?;
     effect::submit(v, v.t("item-classify"), request, &item_address(&item.item_id)).await
 }
 

@@ -31,6 +31,11 @@ fn held_rules_outlast_a_power_cut_and_are_warned_of_until_the_commit() {
     };
     let said = restrict("held");
     assert!(said.contains("ends no earlier grant") && said.contains("request revoke"), "{said}");
+    let about = format!("--as legal item restrict {} --reason 误录", stored.item("held"));
+    assert!(messages(&root, &format!("{about} --kind non-duty"), 3).contains("would replace"));
+    let classify = |class| format!("--as legal item classify {} {class} --basis 审查", stored.item("held"));
+    messages(&root, &classify("state-secret"), 0);
+    assert!(messages(&root, &classify("personal-privacy"), 3).contains("would replace"));
     let by_words = "--as legal hold place W --authority 法院 --reason 诉讼 --text 张三 --dry-run";
     assert!(messages(&root, by_words, 3).contains("needs rules version 6"));
     let digest = stored.say(&format!("--as legal item show {}", stored.item("late")))["sha256"].clone();
@@ -49,8 +54,11 @@ fn held_rules_outlast_a_power_cut_and_are_warned_of_until_the_commit() {
     let shown = stored.say("cluster rules commit");
     assert_eq!(json!([shown["rules_version"], shown["held"]]), json!([rules::NEWEST, false]));
     wait_for("whole indexes", || stored.say("cluster rules")["fillings"] == json!([]));
+    messages(&root, &classify("personal-privacy"), 0);
+    let classes = &stored.say(&format!("--as legal item show {}", stored.item("held")))["classes"];
+    assert_eq!(*classes, json!(["state-secret", "personal-privacy"]));
     assert!(!messages(&root, &by_digest, 0).contains("can miss"));
-    assert!(stored.say(&by_digest).to_string().contains(&stored.item("late")));
+    assert!(stored.say(&by_digest).to_string().contains(stored.item("late")));
     let said = restrict("late");
     assert!(!said.contains("upgrade"), "{said}");
 }
