@@ -270,7 +270,11 @@ fn a_preview_counts_what_has_returned(world: &World, first: &str) {
     let [sent, renamed] = ["2026-02-01.mp4", "renamed.mp4"].map(|name| world.cluster.path(name).display().to_string());
     std::fs::rename(&sent, &renamed).expect("renames");
     let times = "--recorded-start 2026-02-01T09:30:00 --recorded-end 2026-02-01T09:31:00";
-    refuses(world, &format!("ingest {renamed} --device D1 --unit U1 {times} --state {sent}.state"), "with `--state`");
+    refuses(
+        world,
+        &format!("ingest {renamed} --device D1 --unit U1 {times} --state {sent}.state"),
+        "a new state folder",
+    );
     assert_ne!(same_film_on(world, "2026-02-10"), first);
     assert_eq!(run(world, "hold place R --authority 法院 --reason 诉讼 --dry-run --to 2026-02-02")["matched"], 1);
 }
