@@ -177,10 +177,10 @@ fn join(rows: &mut dyn Rows, film: ItemId, companion: ItemId) -> Result<bool, Ro
     Ok(is_new)
 }
 
-/// A film would join them, but it may never arrive.
+/// A film of both would join them, but it may never arrive, and a sender may have named another.
 fn join_siblings(rows: &mut dyn Rows, one: ItemId, other: ItemId) -> Result<bool, RowError> {
-    let lacks_film = wholes(rows, one)?.is_empty() || wholes(rows, other)?.is_empty();
-    let is_new = lacks_film && SIBLINGS.read(rows, (one, other))?.is_none();
+    let lacks_common_film = wholes(rows, one)?.is_disjoint(&wholes(rows, other)?);
+    let is_new = lacks_common_film && SIBLINGS.read(rows, (one, other))?.is_none();
     if is_new {
         SIBLINGS.write(rows, (one, other), &other);
         SIBLINGS.write(rows, (other, one), &one);

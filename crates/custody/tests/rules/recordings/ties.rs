@@ -326,3 +326,16 @@ fn full_width_letters_and_digits_in_a_name_tie_as_plain_ones() {
         assert_eq!(super::members(&super::sent([super::film(1, 1), preview]), 1), [1, 2], "{name}");
     }
 }
+
+#[test]
+fn previews_of_one_name_restrict_each_other_although_their_senders_named_other_films() {
+    let preview = |number, of| {
+        file(number, number, 100, |about| {
+            "P.LRV".clone_into(&mut about.file_name);
+            as_log(about, Some(of));
+        })
+    };
+    let mut cluster = super::sent([film(1, 1), film(2, 2), preview(3, 1), preview(4, 2)]);
+    restrict(&mut cluster, 3, SuspectedSecret, "疑似涉密");
+    assert_eq!([1, 2, 3, 4].map(|it| is_open(&cluster, it)), [false, true, false, false]);
+}
