@@ -8,6 +8,7 @@ use strongroom_custody::{
     command::RestrictItem,
     item::{self, Description},
 };
+use strongroom_types::media_facts::Source;
 
 use crate::{
     agency::{id, why},
@@ -89,7 +90,9 @@ impl Road {
 
     fn send(self, world: &mut World, mut lot: Lot, file: File, named: Option<Item>) -> Option<Item> {
         let item = Item { recording: lot.focus, file, number: lot.number };
-        let description = item.described(lot.hand(world).start(), named);
+        let mut description = item.described(lot.hand(world).start(), named);
+        // A sender without facts states a time. One that calls the time unknown would be telling another story.
+        description.facts.iter_mut().for_each(|facts| facts.start_source = Source::Name);
         let last = match self {
             Self::OneRun | Self::TwoRuns | Self::CompanionFirst | Self::BesidePhoto => {
                 Step::new("station", item.whole(description))
