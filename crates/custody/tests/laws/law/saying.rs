@@ -3,6 +3,7 @@
 use strongroom_custody::{
     Answer, Command, disposal, item,
     request::{
+        REQUESTS,
         approval::OralApproval,
         reading::{self, ReadingRight},
         session::SessionRight,
@@ -15,7 +16,7 @@ use crate::{
     agency::{UNITS, id},
     diary::decisions::Matter,
     draw::{self, Lot, erasing},
-    footage::Item,
+    footage::{File, Item},
     law::{Change, Clause, Faults},
     sight::Guard,
     table::Effect,
@@ -55,7 +56,7 @@ pub(super) fn ask_then_do(world: &mut World, mut lot: Lot, faults: &mut Faults) 
     let (mut hand, rows) = (lot.hand(world), &world.rows);
     let chosen = Item::of(hand.item()?);
     let mut compare = |clause, said: bool, step: Step| {
-        let refusal = world.fork().apply(&step).outcome.err();
+        let refusal = prepared(world, &step).apply(&step).outcome.err();
         faults.require(clause, said == refusal.is_none(), || {
             format!("{said} was said of {step:?}, which met {refusal:?}")
         });
@@ -90,4 +91,16 @@ pub(super) fn ask_then_do(world: &mut World, mut lot: Lot, faults: &mut Faults) 
         faults.require(EXPLANATION, may_go == sight.keeping.may_go, || format!("{item:?} has {:?}", sight.keeping));
     }
     Some(())
+}
+
+/// A fork in which the executor of a copy-out has first opened its masked copies, as the manual asks.
+fn prepared(world: &World, step: &Step) -> World {
+    let mut fork = world.fork();
+    let Command::BeginSession(begin) = &step.command else { return fork };
+    let SessionRight::CopyOut(request) = begin.under else { return fork };
+    let items = world.list(&REQUESTS).into_iter().filter(|row| row.id == request).flat_map(|row| row.items);
+    for (number, item) in (0..u16::MAX).rev().zip(items.filter(|item| Item::of(*item).file == File::Masked)) {
+        fork.send(&draw::reading::session("archivist", number, SessionRight::View(request, item)));
+    }
+    fork
 }
