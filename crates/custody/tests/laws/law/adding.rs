@@ -52,12 +52,15 @@ pub(super) fn check(change: &Change<'_>, faults: &mut Faults) {
     }
 }
 
-/// A part waits in quarantine while one of its stored films does, and no copy of that film is admitted. So another copy
-/// of a stored film can end the wait, and so can that film's erasure.
+/// A part waits in quarantine while one of its stored films does, and it is tied to no admitted copy of that film. So
+/// another copy of a stored film can end the wait, as can a correction that ties such a copy, and that film's erasure.
 fn may_admit(change: &Change<'_>, item: Item) -> bool {
     let is_its_film =
         |film: Item| item.file.is_part() && change.world.diary.ties.wholes(item).contains(&film.content());
     let is_copy = |film: Item| change.before.keys().any(|stored| stored.has_bytes_of(film));
     let is_sent_again = matches!(change.event.answer, Answer::Sealed(sent, ..) if is_its_film(Item::of(*sent)) && is_copy(Item::of(*sent)));
-    change.effect == Effect::Admits || is_sent_again || change.gone().any(is_its_film)
+    let is_stored_twice = |film: Item| change.before.keys().filter(|stored| stored.has_bytes_of(film)).count() > 1;
+    let ties_copy = matches!(change.event.command, Command::CorrectItem(_))
+        && change.before.keys().any(|film| is_its_film(*film) && is_stored_twice(*film));
+    change.effect == Effect::Admits || is_sent_again || ties_copy || change.gone().any(is_its_film)
 }
