@@ -4,7 +4,8 @@
 //! A head is written only after this check. So only packs from about the time of the target's newest head onward can be
 //! missing, and the listings start one day before that head.
 //!
-//! Packs seldom vanish alone, so after any damage, and after a restore, a [`Sweep`] compares the packs of all days.
+//! Older packs can vanish too, so a [`Sweep`] compares the packs of all days: regularly, after any damage, and after a
+//! restore.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -22,6 +23,10 @@ use crate::{
 
 /// A sweep gives way to the extension of locks after this long.
 const SWEEP_STEP: Duration = Duration::from_secs(10);
+/// A regular sweep begins this many intervals of the metadata after the last: an hour by default.
+const INTERVALS_BETWEEN_SWEEPS: u32 = 12;
+/// It also waits this many times as long as the last sweep took, because a large archive has many objects to list.
+const REST_PER_WORK: u32 = 50;
 
 /// Compares all packs with listings, so that no item counts as archived until a read-back reaches its missing pack.
 #[derive(Default)]
@@ -29,6 +34,10 @@ pub(crate) struct Sweep {
     /// When damage had been found last, as the last sweep began. None before this node's first.
     answered: Option<Option<UnixMillis>>,
     running: Option<Cursor>,
+    /// How long the running or last sweep has worked.
+    worked: Duration,
+    /// When the last sweep ended, or when this node began.
+    rests_since: Option<Instant>,
 }
 
 #[derive(Default)]
@@ -55,14 +64,21 @@ impl Sweep {
     pub(crate) async fn step(&mut self, site: &Site) -> Result<(), Stop> {
         let (damaged_at, is_restored) =
             site.rows().and_then(|(rows, row)| Ok((row.damaged_at, freeze::in_force(&*rows)?.is_some())))?;
-        if self.running.is_none() && (damaged_at.is_some() || is_restored) && self.answered != Some(damaged_at) {
-            (self.answered, self.running) = (Some(damaged_at), Some(Cursor::default()));
+        let is_called_for = (damaged_at.is_some() || is_restored) && self.answered != Some(damaged_at);
+        let interval = Duration::from_millis(site.settings.every_ms.unsigned_abs());
+        let rest = (interval * INTERVALS_BETWEEN_SWEEPS).max(self.worked * REST_PER_WORK);
+        let has_rested = self.rests_since.get_or_insert_with(Instant::now).elapsed() >= rest;
+        if self.running.is_none() && (is_called_for || has_rested) {
+            self.answered = if is_called_for { Some(damaged_at) } else { self.answered };
+            (self.running, self.worked) = (Some(Cursor::default()), Duration::ZERO);
         }
         let began = Instant::now();
         while let Some(cursor) = self.running.as_mut().filter(|_| began.elapsed() < SWEEP_STEP) {
+            let page_began = Instant::now();
             if !cursor.compare_page(site).await? {
-                self.running = None;
+                (self.running, self.rests_since) = (None, Some(Instant::now()));
             }
+            self.worked += page_began.elapsed();
             tokio::task::yield_now().await;
         }
         Ok(())

@@ -6,11 +6,11 @@ use strongroom_custody::{
     Actor, Command,
     archive::{
         VerifyArchive,
-        copies::{COPIES, PackExtent, PackRow},
+        copies::{COPIES, CopyRow, PackExtent, PackRow},
         notes::{ArchiveEvent, NoteArchive},
     },
 };
-use strongroom_types::{NodeId, Role, UnixMillis};
+use strongroom_types::{ItemId, NodeId, Role, UnixMillis};
 
 use crate::World;
 
@@ -58,22 +58,37 @@ async fn g1_a_read_back_waits_for_every_lane_and_others_take_over_from_a_node_th
     assert_eq!(readers(&world), [1, 2]);
 }
 
-#[tokio::test(start_paused = true)]
-async fn g1_once_one_pack_is_missed_the_items_of_older_missing_packs_do_not_count_as_archived() {
+fn copy(world: &World, item: ItemId) -> CopyRow {
+    COPIES.read(&world.cluster.catalog.state(), &(world.row().id, item)).unwrap().unwrap()
+}
+
+/// A world with a second item, which counts as archived although its pack is gone.
+async fn lacking_an_older_pack() -> (World, ItemId) {
     let world = World::new(10_000, None).await;
     let (engine, archive) = (world.cluster.engine(), world.row().id);
     let (item, ..) = world.cluster.ingest(&engine, b"older footage").await.unwrap();
     let seq = strongroom_custody::item::sealed(&world.cluster.catalog.state(), item).unwrap().seq;
     engine.receipt(item, seq).await.unwrap();
-    let copy = |item| COPIES.read(&world.cluster.catalog.state(), &(archive, item)).unwrap().unwrap();
     // A pack of last week, which the target no longer has.
-    let id = (copy(world.item).extents[0].pack.0 - 7, 1);
+    let id = (copy(&world, world.item).extents[0].pack.0 - 7, 1);
     let pack = PackRow { id, version: String::new(), locked_until: UnixMillis(1 << 42), items: vec![item] };
     let note = ArchiveEvent::Packed(pack, vec![PackExtent { pack: id, offset_bytes: 0, first: 0, chunks: 1 }]);
     world.cluster.submit(Actor::Node(NodeId(1)), Command::from(Box::new(NoteArchive { archive, note }))).await.unwrap();
     world.quietly_until("its key", |row| row.archived() == 2).await;
+    (world, item)
+}
 
+#[tokio::test(start_paused = true)]
+async fn g1_once_one_pack_is_missed_the_items_of_older_missing_packs_do_not_count_as_archived() {
+    let (world, item) = lacking_an_older_pack().await;
     world.target.state().objects.retain(|name, _| !name.starts_with("packs/"));
     world.quietly_until("the finding of both", |row| row.archived() == 0).await;
-    assert!(copy(item).is_missing() && world.row().verification.is_none());
+    assert!(copy(&world, item).is_missing() && world.row().verification.is_none());
+}
+
+#[tokio::test(start_paused = true)]
+async fn g1_the_loss_of_an_older_pack_alone_is_found_without_a_read_back() {
+    let (world, item) = lacking_an_older_pack().await;
+    world.quietly_until("the finding", |row| row.archived() == 1).await;
+    assert!(copy(&world, item).is_missing() && world.row().verification.is_none());
 }
