@@ -14,7 +14,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, scan, step::Stop},
+    base::{clock, rules::Rules, scan, step::Stop},
     disposal::erasure::last_item,
     field::{
         activity::{self, ACTIVITIES, row::ItemTimesRow},
@@ -65,7 +65,8 @@ struct Recording {
 
 /// Tags a recording, or leaves it to its officer. It never refuses the command that it follows.
 pub(super) fn look_at(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Stop> {
-    let Some(item) = ITEMS.read(&*decision.rows, &id)?.filter(is_recording) else { return Ok(()) };
+    let item = ITEMS.read(&*decision.rows, &id)?;
+    let Some(item) = item.filter(|item| is_recording(decision.rules, item)) else { return Ok(()) };
     let key = (item.description.unit.clone(), id);
     let (placed, tagged) = matters_of(&*decision.rows, id, &item)?;
     let matters = [&placed[..], &tagged].concat();
@@ -397,7 +398,10 @@ pub(super) fn matter(rows: &dyn Rows, activity: &ActivityId) -> Result<MatterRow
     MATTERS.read(rows, activity)?.ok_or_else(missing)
 }
 
-fn is_recording(item: &ItemRow) -> bool {
+/// A companion follows its film, whether its sender or its name calls it one.
+fn is_recording(rules: Rules, item: &ItemRow) -> bool {
     let about = &item.description;
-    !(about.device.is_desk() || about.is_paper() || about.is_companion() || about.is_taken_over() || item.quarantined)
+    let is_companion =
+        if rules.ties_by_every_name() { crate::item::ending::is_plain_companion(item) } else { about.is_companion() };
+    !(about.device.is_desk() || about.is_paper() || is_companion || about.is_taken_over() || item.quarantined)
 }

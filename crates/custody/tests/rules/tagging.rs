@@ -553,3 +553,16 @@ fn a_blank_label_of_a_matter_counts_as_none() {
     cluster.done("system", post(&[Matter { labels: fields(&[("content", ""), ("source", " ")]), ..said }], true));
     assert_eq!((newest(&cluster, "content").as_str(), cluster.item(9).labels.get("source")), ("占道经营", None));
 }
+
+#[test]
+fn a_log_is_matched_to_no_matter_by_itself_whatever_its_sender_says() {
+    let (mut cluster, start) = docked();
+    cluster.done("system", post(&[matter("M-1", "recorder", start)], true));
+    let cases = crate::recordings::before_and_now(&cluster, |cluster| {
+        let Command::SealOriginal(mut log) = recording(9, "D1", start) else { unreachable!("it seals") };
+        "MOV1.gps".clone_into(&mut log.open.description.file_name);
+        cluster.done("station", log.into());
+        cases_of(cluster, 9)
+    });
+    assert_eq!(cases, [vec!["M-1"], vec![]]);
+}
