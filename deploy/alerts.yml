@@ -58,6 +58,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "disk {{ $labels.disk }} of {{ $labels.instance }} takes nothing", what_to_do: "cluster status says why"}
+      - alert: StrongroomDiskHangs
+        expr: strongroom_disk_waiting_seconds > 30
+        labels: {severity: critical}
+        annotations: {summary: "a read or write of disk {{ $labels.disk }} does not end", what_to_do: "docs/operate/troubleshooting.md#a-disk-hangs"}
+      - alert: StrongroomDiskMissesSegments
+        expr: strongroom_disk_missing_segments > 0
+        labels: {severity: warning}
+        annotations: {summary: "disk {{ $labels.disk }} cannot find all its files, and attests no erasure", what_to_do: "docs/operate/troubleshooting.md#a-disposal-does-not-finish"}
       - alert: StrongroomDiskNearlyFull
         expr: strongroom_disk_free_bytes < 0.15 * strongroom_disk_total_bytes
         for: 10m
@@ -76,6 +84,16 @@ groups:
         for: 24h
         labels: {severity: warning}
         annotations: {summary: "disposal is frozen since a restore", what_to_do: "legal and the head enter lost holds again, then run disposal resume"}
+      - alert: StrongroomRestoreAwaitsDisks
+        expr: strongroom_restore_awaited_disks > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations: {summary: "footage from before the restore is closed until all disks have answered", what_to_do: "cluster status names their nodes: start them, or declare them lost"}
+      - alert: StrongroomErasureStuck
+        expr: strongroom_erasure_stuck_media > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "a disposal or a removal waits for a disk or a replica", what_to_do: "docs/operate/troubleshooting.md#a-disposal-does-not-finish"}
       - alert: StrongroomBadShards
         expr: strongroom_repair_queue_shards > 0
         for: 10m

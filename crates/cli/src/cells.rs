@@ -79,3 +79,10 @@ pub(crate) fn prompts(page: &mut Page, prompts: &[Prompt]) {
         page.fields(fields![set_it: prompt.command, burn_a_disc_too: prompt.disc, does_not_apply: prompt.dismissal]);
     }
 }
+
+/// What to do about these nodes, whose removed media an erasure waits for. None without any.
+pub(crate) fn removed_media(nodes: impl Iterator<Item = u64>) -> Option<strongroom_types::Message> {
+    let nodes: std::collections::BTreeSet<_> = nodes.map(strongroom_types::NodeId).collect();
+    let names = strongroom_types::Joint::Comma.of(nodes.iter().map(ToString::to_string));
+    (!nodes.is_empty()).then(|| msg!("erasure-awaits-removed-media", nodes = names))
+}

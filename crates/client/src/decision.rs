@@ -151,14 +151,15 @@ decisions! {
         let kind = required("mistake", asked.mistake.clone().and_then(|mistake| mistake.kind))?;
         DecisionText::propose_correction(&mistake_terms(kind)?, &asked.reason)
     };
-    disposal::CloseLostRequest: |asked| match &asked.lost {
-        Some(disposal::close_lost_request::Lost::DiskId(disk)) => {
-            DecisionText::lose_disk(fixed("disk_id", disk)?, &asked.reason)
-        }
-        Some(disposal::close_lost_request::Lost::ReplicaNodeId(node)) => {
-            DecisionText::lose_replica(NodeId(*node), &asked.reason)
-        }
-        None => return Err(Refusal::invalid(msg!("lost-target-not-given"))),
+    disposal::CloseLostRequest: |asked| {
+        use disposal::close_lost_request::Lost;
+        let target = match &asked.lost {
+            Some(Lost::DiskId(disk)) => ("disk", fixed::<strongroom_types::DiskId>("disk_id", disk)?.to_string()),
+            Some(Lost::ReplicaNodeId(node)) => ("replica", NodeId(*node).to_string()),
+            Some(Lost::RemovedNodeId(node)) => ("node", NodeId(*node).to_string()),
+            None => return Err(Refusal::invalid(msg!("lost-target-not-given"))),
+        };
+        DecisionText::close_lost(target, strongroom_types::MediumFate::asked(&asked.fate)?, &asked.reason)
     };
     disposal::ReplacePersonRequest: |asked| DecisionText::replace_person(
         &match asked.matter_id.parse::<RemovalId>() {

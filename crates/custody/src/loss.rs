@@ -28,7 +28,7 @@ use crate::{
         sealed,
     },
     keeping::transfer::within_item,
-    registers::{decision::Decision, two_person},
+    registers::{decision::Decision, two_person, unanswered},
     relocation,
 };
 
@@ -85,6 +85,7 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteLoss) -> Result<u3
     let (mut marked, mut recovered) = (Vec::new(), Vec::new());
     for (id, chunks) in &command.lost {
         let Some(item) = ITEMS.read(&*decision.rows, id)? else { continue };
+        unanswered::doubt(&*decision.rows, item.seq)?.map_or(Ok(()), Err)?;
         let (size, known) = (item.original.size_bytes, LOSSES.read(&*decision.rows, id)?);
         let before = known.as_ref().map(|row| row.chunks.within(size)).unwrap_or_default();
         let after = &before | &chunks.within(size);
@@ -96,7 +97,8 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteLoss) -> Result<u3
         let row = if let Some(row) = known.filter(|row| row.signatures.is_empty()) {
             LossRow { chunks, ..row }
         } else {
-            marked.push(*id);
+            // The mark of an erased item only ends its repair.
+            marked.extend((!loss::is_erasure(&*decision.rows, &item)?).then_some(*id));
             let (found_at, seq) = (decision.wall, decision.next_seq());
             LossRow { item: *id, chunks, found_at, seq, signatures: Vec::new(), reason: String::new() }
         };
@@ -128,6 +130,10 @@ pub(crate) fn recover(decision: &mut Decision<'_>, command: &RecoverChunks) -> R
         return Err(overtaken(id).into());
     }
     let item = sealed(&*decision.rows, id)?;
+    unanswered::doubt(&*decision.rows, item.seq)?.map_or(Ok(()), Err)?;
+    if loss::is_erasure(&*decision.rows, &item)? {
+        return Err(crate::item::quarantine_refusal(id, &item).into());
+    }
     let copy = UPLOADS.read(&*decision.rows, &command.upload)?.filter(|copy| copy.repeats == Some(id));
     let chunks = relocation::chunks_of((id, &item), runs, command.bytes)?;
     let source = match (command.archive, &copy) {

@@ -14,6 +14,7 @@ pub mod signature;
 pub(crate) mod sponsor;
 pub mod time_stamps;
 pub mod two_person;
+pub mod unanswered;
 pub mod unit;
 pub mod validity;
 pub mod witnesses;

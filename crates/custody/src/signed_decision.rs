@@ -137,8 +137,10 @@ texts! {
         DecisionText::execute_removal(execute.removal, &statement, &key, &execute.supervisors)
     };
     CloseLost: |lost| match lost.keeper {
-        ErasureSite::Disk(disk) => DecisionText::lose_disk(disk, &lost.reason),
-        ErasureSite::Replica(node) => DecisionText::lose_replica(node, &lost.reason),
+        ErasureSite::Disk(disk) => DecisionText::close_lost(("disk", disk), lost.fate, &lost.reason),
+        ErasureSite::Replica(node) => {
+            DecisionText::close_lost((if lost.is_whole_node { "node" } else { "replica" }, node), lost.fate, &lost.reason)
+        }
     };
     OrderCopies: |order| match order.verb {
         Verb::Resend => return Ok(None),

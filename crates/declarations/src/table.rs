@@ -450,9 +450,9 @@ declare! {
     /// Gives a replica's word that it holds no key of a batch.
     97 DisposalAttest "disposal.attest" []
         => 77 disposal::erasure::{AttestKeys, attest} in Box since 1 about [Batch batch];
-    /// Closes a disk or replica as lost.
+    /// Closes a disk or replica as lost, wiped or destroyed.
     98 DisposalCloseLost "disposal.close-lost" [Legal Archivist Head]
-        => 78 disposal::erasure::{CloseLost, close_lost} since 1
+        => 78 disposal::erasure::{CloseLost, close_lost} since {lost => lost.first_rules()}
            about {lost => []; Finding = lost.keeper.to_message().frozen()} runs on_full_disk signed by own_text;
     /// Sweeps rows that disposed items left.
     99 DisposalSweep "disposal.sweep" []
@@ -856,10 +856,11 @@ declare! {
     /// Reports a restore drill.
     449 ArchiveDrill "archive.drill" [Ops Auditor]
         => 446 archive::drills::{RecordDrill, record} since 5 about [Entry archive];
-    /// Quarantines items that were erased in a history which a restore lost.
+    /// Quarantines items that were erased in a history which a restore lost. During the freeze, operators and security officers may too.
     481 ItemQuarantine "item.quarantine" [Legal Secrecy]
         => 471 organisation::erased::{QuarantineErased, quarantine} since 5 about [items ..PAGE_ROWS_MAX]
-           answers Changed;
+           answers Changed
+        => 520 organisation::erased::{ReportErased, report} since 7 about [items ..PAGE_ROWS_MAX] answers Changed;
     /// Withdraws a derived item, so that it is never handed out.
     482 ItemWithdraw "item.withdraw" [Recorder Custodian UnitHead Legal Archivist]
         => 474 keeping::withdrawal::{WithdrawItem, withdraw} since 5 about [item]

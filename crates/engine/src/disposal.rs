@@ -12,7 +12,7 @@ use strongroom_custody::{
         erasure::{
             self, AttestKeys, EraseOrderRow, ErasureSite, NoteErasure, SiteErasureRow, SiteErasureState,
             attestation::{AwaitedSites, JointAttestationSummary},
-            joint,
+            closing, joint,
         },
     },
 };
@@ -24,7 +24,7 @@ use strongroom_machine::{
 use strongroom_package::{
     FactsError, RecordReader,
     certificate::{
-        ArchiveKeysState, CertifiedDisposal, CertifiedItem, DiskAndReplicaAttestation, DisposalExecution,
+        ArchiveKeysState, CertifiedDisposal, CertifiedItem, ClosedMedium, DiskAndReplicaAttestation, DisposalExecution,
         DisposalFacts, DisposalStep, ErasureParticipants, ErasureStep, HolderCopiesState, LeftBehind, SignedStatement,
     },
 };
@@ -194,7 +194,11 @@ pub(crate) fn erasure_step(record: &Record, batch: Option<BatchId>) -> Result<Er
             let node = node().ok_or_else(|| missing("a node"))?;
             ErasureStep::KeysGone { node, signed: signed_word(record, batch.unwrap_or_default(), node)? }
         }
-        Act::DisposalCloseLost if is_closed()? => ErasureStep::Lost { disk: disk(), replica: node() },
+        Act::DisposalCloseLost if is_closed()? => {
+            let (node, fate) = (closing::node_in(record), closing::fate_in(record));
+            let decided_by = record.text(Fact::DecidedBy).map(str::to_owned);
+            ErasureStep::Lost(ClosedMedium { disk: disk(), node, fate, decided_by })
+        }
         Act::DisposalSign => {
             let [erased, holding, behind] = [Fact::ArchivesErased, Fact::ArchivesHolding, Fact::ArchivesBehind]
                 .map(|fact| record.text(fact).map(str::to_owned));

@@ -1,5 +1,5 @@
 //! Handles items that the disks erased under a permit which a restore has lost. No disk accepts them again, and no
-//! archive may serve them.
+//! archive may serve them. Until the disks have answered, any item from before the restore may be one of them.
 
 use std::collections::BTreeSet;
 
@@ -12,20 +12,33 @@ use strongroom_custody::{
         erased::{ErasureEvidence, QuarantineErased},
         restore,
     },
+    registers::{freeze, unanswered},
 };
 use strongroom_machine::StoredChunk;
 use strongroom_shardstore::{GetError, ShardAddress, TransferProgress};
 use strongroom_topology::{NodeState, Slot, moves, read};
-use strongroom_types::{ItemId, NodeId, Refusal, ShardIndex, UploadEpoch, VolumeId};
+use strongroom_types::{
+    ItemId, NodeId, Reason, Refusal, Rule, ShardIndex, UploadEpoch, VolumeId, msg,
+    rows::{RowError, Rows},
+};
 
 use crate::{
     Engine,
     gather::{ChunkAddress, GET_SILENCE},
 };
 
+/// Why nobody knows yet whether an item was erased before a restore. None if the disks or people have said.
+pub(crate) fn doubt(rows: &dyn Rows, item: ItemId) -> Result<Option<Refusal>, RowError> {
+    ITEMS.read(rows, &item)?.map_or(Ok(None), |row| unanswered::doubt(rows, row.seq))
+}
+
 impl Engine {
-    /// Asks the disks why a chunk is unreadable, and quarantines its item if they erased it. Returns true in that case.
-    pub(crate) async fn quarantine_if_erased(&self, chunk: &StoredChunk) -> Result<bool, Refusal> {
+    /// Asks the disks why a chunk is unreadable, and quarantines its item if they erased it. Returns the reason why it
+    /// may have been erased, if that is not known. No copy may then take its place, and it is not lost either.
+    pub(crate) async fn inquire(&self, chunk: &StoredChunk) -> Result<Option<Refusal>, Refusal> {
+        if let Some(refusal) = self.read_rows(|rows| doubt(rows, chunk.item))? {
+            return Ok(Some(refusal));
+        }
         let slots = self.read_rows(|rows| {
             let both = ITEMS.read(rows, &chunk.item)?.zip(restore::last(rows)?);
             match both.is_some_and(|(item, restore)| item.seq < restore.seq && !item.was_erased())
@@ -35,13 +48,21 @@ impl Engine {
                 false => Ok(Vec::new()),
             }
         })?;
-        // A single node's claim is not trusted.
-        if self.nodes_that_erased(chunk, slots).await?.len() < 2 {
-            return Ok(false);
+        let alive = (0..).map(ShardIndex).zip(&chunk.volume.slots).filter(|(_, slot)| slots.contains(slot));
+        let asked: Vec<_> = alive.map(|(index, slot)| self.has_erased(*slot, chunk.address(index))).collect();
+        if !join_all(asked).await.contains(&true) {
+            return Ok(None);
         }
-        let command = Command::from(QuarantineErased { items: vec![chunk.item], shown_by: ErasureEvidence::Disks });
-        self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
-        self.catalog.read().await.map(|_| true)
+        // The record would name the node that asks, so here one node's claim is not enough.
+        if self.nodes_that_erased(chunk, slots).await?.len() >= 2 {
+            let command = Command::from(QuarantineErased { items: vec![chunk.item], shown_by: ErasureEvidence::Disks });
+            self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
+            return self.catalog.read().await.map(|_| None);
+        }
+        // The shards have moved, perhaps to machines that the restored metadata does not know and that erased them.
+        let is_frozen = self.read_rows(|rows| Ok(freeze::in_force(rows)?.is_some()))?;
+        let (message, remedy) = (msg!("item-moved-before-restore", item = chunk.item), msg!("hint-adopt-or-resume"));
+        Ok(is_frozen.then(|| Refusal::new(Reason::WrongState, Rule::C4, message, remedy)))
     }
 
     /// Refuses an item that was quarantined as erased.
@@ -52,11 +73,6 @@ impl Engine {
 
     /// The nodes that have a tombstone of the chunk's item. Only disks that held the item have one.
     async fn nodes_that_erased(&self, chunk: &StoredChunk, mut slots: Vec<Slot>) -> Result<BTreeSet<NodeId>, Refusal> {
-        let alive = (0..).map(ShardIndex).zip(&chunk.volume.slots).filter(|(_, slot)| slots.contains(slot));
-        let asked: Vec<_> = alive.map(|(index, slot)| self.has_erased(*slot, chunk.address(index))).collect();
-        if !join_all(asked).await.contains(&true) {
-            return Ok(BTreeSet::new());
-        }
         // Only the erasure of the whole item covers this address.
         let address =
             ShardAddress { upload_epoch: UploadEpoch(u32::MAX), volume: VolumeId(0), ..chunk.address(ShardIndex(0)) };

@@ -1,7 +1,8 @@
 //! Checks whether an item is readable, marks its lost chunks, and recovers them from a copy.
 //!
 //! An item is "stored" only if its chunks were just read and verified. It is "lost" only if every disk that is not lost
-//! has answered, or the unreachable disks could not supply enough shards. Anything else is "unknown".
+//! has answered, or the unreachable disks could not supply enough shards. Anything else is "unknown", and so is an
+//! item that may have been erased before a restore.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -34,6 +35,7 @@ use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::{
+    erased,
     faults::BadShard,
     gather::{self, Lack},
     ingest::run_of,
@@ -257,10 +259,7 @@ impl Engine {
             return Ok(Probe::Readable(bad));
         }
         let is_open = may_be_elsewhere || (silent > 0 && good.len() + silent >= needed);
-        if !is_open {
-            self.quarantine_if_erased(&chunk).await?;
-        }
-        Ok(if is_open { Probe::Unknown } else { Probe::Lost })
+        Ok(if is_open || self.inquire(&chunk).await?.is_some() { Probe::Unknown } else { Probe::Lost })
     }
 
     /// Marks as lost the chunks of a volume that has too few slots left. This reads no shard.
@@ -345,10 +344,8 @@ impl Engine {
             chunks.retain(|chunk| marked.contains(chunk.index));
             chunks
         };
-        if let Some(first) = lost.first() {
-            self.quarantine_if_erased(first).await?;
-        }
-        if self.refuse_erased(item).is_err() {
+        let Some(first) = lost.first() else { return Ok(()) };
+        if self.inquire(first).await?.is_some() || self.refuse_erased(item).is_err() {
             return Ok(());
         }
         let (upload, archive) = match source {
@@ -505,7 +502,7 @@ fn unmarked(rows: &dyn Rows, id: VolumeId, after: Option<ItemId>) -> Result<Opti
         let marked = marked(rows, *item)?;
         let chunks = StoredChunk::all_of(rows, &volume, *item)?.into_iter().map(|chunk| chunk.index);
         let chunks: ChunkRanges = chunks.filter(|chunk: &ChunkIndex| !marked.contains(*chunk)).collect();
-        if !chunks.is_empty() && ITEMS.read(rows, item)?.is_some() {
+        if !chunks.is_empty() && ITEMS.read(rows, item)?.is_some() && erased::doubt(rows, *item)?.is_none() {
             note.lost.push((*item, chunks));
         }
     }

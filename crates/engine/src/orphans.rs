@@ -10,9 +10,9 @@ use strongroom_custody::{
 };
 use strongroom_machine::{StoredChunk, error::broken};
 use strongroom_shardstore::{DiskKeeper, GetError, ShardAddress, TransferProgress};
-use strongroom_topology::read;
+use strongroom_topology::{moves, read};
 use strongroom_types::{
-    Cite, DiskId, ItemId, OrphanSlot, Refusal, argument, limits, msg,
+    Cite, DiskId, ItemId, Message, OrphanSlot, Refusal, argument, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -67,8 +67,8 @@ impl Engine {
     }
 
     /// Whether the orphaned slot has every shard that the place named by the volume can serve. False if its move was
-    /// unfinished. An item that was disposed of after the restored state does not make it false, nor does a named place
-    /// that is unreachable.
+    /// unfinished. An item that was disposed of after the restored state does not make it false. A named place that does
+    /// not answer is an error, so that the search waits for it, unless it is lost.
     async fn is_no_worse(&self, slot: OrphanSlot, held: &BTreeMap<ItemId, usize>) -> Result<bool, Refusal> {
         let mut after = None;
         loop {
@@ -81,7 +81,17 @@ impl Engine {
                 match self.fetch_at(&chunks[0], (*named, &address), &TransferProgress::begin(self.priority)).await {
                     Ok(_) => return Ok(false),
                     Err(GetError::NotFound { .. } | GetError::Erased { .. } | GetError::Corrupt { .. }) => {}
-                    Err(_) => return Ok(true),
+                    Err(_) if !self.read_rows(|rows| moves::alive_slots(rows, &chunks[0].volume))?.contains(named) => {
+                        return Ok(true);
+                    }
+                    Err(error) => {
+                        return Err(Refusal::new(
+                            error.reason(),
+                            Cite::NONE,
+                            Message::prose(error),
+                            msg!("hint-inspect-disk"),
+                        ));
+                    }
                 }
             }
         }

@@ -319,10 +319,10 @@ impl Engine {
             Ok(Gathered::Named(decoded)) => (decoded.sealed.freeze(), decoded.tag),
             // A restore can bring back the rows of an erased item. Rule that out before trying the last copy, which
             // could otherwise serve footage that was disposed of.
-            Err(refusal) if self.quarantine_if_erased(&chunk).await? => {
-                return self.refuse_erased(chunk.item).and(Err(refusal));
+            Err(refusal) => {
+                self.inquire(&chunk).await?.map_or_else(|| self.refuse_erased(chunk.item), Err)?;
+                self.last_copy(&chunk).await.map(|copy| (copy.bytes, copy.tag)).ok_or(refusal)?
             }
-            Err(refusal) => self.last_copy(&chunk).await.map(|copy| (copy.bytes, copy.tag)).ok_or(refusal)?,
         };
         let plain_bytes = chunk.plain_bytes;
         let plain = off_the_runtime(plain_bytes, move || opening.open(&[sealed], &tag)).await;

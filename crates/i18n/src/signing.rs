@@ -109,6 +109,19 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-attest-disposal-complete", batch = one("batch")));
         }
         "disposal.sign" => tell(msg!("sign-attest-removal-complete", removal = one("removal"))),
+        "disposal.close-lost" if !one("fate").is_empty() || !one("node").is_empty() => {
+            let medium = match (one("disk"), one("node")) {
+                ("", "") => msg!("the-replica-of-node", node = one("replica")),
+                ("", node) => msg!("the-media-of-node", node),
+                (disk, _) => msg!("the-disk-to-erase", disk),
+            };
+            tell(match one("fate") {
+                "wiped" => msg!("sign-medium-wiped", medium),
+                "destroyed" => msg!("sign-medium-destroyed", medium),
+                _ => msg!("sign-medium-lost", medium),
+            });
+            reason(&mut tell);
+        }
         "disposal.close-lost" => {
             let (disk, replica) = (one("disk"), one("replica"));
             tell(msg!("sign-declare-unerased-lost", disk, replica));

@@ -2,15 +2,23 @@
 //!
 //! A disk is left out only if the rows show that no shard of the items was ever committed there, or that the disk has
 //! erased it since. Where the rows cannot tell, every disk is awaited. No row names the remains of a failed write: each
-//! disk erases those when it follows the order, awaited or not.
+//! disk erases those when it follows the order, awaited or not. A disk or replica that has left the cluster counts too,
+//! unless it had left before the items came.
 
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
     base::{cluster::newest_first, rules::Rules},
-    disposal::{self, BatchState, DISPOSALS, DiskOfNode, erasure::released, removal},
+    disposal::{
+        self, BatchState, DISPOSALS, DiskOfNode,
+        erasure::{
+            ErasureSite, released,
+            removed::{self, RemovedMedium},
+        },
+        removal,
+    },
     item::{
-        ITEMS,
+        ITEMS, RECORDS_BY_ITEM,
         loss::{LOSSES, RECOVERED},
         manifest::MANIFEST,
     },
@@ -18,12 +26,15 @@ use strongroom_custody::{
 };
 use strongroom_topology::{NodeState, moves, narrow, read};
 use strongroom_types::{
-    BatchId, DiskId, ItemId, NodeId, RemovalId, VolumeId,
+    BatchId, DiskId, ItemId, NodeId, RecordSeq, RemovalId, VolumeId, limits,
     rows::{RowError, Rows},
 };
 
 /// The manifest rows that one execution reads at most. So much footage lies on most disks anyway.
 const STEPS_MAX: usize = 32_000;
+
+/// A removed node gets the log until the leader has taken it out of the group, which takes about a second.
+const STILL_REPLICATED_MS: i64 = 10 * 60 * 1000;
 
 /// The disks, which hold shards, and the replicas, which hold keys.
 type ErasureSites = (Vec<DiskOfNode>, Vec<NodeId>);
@@ -48,17 +59,63 @@ pub(crate) fn of_removal(rows: &dyn Rows, id: RemovalId) -> Result<ErasureSites,
 }
 
 fn of_items(rows: &dyn Rows, items: impl Iterator<Item = ItemId>) -> Result<ErasureSites, RowError> {
-    let placement = if Rules::read(rows)?.erases_by_placement() { Placement::of(rows, items)? } else { None };
+    let items: Vec<_> = items.collect();
+    let placement =
+        if Rules::read(rows)?.erases_by_placement() { Placement::of(rows, items.iter().copied())? } else { None };
+    let reaches = |disk| placement.as_ref().map_or(Ok(true), |placement| placement.reaches(rows, disk));
     let (mut disks, mut replicas) = ErasureSites::default();
     for node in read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed) {
         replicas.extend(node.kind.holds_keys().then_some(node.id));
         for disk in &node.disks {
-            if placement.as_ref().map_or(Ok(true), |placement| placement.reaches(rows, disk.id))? {
+            if reaches(disk.id)? {
                 disks.push(DiskOfNode { disk: disk.id, node: node.id });
             }
         }
     }
+    for RemovedMedium { site, node, .. } in removed_since(rows, &items)? {
+        match site {
+            ErasureSite::Disk(disk) => disks.extend(reaches(disk)?.then_some(DiskOfNode { disk, node })),
+            ErasureSite::Replica(node) => replicas.push(node),
+        }
+    }
     Ok((disks, replicas))
+}
+
+/// The removed media that were still in the cluster when the first of these items began to arrive.
+fn removed_since(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<RemovedMedium>, RowError> {
+    let mut media = removed::all(rows)?;
+    if media.is_empty() || items.is_empty() {
+        return Ok(Vec::new());
+    }
+    // An item's key is in the log from its first record on, which may be days before the seal.
+    let mut first = RecordSeq(u64::MAX);
+    for item in items {
+        let key = RECORDS_BY_ITEM.scan(rows, item, None, 1)?.pop().map(|(key, ())| key).unwrap_or_default();
+        first = first.min(RecordSeq(key.last_chunk().copied().map_or(0, u64::from_be_bytes)));
+    }
+    let arrived = crate::removal::record(rows, first)?.map(|record| record.wall);
+    let still_replicated = |medium: &RemovedMedium| {
+        matches!(medium.site, ErasureSite::Replica(_)) && arrived < Some(medium.at.plus_ms(STILL_REPLICATED_MS))
+    };
+    media.retain(|medium| first < medium.before || still_replicated(medium));
+    Ok(media)
+}
+
+/// Those of these disks on which the rows still place any shard, or whose erasure of moved shards is not confirmed.
+pub fn still_holding(rows: &dyn Rows, disks: &[DiskId]) -> Result<BTreeSet<DiskId>, RowError> {
+    let (mut holding, mut after) = (BTreeSet::new(), None);
+    for disk in disks {
+        holding.extend(released::may_hold(rows, *disk, |_| true)?.then_some(*disk));
+    }
+    while holding.len() < disks.len() {
+        let page = read::volumes(rows, after, limits::PAGE_ROWS_MAX)?;
+        let Some(last) = page.last() else { break };
+        after = Some(last.id);
+        for volume in &page {
+            holding.extend(moves::disks_of(rows, volume)?.into_iter().filter(|disk| disks.contains(disk)));
+        }
+    }
+    Ok(holding)
 }
 
 /// The volumes that may hold shards of some items, and their disks.

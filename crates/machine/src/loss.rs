@@ -2,7 +2,11 @@
 
 use strongroom_custody::{
     ingest::upload,
-    item::{ITEMS, loss::LOSSES, manifest},
+    item::{
+        ITEMS,
+        loss::{self, LOSSES},
+        manifest,
+    },
     organisation::orphans::ORPHAN_SLOTS,
 };
 use strongroom_topology::{moves, read};
@@ -13,8 +17,8 @@ use strongroom_types::{
 
 use crate::StoredChunk;
 
-/// Whether a volume with a lost slot may be abandoned. Every sealed chunk in it must be written off, and the volume
-/// must either hold such a chunk or be unreadable anyway.
+/// Whether a volume with a lost slot may be abandoned. Every sealed chunk in it must be written off or erased, and the
+/// volume must either hold such a chunk or be unreadable anyway.
 pub fn has_nothing_to_keep(rows: &dyn Rows, id: VolumeId) -> Result<bool, RowError> {
     let Some(volume) = read::volume(rows, id)? else { return Ok(false) };
     let alive = moves::alive_slots(rows, &volume)?.len();
@@ -26,7 +30,9 @@ pub fn has_nothing_to_keep(rows: &dyn Rows, id: VolumeId) -> Result<bool, RowErr
             Some(row) => {
                 has_loss = true;
                 let chunks = StoredChunk::all_of(rows, &volume, item)?;
-                row.is_written_off() && chunks.iter().all(|chunk| row.chunks.contains(chunk.index))
+                let needs_no_write_off = loss::of(rows, item)?.is_none();
+                (row.is_written_off() || needs_no_write_off)
+                    && chunks.iter().all(|chunk| row.chunks.contains(chunk.index))
             }
             None if ITEMS.read(rows, &item)?.is_some() => false,
             // An open upload is checked at its seal.

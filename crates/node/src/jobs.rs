@@ -10,6 +10,7 @@ pub(crate) mod disk_changes;
 mod disks;
 mod draws;
 mod each_disk;
+mod erased;
 mod erasure;
 mod expiry;
 mod faults;
@@ -148,11 +149,12 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
 }
 
 /// The jobs that keep a node's disks. None of them returns.
-fn of_disks(site: &Arc<Site>) -> [(&'static str, BoxFuture<'static, ()>); 6] {
+fn of_disks(site: &Arc<Site>) -> [(&'static str, BoxFuture<'static, ()>); 7] {
     [
         ("showing checkpoints", Box::pin(rollback::show_checkpoints(Arc::clone(site)))),
         ("repair", Box::pin(repair::run(Arc::clone(site)))),
         ("scrub", Box::pin(scrub::run(Arc::clone(site)))),
+        ("erased items", Box::pin(erased::run(Arc::clone(site)))),
         ("orphans", Box::pin(orphans::run(Arc::clone(site)))),
         ("erasure", Box::pin(erasure::run(Arc::clone(site)))),
         ("incoming moves", Box::pin(incoming_moves::run(Arc::clone(site)))),

@@ -126,9 +126,20 @@ impl Member {
                 true => (REMOVED, msg!("configured-disk-was-removed", path = stat.path).frozen()),
                 false => (state_name(&stat.state), why(&stat)),
             };
-            let DiskStat { used_bytes, total_bytes, free_bytes, shards, .. } = stat;
+            let DiskStat { used_bytes, total_bytes, free_bytes, shards, missing_segments, .. } = stat;
+            let waiting_ms = u64::try_from(stat.waiting.as_millis()).unwrap_or(u64::MAX);
             let disk_id = Bytes::copy_from_slice(stat.disk.as_bytes());
-            PingDisk { disk_id, state: state.to_owned(), used_bytes, total_bytes, free_bytes, shards, why }
+            PingDisk {
+                disk_id,
+                state: state.to_owned(),
+                used_bytes,
+                total_bytes,
+                free_bytes,
+                shards,
+                why,
+                missing_segments,
+                waiting_ms,
+            }
         };
         self.local.stat().into_iter().map(told).collect()
     }

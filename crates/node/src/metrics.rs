@@ -177,6 +177,11 @@ pub(crate) fn losses(lost_items: usize, is_frozen: bool) {
     gauge!("strongroom_disposal_frozen").set(f64::from(u8::from(is_frozen)));
 }
 
+pub(crate) fn erasures(stuck: usize, awaited_after_restore: usize) {
+    gauge!("strongroom_erasure_stuck_media").set(stuck as f64);
+    gauge!("strongroom_restore_awaited_disks").set(awaited_after_restore as f64);
+}
+
 /// Exports a station's last report, and whether each concern holds.
 pub(crate) fn station(row: &StationRow, holds: impl Fn(Concern) -> bool) {
     let station = row.station.to_string();
@@ -301,6 +306,8 @@ pub(crate) fn disk(stat: &DiskStat) {
     set("strongroom_disk_free_bytes", stat.free_bytes);
     set("strongroom_disk_total_bytes", stat.total_bytes);
     set("strongroom_disk_shards", stat.shards);
+    set("strongroom_disk_missing_segments", stat.missing_segments);
+    set("strongroom_disk_waiting_seconds", stat.waiting.as_secs());
     set("strongroom_disk_in_service", u64::from(stat.state == DiskState::InService));
 }
 
@@ -311,6 +318,8 @@ pub(crate) fn disk_removed(disk: strongroom_types::DiskId) {
     set("strongroom_disk_free_bytes", 0.0);
     set("strongroom_disk_total_bytes", 0.0);
     set("strongroom_disk_shards", 0.0);
+    set("strongroom_disk_missing_segments", 0.0);
+    set("strongroom_disk_waiting_seconds", 0.0);
     set("strongroom_scrub_age_seconds", 0.0);
     set("strongroom_disk_in_service", f64::NAN);
 }

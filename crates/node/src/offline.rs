@@ -110,6 +110,7 @@ struct Signed {
 
 /// Surveys a stopped node, and signs the survey with its clock key.
 pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey, Vec<u8>)> {
+    refuse_running(config)?;
     let genesis = run::read_genesis(&config.genesis)?;
     let registration = config.registration.as_deref().map(run::read_registration).transpose()?;
     let own = run::own_row(config, &genesis, registration.as_ref())?;
@@ -140,6 +141,13 @@ pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey,
     let form = encode(&survey);
     let signature = run::open_clock_key(config, &own)?.sign(&message(&form));
     Ok((survey, encode(&Signed { survey: form.into(), signature: signature.into() })))
+}
+
+/// Refuses a node that runs. A storage node has no metadata whose lock would show that, so its disks are asked.
+pub fn refuse_running(config: &Config) -> anyhow::Result<()> {
+    let is_running = config.disks.iter().any(|disk| Disk::is_in_use(&disk.path));
+    ensure!(!is_running, msg!("node-must-be-stopped", node = config.node).into_error());
+    Ok(())
 }
 
 fn message(survey: &[u8]) -> Vec<u8> {

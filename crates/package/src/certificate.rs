@@ -9,13 +9,13 @@
 //! If they attested jointly, they have no records of their own: the first supervisor's record counts them. It also holds
 //! their signatures, or names the batch of the same series whose record does.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use strongroom_ledger::{VerifiedCheckpoint, VerifierKey};
 use strongroom_types::{
-    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, Message, NodeId, PrincipalId, RecordSeq, ToMessage,
-    TreeHash, UnixMillis, msg,
+    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, MediumFate, Message, NodeId, PrincipalId, RecordSeq,
+    ToMessage, TreeHash, UnixMillis, msg,
 };
 
 use crate::{
@@ -127,7 +127,7 @@ pub enum ErasureStep {
     /// A replica has lost the keys.
     KeysGone { node: NodeId, signed: SignedStatement },
     /// A disk or a replica was closed as lost by the second of two people. This may have been before the execution.
-    Lost { disk: Option<DiskId>, replica: Option<NodeId> },
+    Lost(ClosedMedium),
     /// A supervisor signed.
     Signed {
         /// Whether this closed the batch.
@@ -138,6 +138,18 @@ pub enum ErasureStep {
     },
     /// Legal and the head put another supervisor in the place of one.
     Replaced { person: String, successor: String },
+}
+
+/// A disk or a replica that has not attested, and what two people have signed of it instead.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClosedMedium {
+    /// None for a node's replica.
+    pub disk: Option<DiskId>,
+    /// The records of earlier rules do not name the node of a disk.
+    pub node: Option<NodeId>,
+    pub fate: MediumFate,
+    /// Both people, joined by ` / `. The records of earlier rules name only the second, as their actor.
+    pub decided_by: Option<String>,
 }
 
 /// The state of the copies on stations and consoles when a supervisor signed. Names are joined by `; `.
@@ -199,8 +211,8 @@ pub struct CertificateVerdict {
     pub dropped: usize,
     pub disks_erased: usize,
     pub replicas_clean: usize,
-    /// Number of disks and replicas that were closed as lost.
-    pub lost: usize,
+    /// The disks and replicas that were closed without an attestation.
+    pub closed: Vec<ClosedMedium>,
     /// As [`ErasureParticipants::placed_only`].
     pub placed_only: bool,
     pub left: LeftBehind,
@@ -261,7 +273,7 @@ impl Provable for CertifiedDisposal {
             dropped: self.items.len() - disposed,
             disks_erased: story.disks_erased(),
             replicas_clean: story.replicas_clean(),
-            lost: story.lost(),
+            closed: story.closed_media(),
             placed_only: parts.placed_only,
             left: parts.left,
             attested_in: story.joint.and_then(|joint| joint.elsewhere),
@@ -285,8 +297,8 @@ pub(crate) struct Story {
     disks: BTreeSet<DiskId>,
     replicas: BTreeSet<NodeId>,
     joint: Option<DiskAndReplicaAttestation>,
-    lost_disks: BTreeSet<DiskId>,
-    lost_replicas: BTreeSet<NodeId>,
+    lost_disks: BTreeMap<DiskId, ClosedMedium>,
+    lost_replicas: BTreeMap<NodeId, ClosedMedium>,
     supervisors: BTreeSet<PrincipalId>,
     closed: bool,
     pub(crate) archives: ArchiveKeysState,
@@ -332,7 +344,7 @@ impl Story {
 
     pub(crate) fn erasure(&mut self, step: ErasureStep, taken: Taken) -> Result<(), ProofError> {
         let seq = taken.2;
-        let in_place = self.executed.is_some() || matches!(step, ErasureStep::Lost { .. });
+        let in_place = self.executed.is_some() || matches!(step, ErasureStep::Lost(_));
         require(in_place, msg!("proof-record-before-execution", record = seq))?;
         match step {
             ErasureStep::Erased { disk, order, signed } => {
@@ -344,10 +356,18 @@ impl Story {
                 signed.verify(seq)?;
                 self.replicas.insert(node);
             }
-            ErasureStep::Lost { disk, replica } => {
-                self.step(msg!("label-step-closed-as-lost"), taken)?;
-                self.lost_disks.extend(disk);
-                self.lost_replicas.extend(replica);
+            ErasureStep::Lost(medium) => {
+                let step = match medium.fate {
+                    MediumFate::Unknown => msg!("label-step-closed-as-lost"),
+                    MediumFate::Wiped => msg!("label-step-signed-as-wiped"),
+                    MediumFate::Destroyed => msg!("label-step-signed-as-destroyed"),
+                };
+                self.step(step, taken)?;
+                match (medium.disk, medium.node) {
+                    (Some(disk), _) => self.lost_disks.insert(disk, medium),
+                    (None, Some(node)) => self.lost_replicas.insert(node, medium),
+                    (None, None) => None,
+                };
             }
             ErasureStep::Replaced { person, successor } => {
                 self.step(msg!("label-step-supervisor-replaced", person, successor), taken)?;
@@ -388,11 +408,13 @@ impl Story {
         let people: BTreeSet<_> = self.deciders.iter().collect();
         require(people.len() == self.deciders.len(), msg!("proof-steps-same-person"))?;
 
-        let disks = (self.disks_erased() + self.lost_disks.difference(&self.disks).count()) as u64;
+        let closed = self.closed_media();
+        let closed_disks = closed.iter().filter(|medium| medium.disk.is_some()).count();
+        let disks = (self.disks_erased() + closed_disks) as u64;
         // A series counts more disks than one batch needs, so the sum alone would let a lost one be left out.
-        let names_lost = self.joint.as_ref().is_none_or(|joint| joint.lost == self.lost());
+        let names_lost = self.joint.as_ref().is_none_or(|joint| joint.lost == closed.len());
         require_step(disks >= parts.disks && names_lost, msg!("proof-disks-not-erased"))?;
-        let replicas = (self.replicas_clean() + self.lost_replicas.difference(&self.replicas).count()) as u64;
+        let replicas = (self.replicas_clean() + closed.len() - closed_disks) as u64;
         require_step(replicas >= parts.replicas, msg!("proof-replica-keys-not-erased"))?;
 
         let mut named: BTreeSet<_> = parts.supervisors.split(" / ").collect();
@@ -414,8 +436,10 @@ impl Story {
         self.joint.as_ref().map_or(self.replicas.len(), |joint| joint.replicas)
     }
 
-    /// Number of disks and replicas that were closed as lost.
-    pub(crate) fn lost(&self) -> usize {
-        self.lost_disks.difference(&self.disks).count() + self.lost_replicas.difference(&self.replicas).count()
+    /// The disks and replicas that were closed, and have not attested after all.
+    pub(crate) fn closed_media(&self) -> Vec<ClosedMedium> {
+        let disks = self.lost_disks.iter().filter(|(disk, _)| !self.disks.contains(disk)).map(|(_, medium)| medium);
+        let replicas = self.lost_replicas.iter().filter(|(node, _)| !self.replicas.contains(node));
+        disks.chain(replicas.map(|(_, medium)| medium)).cloned().collect()
     }
 }

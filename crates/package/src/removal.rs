@@ -108,8 +108,8 @@ pub struct RemovalVerdict {
     pub replicas_clean: usize,
     pub archives: crate::certificate::ArchiveKeysState,
     pub holders: crate::certificate::HolderCopiesState,
-    /// Number of disks and replicas that were closed as lost.
-    pub lost: usize,
+    /// The disks and replicas that were closed without an attestation.
+    pub closed: Vec<crate::certificate::ClosedMedium>,
     pub steps: Vec<PersonStep>,
     /// The newest checkpoint of its proofs.
     pub checkpoint: VerifiedCheckpoint,
@@ -171,7 +171,7 @@ impl Provable for Removal {
             execution,
             disks_erased: story.disks_erased(),
             replicas_clean: story.replicas_clean(),
-            lost: story.lost(),
+            closed: story.closed_media(),
             archives: story.archives,
             holders: story.holders,
             steps: story.steps,

@@ -6,7 +6,7 @@
 //! back, has an older mark, and so the disk is shown those orders again.
 
 use minicbor::{Decode, Encode};
-use strongroom_types::{EraseList, RecordSeq, TreeHash, UnixMillis};
+use strongroom_types::{EraseList, ItemId, RecordSeq, TreeHash, UnixMillis, limits};
 
 use crate::{EraseError, EraseScope, freeing, queue::Queue, shared::Shared};
 
@@ -43,16 +43,27 @@ pub enum Chore {
     /// Deletes segments in which everything is erased. The time is the cluster's.
     #[n(6)]
     Free(#[n(0)] UnixMillis),
+    /// Lists the next page of the items that have a tombstone, by id.
+    #[n(7)]
+    ListErased(#[n(0)] Option<ItemId>),
 }
 
 /// The answer to a [`Chore`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct ChoreResult {
     #[n(0)]
     pub mark: Option<LastEraseOrder>,
     /// The order needs a permit, or more segments may be freed.
     #[n(1)]
     pub has_work: bool,
+    /// The disk cannot find a segment, so it cannot know that it has erased all that it was given.
+    #[n(2)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub misses_segments: bool,
+    /// The answer to [`Chore::ListErased`]; empty after the last page.
+    #[n(3)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub erased: Vec<ItemId>,
 }
 
 /// Does a chore. Blocks.
@@ -65,7 +76,7 @@ pub(crate) fn run(shared: &Shared, queue: &Queue, chore: &Chore) -> Result<Chore
     let scopes = |list: &EraseList| -> Vec<_> {
         list.targets().iter().filter_map(|target| EraseScope::on(shared.disk, *target)).collect()
     };
-    let mut has_work = false;
+    let (mut has_work, mut erased) = (false, Vec::new());
     match chore {
         Chore::Look => {}
         Chore::Screen(order, list) => {
@@ -80,6 +91,8 @@ pub(crate) fn run(shared: &Shared, queue: &Queue, chore: &Chore) -> Result<Chore
         Chore::Sync => index.flush().map_err(failed)?,
         Chore::Lift(through) => index.lift(*through).map_err(failed)?,
         Chore::Free(now) => has_work = freeing::run(shared, queue, *now)?,
+        Chore::ListErased(after) => erased = index.erased_items(*after, limits::PAGE_ROWS_MAX).map_err(failed)?,
     }
-    Ok(ChoreResult { mark: index.mark().map_err(failed)?, has_work })
+    let misses_segments = !shared.missing_segments().is_empty();
+    Ok(ChoreResult { mark: index.mark().map_err(failed)?, has_work, misses_segments, erased })
 }

@@ -31,6 +31,7 @@ use crate::{
     queue::{Closed, EraseJob, Job, OtherContent, PutJob, Queue},
     reading::Source,
     recovery::{self, Resume},
+    running::Running,
     segment::{RealFiles, SegmentFiles, Segments},
     shared::Shared,
     trust,
@@ -229,6 +230,8 @@ impl Disk {
             used_bytes: AtomicU64::new(0),
             refused_bytes: AtomicU64::new(0),
             erasing: Mutex::default(),
+            missing: Mutex::default(),
+            running: Running::default(),
             marker: lock,
         });
         let queue = Arc::new(Queue::default());
@@ -424,6 +427,7 @@ impl Disk {
     /// The caller holds `trust_turn`.
     fn keep_trust(&self, next: DiskTrust) -> Result<(), TrustError> {
         let gone = |why| TrustError::Io { path: DiskTrust::file(&self.shared.path), what: "write", why };
+        let _running = self.shared.running.begin();
         self.shared.check_present().map_err(gone)?;
         trust::write(&self.shared.path, &next)?;
         *self.trust.lock().unwrap_or_else(PoisonError::into_inner) = Ok(next);
@@ -574,6 +578,7 @@ fn recover(shared: &Shared, mut report: RecoveryReport) -> Result<(RecoveryRepor
     let freed = Freed::read(&shared.path, disk);
     report.segments_missing.retain(|number| !freed.contains(*number));
     tell(disk, &shared.path, &report);
+    shared.missing_segments().extend(&report.segments_missing);
     // Finish interrupted erases: their tombstones are synced, but their payloads may remain. If hole punching fails,
     // the disk is marked as failed, which stops writes but not reads.
     let pending = index.pending_erasures().map_err(|error| error.to_string())?;

@@ -49,7 +49,7 @@ use rocksdb::{
     BlockBasedOptions, Cache, DB, DBCompressionType, Direction, FlushOptions, IteratorMode, Options, PrefixRange,
     ReadOptions, WriteBatch, WriteOptions,
 };
-use strongroom_types::DiskId;
+use strongroom_types::{DiskId, ItemId};
 
 use crate::{
     EraseScope, ListedShard, ShardAddress,
@@ -261,6 +261,20 @@ impl Index {
     /// Whether a tombstone for all of this scope is synced.
     pub(crate) fn remembers(&self, scope: &EraseScope) -> Result<bool, IndexError> {
         Ok(self.erased_row(&erased_key(scope))?.is_some_and(|(row, _)| !is_wider(scope, &row)))
+    }
+
+    /// Up to `limit` items that were erased as a whole, by id, after the one given.
+    pub(crate) fn erased_items(&self, after: Option<ItemId>, limit: usize) -> Result<Vec<ItemId>, IndexError> {
+        let key = |item| erased_key(&EraseScope::Item(item));
+        let first = key(ItemId::new([0; 16]));
+        let prefix = first[..first.len() - size_of::<ItemId>()].to_vec();
+        self.scan(after.map_or(first, |item| [key(item), vec![0]].concat()), prefix, |rows| {
+            let item = |(key, value): Row| match decode_erased(&key, &value) {
+                Some((EraseScope::Item(item), _)) => Ok(item),
+                Some(_) | None => Err(IndexError::Row { kind: 'e' }),
+            };
+            rows.take(limit).map(|row| item(row?)).collect()
+        })
     }
 
     /// Scopes whose bytes may not all be gone yet.

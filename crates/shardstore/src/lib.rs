@@ -50,6 +50,7 @@ mod index;
 mod layout;
 mod queue;
 mod reading;
+mod running;
 mod segment;
 mod sys;
 

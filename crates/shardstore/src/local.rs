@@ -315,6 +315,8 @@ impl DiskKeeper for LocalShards {
                     free_bytes: 0,
                     total_bytes: 0,
                     shards: 0,
+                    missing_segments: 0,
+                    waiting: std::time::Duration::ZERO,
                 },
             })
             .collect()

@@ -293,6 +293,8 @@ impl DiskKeeper for MemoryShards {
                 used_bytes,
                 free_bytes: if fault == MemoryFault::Full { 0 } else { u64::MAX - used_bytes },
                 total_bytes: u64::MAX,
+                missing_segments: 0,
+                waiting: std::time::Duration::ZERO,
                 shards: u64::try_from(state.shards.len()).expect("a count in memory fits"),
             }
         };

@@ -1,13 +1,13 @@
 //! State shared by the writer thread and the readers of one disk: index, segments, space, and whether the disk failed.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io,
     os::unix::fs::{FileExt, MetadataExt},
     path::PathBuf,
     sync::{
-        Arc, Mutex, OnceLock, PoisonError,
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
@@ -24,6 +24,7 @@ use crate::{
     layout::{Body, Place, payload_offset, record_bytes},
     marker,
     reading::{self, ReadFault, Source},
+    running::Running,
     segment::{SegmentFiles, Segments},
     sys,
 };
@@ -31,6 +32,8 @@ use crate::{
 /// Index rows that an erase takes at once.
 const ERASE_PAGE: usize = 1024;
 const GONE: &str = "the disk is no longer in its folder: mount it again and restart the node, or replace it";
+
+type Placed = (ShardAddress, Location);
 
 /// One open disk.
 pub(crate) struct Shared {
@@ -52,6 +55,9 @@ pub(crate) struct Shared {
     pub(crate) refused_bytes: AtomicU64,
     /// Serialises the hole punching of erases.
     pub(crate) erasing: Mutex<()>,
+    /// Segments that should be there and are not. One that is put back counts from the next opening on.
+    pub(crate) missing: Mutex<BTreeSet<u64>>,
+    pub(crate) running: Running,
     /// The marker, whose lock keeps other processes away. While it is open, no other file gets its inode.
     pub(crate) marker: File,
 }
@@ -99,6 +105,10 @@ impl Shared {
         }
     }
 
+    pub(crate) fn missing_segments(&self) -> MutexGuard<'_, BTreeSet<u64>> {
+        self.missing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn room(&self) -> io::Result<Room> {
         let space = sys::space(&self.path)?;
         let capacity = self.capacity_bytes.unwrap_or(u64::MAX);
@@ -127,11 +137,14 @@ impl Shared {
             free_bytes: room.as_ref().map_or(0, |room| room.free_bytes),
             total_bytes: room.as_ref().map_or(0, |room| room.total_bytes),
             shards: self.index.totals().shards,
+            missing_segments: self.missing_segments().len() as u64,
+            waiting: self.running.longest(),
         }
     }
 
     pub(crate) fn read_verified(&self, address: &ShardAddress, source: Source) -> Result<VerifiedShard, GetError> {
         let (disk, address) = (self.disk, *address);
+        let _running = self.running.begin();
         let mut location = self.find(&address)?;
         loop {
             let what = match self.read_at(&address, &location, source) {
@@ -201,46 +214,59 @@ impl Shared {
         })
     }
 
+    /// The rows of a missing segment stay, and their scope stays pending, so that it is erased if it is put back.
     fn erase_rows(&self, scopes: &[EraseScope]) -> Result<EraseResult, PunchError> {
-        let mut erasure = EraseResult::default();
+        let (mut erasure, mut erasures_done) = (EraseResult::default(), Vec::new());
         for scope in scopes {
-            let in_segments =
-                |rows: &[(ShardAddress, Location)]| Some((*scope, rows.iter().map(|(_, at)| at.segment).collect()));
-            loop {
-                let shards = self.index.shards_in(scope, ERASE_PAGE)?;
-                if shards.is_empty() {
-                    break;
-                }
-                self.punch(&shards)?;
-                for (_, location) in &shards {
-                    erasure.shards += 1;
-                    erasure.payload_bytes += u64::from(location.payload_bytes);
-                }
-                let punched = in_segments(&shards);
-                let dropped_shards = shards.into_iter().map(|(address, _)| address).collect();
-                self.index.commit(&Change { dropped_shards, punched, ..Change::default() })?;
-            }
-            loop {
-                let dropped_copies = self.index.copies_in(scope, ERASE_PAGE)?;
-                if dropped_copies.is_empty() {
-                    break;
-                }
-                self.punch(&dropped_copies)?;
-                let punched = in_segments(&dropped_copies);
-                self.index.commit(&Change { dropped_copies, punched, ..Change::default() })?;
-            }
+            let in_segments = |rows: &[Placed]| Some((*scope, rows.iter().map(|(_, at)| at.segment).collect()));
+            let shards_left = self.punch_pages(
+                |limit| self.index.shards_in(scope, limit),
+                |shards| {
+                    erasure.shards += shards.len() as u64;
+                    erasure.payload_bytes += shards.iter().map(|(_, at)| u64::from(at.payload_bytes)).sum::<u64>();
+                    let punched = in_segments(&shards);
+                    let dropped_shards = shards.into_iter().map(|(address, _)| address).collect();
+                    Change { dropped_shards, punched, ..Change::default() }
+                },
+            )?;
+            let copies_left = self.punch_pages(
+                |limit| self.index.copies_in(scope, limit),
+                |copies| Change { punched: in_segments(&copies), dropped_copies: copies, ..Change::default() },
+            )?;
+            erasures_done.extend((shards_left + copies_left == 0).then_some(*scope));
         }
-        self.index.commit(&Change { erasures_done: scopes.to_vec(), ..Change::default() })?;
+        self.index.commit(&Change { erasures_done, ..Change::default() })?;
         Ok(erasure)
     }
 
-    /// Punches holes over the payloads, and syncs each segment.
-    fn punch(&self, shards: &[(ShardAddress, Location)]) -> Result<(), PunchError> {
-        let mut by_segment: BTreeMap<u64, Vec<&(ShardAddress, Location)>> = BTreeMap::new();
+    /// Punches what `first` lists, page by page, and commits the change that drops it. Returns how many rows stay.
+    fn punch_pages(
+        &self,
+        first: impl Fn(usize) -> Result<Vec<Placed>, IndexError>,
+        mut dropping: impl FnMut(Vec<Placed>) -> Change,
+    ) -> Result<usize, PunchError> {
+        let mut staying = 0;
+        loop {
+            let page: Vec<_> = first(staying + ERASE_PAGE)?.into_iter().skip(staying).collect();
+            if page.is_empty() {
+                return Ok(staying);
+            }
+            let missing = self.punch(&page)?;
+            let (left, punched): (Vec<_>, _) = page.into_iter().partition(|(_, at)| missing.contains(&at.segment));
+            staying += left.len();
+            self.missing_segments().extend(missing);
+            self.index.commit(&dropping(punched))?;
+        }
+    }
+
+    /// Punches holes over the payloads, and syncs each segment. Returns the segments that are missing.
+    fn punch(&self, shards: &[Placed]) -> Result<BTreeSet<u64>, PunchError> {
+        let (mut by_segment, mut missing) = (BTreeMap::<u64, Vec<&Placed>>::new(), BTreeSet::new());
         for shard in shards {
             by_segment.entry(shard.1.segment).or_default().push(shard);
         }
         for (segment, shards) in by_segment {
+            let _running = self.running.begin();
             let failed = |source| PunchError::Segment { segment, source };
             let opened = self.segments.open_to_punch(segment);
             // On a disk that was unmounted the shards still exist, and a segment of this name would be another disk's.
@@ -248,7 +274,8 @@ impl Shared {
             let file = match opened {
                 Ok(file) => file,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                    tracing::warn!(disk = %self.disk, segment, "erased shards were in a segment that is missing");
+                    tracing::error!(disk = %self.disk, segment, "shards cannot be erased: their segment is missing");
+                    missing.insert(segment);
                     continue;
                 }
                 Err(error) => return Err(failed(error)),
@@ -258,7 +285,7 @@ impl Shared {
             }
             file.sync_data().map_err(failed)?;
         }
-        Ok(())
+        Ok(missing)
     }
 
     /// Punches out one payload. The header stays, so that a scan can identify the hole and skip it.

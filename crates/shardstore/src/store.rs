@@ -1,6 +1,6 @@
 //! The interface through which the rest of the system stores and reads shards, local or remote.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -309,4 +309,8 @@ pub struct DiskStat {
     pub total_bytes: u64,
     /// Shards in the index.
     pub shards: u64,
+    /// Segments that should be there and are not.
+    pub missing_segments: u64,
+    /// How long the oldest unfinished read or write has taken.
+    pub waiting: Duration,
 }

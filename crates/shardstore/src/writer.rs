@@ -130,8 +130,9 @@ impl Writer {
 
     /// Works until the queue is closed and empty.
     pub(crate) fn run(mut self) {
-        let _end = EndOfService(Arc::clone(&self.queue));
+        let (_end, shared) = (EndOfService(Arc::clone(&self.queue)), Arc::clone(&self.shared));
         while let Some(work) = self.queue.take(self.group_bytes) {
+            let _running = shared.running.begin();
             // This marks a missing disk as failed, and each job below then reports that.
             let _ = self.shared.check_present();
             match work {

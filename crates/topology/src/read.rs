@@ -10,8 +10,8 @@ use strongroom_types::{
 use crate::{
     name::ClassName,
     row::{
-        CLASSES, ClassRow, FaultKind, NODES, NodeRow, NodeState, OPEN_VOLUMES, REMOVED_DISKS, REPAIRS, RepairRow,
-        VOLUMES, VolumeRow,
+        CLASSES, ClassRow, DISK_USE, FaultKind, NODES, NodeRow, NodeState, OPEN_VOLUMES, REMOVED_DISKS, REPAIRS,
+        RepairRow, Slot, VOLUMES, VolumeRow,
     },
     unreachable,
 };
@@ -53,6 +53,24 @@ pub fn shape(rows: &dyn Rows) -> Result<Vec<String>, RowError> {
 /// Whether a disk was removed from its node for good. It does not come back into service.
 pub fn is_removed_disk(rows: &dyn Rows, node: NodeId, disk: DiskId) -> Result<bool, RowError> {
     Ok(REMOVED_DISKS.read(rows, &(node, disk))?.is_some())
+}
+
+/// Every disk that was removed from a node, or transferred from it, with that node.
+pub fn removed_disks(rows: &dyn Rows) -> Result<Vec<(NodeId, DiskId)>, RowError> {
+    let (mut found, mut after) = (Vec::new(), None::<Vec<u8>>);
+    loop {
+        let page = REMOVED_DISKS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
+        after = page.last().map(|(key, _)| key.clone());
+        found.extend(page.iter().filter_map(|(key, node)| Some((*node, DiskId::new(*key.last_chunk()?)))));
+        if page.len() < limits::PAGE_ROWS_MAX {
+            return Ok(found);
+        }
+    }
+}
+
+/// The number of volumes with a slot on a disk.
+pub fn volumes_on(rows: &dyn Rows, place: &Slot) -> Result<u64, RowError> {
+    Ok(DISK_USE.read(rows, &(place.node, place.disk))?.map_or(0, |used| used.volumes))
 }
 
 /// The voters of the metadata group, by id.

@@ -17,6 +17,7 @@ pub mod id;
 pub mod limits;
 pub mod media_facts;
 pub mod media_type;
+mod medium;
 pub mod message;
 mod named;
 mod orphan;
@@ -53,6 +54,7 @@ pub use id::{
     SessionId, ShardIndex, UnitId, UploadEpoch, VolumeId,
 };
 pub use media_type::MediaType;
+pub use medium::MediumFate;
 pub use message::{Joint, Message, ToMessage};
 pub use orphan::OrphanSlot;
 pub use priority::Priority;

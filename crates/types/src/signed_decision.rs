@@ -21,9 +21,9 @@ use std::{collections::BTreeMap, fmt::Display};
 use sha2::{Digest, Sha256};
 
 use crate::{
-    BatchId, CaseId, ClusterId, CorrectionId, DiskId, HoldId, IdempotencyKey, ItemId, KeyHash, NodeId, OrphanSlot,
-    PrincipalId, ProfileName, RecordSeq, RemovalId, RequestId, Role, Sha256Digest, TreeHash, UnitId, UnixMillis,
-    spoken,
+    BatchId, CaseId, ClusterId, CorrectionId, DiskId, HoldId, IdempotencyKey, ItemId, KeyHash, MediumFate, NodeId,
+    OrphanSlot, PrincipalId, ProfileName, RecordSeq, RemovalId, RequestId, Role, Sha256Digest, TreeHash, UnitId,
+    UnixMillis, spoken,
 };
 
 /// Stands for every unit, act or profile.
@@ -357,16 +357,11 @@ impl DecisionText {
         Self::of("disposal.sign").about("removal", removal)
     }
 
-    /// Calls a disk lost.
+    /// Says what became of a `disk`, of a node's `replica`, or of all media of a removed `node`.
     #[must_use]
-    pub fn lose_disk(disk: DiskId, reason: &str) -> Self {
-        Self::of("disposal.close-lost").about("disk", disk).about("reason", reason)
-    }
-
-    /// Calls a node's replica of the metadata lost.
-    #[must_use]
-    pub fn lose_replica(node: NodeId, reason: &str) -> Self {
-        Self::of("disposal.close-lost").about("replica", node).about("reason", reason)
+    pub fn close_lost((kind, id): (&'static str, impl Display), fate: MediumFate, reason: &str) -> Self {
+        let fate = fate.is_known().then_some(fate.name());
+        Self::of("disposal.close-lost").about(kind, id).about_all("fate", fate).about("reason", reason)
     }
 
     /// Archives a case: its evidence is kept for a term from then on; none of months is for good.

@@ -18,35 +18,31 @@ mod risks;
 mod rules;
 mod size;
 mod span;
+mod status;
 mod transfer;
 mod views;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Subcommand;
-use strongroom_client::{Client, Failure};
-use strongroom_i18n::cell::{self, Cell, Fields};
-use strongroom_i18n::table::Page;
-use strongroom_i18n::units::{length, length_text, short_size};
-use strongroom_i18n::{Lang, columns, fields, json, keys};
+use strongroom_client::Failure;
+use strongroom_i18n::cell::{self, Cell};
+use strongroom_i18n::units::{length, length_text};
+use strongroom_i18n::{columns, fields, json, keys};
 use strongroom_proto::cluster::{
-    AdvanceClockRequest, BadShard, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse,
-    ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest, Sample,
-    ShowClockRequest, ShowClockResponse, ShowRepairRequest, SteerScrubRequest, VolumeStatus, VoterChange,
-    WithdrawVoterRequest,
+    AdvanceClockRequest, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest, Outage,
+    PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest, Sample, ShowClockRequest, ShowClockResponse,
+    SteerScrubRequest, VoterChange, WithdrawVoterRequest,
 };
 use strongroom_proto::{request, typed};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown;
-use strongroom_topology::NodeKind;
-use strongroom_types::{DiskId, Joint, Message, NodeId, RecordSeq, limits, msg, time::DAY_MS};
+use strongroom_types::{Message, NodeId, RecordSeq, limits, msg, time::DAY_MS};
 
 use admission::Admission;
 use arguments::{Pause, Why, Withdrawal};
 use machines::Machine;
-use risks::{show_risks, time_left};
 
 use crate::show;
 
@@ -153,9 +149,6 @@ pub(crate) enum Voter {
     List,
 }
 
-/// After this, the status is shown without the end of the repair.
-const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
-
 impl Cluster {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let ops = || globals.client(UsualRole::Ops);
@@ -182,7 +175,7 @@ impl Cluster {
             Self::Line { step } => line::run(globals, &ops()?, step).await,
             Self::Span { step } => span::run(globals, &ops()?, step).await,
             Self::Work => line::work(globals, &ops()?).await,
-            Self::Status => show_status(globals.output(), &ops()?).await,
+            Self::Status => status::show(globals.output(), &ops()?).await,
             Self::Clock => show_clock(globals.output(), &ops()?.ask(ShowClockRequest {}).await?),
             Self::Samples { span_ms } => {
                 let samples = ops()?.ask(ListSamplesRequest { span_ms }).await?.samples;
@@ -297,116 +290,6 @@ fn nodes(ids: &[u64]) -> Cell {
     cell::list(ids.iter().copied(), cell::node)
 }
 
-async fn show_status(output: Output, client: &Client) -> Result<(), Failure> {
-    let status = views::status_or_views(output, client).await?;
-    let (mut json, mut left) = (json::of(&status), Fields::default());
-    if !status.concerns.is_empty()
-        && let Ok(Ok(repair)) = tokio::time::timeout(REPAIR_TIMEOUT, client.ask(ShowRepairRequest {})).await
-        && repair.left_bytes > 0
-    {
-        (json["left_bytes"], json["left_ms"]) = (repair.left_bytes.into(), repair.left_ms.into());
-        left = fields![left_to_move: cell::size(repair.left_bytes), lasts: time_left(&repair)];
-    }
-    json["healthy"] = status.concerns.is_empty().into();
-    let fields = fields![status;
-        cluster: status.cluster_id, cluster_fingerprint: status.fingerprint, trial, leader, term, rules_version,
-        rules_held_back_by, items, days_until_full, ledger: status.ledger_size, checkpoint: status.checkpoint_size,
-        receipts_wait: cell::span(Some(status.checkpoint_lag_ms).filter(|ms| *ms != 0)),
-        compliance_clock: cell::time(status.clock_unix_ms), repair_queue,
-        repairing_since: cell::time(status.repairing_since_unix_ms),
-    ];
-    let reencoding = status.reencoding.map(
-        |it| fields![left_to_re_encode: cell::size(it.narrow_bytes), old_shards_kept_of: cell::size(it.kept_bytes)],
-    );
-    output.show(&json, |page| {
-        page.print(match typed::read_all(&status.concerns, &status.concerns_typed) {
-            concerns if concerns.is_empty() => msg!("cluster-healthy"),
-            concerns => msg!("cluster-needs-attention", concerns = Joint::Semicolon.of(concerns)),
-        });
-        page.fields(fields.and(left).and(reencoding));
-        if status.reencoding.is_some_and(|reencoding| reencoding.waits) {
-            page.print(msg!("reencoding-waits"));
-        }
-        rules::show(page, &status);
-        show_nodes(page, &status.nodes);
-        at_rest(&status.nodes).for_each(|remark| page.print(remark));
-        page.sublist(&status.lines, &line::columns());
-        page.sublist(&status.maintenances, &maintenance::columns());
-        show_risks(page, &status.risks);
-        page.sublist(
-            &status.nodes.iter().flat_map(idle_disks).collect::<Vec<_>>(),
-            &columns![it: IdleDisk<'_>;
-                disk: cell::code("disk", &it.disk), node, state: cell::code("state", it.state),
-                reason: cell::code("disk_reason", &it.why),
-            ],
-        );
-        page.sublist(
-            &status.volumes,
-            &columns![it: VolumeStatus;
-                volume: it.volume_id, scheme, state: cell::code("volume_state", &it.state),
-                size: cell::size(it.user_bytes), slots: it.nodes,
-            ],
-        );
-        page.sublist(
-            &status.bad_shards,
-            &columns![it: BadShard;
-                bad_shard: cell::code("bad_shard", &it.fault), item: it.item_id, chunk: it.chunk_index,
-                volume: it.volume_id, slot, node, disk: it.disk_id, first_seen: cell::time(it.first_seen_unix_ms),
-                not_repaired: cell::code("not_repaired", &it.hindrance),
-            ],
-        );
-    })
-}
-
-/// What a thief of a node's disks would get. It is no fault of health: the disks may encrypt by themselves.
-fn at_rest(nodes: &[NodeStatus]) -> impl Iterator<Item = Message> {
-    let those = |is_so: fn(&NodeStatus) -> bool| {
-        let names: Vec<_> = nodes.iter().filter(|node| is_so(node)).map(|node| &node.name).collect();
-        (!names.is_empty()).then(|| Joint::Comma.of(names))
-    };
-    let plain = those(|node| node.kind != NodeKind::Storage.name() && node.metadata_encrypted == Some(false));
-    let wrapped = those(|node| node.key_place.starts_with("device"));
-    let in_files = those(|node| node.key_place == "file").filter(|_| wrapped.is_some());
-    let remarks = [
-        plain.map(|nodes| msg!("status-metadata-not-encrypted", nodes)),
-        wrapped.map(|nodes| msg!("status-keys-under-device", nodes)),
-        in_files.map(|nodes| msg!("status-keys-in-files", nodes)),
-    ];
-    remarks.into_iter().flatten()
-}
-
-fn show_nodes(page: &mut Page, nodes: &[NodeStatus]) {
-    let (lang, unknown) = (page.lang(), || Cell::Message(msg!("label-view-unknown")));
-    let rounded = |ms: i64| Cell::Span(ms.saturating_add(ms.signum() * 500) / 1000 * 1000);
-    page.sublist(
-        nodes,
-        &columns![it: NodeStatus;
-            node: it.name, district, state: cell::code("state", &it.state),
-            raft_role: cell::code("raft_role", it.role()),
-            applied: it.keeps_catalogue().then_some(it.applied_index), bad_shards,
-            disks: disks(lang, it), address,
-        ],
-    );
-    page.sublist(
-        nodes,
-        &columns![it: NodeStatus;
-            node: it.name, clock_offset: it.clock_offset_ms.map_or_else(unknown, rounded),
-            does_not_reach: if it.view_known { cell::list(&it.unreached_nodes, cell::text) } else { unknown() },
-        ],
-    );
-    page.sublist(
-        nodes.iter().filter(|node| !node.keeps_catalogue()),
-        &columns![it: NodeStatus; storage_node: it.name, steward],
-    );
-    // A build from a source archive does not know its commit.
-    page.sublist(
-        nodes,
-        &columns![it: NodeStatus;
-            node: it.name, version, commit: (it.commit != "unknown").then_some(&it.commit), data_version, rules_version,
-        ],
-    );
-}
-
 fn show_scrubs(output: Output, scrubs: &ListScrubsResponse) -> Result<(), Failure> {
     output.show(&json::of(scrubs), |page| {
         page.fields(fields![rests_until: cell::time(scrubs.rests_until_unix_ms)]);
@@ -467,33 +350,4 @@ fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexpla
         None => format!("--unrecorded={}", length_text(unexplained_ms)),
     };
     format!("{told}strongroom correction propose outages {which} --reason …")
-}
-
-/// The disks of a node in a few words.
-fn disks(lang: Lang, node: &NodeStatus) -> Message {
-    let size = |bytes| Cell::Size(bytes).render(lang);
-    let disk = |disk: &DiskStatus| {
-        let id = DiskId::try_from(&disk.disk_id[..]).map(|id| id.short()).unwrap_or_default();
-        let (used, free) = (size(disk.used_bytes), size(disk.free_bytes));
-        msg!("disk-state-and-usage", disk = id, state = Message::term(&disk.state), used, free)
-    };
-    Joint::Semicolon.of(node.disks.iter().map(disk))
-}
-
-struct IdleDisk<'a> {
-    disk: String,
-    node: &'a str,
-    state: &'a str,
-    why: String,
-}
-
-/// Disks that take no shards, and that of the metadata where it is nearly full.
-fn idle_disks(node: &NodeStatus) -> Vec<IdleDisk<'_>> {
-    let row = |disk, state, why| IdleDisk { disk, node: &node.name, state, why };
-    let idle = node.disks.iter().filter(|disk| !disk.why.is_empty());
-    let idle = idle.map(|disk| row(hex::encode(&disk.disk_id), &disk.state, disk.why.clone()));
-    let free = node.metadata_free_bytes;
-    let is_short = free > 0 && free < limits::METADATA_ROOM_FOR_UPLOADS;
-    let why = || format!("{} free for metadata; make room, or uploads are refused", short_size(free));
-    idle.chain(is_short.then(|| row("metadata".to_owned(), "nearly full", why()))).collect()
 }

@@ -345,6 +345,7 @@ fn restore(
     if file.cluster != genesis.create.cluster.cluster {
         return Err(Failure::usage(msg!("cluster-differs-from-node", subject = path.display(), node)));
     }
+    offline::refuse_running(&config).map_err(of_node)?;
     file.signers().map_err(|missing| {
         Failure::failed(msg!("restore-order-not-effective", missing)).hint(msg!("hint-two-people-sign-restore"))
     })?;

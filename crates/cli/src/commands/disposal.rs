@@ -26,7 +26,8 @@ use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, UsualRole};
 use strongroom_terminal::shown::{self, tell_of_more};
 use strongroom_types::{
-    BatchId, DiskId, ItemId, Message, NodeId, PrincipalId, UnitId, UnixMillis, id::IdError, limits, msg,
+    BatchId, DiskId, ItemId, Joint, MediumFate, Message, NodeId, PrincipalId, UnitId, UnixMillis, id::IdError, limits,
+    msg,
 };
 
 use crate::cells;
@@ -196,10 +197,16 @@ impl Propose {
 
 #[derive(Debug, Args)]
 pub(crate) struct CloseLost {
-    #[arg(long, value_name = "DISK", required_unless_present = "replica", conflicts_with = "replica")]
+    #[arg(long, value_name = "DISK", required_unless_present_any = ["replica", "node"], conflicts_with_all = ["replica", "node"])]
     disk: Option<DiskId>,
-    #[arg(long, value_name = "NODE")]
+    #[arg(long, value_name = "NODE", conflicts_with = "node")]
     replica: Option<NodeId>,
+    #[arg(long, value_name = "NODE")]
+    node: Option<NodeId>,
+    #[arg(long, conflicts_with = "destroyed")]
+    wiped: bool,
+    #[arg(long)]
+    destroyed: bool,
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }
@@ -264,8 +271,14 @@ impl Disposal {
                 });
             }
             Self::CloseLost(lost) => {
-                let record = client.decide(lost.request()?).await?.record_seq;
-                return globals.output().fields(fields![record: Cell::Record(record)]);
+                let answer = client.decide(lost.request()?).await?;
+                let json = json!({ "record": answer.record_seq, "decided": answer.decided });
+                return globals.output().show(&json, |page| {
+                    page.fields(fields![record: Cell::Record(answer.record_seq)]);
+                    if let Some(decided) = answer.decided {
+                        page.print(if decided { msg!("medium-closed") } else { msg!("medium-awaits-second-person") });
+                    }
+                });
             }
         };
         let batch = batch.unwrap_or_default();
@@ -275,12 +288,18 @@ impl Disposal {
 
 impl CloseLost {
     fn request(self) -> Result<CloseLostRequest, Failure> {
-        let lost = match (self.disk, self.replica) {
-            (Some(disk), None) => Lost::DiskId(disk.into()),
-            (None, Some(node)) => Lost::ReplicaNodeId(node.0),
-            (Some(_), Some(_)) | (None, None) => return Err(Failure::usage(msg!("hint-name-disk-or-replica"))),
+        let lost = match (self.disk, self.replica, self.node) {
+            (Some(disk), ..) => Lost::DiskId(disk.into()),
+            (_, Some(node), _) => Lost::ReplicaNodeId(node.0),
+            (.., Some(node)) => Lost::RemovedNodeId(node.0),
+            (None, None, None) => return Err(Failure::usage(msg!("hint-name-disk-or-replica"))),
         };
-        Ok(request!(CloseLostRequest { lost, reason: self.reason }))
+        let fate = match (self.wiped, self.destroyed) {
+            (true, _) => MediumFate::Wiped.name(),
+            (_, true) => MediumFate::Destroyed.name(),
+            (false, false) => "",
+        };
+        Ok(request!(CloseLostRequest { lost, fate, reason: self.reason }))
     }
 }
 
@@ -346,7 +365,7 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
     ];
     let parts = columns![it: DisposalPart;
         node: cell::node(it.node_id), disk: cells::disk(&it.disk_id), state: cell::code("state", &it.state), shards,
-        record: cell::record(it.record_seq),
+        record: cell::record(it.record_seq), fate: cell::code("medium_fate", &it.fate),
     ];
     globals.output().show(&json::of(&shown), |page| {
         batch_page(page, &shown.disposal.clone().unwrap_or_default());
@@ -355,6 +374,8 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
         staying::print(page, shown.staying.as_ref());
         page.sublist(&shown.batches, &batches);
         page.sublist(&shown.parts, &parts);
+        let removed = shown.parts.iter().filter(|part| part.removed && part.state == "pending");
+        cells::removed_media(removed.map(|part| part.node_id)).into_iter().for_each(|advice| page.print(advice));
     })
 }
 
@@ -425,6 +446,10 @@ async fn resume(globals: &Globals, client: &Client, reason: String) -> Result<()
     let freeze = client.ask(ShowFreezeRequest {}).await?;
     if !freeze.frozen {
         return Err(Failure::failed(msg!("disposal-is-not-frozen")));
+    }
+    if !freeze.awaited_node_ids.is_empty() {
+        let nodes = Joint::Comma.of(freeze.awaited_node_ids.iter().map(|node| NodeId(*node).to_string()));
+        globals.output().warn(msg!("resume-gives-up-disks", nodes));
     }
     let request = request!(ResumeDisposalRequest { restore_record_seq: freeze.restore_record_seq, reason });
     let record = effect::decide(globals, client, request).await?.record_seq;

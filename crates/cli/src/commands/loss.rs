@@ -46,6 +46,8 @@ pub(crate) enum Loss {
         paths: Vec<PathBuf>,
         #[arg(long, value_name = "FILE")]
         policy: Option<PathBuf>,
+        #[arg(long)]
+        without_receipts: bool,
     },
     WriteOff {
         #[arg(required_unless_present = "all", conflicts_with_all = ["all", "unit", "case", "hold"], value_name = "ITEM")]
@@ -91,7 +93,9 @@ impl Loss {
                 ];
                 shown::pages(globals, &client, filter.request(written_off), usize::MAX, &columns).await
             }
-            Self::Compare { paths, policy } => compare::run(globals, &client, paths, policy.as_deref()).await,
+            Self::Compare { paths, policy, without_receipts } => {
+                compare::run(globals, &client, paths, policy.as_deref(), without_receipts).await
+            }
             Self::Recover { paths } => recover(globals, &client, &paths).await,
             Self::WriteOff { items, filter, reason, archived_too, .. } => {
                 write_off(globals, &client, (&items, filter.request(false)), archived_too, &reason).await

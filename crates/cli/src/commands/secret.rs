@@ -373,7 +373,7 @@ async fn show(globals: &Globals, client: &Client, removal: RemovalId, statement:
     let holders = columns![it: HolderPart; holder_name: it.holder_id, state: cell::code("holder_state", &it.state)];
     let parts = columns![it: RemovalPart;
         node: cell::node(it.node_id), disk: cells::disk(&it.disk_id), state: cell::code("state", &it.state), shards,
-        record: cell::record(it.record_seq),
+        record: cell::record(it.record_seq), fate: cell::code("medium_fate", &it.fate),
     ];
     let json = cells::json_with(&shown, "statement", String::from_utf8_lossy(&shown.statement));
     globals.output().show(&json, |page| {
@@ -381,6 +381,8 @@ async fn show(globals: &Globals, client: &Client, removal: RemovalId, statement:
         page.sublist(&shown.copies, &copy_columns());
         page.sublist(&shown.holders, &holders);
         page.sublist(&shown.parts, &parts);
+        let removed = shown.parts.iter().filter(|part| part.removed && part.state == "pending");
+        cells::removed_media(removed.map(|part| part.node_id)).into_iter().for_each(|advice| page.print(advice));
     })
 }
 

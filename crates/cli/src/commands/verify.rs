@@ -2,6 +2,7 @@
 //!
 //! The proof starts when a camera is docked at the station. It says nothing of the time between recording and docking.
 
+mod media;
 mod package;
 
 use std::path::PathBuf;
@@ -156,21 +157,35 @@ fn show(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
         }
         Ok(VerifiedThing::Certificate(certified)) => {
             let verdict = &certified.verdict;
-            let is_whole = verdict.lost == 0
+            let is_whole = media::are_accounted_for(&verdict.closed)
                 && verdict.backups.is_none()
                 && verdict.holders.have_erased()
                 && verdict.archives.holding.is_none();
-            heading(page, if is_whole { msg!("verify-disposal-complete") } else { msg!("verify-disposal-partial") });
+            heading(
+                page,
+                match (is_whole, verdict.closed.is_empty()) {
+                    (true, true) => msg!("verify-disposal-complete"),
+                    (true, false) => msg!("verify-disposal-accounted"),
+                    (false, _) => msg!("verify-disposal-partial"),
+                },
+            );
             certificate_facts(page, verdict);
             ending(page, certified.trust);
         }
         Ok(VerifiedThing::Removal(certified)) => {
             let verdict = &certified.verdict;
-            let is_whole = verdict.lost == 0
+            let is_whole = media::are_accounted_for(&verdict.closed)
                 && verdict.archives.holding.is_none()
                 && verdict.holders.have_erased()
                 && !verdict.execution.parts.left.lists_incomplete;
-            heading(page, if is_whole { msg!("verify-removal-complete") } else { msg!("verify-removal-partial") });
+            heading(
+                page,
+                match (is_whole, verdict.closed.is_empty()) {
+                    (true, true) => msg!("verify-removal-complete"),
+                    (true, false) => msg!("verify-removal-accounted"),
+                    (false, _) => msg!("verify-removal-partial"),
+                },
+            );
             removal_facts(page, output, verdict);
             ending(page, certified.trust);
         }
@@ -222,13 +237,14 @@ fn receipt_facts(page: &mut Page, verdict: &ReceiptVerdict) {
 fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
     let disposed = fields![verdict;
         batch, items_disposed_of: verdict.disposed, items_that_dropped_out: verdict.dropped, disks_erased,
-        replicas_without_keys: verdict.replicas_clean, closed_as_lost: verdict.lost,
+        replicas_without_keys: verdict.replicas_clean, closed_as_lost: media::unknown_count(&verdict.closed),
     ];
     let proof = fields![
         backups_with_keys_at_least_until: verdict.backups, checkpoint: verdict.checkpoint.head().size,
         cluster: verdict.cluster,
     ];
     page.fields(disposed.and(outside(&verdict.archives, &verdict.holders)).and(proof));
+    media::print(page, &verdict.closed);
     if verdict.placed_only {
         page.print(msg!("verify-placed-disks-only"));
     }
@@ -283,12 +299,13 @@ fn removal_facts(page: &mut Page, output: Output, verdict: &RemovalVerdict) {
     let removed = fields![verdict;
         removal, carrier: execution.carrier, receiving_organ: execution.organ, receiver: execution.receiver,
         items: execution.items.len(), disks_erased, replicas_without_keys: verdict.replicas_clean,
-        closed_as_lost: verdict.lost,
+        closed_as_lost: media::unknown_count(&verdict.closed),
     ];
     let proof = fields![
         copies: execution.copies, checkpoint: verdict.checkpoint.head().size, cluster: execution.parts.cluster,
     ];
     page.fields(removed.and(outside(&verdict.archives, &verdict.holders)).and(proof));
+    media::print(page, &verdict.closed);
     if execution.parts.placed_only {
         page.print(msg!("verify-placed-disks-only"));
     }
@@ -319,7 +336,8 @@ fn removal_json(path: &str, ProvedCertificate { verdict, trust, .. }: &ProvedCer
     let execution = &verdict.execution;
     let removed = keys![verdict;
         removal, cluster: execution.parts.cluster, carrier: execution.carrier, organ: execution.organ,
-        receiver: execution.receiver, copies: execution.copies, disks_erased, replicas_clean, lost,
+        receiver: execution.receiver, copies: execution.copies, disks_erased, replicas_clean,
+        lost: verdict.closed.len(), closed_media: media::json(&verdict.closed),
         placed_only: execution.parts.placed_only, steps: cell::list(&verdict.steps, step),
     ];
     let item = |(item, size_bytes, sha256, blake3): &(ItemId, u64, Sha256Digest, ItemDigest)| {
@@ -352,8 +370,8 @@ fn json(checked: &CheckedPath) -> Value {
         Ok(VerifiedThing::Certificate(certified)) => {
             let verdict = &certified.verdict;
             let disposed = keys![verdict;
-                batch, cluster, disposed, dropped, disks_erased, replicas_clean, lost, backups, placed_only, attested_in,
-                steps: cell::list(&verdict.steps, step),
+                batch, cluster, disposed, dropped, disks_erased, replicas_clean, lost: verdict.closed.len(), backups,
+                placed_only, attested_in, closed_media: media::json(&verdict.closed), steps: cell::list(&verdict.steps, step),
             ];
             let proof = proofs::verified(&path, "certificate", certified.trust, &verdict.checkpoint);
             proof.and(disposed).and(left_json(&verdict.left)).and(outside_json(&verdict.archives, &verdict.holders))

@@ -144,7 +144,7 @@ async fn show(v: &PageRequest) -> Answer {
         .step(v.t("ui-executed"), step(v, done.step.as_ref()), v.t("disposal-no-way-back-from"))
         .step(
             v.t("ui-erased"),
-            is_erased.then(|| match shown.parts.iter().filter(|part| part.state == "lost").count() {
+            is_erased.then(|| match shown.parts.iter().filter(|part| is_unknown(&part.state, &part.fate)).count() {
                 0 if batch.batch_count > 0 => by_batch,
                 lost_count => erased(v, lost_count),
             }),
@@ -451,6 +451,11 @@ async fn going(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
         ]
     });
     table(v, "disposal-item-heads").rows(rows).show("")
+}
+
+/// Whether a part was closed without anybody signing that its medium was wiped or destroyed.
+pub(super) fn is_unknown(state: &str, fate: &str) -> bool {
+    state == "lost" && !strongroom_types::MediumFate::from_name(fate).is_some_and(|fate| fate.is_known())
 }
 
 /// A part that was closed as lost was never erased, and the supervisors have to know it.

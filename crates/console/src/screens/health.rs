@@ -101,10 +101,18 @@ async fn verdict(v: &PageRequest, status: &ShowStatusResponse) -> Result<Markup,
 }
 
 fn concerns(v: &PageRequest, status: &ShowStatusResponse) -> Markup {
-    let mut concerns = v.tell_all(&status.concerns, &status.concerns_typed);
+    let detailed = |it: &strongroom_proto::cluster::Concern| {
+        let (message, remedy) =
+            (v.tell(&it.message, it.message_typed.as_ref()), v.tell(&it.remedy, it.remedy_typed.as_ref()));
+        html! { (message) " " code { (it.code) } div.dim { (remedy) } }
+    };
+    let mut concerns: Vec<_> = match status.concern_details.is_empty() {
+        true => v.tell_all(&status.concerns, &status.concerns_typed).into_iter().map(|text| html! { (text) }).collect(),
+        false => status.concern_details.iter().map(detailed).collect(),
+    };
     for NodeStatus { name, disks, .. } in &status.nodes {
         let idle = disks.iter().filter(|disk| !disk.why.is_empty() && disk.state != "removed");
-        concerns.extend(idle.map(|disk| v.lang.pair(name, v.value("disk.reason", &disk.why))));
+        concerns.extend(idle.map(|disk| html! { (v.lang.pair(name, v.value("disk.reason", &disk.why))) }));
     }
     parts::section(
         v.t("health-needs-your-attention"),

@@ -229,7 +229,7 @@ fn facts(v: &PageRequest, shown: &ShowRemovalResponse) -> Facts {
     let one = shown.removal.clone().unwrap_or_default();
     let form = one.form.unwrap_or_default();
     let is_erased = one.execution.is_some() && one.disks_pending + one.replicas_pending == 0;
-    let lost = shown.parts.iter().filter(|part| part.state == "lost").count();
+    let lost = shown.parts.iter().filter(|part| super::disposal::is_unknown(&part.state, &part.fate)).count();
     let fields = fields![form;
         receiving_organ: form.organ, receiver, their_key: form.receiver_key, carrier, basis, executor: one.executor,
         supervisors: v.join(one.supervisors),

@@ -81,11 +81,15 @@
 //! - A sealed camera keeps its numbers. A companion of several films is released only with all of them.
 //! - No part is opened before its film. A later binding takes an item out of its disposal.
 //! - All spellings of an activity are kept together. A hold that is widened beyond its unit is the agency's.
+//! - A file that its name calls a companion is matched to no matter by itself.
 //! - A companion that comes back is marked, is not late, and keeps its first retention.
 //! - A hold that names a disposed item covers its footage when that comes back. A removal records a triggered activity.
 //! - A sender who checks the file of a removed secret is a sighting.
 //! - Archives count an erasure as done while an earlier series runs. A lost disk that erases in time joins the attestation.
 //! - The execution of a joint attestation has no counts of 0, so verifiers up to 0.2.0 decline its certificate.
+//! - An erasure waits for the disks and replicas that have left the cluster, until two people have signed their fate.
+//! - After a restore, earlier items are not read, recovered or marked as lost until every disk has said what it erased.
+//! - While the freeze after a restore lasts, operators and security officers can compare certificates too.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
 
@@ -439,6 +443,18 @@ impl Rules {
     /// Whether the execution of a joint attestation leaves out the counts of records, which are 0.
     #[must_use]
     pub const fn omits_counts_of_joint_erasures(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether an erasure waits for the disks and replicas that have left the cluster, and people can sign their fate.
+    #[must_use]
+    pub const fn accounts_for_removed_media(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether every disk is asked after a restore what it has erased, and an item that it names counts as no loss.
+    #[must_use]
+    pub const fn asks_disks_after_restore(self) -> bool {
         self.0 >= 7
     }
 

@@ -37,6 +37,10 @@ pub(crate) enum Number {
     HoldsOnGone = 46,
     KeysPurged = 60,
     LostDiskParts = 61,
+    RemovedMedia = 62,
+    DisksAwaited = 63,
+    DisksAnswered = 64,
+    ShownErased = 65,
 }
 
 pub(crate) struct Subtable<K, V> {

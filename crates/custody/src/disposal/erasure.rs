@@ -13,14 +13,18 @@
 //! its list in the same way ([`EraseList`]), and says of which kind it is.
 //!
 //! Every disk follows every order, but an execution waits only for the disks on which its items were placed. A series,
-//! and whatever has many parts, is attested jointly ([`joint`]).
+//! and whatever has many parts, is attested jointly ([`joint`]). Media that have left the cluster ([`removed`]) are awaited
+//! too, until two people have said what became of them ([`closing`]).
 
 pub mod attestation;
+pub mod closing;
 pub mod joint;
 mod permit;
 pub mod purged;
 pub mod released;
+pub mod removed;
 mod row;
+pub mod stuck;
 
 use std::collections::BTreeMap;
 
@@ -33,21 +37,16 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::check_reason,
         record::{Fact, Facts, Value},
         scan,
-        step::{DisposalStepRow, Stop},
+        step::Stop,
     },
     disposal::{
         self, DISPOSALS, DiskOfNode, ExecutionRow,
         removal::{self, REMOVALS},
     },
     item::{manifest, tombstone::UNSWEPT},
-    registers::{
-        access::different_person,
-        decision::Decision,
-        validity::{self, Stage},
-    },
+    registers::decision::Decision,
 };
 
 use attestation::{Attestation, AwaitedSites, SiteCounts};
@@ -57,6 +56,7 @@ pub use row::{
     SiteErasureRow, SiteErasureState, SweepDisposed,
 };
 
+pub(crate) use closing::close_lost;
 pub use permit::{NoPermit, PermittedErasure, permitted};
 
 /// Orders to every disk, by their record.
@@ -394,58 +394,6 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestKeys) -> Resul
     ]);
     decision.record(Act::DisposalAttest, Rule::C4, Vec::new(), facts);
     Ok(seq)
-}
-
-/// Calls a disk or replica lost; the second person closes what waits for it. It still erases if it comes back.
-pub(crate) fn close_lost(decision: &mut Decision<'_>, command: &CloseLost) -> Result<RecordSeq, Stop> {
-    let by = decision.authorize(Act::DisposalCloseLost)?;
-    check_reason(&command.reason)?;
-    let seq = decision.next_seq();
-    let step = DisposalStepRow { by: by.id, at: decision.wall, seq };
-    let keeper = command.keeper;
-    if pending(&*decision.rows, keeper, 1)?.is_empty() {
-        refuse!(
-            WrongState,
-            Rule::C4,
-            msg!("lost-target-not-awaited", target = keeper),
-            msg!("hint-close-only-awaited")
-        );
-    }
-    let row = match LOST.read(&*decision.rows, &keeper)? {
-        Some(row) if row.second.is_some() => row,
-        Some(row) if validity::counts(&*decision.rows, Stage::Incomplete, &row.first)? => {
-            different_person(&step.by, &row.first.by, msg!("lost-closure-same-person"))?;
-            LostSiteRow { second: Some(step), ..row }
-        }
-        Some(_) | None => LostSiteRow { reason: command.reason.clone(), first: step, second: None },
-    };
-    LOST.write(decision.rows, &keeper, &row);
-    let closed = if row.second.is_some() { close_pending(decision.rows, keeper, seq)? } else { 0 };
-    let mut facts = facts!(
-        ReasonGiven = &command.reason,
-        State = if row.second.is_some() { "closed" } else { "called lost" },
-        Count = closed
-    );
-    match keeper {
-        ErasureSite::Disk(disk) => facts.insert(Fact::Disk, disk.as_bytes().as_slice().into()),
-        ErasureSite::Replica(node) => facts.insert(Fact::Node, node.to_string().into()),
-    };
-    decision.record(Act::DisposalCloseLost, Rule::C4, Vec::new(), facts);
-    Ok(seq)
-}
-
-/// Closes a bounded number of what waits; said again, it goes on.
-fn close_pending(rows: &mut dyn Rows, keeper: ErasureSite, seq: RecordSeq) -> Result<u64, Stop> {
-    let waiting = pending(rows, keeper, limits::PAGE_ROWS_MAX)?;
-    for (_, batch) in &waiting {
-        if let Some(part) = PARTS.read(rows, &(*batch, keeper))? {
-            finish(rows, *batch, keeper, &SiteErasureRow { state: SiteErasureState::Lost { seq }, ..part })?;
-            if joint::of(rows, *batch)?.is_some() {
-                joint::note_lost(rows, *batch, keeper)?;
-            }
-        }
-    }
-    Ok(waiting.len() as u64)
 }
 
 /// Writes what a keeper came to, and takes it off what its batch waits for where it was on it.

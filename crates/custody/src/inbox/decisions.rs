@@ -16,7 +16,7 @@ use crate::{
     ingest::quarantine::{ReleaseQuarantine, first_release},
     item::{
         ITEMS,
-        loss::{LOSSES, OPEN_LOSSES},
+        loss::{self, OPEN_LOSSES},
     },
     keeping::transfer::within_item,
     keeping::{
@@ -120,7 +120,7 @@ pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop>
 pub(super) fn losses(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let mut entry = Entry::new(Kind::WriteOffLoss, &"");
     desk.each(&OPEN_LOSSES, &(), |desk, _, id| {
-        let (Some(row), Some(item)) = (LOSSES.read(desk.rows, &id)?, ITEMS.read(desk.rows, &id)?) else {
+        let (Some(row), Some(item)) = (loss::of(desk.rows, id)?, ITEMS.read(desk.rows, &id)?) else {
             return Ok(());
         };
         let is_signed = row.signatures.iter().any(|step| step.by == desk.who.id || !desk.has(other_office(step.role)));

@@ -10,7 +10,10 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::step::RoleStepRow;
+use crate::{
+    base::{rules::Rules, step::RoleStepRow},
+    item::{ITEMS, ItemRow},
+};
 
 /// Sealed items with chunks that cannot be read.
 pub const LOSSES: Table<ItemId, LossRow> = Table::new(111, "losses");
@@ -106,6 +109,18 @@ pub fn is_lost(rows: &(impl Rows + ?Sized), item: ItemId, chunk: ChunkIndex) -> 
     Ok(LOSSES.read(rows, &item)?.is_some_and(|row| row.chunks.contains(chunk)))
 }
 
+/// Whether an item's bytes are missing because it was erased before a restore. That is no loss of evidence.
+pub fn is_erasure(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
+    Ok(item.was_erased() && Rules::read(rows)?.asks_disks_after_restore())
+}
+
+/// An item's loss as people are told of it: none for an [erasure](is_erasure).
+pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<LossRow>, RowError> {
+    let Some(row) = LOSSES.read(rows, &id)? else { return Ok(None) };
+    let is_erased = ITEMS.read(rows, &id)?.map_or(Ok(false), |item| is_erasure(rows, &item))?;
+    Ok((!is_erased).then_some(row))
+}
+
 /// Up to `limit` items whose loss is not written off.
 pub fn open(rows: &(impl Rows + ?Sized), limit: usize) -> Result<Vec<ItemId>, RowError> {
     let (mut items, mut after) = (Vec::new(), None::<Vec<u8>>);
@@ -113,7 +128,9 @@ pub fn open(rows: &(impl Rows + ?Sized), limit: usize) -> Result<Vec<ItemId>, Ro
         let page = OPEN_LOSSES.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX.min(limit - items.len()))?;
         let Some((last, _)) = page.last() else { break };
         after = Some(last.clone());
-        items.extend(page.into_iter().map(|(_, item)| item));
+        for (_, item) in page {
+            items.extend(of(rows, item)?.map(|row| row.item));
+        }
     }
     Ok(items)
 }

@@ -6,14 +6,33 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
-use strongroom_types::{BatchId, ItemId, Refusal, RemovalId, Rule, limits, msg};
+use strongroom_types::{BatchId, DiskId, ItemId, RecordSeq, Refusal, RemovalId, Rule, limits, msg, rows::Rows};
 
 use crate::{
-    base::{record::Fact, step::Stop},
-    item::{ERASED, ITEMS},
+    base::{
+        record::Fact,
+        step::Stop,
+        subtable::{Number, Subtable},
+    },
+    item::{ERASED, ITEMS, ItemRow},
     keeping::{restriction, twins},
-    registers::{access, decision::Decision, freeze},
+    registers::{access, decision::Decision, freeze, unanswered},
 };
+
+/// The restore after which a disk has named each item. A further disk that names it undoes no release by people.
+const SHOWN: Subtable<ItemId, RecordSeq> = Subtable::new(Number::ShownErased, "shown_erased");
+
+/// Stored items of which a disk has a tombstone. Proposed by the disk's node.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ReportErased {
+    #[n(0)]
+    pub disk: DiskId,
+    #[n(1)]
+    pub items: Vec<ItemId>,
+    /// Whether the disk has no more.
+    #[n(2)]
+    pub is_last: bool,
+}
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct QuarantineErased {
@@ -39,27 +58,20 @@ pub enum ErasureEvidence {
 pub(crate) fn quarantine(decision: &mut Decision<'_>, command: &QuarantineErased) -> Result<u32, Stop> {
     let certificate = match command.shown_by {
         ErasureEvidence::Disks => decision.node().map(|_| None)?,
-        ErasureEvidence::Disposal(batch) => Some((batch.to_string(), decision.authorize(Act::ItemQuarantine)?)),
-        ErasureEvidence::Removal(removal) => Some((removal.to_string(), decision.authorize(Act::ItemQuarantine)?)),
+        ErasureEvidence::Disposal(batch) => Some((batch.to_string(), comparer(decision)?)),
+        ErasureEvidence::Removal(removal) => Some((removal.to_string(), comparer(decision)?)),
     };
     certificate.iter().try_for_each(|(_, by)| access::whole_agency(by))?;
-    if command.items.len() > limits::PAGE_ROWS_MAX {
-        let count = command.items.len();
-        return Err(Refusal::invalid(msg!("loss-item-count-invalid", max = limits::PAGE_ROWS_MAX, count)).into());
-    }
+    check_count(command.items.len())?;
     let (mut found, mut new) = (Vec::new(), Vec::new());
     for id in BTreeSet::from_iter(&command.items) {
-        let Some(mut item) = ITEMS.read(&*decision.rows, id)? else { continue };
+        let Some(item) = ITEMS.read(&*decision.rows, id)? else { continue };
         if !freeze::is_before_restore(&*decision.rows, item.seq)? {
             continue;
         }
         found.push(*id);
         if !item.was_erased() {
-            item.findings.retain(|finding| finding != ERASED);
-            item.findings.push(ERASED.to_owned());
-            item.quarantined = true;
-            ITEMS.write(decision.rows, id, &item);
-            crate::ingest::quarantine::QUARANTINE_RELEASES.remove(decision.rows, id);
+            mark(decision.rows, *id, item);
             new.push(*id);
         }
     }
@@ -75,4 +87,60 @@ pub(crate) fn quarantine(decision: &mut Decision<'_>, command: &QuarantineErased
         }
     }
     Ok(u32::try_from(found.len()).expect("at most a page"))
+}
+
+/// Takes a disk's answer after a restore, and says how many items that puts into quarantine.
+///
+/// One disk is enough: the erasure may have reached no other. A node that lies shuts footage away only until two people
+/// release it, and the record names that node.
+pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportErased) -> Result<u32, Stop> {
+    decision.node()?;
+    check_count(command.items.len())?;
+    let freeze = freeze::FREEZE.read(&*decision.rows, &())?;
+    let restore = freeze.ok_or_else(|| Refusal::not_found(msg!("the-cluster-restore")))?.restore;
+    let mut new = Vec::new();
+    for id in BTreeSet::from_iter(&command.items) {
+        let Some(item) = ITEMS.read(&*decision.rows, id)?.filter(|item| item.seq < restore) else { continue };
+        if SHOWN.read(&*decision.rows, *id)? == Some(restore) {
+            continue;
+        }
+        SHOWN.write(decision.rows, *id, &restore);
+        if !item.was_erased() {
+            mark(decision.rows, *id, item);
+            new.push(*id);
+        }
+    }
+    if command.is_last {
+        unanswered::note(decision.rows, command.disk, restore);
+    }
+    let count = u32::try_from(new.len()).expect("at most a page");
+    if count > 0 {
+        decision.record(Act::ItemQuarantine, Rule::C4, new, facts!(Disk = command.disk.as_bytes().as_slice()));
+    }
+    Ok(count)
+}
+
+/// Whoever restores the cluster may compare certificates too, until the freeze ends: a quarantine only protects.
+fn comparer(decision: &Decision<'_>) -> Result<access::PrincipalRow, Stop> {
+    let is_restoring = decision.rules.asks_disks_after_restore() && freeze::in_force(&*decision.rows)?.is_some();
+    match decision.authorize(Act::OrphanAdopt) {
+        Ok(by) if is_restoring => Ok(by),
+        Err(stop @ Stop::Rows(_)) => Err(stop),
+        Ok(_) | Err(Stop::Refused(_)) => decision.authorize(Act::ItemQuarantine),
+    }
+}
+
+fn mark(rows: &mut dyn Rows, id: ItemId, mut item: ItemRow) {
+    item.findings.retain(|finding| finding != ERASED);
+    item.findings.push(ERASED.to_owned());
+    item.quarantined = true;
+    ITEMS.write(rows, &id, &item);
+    crate::ingest::quarantine::QUARANTINE_RELEASES.remove(rows, &id);
+}
+
+fn check_count(count: usize) -> Result<(), Refusal> {
+    if count > limits::PAGE_ROWS_MAX {
+        return Err(Refusal::invalid(msg!("loss-item-count-invalid", max = limits::PAGE_ROWS_MAX, count)));
+    }
+    Ok(())
 }

@@ -15,7 +15,7 @@ use crate::{
         standing::{self, AllowedReaders},
         transfer,
     },
-    registers::{access, freeze},
+    registers::{access, freeze, unanswered},
     request::{self, RequestRow, RequestState, duty, session},
 };
 
@@ -150,6 +150,9 @@ fn refuse_while_unknown(
 ) -> Result<(), Stop> {
     if !matches!(way, ReadingRight::Removal) && companion::may_lack_restriction(rows, &item.description)? {
         refuse!(WrongState, Rule::C5, msg!("item-awaits-tie", item = id), msg!("hint-wait-for-catch-up"));
+    }
+    if let Some(refusal) = unanswered::doubt(rows, item.seq)? {
+        return Err(refusal.into());
     }
     // A restore may have lost a restriction, an erasure or the reader's revocation. Grants are void then, so a new
     // request puts the reading before people who can know of those. Footage that is sealed later may be a station's copy

@@ -205,7 +205,8 @@ impl Name {
             | Self::ForgetFolder | Self::NoteLoss | Self::RecoverChunks | Self::WriteOff
             | Self::TransferDisk | Self::ProposeArchive | Self::ApproveArchive | Self::WithdrawArchive
             | Self::VerifyArchive | Self::NoteArchive | Self::ReencodeChunks | Self::DiscardHistory | Self::RecordDrill
-            | Self::QuarantineErased | Self::NoteOrphans | Self::AdoptOrphans | Self::DisposeOrphans => return None,
+            | Self::QuarantineErased | Self::ReportErased | Self::NoteOrphans | Self::AdoptOrphans
+            | Self::DisposeOrphans => return None,
         })
     }
 }

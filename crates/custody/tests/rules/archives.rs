@@ -216,7 +216,7 @@ fn executed() -> Cluster {
     assert_eq!(PACKS.read(&cluster.rows, &(archive.id, (1, 1))).expect("reads").expect("it stays").items, []);
     for (keeper, _) in erasure::all_parts(&cluster.rows, batch).expect("reads") {
         for person in ["legal", "head"] {
-            cluster.done(person, CloseLost { keeper, reason: "burnt".to_owned() }.into());
+            cluster.done(person, CloseLost::of(keeper, "burnt".to_owned()).into());
         }
     }
     cluster

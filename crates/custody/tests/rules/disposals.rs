@@ -98,7 +98,7 @@ pub(crate) fn keys_gone() -> Command {
 }
 
 fn lost(keeper: ErasureSite) -> Command {
-    Command::CloseLost(CloseLost { keeper, reason: "burnt".to_owned() })
+    Command::CloseLost(CloseLost::of(keeper, "burnt".to_owned()))
 }
 
 /// Items 1 and 2 (six months) have run out, 3 and 4 (twelve months) and 5 (no floor) have not.

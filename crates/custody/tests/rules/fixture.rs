@@ -794,7 +794,7 @@ fn act_of(command: &Command) -> Act {
         Command::VerifyArchive(_) => Act::ArchiveVerify,
         Command::DiscardHistory(_) => Act::ArchiveDiscard,
         Command::RecordDrill(_) => Act::ArchiveDrill,
-        Command::QuarantineErased(_) => Act::ItemQuarantine,
+        Command::QuarantineErased(_) | Command::ReportErased(_) => Act::ItemQuarantine,
         Command::WithdrawItem(_) => Act::ItemWithdraw,
         Command::NoteArchive(_) => command.act(),
         Command::NoteWitness(_) => Act::WitnessNote,

@@ -213,7 +213,16 @@ fn rows_are_stored_as_they_always_were() {
         ),
         line("disposal_parts keys gone", &part(SiteErasureState::KeysGone { seq: RecordSeq(16), purged_to: 300 })),
         line("disposal_parts lost", &part(SiteErasureState::Lost { seq: RecordSeq(17) })),
-        line("lost_keepers", &LostSiteRow { reason: "burnt".to_owned(), first: step_by("legal"), second: None }),
+        line(
+            "lost_keepers",
+            &LostSiteRow {
+                reason: "burnt".to_owned(),
+                first: step_by("legal"),
+                second: None,
+                fate: Default::default(),
+                correction: None,
+            },
+        ),
         line("profile_versions", &VersionsRow { versions: vec![version(Some(12)), version(None)] }),
         line("proposals", &proposal(None)),
         line("proposals approved", &proposal(Some(START.plus_ms(DAY)))),

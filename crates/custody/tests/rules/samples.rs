@@ -410,10 +410,7 @@ pub(crate) fn written_out() -> Vec<Command> {
             replicas: vec![NodeId(1), NodeId(2)],
         })),
         Command::SignDisposal(SignDisposal { batch: NO_BATCH }),
-        Command::CloseLost(CloseLost {
-            keeper: ErasureSite::Disk(DiskId::new([0xd1; 16])),
-            reason: "burnt".to_owned(),
-        }),
+        Command::CloseLost(CloseLost::of(ErasureSite::Disk(DiskId::new([0xd1; 16])), "burnt".to_owned())),
         Command::RecordDraw(Box::new(RecordDraw {
             query: HoldQuery {
                 unit: Some(id("U1")),
@@ -824,6 +821,8 @@ pub(crate) fn of_nodes() -> Vec<Command> {
     let reading = ClockReading { node: NodeId(1), boot_id: [1; 16], boottime_ms: 5, wall: START, tick: 4 };
     vec![
         Command::CommitProgress(commit),
+        erased::ReportErased { disk: strongroom_types::DiskId::new([0xd1; 16]), items: vec![item(1)], is_last: true }
+            .into(),
         Command::Tick(Tick { readings: vec![reading], voters: 3 }),
         strongroom_custody::indexes::FillIndex {}.into(),
         Command::NoteRefusal(NoteRefusal {

@@ -273,7 +273,7 @@ fn a_lost_disk_that_erases_before_a_supervisor_signs_is_attested_with_the_others
         cluster.done("custodian", execute());
         while carry_out(&mut cluster) > 0 {}
         for who in ["legal", "head"] {
-            cluster.done(who, CloseLost { keeper: ErasureSite::Disk(disk), reason: "stolen".to_owned() }.into());
+            cluster.done(who, CloseLost::of(ErasureSite::Disk(disk), "stolen".to_owned()).into());
         }
         let order = row(&cluster, 3).execution.expect("is executed").step.seq;
         for (node, command) in [(0, erased(1, order)), (0, keys_gone(1)), (1, keys_gone(1))] {

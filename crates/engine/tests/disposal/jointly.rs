@@ -288,14 +288,12 @@ fn a_joint_certificate_needs_each_record_and_each_signature_and_names_what_was_l
     world.seal_on(2, &[7, 8, 9]);
     world.execute_series(&[&[1], &[2]]);
     for role in [Role::Legal, Role::Head] {
-        world
-            .by(role, CloseLost { keeper: ErasureSite::Disk(disk_id(7)), reason: "烧毁".to_owned() }.into())
-            .expect("closes");
+        world.by(role, CloseLost::of(ErasureSite::Disk(disk_id(7)), "烧毁".to_owned()).into()).expect("closes");
     }
     let certificates = world.certify();
     for bytes in &certificates {
         let verdict = verified(bytes, &CustodyRecordParser).expect("verifies");
-        assert_eq!((verdict.disks_erased, verdict.replicas_clean, verdict.lost), (4, 5, 1));
+        assert_eq!((verdict.disks_erased, verdict.replicas_clean, verdict.closed.len()), (4, 5, 1));
         let whole: serde_json::Value = serde_json::from_slice(bytes).expect("is JSON");
         for position in 0..whole["records"].as_array().expect("records").len() {
             let mut cut = whole.clone();
@@ -336,6 +334,6 @@ fn b10_a_removal_in_a_large_cluster_waits_for_its_own_disks_and_is_attested_in_o
     let bytes = removal_certificate(&world.rows, REMOVAL, None).expect("is certified");
     let verdict =
         RemovalCertificate::parse_canonical(&bytes).expect("reads").verify(&CustodyRecordParser).expect("verifies");
-    assert_eq!((verdict.disks_erased, verdict.replicas_clean, verdict.lost), (3, 23, 0));
+    assert_eq!((verdict.disks_erased, verdict.replicas_clean, verdict.closed.len()), (3, 23, 0));
     early_verifiers_cannot_read::<Removal>(&bytes);
 }

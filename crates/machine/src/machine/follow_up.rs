@@ -37,7 +37,10 @@ use super::{
     forget_outcomes,
     plans::apply_plan,
 };
-use crate::policies::{self, POLICY_CHANGES, PolicyChangeRow};
+use crate::{
+    media,
+    policies::{self, POLICY_CHANGES, PolicyChangeRow},
+};
 
 pub(super) fn follow_up(
     rows: &mut dyn Rows,
@@ -171,7 +174,7 @@ fn follow_losses(
         // A transfer has passed a dry run, and the others are refused only for a volume that does not exist.
         let _ = topology::apply(rows, &command)?;
     }
-    Ok(())
+    if matches!(command, Of::TransferDisk(_)) { media::follow(rows) } else { Ok(()) }
 }
 
 /// The wanted chunks of an item, by the volume that holds them.
@@ -197,7 +200,10 @@ pub fn change_machine(rows: &mut dyn Rows, told: &ChangeMachine) -> Result<Resul
             return Ok(Err(refusal));
         }
     }
-    Ok(Ok(()))
+    if told.change == MachineChange::LostIn(0) {
+        media::give_up(rows, NodeOrDisk { node: told.node, disk: told.disk })?;
+    }
+    media::follow(rows).map(Ok)
 }
 
 /// Applies an order to change nodes' kinds. On an overlay it is a dry run. It writes no record, because the order has its own.
@@ -298,7 +304,8 @@ fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result
     for _ in 0..plan.lost_histories() {
         topology::apply(rows, &topology::Command::RestoreCluster)?.map_err(corrupt)?;
     }
-    Ok(())
+    media::await_answers(rows, !plan.machines.is_empty())?;
+    media::follow(rows)
 }
 
 /// Registers an approved node, or its new keys. The approval is already recorded, and has passed a dry run.
@@ -310,7 +317,8 @@ fn take_in(rows: &mut dyn Rows, approved: &ApproveNode) -> Result<(), RowError> 
         Stop::Refused(refusal) => corrupt(refusal),
     })?;
     let registration = registration_of(&*rows, row.node, &row.request)?.map_err(corrupt)?;
-    topology::apply(rows, &taking_in(registration, row.renews))?.map(|_| ()).map_err(corrupt)
+    topology::apply(rows, &taking_in(registration, row.renews))?.map_err(corrupt)?;
+    media::follow(rows)
 }
 
 /// Adds committed bytes to their volumes, which close when full. Only the last chunk of a step can be short.

@@ -22,6 +22,7 @@ use strongroom_types::{
 
 use super::{Answer, CommandEnvelope, Outcome, append, follow_up::machine_time, only_nodes, refuse};
 use crate::{
+    media,
     registrations::{self, Said},
     repaired, rules,
 };
@@ -97,11 +98,13 @@ pub(super) fn node_says(
         Ok(said) => said,
         Err(refusal) => return refuse(rows, envelope, refusal),
     };
-    let node = update.node;
+    let (node, before) = (update.node, topology::read::node(rows, update.node)?);
     let outcome = change_topology(rows, envelope, by, &topology::Command::UpdateNode(update))?;
     if let Outcome::Done(_) = outcome {
         registrations::TURNS.write(rows, &node, &turn);
         rules::note(rows, node, rules)?;
+        before.map_or(Ok(()), |before| media::await_new_disks(rows, &before))?;
+        media::follow(rows)?;
         if let Some(kind) = kind {
             return change_topology(rows, envelope, by, &topology::Command::NoteKind(node, kind));
         }
@@ -117,6 +120,7 @@ pub(super) fn raise_rules(
 ) -> Result<(), RowError> {
     let (before, Some(now)) = (rules::version(rows)?, rules::next(rows, awaited)?) else { return Ok(()) };
     rules::set(rows, now)?;
+    media::follow(rows)?;
     record_state(rows, envelope, Rules(before).fact(&msg!("state-rules-raised", before, now)))
 }
 

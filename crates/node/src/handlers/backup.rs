@@ -114,7 +114,9 @@ fn folder(row: FolderRow) -> BackupFolder {
 
 fn listed_strays(look: &ReadContext<'_>, _: ListStraysRequest) -> Result<ListStraysResponse, Stop> {
     let (mut waiting, mut absent) = (BTreeSet::new(), Vec::new());
-    for node in read::nodes(look.rows)?.iter().filter(|node| node.state != NodeState::Removed) {
+    let away = strongroom_topology::unreachable::away(look.rows)?;
+    let is_lost = |node: NodeId| away.iter().any(|row| row.lost && (row.part.node, row.part.disk) == (node, None));
+    for node in read::nodes(look.rows)?.iter().filter(|node| node.state != NodeState::Removed && !is_lost(node.id)) {
         // The restored rows still name disks that were removed since, and lack disks that were added.
         let working = look.node.beats.fresh(node.id, look.node.boottime_ms()).map(|answer| {
             let disks = answer.disks.iter().filter(|disk| ![FAILED, REMOVED].contains(&disk.state.as_str()));

@@ -7,7 +7,7 @@ use strongroom_custody::{
     base::{cluster::newest_first, step::DisposalStepRow},
     disposal::{
         self, BatchItemRow, BatchRow, BatchState, DISPOSAL_BY_ITEM, DISPOSALS, ExecutionRow, ItemFate, ProposedItem,
-        erasure::{self, ErasureSite, SiteErasureRow, SiteErasureState},
+        erasure::{self, ErasureSite, SiteErasureRow, SiteErasureState, closing, removed},
         series,
     },
     item::{
@@ -22,7 +22,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::disposal::certificate;
 use strongroom_proto::disposal::{close_lost_request::Lost, *};
-use strongroom_types::BatchId;
+use strongroom_types::{BatchId, MediumFate};
 
 use super::{catalog, masking, page, prelude::*, recording, search};
 
@@ -78,7 +78,12 @@ service! { disposal_service_server::DisposalService, caller, asked;
             other => return Err(unexpected(&other)),
         }
     };
-    close_lost(CloseLostRequest) records CloseLost { keeper: keeper(asked.lost)?, reason: asked.reason };
+    close_lost(CloseLostRequest) => {
+        let (fate, is_whole_node) = (MediumFate::asked(&asked.fate)?, matches!(asked.lost, Some(Lost::RemovedNodeId(_))));
+        let command = CloseLost { keeper: keeper(asked.lost)?, reason: asked.reason, fate, is_whole_node };
+        let record_seq = caller.record(command.clone()).await?;
+        Response { record_seq, decided: Some(closing::is_decided(&*caller.rows().await?, &command)?) }
+    };
     show_disposal(ShowDisposalRequest) => caller.look(Act::DisposalShow, batch_id(&asked.disposal_id)?, show).await?;
     fetch_certificate(FetchCertificateRequest) => {
         caller.look(Act::DisposalShow, (batch_id(&asked.disposal_id)?, asked), certified).await?
@@ -109,7 +114,7 @@ pub(super) fn supervisors(names: &[String]) -> Result<Vec<PrincipalId>, Refusal>
 fn keeper(lost: Option<Lost>) -> Result<ErasureSite, Refusal> {
     match lost {
         Some(Lost::DiskId(disk)) => convert::fixed("disk_id", &disk).map(ErasureSite::Disk),
-        Some(Lost::ReplicaNodeId(node)) => Ok(ErasureSite::Replica(NodeId(node))),
+        Some(Lost::ReplicaNodeId(node) | Lost::RemovedNodeId(node)) => Ok(ErasureSite::Replica(NodeId(node))),
         None => Err(Refusal::invalid(msg!("disposal-disk-or-replica-required"))),
     }
 }
@@ -202,7 +207,7 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
             .iter()
             .map(|(id, row)| item_message(look, &keepers, *id, row, judged_at))
             .collect::<Result<_, _>>()?,
-        parts: parts.iter().map(|(keeper, row)| part_message(*keeper, row)).collect(),
+        parts: parts.iter().map(|(keeper, row)| part_message(rows, *keeper, row)).collect::<Result<_, _>>()?,
     })
 }
 
@@ -413,19 +418,28 @@ pub(super) fn disk_id(keeper: ErasureSite) -> Bytes {
     }
 }
 
-fn part_message(keeper: ErasureSite, row: &SiteErasureRow) -> DisposalPart {
+/// The fate that a part's closure states, as its certificate will. Empty for a part that is not closed.
+pub(super) fn fate(rows: &dyn Rows, part: &SiteErasureRow) -> Result<String, Stop> {
+    let SiteErasureState::Lost { seq } = part.state else { return Ok(String::new()) };
+    let closure = super::record::read(rows, seq)?;
+    Ok(closure.map(|(_, record)| closing::fate_in(&record)).unwrap_or_default().name().to_owned())
+}
+
+fn part_message(rows: &dyn Rows, keeper: ErasureSite, row: &SiteErasureRow) -> Result<DisposalPart, Stop> {
     let (record_seq, shards, purged_to) = match row.state {
         SiteErasureState::Pending => (0, 0, 0),
         SiteErasureState::Erased { seq, shards, .. } => (seq.0, shards, 0),
         SiteErasureState::KeysGone { seq, purged_to } => (seq.0, 0, purged_to),
         SiteErasureState::Lost { seq } => (seq.0, 0, 0),
     };
-    DisposalPart {
+    Ok(DisposalPart {
         disk_id: disk_id(keeper),
         node_id: row.node.0,
         state: row.state.name().to_owned(),
         record_seq,
         shards,
         purged_to,
-    }
+        fate: fate(rows, row)?,
+        removed: removed::read(rows, keeper)?.is_some(),
+    })
 }

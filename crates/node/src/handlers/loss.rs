@@ -1,5 +1,7 @@
 //! Lost items and their write-off, the freeze after a restore, and the transfer of a disk.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use strongroom_custody::{
     archive::copies,
     item::{
@@ -8,7 +10,7 @@ use strongroom_custody::{
     },
     keeping::{self, case, hold, transfer::within_item},
     organisation::erased::ErasureEvidence,
-    registers::{freeze, unit::UNITS},
+    registers::{freeze, unanswered, unit::UNITS},
     retention::ReasonsToKeep,
 };
 use strongroom_proto::loss::*;
@@ -67,6 +69,7 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
     let (losses, next_page_token) = page.fill(look.rows, &LOSSES, &(), |_, row| {
         let item = item::sealed(look.rows, row.item)?;
         let is_wanted = (asked.written_off_too || !row.is_written_off())
+            && !loss::is_erasure(look.rows, &item)?
             && unit.as_ref().is_none_or(|unit| *unit == item.description.unit)
             && within_item(look.rows, &look.principal, row.item, &item).is_ok();
         if !is_wanted {
@@ -96,7 +99,7 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
 
 /// The loss of an item, if any, without the fields that need further rights.
 pub(super) fn of_item(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Option<Loss>, RowError> {
-    Ok(LOSSES.read(rows, &id)?.map(|row| message(&row, item)))
+    Ok(loss::of(rows, id)?.map(|row| message(&row, item)))
 }
 
 /// The ids among `items` that are lost or damaged.
@@ -105,7 +108,7 @@ pub(super) fn among(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<Bytes>, Row
     // A fast path: nearly always nothing is lost.
     if !LOSSES.scan(rows, &(), None, 1)?.is_empty() {
         for item in items {
-            lost.extend(LOSSES.read(rows, item)?.map(|row| Bytes::from(row.item)));
+            lost.extend(loss::of(rows, *item)?.map(|row| Bytes::from(row.item)));
         }
     }
     Ok(lost)
@@ -132,10 +135,12 @@ fn message(row: &LossRow, item: &ItemRow) -> Loss {
 }
 
 fn frozen(look: &ReadContext<'_>, _: ShowFreezeRequest) -> Result<ShowFreezeResponse, Stop> {
+    let awaited_node_ids = awaited_nodes(look.rows)?.iter().map(|node| node.0).collect();
     Ok(freeze::in_force(look.rows)?.map_or_else(ShowFreezeResponse::default, |row| ShowFreezeResponse {
         frozen: true,
         restore_record_seq: row.restore.0,
         state_at_unix_ms: row.state_at.0,
+        awaited_node_ids,
         signatures: row.signatures.iter().map(role_step!(OfficeSignature)).collect(),
     }))
 }
@@ -147,5 +152,15 @@ pub(super) fn concerns(rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
         COUNTED_MAX => Some(msg!("items-lost-at-least", count = COUNTED_MAX)),
         count => Some(msg!("items-lost", count)),
     };
-    Ok(lost.into_iter().chain(freeze::in_force(rows)?.map(|row| row.concern())).collect())
+    let mut awaited = BTreeMap::<_, Vec<_>>::new();
+    for one in unanswered::disks(rows)? {
+        awaited.entry(one.node).or_default().push(one.disk.to_string());
+    }
+    let awaited =
+        awaited.into_iter().map(|(node, disks)| msg!("restore-awaits-disks", node, disks = Joint::Comma.of(disks)));
+    Ok(lost.into_iter().chain(awaited).chain(freeze::in_force(rows)?.map(|row| row.concern())).collect())
+}
+
+fn awaited_nodes(rows: &dyn Rows) -> Result<BTreeSet<NodeId>, RowError> {
+    Ok(unanswered::disks(rows)?.iter().map(|awaited| awaited.node).collect())
 }

@@ -157,6 +157,7 @@ pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Res
         risks: risks(look.node, &changed, &without)?,
         risks_afterwards: afterwards.into_iter().map(|risk| class_risk(&changed, risk)).collect::<Result<_, _>>()?,
         planned_for,
+        leaving_media: super::media::leaving(&before, &changed)?,
         fullest_permille: ahead.before.0,
         emptiest_permille: ahead.before.1,
         fullest_then_permille: ahead.after.0,
@@ -447,6 +448,7 @@ pub(super) fn concerns(
         if idle > 0 {
             concerns.push(msg!("node-disks-not-writable", count = idle, node = row.id));
         }
+        concerns.extend(super::media::disk_concerns(row.id, &answer.disks));
         if answer.key_place == jobs::key_device::DEVICE_AWAY {
             concerns.push(match answer.lacks_key {
                 true => msg!("health-key-device-awaited", node = row.id),
@@ -460,6 +462,7 @@ pub(super) fn concerns(
         }
         concerns.extend(being_searched(rows, row)?);
     }
+    concerns.extend(super::media::erasure_concerns(look)?);
     if clock::trusted(&clock::read(rows)?).is_err() {
         concerns.push(msg!("clock-skew-blocks-disposal"));
     }

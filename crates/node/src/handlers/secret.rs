@@ -175,7 +175,7 @@ fn show(look: &ReadContext<'_>, id: RemovalId) -> Result<ShowRemovalResponse, St
         copies: if sees { copies } else { Vec::new() },
         holders: super::holder::of_removal(rows, &row)?,
         statement: if sees { statement.into() } else { Bytes::new() },
-        parts: parts.iter().map(|(keeper, row)| part_message(*keeper, row)).collect(),
+        parts: parts.iter().map(|(keeper, row)| part_message(look.rows, *keeper, row)).collect::<Result<_, _>>()?,
     })
 }
 
@@ -297,17 +297,19 @@ fn copy_message(position: u64, row: &CopyRow) -> SecretCopy {
     }
 }
 
-fn part_message(keeper: ErasureSite, row: &SiteErasureRow) -> RemovalPart {
+fn part_message(rows: &dyn Rows, keeper: ErasureSite, row: &SiteErasureRow) -> Result<RemovalPart, Stop> {
     let (record_seq, shards) = match row.state {
         SiteErasureState::Pending => (0, 0),
         SiteErasureState::Erased { seq, shards, .. } => (seq.0, shards),
         SiteErasureState::KeysGone { seq, .. } | SiteErasureState::Lost { seq } => (seq.0, 0),
     };
-    RemovalPart {
+    Ok(RemovalPart {
         disk_id: disk_id(keeper),
         node_id: row.node.0,
         state: row.state.name().to_owned(),
         record_seq,
         shards,
-    }
+        fate: super::disposal::fate(rows, row)?,
+        removed: erasure::removed::read(rows, keeper)?.is_some(),
+    })
 }

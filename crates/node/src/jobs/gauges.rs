@@ -5,13 +5,14 @@ use std::{sync::Arc, time::Duration};
 use strongroom_custody::{
     archive::ArchiveRegister,
     base::{check::every, clock, step::Stop},
+    disposal::erasure::stuck,
     field::station,
     registers::equipment::DEVICES,
 };
 use strongroom_custody::{
     item::{loss, quota},
     organisation::maintenance,
-    registers::{backups, freeze},
+    registers::{backups, freeze, unanswered},
 };
 use strongroom_topology::{NodeState, faults, scrubs};
 
@@ -37,7 +38,13 @@ pub(super) async fn run(node: Arc<Node>) {
         // Counting cameras reads the whole register of devices.
         if let Err(error) = archives(&node, &mut named)
             .and_then(|()| health(&node))
-            .and_then(|()| if round % 5 == 0 { quotas(&node).and_then(|()| progress(&node)) } else { Ok(()) })
+            .and_then(|()| {
+                if round % 5 == 0 {
+                    quotas(&node).and_then(|()| progress(&node)).and_then(|()| erasures(&node))
+                } else {
+                    Ok(())
+                }
+            })
             .and_then(|()| stations(&node))
             .and_then(|()| if round % 30 == 0 { cameras(&node) } else { Ok(()) })
         {
@@ -82,6 +89,14 @@ fn progress(node: &Node) -> Result<(), Stop> {
     if node.settled.is_known() {
         node.progress.note(&*node.metastore.view().rows(), node.boottime_ms())?;
     }
+    Ok(())
+}
+
+fn erasures(node: &Node) -> Result<(), Stop> {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    let now = clock::read(&*rows)?.bounded_wall(node.system.clock.wall());
+    metrics::erasures(stuck::all(&*rows, now)?.len(), unanswered::disks(&*rows)?.len());
     Ok(())
 }
 

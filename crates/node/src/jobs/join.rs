@@ -77,7 +77,7 @@ impl Joining {
             }
             Answer::Refused(said) => {
                 if self.heard != said {
-                    tracing::warn!(node_id = %node.id, error = said, "not taken in yet");
+                    tracing::warn!(node_id = %node.id, error = said, "the cluster does not take this node in");
                 }
                 node.ready.turned_away(Some(said.clone()));
                 self.heard = said;

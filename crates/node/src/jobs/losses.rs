@@ -9,6 +9,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use strongroom_custody::{
     Actor,
     organisation::{orphans, scrub},
+    registers::{freeze, unanswered},
 };
 use strongroom_engine::{catalog::Catalog as _, loss};
 use strongroom_machine::{
@@ -39,6 +40,8 @@ struct Circumstances {
     silent: (Vec<NodeId>, Vec<DiskId>),
     moves: usize,
     orphans: usize,
+    /// Whether a restore still waits for a disk, and whether its freeze lasts.
+    restore: (bool, bool),
     scrub: Option<RecordSeq>,
 }
 
@@ -108,6 +111,7 @@ fn circumstances(node: &Node) -> Result<Circumstances, RowError> {
         silent: (seen.avoid, seen.avoid_disks),
         moves: moves::coming(&*rows)?.len(),
         orphans: orphans::slots(&*rows)?.len(),
+        restore: (!unanswered::disks(&*rows)?.is_empty(), freeze::in_force(&*rows)?.is_some()),
         scrub: scrub::read(&*rows)?.asked,
     })
 }

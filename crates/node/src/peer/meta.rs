@@ -278,6 +278,10 @@ impl Meta {
         let is_a_node = nodes.iter().any(|row| row.peer_key == registration.peer_key);
         let known = nodes.into_iter().find(|row| row.id == registration.id);
         let command = match known {
+            Some(row) if row.state == topology::NodeState::Removed && row.peer_key == registration.peer_key => {
+                let what = msg!("node-permanently-removed", node = row.id);
+                return Err(Refusal::new(Reason::WrongState, Rule::C3, what, msg!("hint-stop-removed-node")));
+            }
             // The registration of a restarted node is usually unchanged.
             Some(row) if says == Some(has_said) && new_kind.is_none() && is_as(&row, &registration) => {
                 return Ok(self.taken_in());

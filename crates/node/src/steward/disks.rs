@@ -157,6 +157,17 @@ fn stat(disk: DiskId, reported: &[PingDisk]) -> Option<DiskStat> {
         REBUILDING => DiskState::Rebuilding,
         _ => DiskState::Failed { why: told.why.clone() },
     };
-    let PingDisk { used_bytes, free_bytes, total_bytes, shards, .. } = *told;
-    Some(DiskStat { disk, path: PathBuf::new(), state, used_bytes, free_bytes, total_bytes, shards })
+    let PingDisk { used_bytes, free_bytes, total_bytes, shards, missing_segments, .. } = *told;
+    let waiting = std::time::Duration::from_millis(told.waiting_ms);
+    Some(DiskStat {
+        disk,
+        path: PathBuf::new(),
+        state,
+        used_bytes,
+        free_bytes,
+        total_bytes,
+        shards,
+        missing_segments,
+        waiting,
+    })
 }

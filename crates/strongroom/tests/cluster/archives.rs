@@ -252,21 +252,8 @@ fn g1_held_items_go_first_what_is_archived_outlasts_a_power_cut_and_a_removed_se
     assert!([&first, &secret, &held].iter().all(|film| is_recovered_by_script(&cluster, &place, film)));
     cluster.on("start", &["n2"]);
 
-    let (item, at) = (&secret.item, text(&cluster.path("")));
-    let form = "--organ 保密局 --receiver 李四 --carrier JM-1 --executor archivist --basis 审查意见";
-    for line in [
-        &format!("item restrict {item} --kind suspected-secret --reason 涉密"),
-        &format!("secret key li --to {at}/keys"),
-        &format!("--as legal secret propose --item {item} --receiver-key {at}/keys/li.pub {form}"),
-        "--as secrecy secret approve RMV-1",
-        "--as head secret approve RMV-1",
-        &format!("secret hand-over RMV-1 --to {at}/carrier"),
-        &format!("secret sign {at}/carrier --key {at}/keys/li.key --to {at}/signature"),
-        &format!("secret file-signature RMV-1 --signature {at}/signature"),
-        "--as archivist secret execute RMV-1 --supervisor inspector --supervisor unit-head",
-    ] {
-        cluster.done(&line.split(' ').collect::<Vec<_>>());
-    }
+    let item = &secret.item;
+    losses::media::remove_secret(&cluster, &secret);
     wait_for("the erasure in the archive", || status(&cluster)["erasures_pending"] == 0);
     assert_eq!(place.ask_of("keys", item), json!([]));
     assert!(!is_recovered_by_script(&cluster, &place, &secret) && is_recovered_by_script(&cluster, &place, &held));

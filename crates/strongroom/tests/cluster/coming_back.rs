@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use strongroom_testkit::{Cluster, Shape, bytes, damage, wait_for};
 
 use crate::BINARY;
+use crate::losses::{declare_lost, media::wait_for_answers};
 
 const PAGE: &str = include_str!("../../../../docs/operate/restore.md");
 
@@ -208,8 +209,10 @@ pub(crate) fn play_steps(machines: &Machines<'_>, steps: impl IntoIterator<Item 
     }
 }
 
-/// Footage from before can be copied out, receipts verify, and uploads go on.
-fn check_whole(cluster: &Cluster, before: &(PathBuf, Value), content: &[u8]) {
+/// Once the nodes that are `gone` are declared lost, footage from before can be copied out, receipts verify, and uploads go on.
+fn check_whole(cluster: &Cluster, gone: &[&str], before: &(PathBuf, Value), content: &[u8]) {
+    gone.iter().for_each(|node| declare_lost(cluster, node));
+    wait_for_answers(cluster);
     let (file, item) = before;
     cluster.done(&["verify", &file.display().to_string()]);
     let copied = cluster.copy_out(item["item"].as_str().expect("an id"), "copied");
@@ -233,7 +236,7 @@ fn c3_all_voters_but_one_are_gone_and_one_comes_back() {
     wait_for("three new voters", || voters(&cluster).len() == 3);
     let now = voters(&cluster);
     assert!(now.contains(&"n1".to_owned()) && !now.contains(&"n2".to_owned()), "{now:?}");
-    check_whole(&cluster, &before, &content);
+    check_whole(&cluster, &["n2", "n3"], &before, &content);
 
     // A former voter comes back with what it had then: it ends by itself, and says why.
     let (_, commands) = steps("All voters but one are gone")
@@ -274,7 +277,7 @@ fn c3_all_voters_are_gone() {
     play(&machines, "All voters are gone", &left);
     wait_for("three new voters", || voters(&cluster).len() == 3);
     assert!(voters(&cluster).iter().all(|voter| left.contains(&voter.as_str())));
-    check_whole(&cluster, &before, &content);
+    check_whole(&cluster, &["n1", "n2", "n3"], &before, &content);
 }
 
 #[test]
@@ -302,7 +305,7 @@ fn c3_only_storage_nodes_are_left_and_three_of_them_take_the_backup() {
     wait_for("three new voters", || voters(&cluster) == left[..3]);
     wait_for("a steward for n7", || status(&cluster).is_some_and(|status| status["nodes"][6]["steward"] == "n4"));
     assert!(["meta", "meta-from-backup"].iter().all(|name| !cluster.file(&format!("nodes/n7/data/{name}")).exists()));
-    check_whole(&cluster, &before, &content);
+    check_whole(&cluster, &["n1", "n2", "n3"], &before, &content);
 }
 
 /// After the backup, footage comes in and a node is drained. Then the metadata of every machine is gone.
@@ -324,7 +327,7 @@ fn c3_all_metadata_is_gone_and_a_backup_brings_it_back() {
     assert!(said.contains("delete nothing yet") && said.contains("node load-backup"), "{said}");
     play(&machines, "All metadata is gone", &all);
     wait_for("three new voters", || voters(&cluster).len() == 3);
-    check_whole(&cluster, &before, &content);
+    check_whole(&cluster, &[], &before, &content);
 
     // The station still has what came later, and its receipt. The shards of it stay until two people decide.
     let receipt = || fs::read(later["receipt"].as_str().expect("a path")).expect("a receipt");
@@ -384,7 +387,9 @@ fn c3_a_backup_from_before_the_present_voters_is_restored_only_where_somebody_sa
         let log = |node: &str| fs::read_to_string(cluster.file(&format!("nodes/{node}/node.log"))).expect("a log");
         wait_for("disks that follow", || all.iter().all(|node| log(node).contains("a disk believes the voters after")));
     }
-    check_whole(&cluster, &before, &content);
+    let give_up = ["cluster", "lost", "n3", "--disk", swapped.as_str().expect("an id"), "--reason", "swapped"];
+    wait_for("its silence", || cluster.run(&give_up).status.success());
+    check_whole(&cluster, &[], &before, &content);
     assert!(cluster.status()["concerns"].to_string().contains("backup"));
     assert!(cluster.status()["concerns"].to_string().contains("only one node votes"));
     wait_for("a search of the disks that are there", || {

@@ -134,6 +134,7 @@ fn a_disk_that_hangs_keeps_no_other_disk_of_its_node_from_erasing() {
     wait_for("the second disk, which is not awaited", || {
         logs(&cluster, "n2").contains("an order to erase was followed")
     });
+    crate::losses::media::wait_for_concern(&cluster, "DISK_HANGS");
     cluster.on("kill", &["n2"]);
     fs::remove_file(&pipe).expect("is there");
     cluster.on("start", &["n2"]);

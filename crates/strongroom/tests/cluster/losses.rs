@@ -13,6 +13,7 @@ use crate::BINARY;
 use crate::console::world::World;
 
 mod disasters;
+pub(crate) mod media;
 mod rounds;
 
 /// An original that the cluster has acknowledged.
@@ -31,6 +32,10 @@ impl Film {
 
     /// Whether three people can copy it out. What comes out is the original.
     pub(crate) fn is_readable(&self, cluster: &Cluster) -> bool {
+        if cluster.json(&["item", "show", &self.item])["quarantined"] == true {
+            cluster.refused(3, &["request", "submit", "--act", "copy", "--reason", "a test", "--item", &self.item]);
+            return false;
+        }
         let request = cluster.submit(&self.item);
         cluster.done(&["--as", "approver", "request", "approve", &request]);
         let to = tempfile::tempdir().expect("a folder");

@@ -21,7 +21,7 @@ use strongroom_types::{DiskId, Joint, NodeId, msg};
 
 use super::arguments::{Pause, Why};
 use super::plans::{self, Plan};
-use super::risks::{show_plan, show_risks, time_left, without_place};
+use super::risks::{left_behind, show_plan, show_risks, time_left, without_place};
 use crate::show;
 
 /// Between two looks whether nodes can be stopped.
@@ -131,8 +131,16 @@ impl Which {
         if planned.stuck_volumes > 0 {
             globals.output().warn(without_place(planned.stuck_volumes));
         }
+        left_behind(&planned.leaving_media).into_iter().for_each(|line| globals.output().warn(line));
         let request = request!(ChangeMachineRequest { node_id, disk_id, change, lost_in_ms, reason });
-        shown::done(globals, "node", node_id, client.ask(request).await?.record_seq)
+        let record = client.ask(request).await?.record_seq;
+        // The last slot can move between the plan and the change.
+        if change == "remove" && !planned.reason.is_empty() {
+            let mut left = client.show_status().await.map(|status| status.unaccounted_media).unwrap_or_default();
+            left.retain(|medium| medium.node == node_id.to_string());
+            left_behind(&left).into_iter().for_each(|line| globals.output().warn(line));
+        }
+        shown::done(globals, "node", node_id, record)
     }
 }
 

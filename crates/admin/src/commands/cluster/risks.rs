@@ -4,7 +4,7 @@ use strongroom_client::Failure;
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{columns, fields, json};
-use strongroom_proto::cluster::{ClassRisk, PlanMachineResponse};
+use strongroom_proto::cluster::{ClassRisk, PlanMachineResponse, RemovedMedium};
 use strongroom_proto::typed;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
@@ -31,6 +31,7 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
         if planned.stuck_volumes > 0 {
             page.print(without_place(planned.stuck_volumes));
         }
+        left_behind(&planned.leaving_media).into_iter().for_each(|line| page.print(line));
         show_risks(page, &planned.risks);
         if planned.risks_afterwards != planned.risks {
             page.line("");
@@ -38,6 +39,19 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
             show_risks(page, &planned.risks_afterwards);
         }
     })
+}
+
+/// What is still on the media that a change takes out of the cluster, and what must become of them.
+pub(super) fn left_behind(media: &[RemovedMedium]) -> Vec<Message> {
+    let told = |one: &RemovedMedium| {
+        let (medium, node) = (super::status::medium(one), &one.node);
+        match (one.disk_id.is_empty(), one.holds_data) {
+            (true, _) => msg!("removed-replica-holds-keys", node),
+            (false, Some(false)) => msg!("removed-disk-has-erased", medium, node),
+            (false, Some(true) | None) => msg!("removed-disk-holds-shards", medium, node),
+        }
+    };
+    media.iter().map(told).chain((!media.is_empty()).then(|| msg!("hint-sign-removed-media"))).collect()
 }
 
 /// Shows how many more losses the volumes of each class survive.

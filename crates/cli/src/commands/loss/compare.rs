@@ -40,6 +40,7 @@ pub(super) async fn run(
     client: &Client,
     paths: Vec<PathBuf>,
     policy: Option<&Path>,
+    without_receipts: bool,
 ) -> Result<(), Failure> {
     let policy = match policy {
         Some(path) => receipts::read_policy(path)?,
@@ -58,6 +59,7 @@ pub(super) async fn run(
                 }
                 certificates.push(Erasure { matter, items: items.len(), came_back: quarantined });
             }
+            Ok(Proved::Sealed(_)) if without_receipts => {}
             Ok(Proved::Sealed(seal)) => {
                 match client.ask(FetchReceiptRequest { item_id: seal.item.into(), check_stored: false }).await {
                     Err(error) if error.is(Reason::NotFound) => unknown.push(*seal),
@@ -91,7 +93,9 @@ pub(super) async fn run(
             page.print(msg!("hint-erase-again"));
         }
         page.sublist(&unknown, &columns![it: SealFacts; item, file: it.file_name, device, sealed_at]);
-        page.print(msg!("receipts-compared", known, unknown = unknown.len()));
+        if !without_receipts {
+            page.print(msg!("receipts-compared", known, unknown = unknown.len()));
+        }
     })?;
     if failed > 0 {
         Err(Failure::failed(msg!("verify-failure-count", count = failed, total = files.len())))

@@ -2,10 +2,14 @@
 
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
-    BatchId, DiskId, EraseList, EraseTarget, Message, NodeId, RecordSeq, RemovalId, ToMessage, msg, rows::Key,
+    BatchId, DiskId, EraseList, EraseTarget, MediumFate, Message, NodeId, RecordSeq, RemovalId, ToMessage, msg,
+    rows::Key,
 };
 
-use crate::{base::step::DisposalStepRow, item::tombstone::PermitKind};
+use crate::{
+    base::{rules::Rules, step::DisposalStepRow},
+    item::tombstone::PermitKind,
+};
 
 /// The receipt of one disk by one order, or by the orders without a batch up to this one. Proposed by the disk's node.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -63,6 +67,26 @@ pub struct CloseLost {
     /// Why it cannot come back.
     #[n(1)]
     pub reason: String,
+    /// What became of it.
+    #[n(2)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub fate: MediumFate,
+    /// With a replica as `keeper`: it stands for all media that were removed with its node.
+    #[n(3)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub is_whole_node: bool,
+}
+
+impl CloseLost {
+    /// Calls one disk or replica lost, and says nothing of its fate.
+    #[must_use]
+    pub const fn of(keeper: ErasureSite, reason: String) -> Self {
+        Self { keeper, reason, fate: MediumFate::Unknown, is_whole_node: false }
+    }
+
+    pub(crate) const fn first_rules(&self) -> Rules {
+        Rules(if self.fate.is_known() || self.is_whole_node { 7 } else { 1 })
+    }
 }
 
 /// Releases places that slots have left. Proposed by a node.
@@ -214,4 +238,11 @@ pub struct LostSiteRow {
     /// Who agreed. Only then is it closed.
     #[n(2)]
     pub second: Option<DisposalStepRow>,
+    #[n(3)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub fate: MediumFate,
+    /// The first signature under another fate. This closure stands until the second.
+    #[n(4)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub correction: Option<(DisposalStepRow, MediumFate)>,
 }

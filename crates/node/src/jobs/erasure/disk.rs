@@ -2,7 +2,8 @@
 //!
 //! The disk searches itself for every order, whether or not the cluster waits for it, because a failed write may have left
 //! shards anywhere. It reports at once what is awaited, and otherwise once an hour. Shards that outlived a report or a
-//! supervisor's signature are erased with a record of their own.
+//! supervisor's signature are erased with a record of their own. A disk that misses a segment erases what it finds, and
+//! reports nothing: the segment may be anywhere.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -48,6 +49,7 @@ pub(super) struct Follower<'a> {
     /// The start of the last scrub whose unnamed shards were looked up.
     searched: Option<UnixMillis>,
     has_erased: bool,
+    misses_segments: bool,
 }
 
 impl<'a> Follower<'a> {
@@ -63,6 +65,7 @@ impl<'a> Follower<'a> {
             unsaid,
             searched: None,
             has_erased: false,
+            misses_segments: false,
         }
     }
 
@@ -127,7 +130,7 @@ impl<'a> Follower<'a> {
 
     /// Gives the joint attestations that are due, or else reports the disk's progress if that is due.
     async fn report_due(&mut self) -> Result<(), Failure> {
-        let Some(passed) = self.passed else { return Ok(()) };
+        let Some(passed) = self.passed.filter(|_| !self.misses_segments) else { return Ok(()) };
         let due = {
             let rows = self.site.catalog.read_here()?;
             let joint = standing::joint_due(&*rows, self.disk, passed)?;
@@ -149,6 +152,9 @@ impl<'a> Follower<'a> {
         let (site, disk) = (self.site, self.disk);
         // The word covers late writes, so the fences must survive a crash.
         self.tend(Chore::Sync).await?;
+        if self.misses_segments {
+            return Ok(());
+        }
         let (number, is_last) = match order.batch {
             Some(batch) => joint::of(&*site.catalog.read_here()?, batch)?
                 .map_or((Some(batch), true), |joint| (Some(joint.number), (joint.through, joint.waiting) == (seq, 0))),
@@ -234,6 +240,10 @@ impl<'a> Follower<'a> {
     async fn tend(&mut self, chore: Chore) -> Result<bool, Failure> {
         let tended = self.site.disks.tend(self.disk, chore).await?;
         self.looked = Some(Instant::now());
+        // A storage node was restarted with its segments, so the receipts that were held back are due.
+        if std::mem::replace(&mut self.misses_segments, tended.misses_segments) && !tended.misses_segments {
+            return Err(Failure::Swapped);
+        }
         if tended.mark == self.mark { Ok(tended.has_work) } else { Err(Failure::Swapped) }
     }
 }

@@ -120,7 +120,18 @@ mod tests {
             }
             followed.iter().for_each(|seq| erasure::DISK_PROGRESS.write(&mut rows, &disk, &RecordSeq(*seq)));
             let (path, state) = ("disk".into(), DiskState::InService);
-            let stat = DiskStat { disk, path, state, used_bytes: 0, free_bytes: 0, total_bytes: 0, shards };
+            let (missing_segments, waiting) = Default::default();
+            let stat = DiskStat {
+                disk,
+                path,
+                state,
+                used_bytes: 0,
+                free_bytes: 0,
+                total_bytes: 0,
+                shards,
+                missing_segments,
+                waiting,
+            };
             assert_eq!(resume_after(&rows, &stat, mark).expect("reads"), expected.map(RecordSeq), "{case}");
         }
     }

@@ -10,6 +10,7 @@ use strongroom_testkit::{Cluster, Shape, free_ports, wait_for};
 use super::{Place, add, is_archived, status, wait_until_archived};
 use crate::BINARY;
 use crate::coming_back::{Machines, Step, play, steps, voters};
+use crate::losses::media::wait_for_answers;
 use crate::losses::{Film, add_node, burn, declare_lost, hold, listed, text};
 use crate::reencoding::wait_until_wide;
 
@@ -52,9 +53,11 @@ fn g1_after_two_districts_burn_under_load_every_archived_item_is_read_and_stored
         assert!(is_ready);
     });
     play(&machines, "All voters but one are gone", &["n3", "n6"]);
+    assert!(!films[0].is_readable(&cluster), "a burnt disk may have known of an erasure");
+    burnt.iter().for_each(|node| declare_lost(&cluster, node));
+    wait_for_answers(&cluster);
     assert!(films.iter().all(|film| film.is_readable(&cluster)), "before any machine is replaced");
 
-    burnt.iter().for_each(|node| declare_lost(&cluster, node));
     wait_for("the marks", || films.iter().all(|film| listed(&cluster, &[]).contains(&film.item)));
     ["d1", "d2", "d1", "d2"].iter().for_each(|district| add_node(&cluster, district));
     wait_for("the recovery", || {

@@ -107,9 +107,9 @@ fn g1_a_restore_from_the_older_disk_keeps_the_newer_and_both_clusters_learn_of_e
     );
 
     // The archive is the only copy, at a place that the cluster does not know yet.
-    wait_for("the marks", || losses::listed(&cluster, &[]).len() == 2);
+    wait_for("the mark", || losses::listed(&cluster, &[]) == [kept.item.clone()]);
     assert!(cluster.refused(3, &words("archive remove offsite --reason r")).contains("only copy"));
-    assert!(cluster.refused(1, &words("loss write-off --all --reason r")).contains("an archive has them: 2"));
+    assert!(cluster.refused(1, &words("loss write-off --all --reason r")).contains("an archive has them: 1"));
     assert!(
         cluster.refused(3, &words(&format!("archive add other {moved} --reason r"))).contains("archive add offsite")
     );
@@ -122,7 +122,7 @@ fn g1_a_restore_from_the_older_disk_keeps_the_newer_and_both_clusters_learn_of_e
     shell(&format!(
         "find {moved}/heads {moved}/meta -type f ! -name '*-????????????' ! -name '*.partial' -exec touch -c {{}} + || true"
     ));
-    wait_for("the recovery", || losses::listed(&cluster, &[]) == [due.item.clone()]);
+    wait_for("the recovery", || losses::listed(&cluster, &[]).is_empty());
     wait_for("the fork", || concerns(&cluster).contains("records that this cluster lacks"));
     assert_eq!(cluster.submit(&kept.item), "REQ-1000001");
     Film::ingest(&cluster, "after", 9);

@@ -289,6 +289,7 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.disposal.v1.DisposalService/CloseLost", Act::DisposalCloseLost, |key| CloseLostRequest {
             idempotency_key: key,
             lost: Some(Lost::DiskId(NOTHING)),
+            fate: String::new(),
             reason: "a test".to_owned(),
         }),
         row("/strongroom.disposal.v1.DisposalService/ReplacePerson", Act::DisposalReplace, |key| {

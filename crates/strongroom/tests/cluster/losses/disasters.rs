@@ -14,8 +14,13 @@ pub(super) const ALL: [&str; 6] = ["n1", "n2", "n3", "n4", "n5", "n6"];
 /// Loses all metadata, and restores the backup that is on the stick.
 pub(super) fn restore_backup(cluster: &Cluster, machines: &Machines<'_>) {
     let names = cluster.names();
-    let all: Vec<_> = names.iter().map(String::as_str).collect();
-    lose_metadata(machines, &all);
+    restore_backup_on(cluster, machines, &names.iter().map(String::as_str).collect::<Vec<_>>());
+    super::media::wait_for_answers(cluster);
+}
+
+/// The same, where only these machines are left.
+pub(super) fn restore_backup_on(cluster: &Cluster, machines: &Machines<'_>, all: &[&str]) {
+    lose_metadata(machines, all);
     for Step { place, commands } in steps("All metadata is gone") {
         match &place[..2] {
             "1." | "4." => all.iter().for_each(|machine| machines.done(machine, &commands)),
@@ -25,6 +30,16 @@ pub(super) fn restore_backup(cluster: &Cluster, machines: &Machines<'_>) {
         }
     }
     wait_for("three new voters", || voters(cluster).len() == 3);
+}
+
+/// The last step of that runbook.
+pub(super) fn adopt_what_moved(cluster: &Cluster) {
+    wait_for("the search", || cluster.json(&["cluster", "orphans"])["waiting_nodes"] == json!([]));
+    if cluster.json(&["cluster", "orphans"])["slots"] != json!([]) {
+        for person in ["ops", "security"] {
+            cluster.done(&["--as", person, "cluster", "orphans", "adopt", "--reason", "moved"]);
+        }
+    }
 }
 
 #[test]

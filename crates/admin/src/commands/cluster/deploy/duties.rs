@@ -163,6 +163,7 @@ impl Duties {
         self.offices(&[Legal, Secrecy, Custodian], Applies::Yes, msg!("duty-lower-classes"));
         self.offices(&[Legal, Secrecy, Custodian], perhaps, msg!("duty-decide-restrictions"));
         self.offices(&[Legal, Archivist], perhaps, msg!("duty-decide-again"));
+        self.offices(&[Ops, Legal, Archivist], perhaps, msg!("duty-account-for-media"));
         self.add(vec![Reader::Programmers], Applies::Unknown, msg!("duty-programs-rules-7"));
         self.add(vec![Reader::Courts], Applies::Unknown, msg!("duty-verifiers-decline"));
         // From earlier rules, the cluster goes to version 7 at once.

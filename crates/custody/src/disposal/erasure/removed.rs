@@ -1,0 +1,54 @@
+//! The disks and replicas that have left the cluster. They follow no order any more, and may still hold shards and keys.
+//!
+//! The topology knows which they are, and `strongroom_machine` keeps this register in line with it.
+
+use strongroom_types::{
+    NodeId, RecordSeq, UnixMillis,
+    rows::{RowError, Rows},
+};
+
+use super::{ErasureSite, LOST};
+use crate::base::subtable::{Number, Subtable};
+
+const REMOVED: Subtable<ErasureSite, RemovedMedium> = Subtable::new(Number::RemovedMedia, "removed_media");
+
+/// A disk or a replica that has left the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RemovedMedium {
+    #[n(0)]
+    pub site: ErasureSite,
+    /// The node that had it last.
+    #[n(1)]
+    pub node: NodeId,
+    /// False for a disk that was removed by itself.
+    #[n(2)]
+    pub left_with_node: bool,
+    /// It had left before this record. For one that left under earlier rules, that is only a bound, as is the time.
+    #[n(3)]
+    pub before: RecordSeq,
+    #[n(4)]
+    pub at: UnixMillis,
+}
+
+/// Disks by id, then replicas.
+pub fn all(rows: &dyn Rows) -> Result<Vec<RemovedMedium>, RowError> {
+    REMOVED.values(rows, &())
+}
+
+pub fn read(rows: &dyn Rows, site: ErasureSite) -> Result<Option<RemovedMedium>, RowError> {
+    REMOVED.read(rows, site)
+}
+
+/// Makes the register hold exactly these media. Those that it knows keep their rows.
+pub fn set(rows: &mut dyn Rows, media: &[RemovedMedium]) -> Result<(), RowError> {
+    let known = all(rows)?;
+    for back in known.iter().filter(|known| media.iter().all(|medium| medium.site != known.site)) {
+        REMOVED.remove(rows, back.site);
+        // Whatever people signed of it is no longer true: it gets footage again.
+        LOST.remove(rows, &back.site);
+    }
+    for new in media.iter().filter(|medium| known.iter().all(|known| known.site != medium.site)) {
+        REMOVED.write(rows, new.site, new);
+    }
+    Ok(())
+}

@@ -1,0 +1,92 @@
+//! Keeps custody's registers of disks and replicas in line with the topology: those that have left the cluster, and
+//! those whose answer a restore waits for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_custody::{
+    base::{clock, rules::Rules},
+    disposal::erasure::{
+        ErasureSite,
+        removed::{self, RemovedMedium},
+    },
+    registers::unanswered::{self, AwaitedDisk},
+};
+use strongroom_ledger::tree;
+use strongroom_topology::{NodeOrDisk, NodeRow, NodeState, read};
+use strongroom_types::{
+    DiskId, NodeId, RecordSeq,
+    rows::{RowError, Rows},
+};
+
+/// Follows any change of the nodes or their disks.
+pub(crate) fn follow(rows: &mut dyn Rows) -> Result<(), RowError> {
+    if !Rules::read(rows)?.accounts_for_removed_media() {
+        return Ok(());
+    }
+    let nodes = read::nodes(rows)?;
+    let owners = owners(&nodes);
+    let gone = gone(rows, &nodes, &owners)?;
+    removed::set(rows, &gone)?;
+
+    let awaited = unanswered::disks(rows)?;
+    let owned = |awaited: &AwaitedDisk| Some(AwaitedDisk { node: *owners.get(&awaited.disk)?, ..*awaited });
+    let staying: Vec<_> = awaited.iter().filter_map(owned).collect();
+    if staying == awaited { Ok(()) } else { unanswered::set(rows, &staying) }
+}
+
+/// After a restore, waits for every disk. An order that names new machines has given all old ones up.
+pub(crate) fn await_answers(rows: &mut dyn Rows, has_new_machines: bool) -> Result<(), RowError> {
+    if !Rules::read(rows)?.asks_disks_after_restore() {
+        return Ok(());
+    }
+    let owners = owners(&read::nodes(rows)?).into_iter().filter(|_| !has_new_machines);
+    unanswered::set(rows, &owners.map(|(disk, node)| AwaitedDisk { disk, node }).collect::<Vec<_>>())
+}
+
+/// Waits also for the disks that a node has got since the restored state, unless the node has answered.
+pub(crate) fn await_new_disks(rows: &mut dyn Rows, before: &NodeRow) -> Result<(), RowError> {
+    let mut awaited = unanswered::disks(rows)?;
+    if awaited.iter().all(|awaited| awaited.node != before.id) {
+        return Ok(());
+    }
+    for disk in read::node(rows, before.id)?.into_iter().flat_map(|node| node.disks) {
+        if before.disks.iter().all(|known| known.id != disk.id) && unanswered::is_due(rows, disk.id)? {
+            awaited.push(AwaitedDisk { disk: disk.id, node: before.id });
+        }
+    }
+    unanswered::set(rows, &awaited)
+}
+
+/// Stops waiting for what an operator has declared lost. A timeout alone is nobody's decision.
+pub(crate) fn give_up(rows: &mut dyn Rows, part: NodeOrDisk) -> Result<(), RowError> {
+    let awaited = unanswered::disks(rows)?;
+    let stays =
+        |awaited: &&AwaitedDisk| awaited.node != part.node || part.disk.is_some_and(|disk| disk != awaited.disk);
+    let staying: Vec<_> = awaited.iter().filter(stays).copied().collect();
+    if staying == awaited { Ok(()) } else { unanswered::set(rows, &staying) }
+}
+
+/// The node of each disk that is in the cluster.
+fn owners(nodes: &[NodeRow]) -> BTreeMap<DiskId, NodeId> {
+    let living = nodes.iter().filter(|node| node.state != NodeState::Removed);
+    living.flat_map(|node| node.disks.iter().map(|disk| (disk.id, node.id))).collect()
+}
+
+/// The media that are not in the cluster any more, as if they had left just now.
+fn gone(rows: &dyn Rows, nodes: &[NodeRow], owners: &BTreeMap<DiskId, NodeId>) -> Result<Vec<RemovedMedium>, RowError> {
+    let (before, at) = (RecordSeq(tree::size(rows)?), clock::read(rows)?.wall);
+    let mut gone = Vec::new();
+    for node in nodes.iter().filter(|node| node.state == NodeState::Removed) {
+        let disks = node.disks.iter().map(|disk| ErasureSite::Disk(disk.id));
+        let sites = disks.chain(node.kind.holds_keys().then_some(ErasureSite::Replica(node.id)));
+        gone.extend(sites.map(|site| RemovedMedium { site, node: node.id, left_with_node: true, before, at }));
+    }
+    let mut seen: BTreeSet<_> = gone.iter().map(|medium| medium.site).collect();
+    for (node, disk) in read::removed_disks(rows)? {
+        let site = ErasureSite::Disk(disk);
+        if !owners.contains_key(&disk) && seen.insert(site) {
+            gone.push(RemovedMedium { site, node, left_with_node: false, before, at });
+        }
+    }
+    Ok(gone)
+}

@@ -1,0 +1,226 @@
+//! Certificates, restores and the status where a disk or a replica says nothing, or has left the cluster (rule C4).
+
+use std::fs;
+
+use serde_json::{Value, json};
+use strongroom_testkit::{Cluster, Shape, damage, wait_for};
+
+use super::disasters::{adopt_what_moved, restore_backup, restore_backup_on};
+use super::{EXECUTE, Film, approve_disposal, declare_lost, listed, logs, pass_days, text};
+use crate::BINARY;
+use crate::coming_back::Machines;
+
+fn up(nodes: usize) -> Cluster {
+    Cluster::up(BINARY, Shape { nodes, scheme: "2+1", ..Shape::default() })
+}
+
+pub(super) fn say(cluster: &Cluster, line: &str) {
+    cluster.done(&line.split(' ').collect::<Vec<_>>());
+}
+
+pub(crate) fn codes(cluster: &Cluster) -> Vec<String> {
+    let details = cluster.status()["concern_details"].as_array().cloned().unwrap_or_default();
+    details.iter().map(|it| it["code"].as_str().expect("a code").to_owned()).collect()
+}
+
+pub(crate) fn wait_for_concern(cluster: &Cluster, code: &str) {
+    wait_for(code, || codes(cluster).iter().any(|it| it == code));
+}
+
+/// Waits until every disk has said after a restore what it erased, or is declared lost.
+pub(crate) fn wait_for_answers(cluster: &Cluster) {
+    wait_for("the answers of the disks", || codes(cluster).iter().all(|it| it != "RESTORE_AWAITS_DISKS"));
+}
+
+/// The nodes whose segment files have bytes of an item.
+pub(super) fn holders(cluster: &Cluster, film: &Film) -> Vec<String> {
+    let shards = damage::shards_of(cluster, &film.item).into_iter();
+    let mut nodes: Vec<_> = shards.filter(|it| it.payload().iter().any(|byte| *byte != 0)).map(|it| it.node).collect();
+    nodes.sort();
+    nodes.dedup();
+    nodes
+}
+
+/// Stores films on n4, which shares its district with n1.
+fn on_n4<const N: usize>(cluster: &Cluster, names: [&str; N]) -> [Film; N] {
+    say(cluster, "cluster drain n1 --reason r");
+    let films = names.map(|name| Film::ingest(cluster, name, 60_000));
+    say(cluster, "cluster undrain n1 --reason r");
+    wait_for("shards on n4", || films.iter().all(|film| holders(cluster, film).contains(&"n4".to_owned())));
+    films
+}
+
+/// The usual repair of a dead node, whose disk stays in the rack. Returns what `cluster remove` says.
+pub(super) fn kill_and_remove(cluster: &Cluster, node: &str) -> String {
+    cluster.on("kill", &[node]);
+    declare_lost(cluster, node);
+    let mut said = String::new();
+    wait_for("its removal", || {
+        let ran = cluster.run(&["cluster", "remove", node, "--reason", "its board died"]);
+        said = String::from_utf8_lossy(&ran.stderr).into_owned();
+        ran.status.success()
+    });
+    said
+}
+
+/// Takes the removal of a secret up to its execution, and returns its number.
+pub(crate) fn remove_secret(cluster: &Cluster, film: &Film) -> String {
+    let (item, at) = (&film.item, text(&cluster.path("")));
+    say(cluster, &format!("item restrict {item} --kind suspected-secret --reason 涉密"));
+    say(cluster, &format!("secret key li --to {at}/keys"));
+    let form = "--organ 保密局 --receiver 李四 --carrier JM-1 --executor archivist --basis 审查意见";
+    let propose = format!("--as legal secret propose --item {item} --receiver-key {at}/keys/li.pub {form}");
+    let proposed = cluster.json(&propose.split(' ').collect::<Vec<_>>());
+    let number = proposed["removal"].as_str().expect("a number");
+    for line in [
+        format!("--as secrecy secret approve {number}"),
+        format!("--as head secret approve {number}"),
+        format!("secret hand-over {number} --to {at}/carrier"),
+        format!("secret sign {at}/carrier --key {at}/keys/li.key --to {at}/signature"),
+        format!("secret file-signature {number} --signature {at}/signature"),
+        format!("--as archivist secret execute {number} --supervisor inspector --supervisor unit-head"),
+    ] {
+        say(cluster, &line);
+    }
+    number.to_owned()
+}
+
+/// Has both supervisors sign a batch or close a removal, and returns the path of its certificate.
+pub(super) fn certify(cluster: &Cluster, number: &str) -> String {
+    let [noun, verb] = if number.starts_with("RMV") { ["secret", "close"] } else { ["disposal", "sign"] };
+    wait_for("the erasure", || cluster.run(&["--as", "inspector", noun, verb, number]).status.success());
+    cluster.done(&["--as", "unit-head", noun, verb, number]);
+    let to = text(&cluster.path(&format!("{number}.certificate")));
+    let fetch = ["--as", "archivist", noun, "certificate", number, "--to", &to];
+    wait_for("the certificate", || cluster.run(&fetch).status.success());
+    to
+}
+
+/// The node and the fate of each medium that a certificate names.
+pub(super) fn named_media(cluster: &Cluster, certificate: &str) -> Vec<[String; 2]> {
+    let verdict = cluster.json(&["verify", certificate]);
+    let verdict = if verdict.is_array() { &verdict[0] } else { &verdict };
+    let word = |medium: &Value, key: &str| medium[key].as_str().expect("a word").to_owned();
+    verdict["closed_media"].as_array().into_iter().flatten().map(|it| [word(it, "node"), word(it, "fate")]).collect()
+}
+
+fn verified(cluster: &Cluster, certificate: &str) -> String {
+    String::from_utf8_lossy(&cluster.run(&["verify", certificate]).stdout).into_owned()
+}
+
+#[test]
+fn c4_a_removed_node_is_awaited_and_certificates_say_what_two_people_know_of_it() {
+    let cluster = up(4);
+    let [secret, due] = on_n4(&cluster, ["secret", "due"]);
+    approve_disposal(&cluster, &[&due]);
+    let said = kill_and_remove(&cluster, "n4");
+    assert!(said.contains("still holds encrypted shards") && said.contains("still holds the catalogue"), "{said}");
+    assert_eq!(cluster.status()["unaccounted_media"].as_array().map(Vec::len), Some(2));
+
+    remove_secret(&cluster, &secret);
+    say(&cluster, "--as custodian secret copies RMV-2 --destroyed 0 --note n");
+    wait_for("the erasure elsewhere", || holders(&cluster, &secret) == ["n4"]);
+    wait_for_concern(&cluster, "ERASURE_AWAITS_REMOVED");
+    cluster.refused(3, &["--as", "inspector", "secret", "close", "RMV-2"]);
+    cluster.refused(3, &["--as", "ops", "disposal", "close-lost", "--node", "n4", "--reason", "r"]);
+    cluster.refused(3, &["--as", "legal", "disposal", "close-lost", "--replica", "n3", "--wiped", "--reason", "r"]);
+    for person in ["legal", "head"] {
+        say(&cluster, &format!("--as {person} disposal close-lost --node n4 --reason 下落不明"));
+    }
+    let certificate = certify(&cluster, "RMV-2");
+    assert_eq!(named_media(&cluster, &certificate), [["n4", "unknown"], ["n4", "unknown"]]);
+    let shown = verified(&cluster, &certificate);
+    assert!(shown.contains("Not known:") && !shown.contains("every disk where"), "{shown}");
+
+    // One signature changes nothing, and two serve every later disposal.
+    say(&cluster, "--as legal disposal close-lost --node n4 --destroyed --reason 已粉碎");
+    assert_eq!(cluster.status()["unaccounted_media"].as_array().map(Vec::len), Some(2));
+    say(&cluster, "--as archivist disposal close-lost --node n4 --destroyed --reason 已粉碎");
+    assert_eq!(cluster.status()["unaccounted_media"], json!([]));
+    cluster.done(&EXECUTE);
+    let certificate = certify(&cluster, "DSP-1");
+    assert_eq!(named_media(&cluster, &certificate), [["n4", "destroyed"], ["n4", "destroyed"]]);
+    let shown = verified(&cluster, &certificate);
+    assert!(shown.contains("Destroyed, as") && shown.contains("archivist"), "{shown}");
+
+    Machines::of(&cluster).done("n4", "systemctl start strongroom");
+    wait_for("its word", || logs(&cluster, "n4").contains("n4 is removed for good"));
+}
+
+#[test]
+fn c4_a_disk_that_misses_a_segment_attests_nothing_until_that_is_back() {
+    let cluster = up(3);
+    let film = Film::ingest(&cluster, "due", 60_000);
+    cluster.wait_until_repaired();
+    approve_disposal(&cluster, &[&film]);
+    let (segments, away) = (cluster.file("nodes/n2/disk0/segments"), cluster.path("away"));
+    cluster.on("stop", &["n2"]);
+    fs::rename(&segments, &away).expect("moves");
+    fs::create_dir(&segments).expect("a folder");
+    cluster.done(&EXECUTE);
+    cluster.on("start", &["n2"]);
+
+    wait_for_concern(&cluster, "DISK_MISSES_SEGMENTS");
+    let pending = || cluster.json(&["disposal", "show", "DSP-1"])["execution"]["disks_pending"].clone();
+    wait_for("the other disks", || pending() == 1);
+    cluster.refused(3, &["--as", "inspector", "disposal", "sign", "DSP-1"]);
+    cluster.on("stop", &["n2"]);
+    for file in fs::read_dir(&away).expect("reads").flatten() {
+        fs::rename(file.path(), segments.join(file.file_name())).expect("moves");
+    }
+    assert_eq!(holders(&cluster, &film), ["n2"]);
+    cluster.on("start", &["n2"]);
+    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1")), [[""; 2]; 0]);
+    assert!(!damage::has_bytes_of(&cluster, &film.item));
+}
+
+#[test]
+fn c4_what_was_erased_before_its_disks_were_drained_is_no_loss_after_a_restore() {
+    let cluster = up(6);
+    let machines = Machines::of(&cluster);
+    let [secret, kept] = ["secret", "kept"].map(|name| Film::ingest(&cluster, name, 3000));
+    cluster.wait_until_repaired();
+    let old = holders(&cluster, &secret);
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    remove_secret(&cluster, &secret);
+    wait_for("the erasure", || holders(&cluster, &secret).is_empty());
+    old.iter().for_each(|node| say(&cluster, &format!("cluster drain {node} --reason r")));
+    wait_for("the drain", || holders(&cluster, &kept).iter().all(|node| !old.contains(node)));
+
+    restore_backup(&cluster, &machines);
+    adopt_what_moved(&cluster);
+    say(&cluster, "cluster scrub start --reason r");
+    wait_for("the quarantine", || cluster.json(&["item", "show", &secret.item])["quarantined"] == true);
+    wait_for("the other film", || kept.is_readable(&cluster));
+    assert_eq!(listed(&cluster, &[]), [""; 0]);
+    assert!(!cluster.run(&["--as", "custodian", "loss", "recover", &text(&secret.file)]).status.success());
+    assert_eq!(holders(&cluster, &secret), [""; 0]);
+}
+
+#[test]
+fn c4_after_a_restore_older_footage_waits_for_a_silent_disk_until_somebody_decides() {
+    let cluster = up(4);
+    let machines = Machines::of(&cluster);
+    let film = Film::ingest(&cluster, "film", 60_000);
+    cluster.wait_until_repaired();
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    cluster.on("kill", &["n4"]);
+    restore_backup_on(&cluster, &machines, &["n1", "n2", "n3"]);
+
+    wait_for("the other disks", || codes(&cluster).iter().filter(|it| *it == "RESTORE_AWAITS_DISKS").count() == 1);
+    let status = cluster.status();
+    let silent = status["nodes"].as_array().expect("nodes").iter().find(|node| node["name"] == "n4").expect("n4");
+    assert_eq!(silent["silent_disks"].as_array().map(Vec::len), Some(1), "{silent}");
+    pass_days(&cluster, "1");
+    assert!(!film.is_readable(&cluster));
+    assert!(Film::ingest(&cluster, "later", 60_000).is_readable(&cluster));
+    let first = cluster.run(&["--as", "legal", "disposal", "resume", "--reason", "r"]);
+    assert!(String::from_utf8_lossy(&first.stderr).contains("Disks of n4 have not said"), "{first:?}");
+
+    declare_lost(&cluster, "n4");
+    wait_for_answers(&cluster);
+    assert!(film.is_readable(&cluster));
+    let shown = String::from_utf8_lossy(&cluster.run(&["cluster", "status"]).stdout).into_owned();
+    assert!(shown.contains("\n  DISPOSAL_FROZEN: ") && shown.contains("\n    → enter the later decisions"), "{shown}");
+    assert!(!shown.contains("RESTORE_AWAITS_DISKS") && !shown.contains("OTHER"), "{shown}");
+}
