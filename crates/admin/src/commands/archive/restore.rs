@@ -42,27 +42,30 @@ pub(in crate::commands) const METADATA: &str = "metadata";
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
     #[arg(value_name = "PLACE", required = true)]
-    places: Vec<String>,
+    pub(in crate::commands) places: Vec<String>,
     #[arg(long, value_name = "FILE")]
-    credentials: Vec<PathBuf>,
+    pub(in crate::commands) credentials: Vec<PathBuf>,
     #[arg(long = "region", value_name = "NAME", default_value = "us-east-1")]
-    regions: Vec<String>,
+    pub(in crate::commands) regions: Vec<String>,
     #[arg(long = "backup", value_name = "DIR")]
-    backups: Vec<PathBuf>,
+    pub(in crate::commands) backups: Vec<PathBuf>,
     #[arg(long = "share", value_name = "FILE", required = true)]
-    shares: Vec<PathBuf>,
+    pub(in crate::commands) shares: Vec<PathBuf>,
     #[arg(long = "node", value_name = "FILE", required = true, num_args = 1..)]
-    requests: Vec<PathBuf>,
+    pub(in crate::commands) requests: Vec<PathBuf>,
     #[arg(long, value_name = "NAME")]
-    head: Option<String>,
+    pub(in crate::commands) head: Option<String>,
     #[arg(long, value_name = "TEXT")]
-    reason: String,
+    pub(in crate::commands) reason: String,
     #[arg(long, value_name = "DIR")]
-    to: PathBuf,
+    pub(in crate::commands) to: PathBuf,
     #[arg(long, value_name = "DIR")]
-    safe: Option<PathBuf>,
+    pub(in crate::commands) safe: Option<PathBuf>,
     #[command(flatten)]
-    passphrase: Passphrase,
+    pub(in crate::commands) passphrase: Passphrase,
+    /// Whether `cluster restore run` takes this step, and says itself what comes next.
+    #[arg(skip)]
+    pub(in crate::commands) is_guided: bool,
 }
 
 /// The contents of the kit.
@@ -75,11 +78,15 @@ struct Made<'a> {
 }
 
 impl Restore {
-    pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+    pub(in crate::commands) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (output, system, kek) = (globals.output(), clock::system()?, key_of(&self.shares)?);
         let to = std::path::absolute(&self.to).map_err(Failure::file("find", &self.to))?;
         let kit = Kit::begin(&to, self.safe.as_deref())?;
         kit::warn_of_secrets(output, self.shares.iter().chain(&self.safe), &to);
+        if self.safe.is_none() {
+            output.warn(msg!("kit-in-one-folder", path = to.join("authorities")));
+            globals.agree(&output.lang.render(&msg!("confirm-kit-in-one-folder")))?;
+        }
         if self.reason.trim().is_empty() {
             return Err(Failure::usage(msg!("archive-restore-needs-reason")));
         }
@@ -123,9 +130,6 @@ impl Restore {
             .write(&drafts.machines.join("restore.order"))?;
         let Parts { public, machines, safe } = kit.finish()?;
         let parts = fields![for_everybody: public, for_machines: machines, for_the_safe: safe];
-        if self.safe.is_none() {
-            output.warn(msg!("kit-in-one-folder", path = to.join("authorities")));
-        }
 
         let nodes: Vec<_> = plan.machines.iter().map(|(node, _)| *node).zip(&requests).collect();
         let node_columns = columns![it: (NodeId, &NodeRequest);
@@ -143,7 +147,7 @@ impl Restore {
         .and(parts.clone())
         .json();
         json["absent_items"] = json!(absent);
-        output.show(&json, |page| {
+        let told = |page: &mut strongroom_i18n::table::Page| {
             states.list(page);
             page.sublist(&nodes, &node_columns);
             let folders = if self.safe.is_some() { parts } else { fields![folder: to] };
@@ -160,6 +164,13 @@ impl Restore {
             }
             page.print(msg!("archive-restore-loses-later"));
             page.print(msg!("restore-voids-approvals"));
+        };
+        if self.is_guided {
+            output.warn_page(told);
+            return Ok(());
+        }
+        output.show(&json, |page| {
+            told(page);
             page.print(msg!("hint-archive-restore-next"));
         })
     }

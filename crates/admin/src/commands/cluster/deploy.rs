@@ -13,6 +13,7 @@ mod packages;
 pub(super) mod questions;
 mod release;
 mod restart;
+pub(super) mod restore;
 mod settings;
 mod steps;
 mod survey;

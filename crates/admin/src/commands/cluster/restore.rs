@@ -1,5 +1,5 @@
-//! `strongroom cluster restore`: most voters of the cluster are lost, and it begins anew with what the other machines hold. What is
-//! said here changes no machine: `strongroom node restore` does.
+//! `strongroom cluster restore`: most voters of the cluster are lost, and it begins anew with what the other machines hold. Planning
+//! and signing change no machine: `strongroom node restore` does, or `run` with an inventory.
 
 use std::path::{Path, PathBuf};
 
@@ -28,6 +28,7 @@ use crate::survey;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Restore {
+    Run(Box<super::deploy::restore::Run>),
     Plan(Box<Plan>),
     Sign { order: PathBuf },
 }
@@ -53,6 +54,7 @@ pub(crate) struct Plan {
 impl Restore {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
+            Self::Run(run) => run.run(globals).await,
             Self::Plan(plan) => plan.run(globals).await,
             Self::Sign { order } => sign(globals, &order),
         }

@@ -4,7 +4,7 @@
 //! people compare when files are carried.
 
 use std::fs::File;
-use std::io::Write as _;
+use std::io::{self, PipeWriter, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -39,6 +39,32 @@ impl Host {
 
     /// Runs a script with `words` as its arguments and a file as its input, and answers what it prints. Values are never part of the script.
     pub(super) fn run(&self, script: &str, words: &[&str], input: Option<&Path>) -> Result<String, Failure> {
+        let input = input.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
+        self.run_from(script, words, input.map_or_else(Stdio::null, Stdio::from))
+    }
+
+    /// As [`Self::run`], with an input that another thread writes. None of it touches a disk of this machine.
+    pub(super) fn stream(
+        &self,
+        script: &str,
+        words: &[&str],
+        write: impl FnOnce(PipeWriter) -> io::Result<()> + Send,
+    ) -> Result<String, Failure> {
+        let failed =
+            |error| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said = Message::prose(error)));
+        let (reader, writer) = io::pipe().map_err(failed)?;
+        std::thread::scope(|scope| {
+            let writing = scope.spawn(|| write(writer));
+            let (printed, written) = (self.run_from(script, words, reader.into()), writing.join());
+            match written.expect("a panic ends the process") {
+                // The script has ended early, and says why.
+                Err(error) if error.kind() == io::ErrorKind::BrokenPipe && printed.is_err() => printed,
+                written => written.map_err(failed).and(printed),
+            }
+        })
+    }
+
+    fn run_from(&self, script: &str, words: &[&str], input: Stdio) -> Result<String, Failure> {
         let failed = |said| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said));
         // Scripts call this very program here, and the installed one elsewhere.
         let own = std::env::current_exe().map_err(|error| failed(Message::prose(error)))?.display().to_string();
@@ -67,8 +93,7 @@ impl Host {
                 command
             }
         };
-        let input = input.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
-        let ran = command.stdin(input.map_or_else(Stdio::null, Stdio::from)).output();
+        let ran = command.stdin(input).output();
         let ran = ran.map_err(|error| failed(Message::prose(error)).hint(msg!("hint-deploy-ssh")))?;
         if ran.status.success() {
             return match String::from_utf8_lossy(&ran.stdout).split(MARK).collect::<Vec<_>>()[..] {

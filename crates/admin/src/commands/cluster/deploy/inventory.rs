@@ -67,7 +67,7 @@ pub(super) struct Person {
     pub(super) unit: Option<Parsed<UnitId>>,
     ssh: Option<String>,
     #[serde(default)]
-    local: bool,
+    pub(super) local: bool,
     pub(super) request: Option<PathBuf>,
 }
 

@@ -1,0 +1,174 @@
+//! `strongroom cluster restore run`: the steps of a manual restore, on the machines of an inventory.
+//!
+//! ```text
+//!  look ─▶ survey and plan, or a kit for new machines ─▶ two people sign ─▶ apply ─▶ start ─▶ adopt, compare
+//! ```
+//!
+//! Its only state is the order in its folder, and a note on each machine that has taken the order. So it can be repeated
+//! after any interruption, and again for a machine that comes back later.
+
+mod afterwards;
+mod contexts;
+mod fire;
+mod machine;
+mod signatures;
+mod survivors;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use strongroom_bootstrap::restore::RestoreFile;
+use strongroom_client::Failure;
+use strongroom_i18n::columns;
+use strongroom_terminal::parse::patience;
+use strongroom_terminal::session::{Globals, UsualRole};
+use strongroom_types::{Message, NodeId, msg};
+
+use super::install;
+use super::inventory::Inventory;
+use crate::passphrase::Passphrase;
+use machine::Machine;
+
+/// A cluster that serves answers within this.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Args)]
+pub(crate) struct Run {
+    inventory: PathBuf,
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+    #[arg(long = "share", value_name = "FILE")]
+    shares: Vec<PathBuf>,
+    #[arg(long, value_name = "DIR")]
+    backup: Option<PathBuf>,
+    #[arg(long = "archive", value_name = "PLACE")]
+    archives: Vec<String>,
+    #[arg(long, value_name = "FILE", requires = "archives")]
+    credentials: Option<PathBuf>,
+    #[arg(long, value_name = "NAME", default_value = "us-east-1")]
+    region: String,
+    #[arg(long, value_name = "NAME", requires = "archives")]
+    head: Option<String>,
+    #[arg(long, value_name = "DIR")]
+    proofs: Option<PathBuf>,
+    #[arg(long, value_name = "NODE", value_delimiter = ',')]
+    lost: Vec<NodeId>,
+    #[arg(long, value_name = "DIR")]
+    bundle: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", default_value = "cluster/genesis.cbor")]
+    genesis: PathBuf,
+    #[arg(long, value_name = "DIR", default_value = "restore")]
+    to: PathBuf,
+    #[arg(long, value_name = "DIR")]
+    safe: Option<PathBuf>,
+    #[arg(long)]
+    set_aside: bool,
+    #[arg(long, value_name = "TIME", value_parser = patience, default_value = "1h")]
+    wait: Duration,
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    passphrase: Passphrase,
+}
+
+impl Run {
+    pub(crate) async fn run(mut self, globals: &Globals) -> Result<(), Failure> {
+        let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
+        self.check_paths()?;
+        if let Some(bundle) = &self.bundle
+            && !install::install(globals, &inventory, bundle, self.dry_run)?
+        {
+            return Ok(());
+        }
+        let (machines, unreached) = machine::look(&inventory, output)?;
+        let known = self.order_path().map(|path| RestoreFile::read(&path)).transpose()?;
+        let is_fire = match &known {
+            Some(file) => !file.order.plan.machines.is_empty(),
+            None => machines.iter().all(|machine| machine.node.is_none()),
+        };
+        let key = known.as_ref().map(|file| file.order.plan.key.to_string());
+        let is_begun = machines.iter().any(|machine| machine.has_taken(key.as_deref()));
+        if !is_begun && serves(globals).await {
+            return Err(Failure::failed(msg!("restore-not-needed")).hint(msg!("hint-restore-not-needed")));
+        }
+        let open: Vec<_> = machines.iter().filter(|it| !it.has_taken(key.as_deref())).collect();
+        let open: Vec<_> = open.into_iter().filter(|machine| is_fire || machine.node.is_some()).collect();
+        tell_plan(globals, (&machines, &unreached), &open, is_fire);
+        if is_fire && known.is_none() {
+            fire::check(&self, &unreached)?;
+        }
+        if self.dry_run {
+            return Ok(());
+        }
+        if !open.is_empty() {
+            globals.agree(&output.lang.render(&msg!("confirm-restore-steps")))?;
+        }
+        let order = match (self.order_path(), is_fire) {
+            (Some(path), _) => path,
+            (None, true) => fire::plan(&mut self, globals, &machines).await?,
+            (None, false) => survivors::plan(&self, globals, &open)?,
+        };
+        let file = signatures::collect(globals, &inventory, &order, self.wait).await?;
+        let open = match is_fire {
+            true => fire::join(&self, &inventory, &file, open)?,
+            false => open,
+        };
+        machine::apply(&self, output, (&order, &file), &open)?;
+        let machines = machine::start(&inventory, output, &file)?;
+        let next_steps = contexts::point(&self, globals, &inventory, (&machines, &file))?;
+        afterwards::finish(&self, globals, (&machines, &file), next_steps).await
+    }
+
+    /// The order of an earlier run, if that has come so far.
+    fn order_path(&self) -> Option<PathBuf> {
+        [self.to.join(ORDER), self.to.join("machines").join(ORDER)].into_iter().find(|path| path.exists())
+    }
+
+    /// A mistyped path must show before any node is stopped.
+    fn check_paths(&self) -> Result<(), Failure> {
+        let named = self.shares.iter().chain(&self.backup).chain(&self.credentials).chain(&self.proofs);
+        let is_needed = |path: &&PathBuf| self.order_path().is_none() || self.proofs.as_ref() == Some(*path);
+        for path in named.filter(is_needed) {
+            path.metadata().map_err(Failure::file("read", path))?;
+        }
+        if self.reason.trim().is_empty() {
+            return Err(Failure::usage(msg!("archive-restore-needs-reason")));
+        }
+        Ok(())
+    }
+}
+
+const ORDER: &str = "restore.order";
+
+fn text(path: &Path) -> String {
+    path.display().to_string()
+}
+
+/// Whether the cluster has a leader with a majority. A restore would then only do harm.
+async fn serves(globals: &Globals) -> bool {
+    let Ok(client) = globals.client(UsualRole::Ops) else { return false };
+    matches!(tokio::time::timeout(ANSWER_TIMEOUT, client.show_status()).await, Ok(Ok(_)))
+}
+
+fn tell_plan(
+    globals: &Globals,
+    (machines, unreached): (&[Machine<'_>], &[String]),
+    open: &[&Machine<'_>],
+    is_fire: bool,
+) {
+    let step = |machine: &Machine<'_>| match open.iter().any(|one| one.name() == machine.name()) {
+        true if is_fire => msg!("restore-step-new-machine"),
+        true => msg!("restore-step-survivor"),
+        false if machine.node.is_some() => msg!("restore-step-done"),
+        false => msg!("restore-step-no-node"),
+    };
+    let reached = machines.iter().map(|machine| (machine.name(), machine.node, step(machine)));
+    let unreached = unreached.iter().map(|name| (name.as_str(), None, msg!("restore-step-unreached")));
+    globals.output().warn_page(|page| {
+        page.sublist(
+            &reached.chain(unreached).collect::<Vec<_>>(),
+            &columns![it: (&str, Option<NodeId>, Message); machine: it.0, node: it.1, next_step: it.2],
+        );
+    });
+}

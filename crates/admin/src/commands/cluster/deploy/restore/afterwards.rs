@@ -1,0 +1,179 @@
+//! What follows once the restored cluster runs: lost nodes, certificates, moved shards, and the steps that are left.
+
+use std::time::{Duration, Instant};
+
+use strongroom_bootstrap::restore::RestoreFile;
+use strongroom_client::{Client, Failure};
+use strongroom_i18n::cell;
+use strongroom_i18n::{Lang, fields, keys};
+use strongroom_proto::backup::{AdoptStraysRequest, ListStraysRequest, ListStraysResponse};
+use strongroom_proto::cluster::{ChangeMachineRequest, ShowRepairRequest, ShowStatusResponse};
+use strongroom_proto::loss::ShowFreezeRequest;
+use strongroom_proto::request;
+use strongroom_terminal::session::{Globals, UsualRole};
+use strongroom_types::{Joint, Message, NodeId, Reason, msg};
+
+use super::super::host::Host;
+use super::super::restart::{await_node, is_down};
+use super::machine::Machine;
+use super::{Run, text};
+use crate::commands::cluster::status::show_concerns;
+use crate::pasted;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The voters have a leader within this.
+const START_TIMEOUT: Duration = Duration::from_secs(180);
+
+pub(super) async fn finish(
+    run: &Run,
+    globals: &Globals,
+    (machines, file): (&[Machine<'_>], &RestoreFile),
+    mut next_steps: Vec<Message>,
+) -> Result<(), Failure> {
+    let (client, plan) = (globals.client(UsualRole::Ops)?, &file.order.plan);
+    let status = await_leader(&client, machines, &plan.voters).await?;
+    let is_known = |machine: &&Machine<'_>| status.nodes.iter().any(|node| node.name.parse().ok() == machine.node);
+    let (known, later): (Vec<_>, Vec<_>) = machines.iter().partition(is_known);
+    for machine in &known {
+        await_node(&client, machine.entry).await?;
+    }
+    let later: Vec<_> = later.iter().map(|machine| machine.name()).collect();
+    next_steps.extend((!later.is_empty()).then(|| msg!("restore-next-readmit", machines = Joint::Comma.of(later))));
+
+    declare_lost(run, &client).await?;
+    next_steps.push(compare(run, globals)?);
+    let running: Vec<_> = known.iter().filter_map(|machine| machine.node).collect();
+    let strays = await_search(globals, &client, &running, run.wait).await?;
+    next_steps.extend(adopt(run, &client, strays, &running).await?);
+
+    let freeze = client.ask(ShowFreezeRequest {}).await?;
+    let silent: Vec<_> = freeze.awaited_node_ids.iter().map(|node| NodeId(*node).to_string()).collect();
+    if !silent.is_empty() {
+        next_steps
+            .insert(0, msg!("restore-next-silent-nodes", nodes = Joint::Comma.of(&silent), list = silent.join(",")));
+    }
+    next_steps.extend(freeze.frozen.then(|| msg!("restore-next-end-freeze")));
+    next_steps.push(msg!("restore-next-last-steps"));
+
+    let (status, voters) = (client.show_status().await?, cell::list(&plan.voters, cell::text));
+    let restored = fields![restored_from: plan.node, records: plan.size, records_missing: plan.missing(), voters];
+    let json = restored.clone().and(keys![concerns: status.concerns, next_steps]).json();
+    globals.output().show(&json, |page| {
+        page.fields(restored);
+        page.line("");
+        show_concerns(page, &status);
+        page.print(msg!("restore-steps-left"));
+        for (number, step) in (1..).zip(&next_steps) {
+            page.line(format!("{number}. {}", page.lang().render(step)));
+        }
+    })
+}
+
+async fn await_leader(
+    client: &Client,
+    machines: &[Machine<'_>],
+    voters: &[NodeId],
+) -> Result<ShowStatusResponse, Failure> {
+    let began = Instant::now();
+    loop {
+        let error = match client.show_status().await {
+            Ok(status) => return Ok(status),
+            Err(error) => error,
+        };
+        for voter in machines.iter().filter(|machine| machine.node.is_some_and(|node| voters.contains(&node))) {
+            if is_down(voter.entry)? {
+                let message = msg!("deploy-node-not-in-service", address = voter.name());
+                return Err(Failure::failed(message).hint(msg!("hint-deploy-node-log")));
+            }
+        }
+        if began.elapsed() > START_TIMEOUT {
+            return Err(error.into());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Declares the nodes lost that the operator has named, unless an earlier run has.
+async fn declare_lost(run: &Run, client: &Client) -> Result<(), Failure> {
+    let away = client.ask(ShowRepairRequest {}).await?.away;
+    let awaited = client.ask(ShowFreezeRequest {}).await?.awaited_node_ids;
+    for node in &run.lost {
+        let is_lost = away.iter().any(|it| it.node == node.to_string() && it.disk_id.is_empty() && it.state == "lost");
+        if !is_lost || awaited.contains(&node.0) {
+            client.ask(request!(ChangeMachineRequest { node_id: *node, change: "lost", reason: &run.reason })).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Quarantines what the certificates call erased. Returns what is left to the legal office.
+fn compare(run: &Run, globals: &Globals) -> Result<Message, Failure> {
+    let Some(folder) = run.proofs.as_deref().map(text) else { return Ok(msg!("restore-next-collect-proofs")) };
+    let mut words = vec![format!("--lang={}", if globals.output().lang == Lang::Zh { "zh" } else { "en" })];
+    words.extend(globals.context.iter().map(|path| format!("--context={}", text(path))));
+    let identity = globals.identity_in(&globals.context()?, UsualRole::Ops).map(str::to_owned);
+    words.extend(identity.map(|name| format!("--as={name}")));
+    words.extend(["loss", "compare", "--without-receipts", "--", &folder].map(str::to_owned));
+    // A file that proves nothing must not keep the moved shards from being adopted.
+    let script = r#""$0" "$@" 2>&1 || echo "$0 failed""#;
+    let said = Host::Here.run(script, &words.iter().map(String::as_str).collect::<Vec<_>>(), None)?;
+    let (told, last) = said.trim_end().rsplit_once('\n').unwrap_or_else(|| ("", said.trim_end()));
+    let has_failed = last.ends_with(" failed") && last.starts_with('/');
+    globals.output().warn(if has_failed { told } else { said.trim_end() });
+    let command = pasted::command(["loss", "compare", &folder]);
+    Ok(if has_failed {
+        msg!("restore-next-compare-failed", command)
+    } else {
+        msg!("restore-next-compare-receipts", command)
+    })
+}
+
+/// Waits until the nodes that run have said what they erased, and have searched their disks.
+async fn await_search(
+    globals: &Globals,
+    client: &Client,
+    running: &[NodeId],
+    wait: Duration,
+) -> Result<ListStraysResponse, Failure> {
+    let (began, mut told) = (Instant::now(), Vec::new());
+    loop {
+        let strays = client.ask(ListStraysRequest {}).await?;
+        let searching = searching(&strays, running);
+        if searching.is_empty() || began.elapsed() >= wait.max(START_TIMEOUT) {
+            return Ok(strays);
+        }
+        if told != searching {
+            globals.output().warn(msg!("restore-disks-searched", nodes = Joint::Comma.of(&searching)));
+            told = searching;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn searching(strays: &ListStraysResponse, running: &[NodeId]) -> Vec<String> {
+    running.iter().filter(|node| strays.waiting_node_ids.contains(&node.0)).map(ToString::to_string).collect()
+}
+
+/// Gives the operator's own signature under the adoption of the slots that moved. Returns what is left to do.
+async fn adopt(
+    run: &Run,
+    client: &Client,
+    strays: ListStraysResponse,
+    running: &[NodeId],
+) -> Result<Option<Message>, Failure> {
+    let searching = searching(&strays, running);
+    if !searching.is_empty() {
+        return Ok(Some(msg!("restore-next-search-runs", nodes = Joint::Comma.of(searching))));
+    }
+    if strays.slots.is_empty() {
+        return Ok(None);
+    }
+    match client.decide(request!(AdoptStraysRequest { slots: strays.slots, reason: &run.reason })).await {
+        // An earlier run has signed.
+        Err(error) if !error.is(Reason::SamePerson) => return Err(error.into()),
+        Ok(_) | Err(_) => {}
+    }
+    let count = client.ask(ListStraysRequest {}).await?.slots.len();
+    let command = pasted::command(["cluster", "orphans", "adopt", "--reason", &run.reason]);
+    Ok((count > 0).then(|| msg!("restore-next-second-adoption", count, command)))
+}
