@@ -3,6 +3,8 @@
 //! Afterwards every acknowledged item is readable, listed as lost, or unknown to a cluster that says it was restored. Nothing
 //! under a hold is erased, and no shard or key of a disposed item remains. At the end the station brings everything back.
 
+mod erasures;
+
 use std::fs;
 use std::path::Path;
 use std::sync::Mutex;
@@ -22,6 +24,15 @@ const ROUNDS_AT_ONCE: usize = 3;
 
 #[test]
 fn g1_after_a_disaster_every_claim_is_true() {
+    play_seeds(round);
+}
+
+#[test]
+fn c4_certificates_and_restores_are_true_of_every_disk_that_ever_existed() {
+    play_seeds(erasures::round);
+}
+
+fn play_seeds(round: fn(u64)) {
     let seeds = std::env::var("DISASTERS").unwrap_or_else(|_| "7..8".to_owned());
     let (first, end) = seeds.split_once("..").expect("a range");
     let seeds = Mutex::new(first.parse::<u64>().expect("a number")..end.parse().expect("a number"));
