@@ -207,6 +207,7 @@ machines: root bundle ## the life of a cluster, from the package to a restore, o
 	@scripts/bootstrap.sh --machines
 	tests/machines/founding.sh "$(DIST)"/strongroom_*_$$(dpkg --print-architecture).deb
 	tests/machines/deploy.sh "$(DIST)"
+	tests/machines/restore.sh "$(DIST)"
 
 station: root deb ## an ingest station in QEMU, from the package to cleared FAT32 and exFAT cards at real USB ports; as root
 	@scripts/bootstrap.sh --station

@@ -8,44 +8,10 @@
 # It needs what founding.sh needs, ssh and rpm.
 set -euo pipefail
 
-sshd=$("$(dirname "$0")/../../scripts/tools.sh" sshd)/usr/sbin/sshd
-if [ $$ != 1 ]; then exec unshare --net --pid --mount-proc --kill-child "$0" "$@"; fi
-bundle=$(realpath "$1")
-package=$(echo "$bundle"/strongroom_*_"$(dpkg --print-architecture)".deb)
-# shellcheck source=tests/machines/town.sh
-source "$(dirname "$0")/town.sh"
+# shellcheck source=tests/machines/ssh-town.sh
+source "$(dirname "$0")/ssh-town.sh"
 
 manual() { block docs/operate/install.md "## With an inventory" "$@"; }
-
-# In the person's own account.
-own() { typed "$1" "setpriv --reuid $1 --regid $1 --clear-groups bash -ec $(printf %q "$2")"; }
-
-# set_up NAME DISTRICT NUMBER ACCOUNT...
-set_up() {
-    local account
-    machine "$1" "$2" "$3"
-    case $1 in
-        office) at "$1" dpkg --install "$package" ;;
-        n3 | n6)
-            at "$1" rm /usr/bin/dpkg-query /usr/bin/apt-get
-            at "$1" sh -c 'mkdir -p /etc/rpm && echo "%_dbpath /var/lib/rpm" > /etc/rpm/macros'
-            at "$1" rpm --install "$town/base.rpm"
-            ;;
-    esac
-    for account in "${@:4}"; do
-        mkdir -p "$town/$account"
-        at "$1" useradd --password '*' --home-dir "$town/$account" "$account"
-        if [ "$1" = office ]; then at office chown "$account" "$town/$account"; fi
-    done
-    if [ "$1" != office ]; then
-        at "$1" mkdir /srv/a /srv/b
-        echo 'chen ALL=(ALL) NOPASSWD: ALL' | at "$1" tee /etc/sudoers.d/chen
-        at "$1" usermod --home "$town/$1" chen
-    fi
-    at "$1" mkdir /run/sshd
-    at "$1" sh -c 'getent passwd sshd || useradd --system sshd'
-    at "$1" "$sshd" -f /dev/null -h "$town/host-key" -o "AuthorizedKeysFile=$town/chen/.ssh/id_ed25519.pub" -o StrictModes=no
-}
 
 # refused PATTERN
 refused() {
@@ -56,16 +22,7 @@ refused() {
     for pattern in "$@"; do grep -q "$pattern" "$town/said" || fail "nothing was said of $pattern"; done
 }
 
-healthy_nodes() { [ "$(at chen strongroom cluster status | grep -c '^n[0-9] .* healthy')" = "$1" ]; }
-
-lay_lines
-lines 10 1
-"$here/base-rpm.sh" "$town"
-mkdir -p "$town/chen/.ssh"
-install -D -m 644 -t "$town/chen/bundle" "$bundle/SHA256SUMS" "$bundle"/*_"$(dpkg --print-architecture)".deb "$bundle"/*."$(uname -m)".rpm
-ssh-keygen -q -N '' -t ed25519 -f "$town/host-key"
-ssh-keygen -q -N '' -t ed25519 -f "$town/chen/.ssh/id_ed25519"
-echo "*.example.org,*.jlzx.example $(cat "$town/host-key.pub")" > "$town/chen/.ssh/known_hosts"
+lay_town
 set_up office d1 100 chen wang li legal approver archivist station
 at office chown -R chen "$town/chen"
 for number in 1 2 3 4 5 6 7; do set_up "n$number" "d$(((number - 1) % 3 + 1))" "$number" chen; done
@@ -86,7 +43,6 @@ at console setpriv --reuid strongroom-console env -C /var/lib/strongroom-console
 
 # The last node cannot start its service, so the first run breaks off.
 at n6 chmod -x /usr/local/bin/systemctl
-echo "$passphrase" > "$town/passphrase"
 if at chen env STRONGROOM_PASSPHRASE_FILE="$town/passphrase" setpriv --reuid chen --regid chen --clear-groups \
     strongroom cluster deploy inventory.toml --yes; then fail "n6 was overlooked"; fi
 at n6 chmod +x /usr/local/bin/systemctl
@@ -112,7 +68,6 @@ advised() {
     while read -r line; do for person in $1; do own "$person" "$line"; done; done <<< "$lines"
 }
 
-as_chen() { at chen env STRONGROOM_PASSPHRASE_FILE="$town/passphrase" setpriv --reuid chen --regid chen --clear-groups strongroom --yes "$@"; }
 deploy() { as_chen cluster deploy inventory.toml | tee "$town/advice"; }
 
 # reinstall NAME FOLDER...: the machine loses the node's folder, and these too.

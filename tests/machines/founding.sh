@@ -145,9 +145,10 @@ restore() {
     runbook 2 n1
     for who in wang chen; do runbook 3 "$who"; done
     for who in "${nodes[@]}"; do runbook 4 "$who"; done
-    await "a cluster that has frozen disposal" status_has '^needs attention:.*disposal is frozen since the restore'
+    await "a cluster that has frozen disposal" status_has '^  DISPOSAL_FROZEN'
     for who in legal head; do at "$who" strongroom disposal resume --reason "no hold is missing"; done
-    await "a cluster that asks for a backup" status_has '^needs attention: no backup[^;]*$'
+    await "a cluster with one concern" status_has '^needs attention: 1$'
+    status_has '^  BACKUP_DUE' || fail "the cluster asks for no backup"
     runbook 5 chen
     at chen strongroom backup write backup
     await "a healthy cluster" is_healthy

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A town for founding.sh and deploy.sh: three districts with long lines between them, and machines in them. A machine is a set of namespaces with its
+# A town for the scripts beside it: three districts with long lines between them, and machines in them. A machine is a set of namespaces with its
 # own name, addresses, processes and disks, and its own layer over /etc, /usr and /var: what is installed there is installed nowhere else.
 #
 #   n1 n4 office ─ d1 ─┐
