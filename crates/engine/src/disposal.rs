@@ -160,6 +160,7 @@ pub(crate) fn parts_of(record: &Record) -> Result<ErasureParticipants, FactsErro
         supervisors: record.text(Fact::Supervisors).ok_or_else(|| missing("supervisors"))?.to_owned(),
         disks,
         replicas,
+        covers_removed: erasure::attestation::covers_removed_media(record),
         placed_only: scope != AwaitedSites::Everybody,
         left: left_behind(record.text(Fact::Form).unwrap_or_default()),
     })

@@ -71,6 +71,11 @@ impl Engine {
         item.map_or(Ok(()), |item| item::refuse_quarantined(id, &item))
     }
 
+    /// Refuses an item of which the disks have yet to say whether they erased it.
+    pub(crate) fn refuse_doubted(&self, id: ItemId) -> Result<(), Refusal> {
+        self.read_rows(|rows| doubt(rows, id))?.map_or(Ok(()), Err)
+    }
+
     /// The nodes that have a tombstone of the chunk's item. Only disks that held the item have one.
     async fn nodes_that_erased(&self, chunk: &StoredChunk, mut slots: Vec<Slot>) -> Result<BTreeSet<NodeId>, Refusal> {
         // Only the erasure of the whole item covers this address.

@@ -116,8 +116,9 @@ pub(crate) enum Gathered<T> {
 
 impl Engine {
     /// Rebuilds one slot's shard from the others, without the item's key, and addresses it to the slot's current disk.
-    /// `SHARDS_MISSING` if too few good shards are reachable.
+    /// `SHARDS_MISSING` if too few good shards are reachable. It waits while the item may have been erased.
     pub async fn rebuild(&self, chunk: &StoredChunk, slot: ShardIndex) -> Result<PutShard, Refusal> {
+        self.refuse_doubted(chunk.item)?;
         let (scheme, sealed_bytes) = (chunk.volume.scheme, chunk.plain_bytes);
         let (payload, tag) = match self.gather(chunk, Some(slot), |pieces| remake(chunk, slot, pieces)).await? {
             Gathered::Ready(made) => made,
@@ -137,8 +138,11 @@ impl Engine {
         })
     }
 
-    /// Reads an encrypted chunk and verifies it against its name. This needs no key.
+    /// Reads an encrypted chunk and verifies it against its name. This needs no key. It refuses an item that was, or may
+    /// have been, erased before a restore, because the chunk would be stored again.
     pub async fn sealed(&self, chunk: &StoredChunk) -> Result<VerifiedChunk, Refusal> {
+        self.refuse_doubted(chunk.item)?;
+        self.refuse_erased(chunk.item)?;
         let Gathered::Named(decoded) = self.gather(chunk, None, |_| std::future::ready(None::<Infallible>)).await?;
         Ok(decoded)
     }

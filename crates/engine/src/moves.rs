@@ -21,7 +21,11 @@ use std::{
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use strongroom_custody::{Actor, item::manifest, organisation::restore};
+use strongroom_custody::{
+    Actor,
+    item::{ITEMS, manifest},
+    organisation::restore,
+};
 use strongroom_machine::{StoredChunk, error::broken, machine::machine_time};
 use strongroom_shardstore::{DiskKeeper, GetError, ListError, PutError, PutShard, ShardAddress, TransferProgress};
 use strongroom_topology::{
@@ -504,7 +508,9 @@ impl Engine {
 
     async fn is_gone(&self, chunk: &StoredChunk) -> Result<bool, MoveError> {
         let rows = self.catalog.read().await?;
-        Ok(StoredChunk::one_of(&*rows, &chunk.volume, chunk.item, chunk.index)?.is_none())
+        // Only a restore has brought such an item back, and the disks that erased it never take it again.
+        let was_erased = ITEMS.read(&*rows, &chunk.item)?.is_some_and(|item| item.was_erased());
+        Ok(was_erased || StoredChunk::one_of(&*rows, &chunk.volume, chunk.item, chunk.index)?.is_none())
     }
 }
 

@@ -27,7 +27,7 @@ use strongroom_topology::{
     read,
 };
 use strongroom_types::{
-    ChunkIndex, DiskId, ItemId, Priority, Refusal, ShardIndex, VolumeId, limits,
+    ChunkIndex, DiskId, ItemId, Priority, Reason, Refusal, ShardIndex, VolumeId, limits,
     rows::{RowError, Rows},
 };
 use tokio::time::Instant;
@@ -231,6 +231,10 @@ impl Engine {
         let done = |outcome| Ok(Tried { outcome, bytes: 0, is_lost: false });
         let needed = chunk_of(&*self.catalog.read_here()?, disk, row).map_err(broken)?;
         let Some(chunk) = needed else { return done(RepairOutcome::NotNeeded) };
+        // Shards that outlived an erasure must not give the item back to the disks that erased it.
+        if self.refuse_erased(chunk.item).is_err_and(|refusal| refusal.reason == Reason::Quarantined) {
+            return done(RepairOutcome::NotNeeded);
+        }
         let address = chunk.address(row.slot);
         // Check the disk before fetching k shards: the shard may have arrived late, or only the network was at fault. A
         // lying shard has wrong content with a valid checksum and would pass this check, so it is always rebuilt.

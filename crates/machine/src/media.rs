@@ -9,6 +9,7 @@ use strongroom_custody::{
         ErasureSite,
         removed::{self, RemovedMedium},
     },
+    organisation::restore::RestorePlan,
     registers::unanswered::{self, AwaitedDisk},
 };
 use strongroom_ledger::tree;
@@ -35,12 +36,25 @@ pub(crate) fn follow(rows: &mut dyn Rows) -> Result<(), RowError> {
 }
 
 /// After a restore, waits for every disk. An order that names new machines has given all old ones up.
-pub(crate) fn await_answers(rows: &mut dyn Rows, has_new_machines: bool) -> Result<(), RowError> {
+pub(crate) fn await_answers(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<(), RowError> {
     if !Rules::read(rows)?.asks_disks_after_restore() {
         return Ok(());
     }
-    let owners = owners(&read::nodes(rows)?).into_iter().filter(|_| !has_new_machines);
+    unanswered::set_later_nodes(rows, &plan.later_nodes)?;
+    let owners = owners(&read::nodes(rows)?).into_iter().filter(|_| plan.machines.is_empty());
     unanswered::set(rows, &owners.map(|(disk, node)| AwaitedDisk { disk, node }).collect::<Vec<_>>())
+}
+
+/// Waits for the disks of a node that the restore waited for, now that it is readmitted.
+pub(crate) fn await_readmitted(rows: &mut dyn Rows, node: NodeId) -> Result<(), RowError> {
+    let mut later = unanswered::later_nodes(rows)?;
+    let Some(position) = later.iter().position(|it| *it == node) else { return Ok(()) };
+    later.remove(position);
+    unanswered::set_later_nodes(rows, &later)?;
+    let mut awaited = unanswered::disks(rows)?;
+    let disks = read::node(rows, node)?.into_iter().flat_map(|row| row.disks);
+    awaited.extend(disks.map(|disk| AwaitedDisk { disk: disk.id, node }));
+    unanswered::set(rows, &awaited)
 }
 
 /// Waits also for the disks that a node has got since the restored state, unless the node has answered.
@@ -82,7 +96,10 @@ fn gone(rows: &dyn Rows, nodes: &[NodeRow], owners: &BTreeMap<DiskId, NodeId>) -
         gone.extend(sites.map(|site| RemovedMedium { site, node: node.id, left_with_node: true, before, at }));
     }
     let mut seen: BTreeSet<_> = gone.iter().map(|medium| medium.site).collect();
-    for (node, disk) in read::removed_disks(rows)? {
+    let mut disks = read::removed_disks(rows)?;
+    // A disk that was transferred is listed under its former node too, which is usually removed.
+    disks.sort_by_key(|(node, _)| nodes.iter().any(|row| row.id == *node && row.state == NodeState::Removed));
+    for (node, disk) in disks {
         let site = ErasureSite::Disk(disk);
         if !owners.contains_key(&disk) && seen.insert(site) {
             gone.push(RemovedMedium { site, node, left_with_node: false, before, at });

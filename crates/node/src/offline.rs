@@ -272,6 +272,7 @@ fn planned(
         .chain(surveys.iter().map(|survey| survey.term))
         .max()
         .unwrap_or(0);
+    let known_nodes: Vec<_> = read::nodes(rows)?.iter().map(|row| row.id).collect();
     let plan = RestorePlan {
         key: wanted.key,
         node: own.node,
@@ -286,6 +287,7 @@ fn planned(
         reason: wanted.reason,
         next_term: latest.saturating_add(rules::TERMS_LEFT_OUT),
         machines: Vec::new(),
+        later_nodes: surveys.iter().map(|survey| survey.node).filter(|node| !known_nodes.contains(node)).collect(),
     };
     let people = restore::people(rows).map_err(refused)?;
     let sealing = |voter: &NodeId| surveys.iter().find(|survey| survey.node == *voter).map(|survey| survey.sealing_key);

@@ -86,6 +86,8 @@ pub struct ErasureParticipants {
     pub replicas: u64,
     /// Whether only the disks on which the items were placed have a part, and not all of the cluster.
     pub placed_only: bool,
+    /// Whether the disks and replicas that had left the cluster have a part too.
+    pub covers_removed: bool,
     pub left: LeftBehind,
 }
 
@@ -213,6 +215,8 @@ pub struct CertificateVerdict {
     pub replicas_clean: usize,
     /// The disks and replicas that were closed without an attestation.
     pub closed: Vec<ClosedMedium>,
+    /// As [`ErasureParticipants::covers_removed`].
+    pub covers_removed: bool,
     /// As [`ErasureParticipants::placed_only`].
     pub placed_only: bool,
     pub left: LeftBehind,
@@ -275,6 +279,7 @@ impl Provable for CertifiedDisposal {
             replicas_clean: story.replicas_clean(),
             closed: story.closed_media(),
             placed_only: parts.placed_only,
+            covers_removed: parts.covers_removed,
             left: parts.left,
             attested_in: story.joint.and_then(|joint| joint.elsewhere),
             backups,

@@ -164,6 +164,7 @@ fn show(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
             heading(
                 page,
                 match (is_whole, verdict.closed.is_empty()) {
+                    (true, _) if !verdict.covers_removed => msg!("verify-disposal-in-cluster"),
                     (true, true) => msg!("verify-disposal-complete"),
                     (true, false) => msg!("verify-disposal-accounted"),
                     (false, _) => msg!("verify-disposal-partial"),
@@ -181,6 +182,7 @@ fn show(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
             heading(
                 page,
                 match (is_whole, verdict.closed.is_empty()) {
+                    (true, _) if !verdict.execution.parts.covers_removed => msg!("verify-removal-in-cluster"),
                     (true, true) => msg!("verify-removal-complete"),
                     (true, false) => msg!("verify-removal-accounted"),
                     (false, _) => msg!("verify-removal-partial"),
@@ -245,6 +247,9 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
     ];
     page.fields(disposed.and(outside(&verdict.archives, &verdict.holders)).and(proof));
     media::print(page, &verdict.closed);
+    if !verdict.covers_removed {
+        page.print(msg!("verify-removed-media-unknown"));
+    }
     if verdict.placed_only {
         page.print(msg!("verify-placed-disks-only"));
     }
@@ -306,6 +311,9 @@ fn removal_facts(page: &mut Page, output: Output, verdict: &RemovalVerdict) {
     ];
     page.fields(removed.and(outside(&verdict.archives, &verdict.holders)).and(proof));
     media::print(page, &verdict.closed);
+    if !execution.parts.covers_removed {
+        page.print(msg!("verify-removed-media-unknown"));
+    }
     if execution.parts.placed_only {
         page.print(msg!("verify-placed-disks-only"));
     }
@@ -338,7 +346,8 @@ fn removal_json(path: &str, ProvedCertificate { verdict, trust, .. }: &ProvedCer
         removal, cluster: execution.parts.cluster, carrier: execution.carrier, organ: execution.organ,
         receiver: execution.receiver, copies: execution.copies, disks_erased, replicas_clean,
         lost: verdict.closed.len(), closed_media: media::json(&verdict.closed),
-        placed_only: execution.parts.placed_only, steps: cell::list(&verdict.steps, step),
+        placed_only: execution.parts.placed_only, covers_removed: execution.parts.covers_removed,
+        steps: cell::list(&verdict.steps, step),
     ];
     let item = |(item, size_bytes, sha256, blake3): &(ItemId, u64, Sha256Digest, ItemDigest)| {
         let mut json = keys![item, size_bytes, sha256, blake3].json();
@@ -371,7 +380,8 @@ fn json(checked: &CheckedPath) -> Value {
             let verdict = &certified.verdict;
             let disposed = keys![verdict;
                 batch, cluster, disposed, dropped, disks_erased, replicas_clean, lost: verdict.closed.len(), backups,
-                placed_only, attested_in, closed_media: media::json(&verdict.closed), steps: cell::list(&verdict.steps, step),
+                placed_only, covers_removed, attested_in, closed_media: media::json(&verdict.closed),
+                steps: cell::list(&verdict.steps, step),
             ];
             let proof = proofs::verified(&path, "certificate", certified.trust, &verdict.checkpoint);
             proof.and(disposed).and(left_json(&verdict.left)).and(outside_json(&verdict.archives, &verdict.holders))

@@ -41,6 +41,8 @@ pub(crate) enum Number {
     DisksAwaited = 63,
     DisksAnswered = 64,
     ShownErased = 65,
+    NodesAwaited = 66,
+    FormerClosures = 67,
 }
 
 pub(crate) struct Subtable<K, V> {

@@ -236,6 +236,9 @@ impl Awaited<'_> {
             facts.extend([(Fact::DiskCount, records.disks.into()), (Fact::ReplicaCount, records.replicas.into())]);
         }
         scope.add_to(facts);
+        if decision.rules.accounts_for_removed_media() {
+            attestation::add_removed_media(facts);
+        }
     }
 
     /// Gives each a part under `number`. The execution does not wait for one that was closed as lost before.

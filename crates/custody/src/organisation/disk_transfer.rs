@@ -1,10 +1,11 @@
 //! Two people give a disk of a lost node to another node, with the shards that are on it (rule C3).
 
 use strongroom_profile::act::Act;
-use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, Rule};
+use strongroom_types::{DiskId, MediumFate, NodeId, RecordSeq, Refusal, Rule, msg};
 
 use crate::{
     base::{record::Fact, step::Stop},
+    disposal::erasure::{ErasureSite, closing},
     organisation::orphans,
     registers::decision::Decision,
 };
@@ -27,6 +28,11 @@ pub(crate) fn transfer(decision: &mut Decision<'_>, command: &TransferDisk) -> R
     let (_, mut facts) = orphans::sign(decision, Act::DiskTransfer, &[(command.disk, command.to)], &command.reason)?;
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
+    }
+    // Certificates that are not signed yet rest on that fate, so those who vouched for it must correct it first.
+    if closing::signed_fate(&*decision.rows, ErasureSite::Disk(command.disk))?.is_some_and(MediumFate::is_known) {
+        let disk = command.disk;
+        refuse!(WrongState, Rule::C4, msg!("disk-signed-as-gone", disk), msg!("hint-correct-fate-first", disk));
     }
     facts.insert(Fact::Disk, command.disk.as_bytes().as_slice().into());
     facts.insert(Fact::Node, command.to.to_string().into());

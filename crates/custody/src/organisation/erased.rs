@@ -120,7 +120,7 @@ pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportErased) -> Res
     Ok(count)
 }
 
-/// Whoever restores the cluster may compare certificates too, until the freeze ends: a quarantine only protects.
+/// Whoever restores the cluster may compare certificates too, until the freeze ends. The record names them.
 fn comparer(decision: &Decision<'_>) -> Result<access::PrincipalRow, Stop> {
     let is_restoring = decision.rules.asks_disks_after_restore() && freeze::in_force(&*decision.rows)?.is_some();
     match decision.authorize(Act::OrphanAdopt) {

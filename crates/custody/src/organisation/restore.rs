@@ -91,6 +91,10 @@ pub struct RestorePlan {
     #[n(12)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub machines: Vec<(NodeId, ByteVec)>,
+    /// Surveyed nodes that joined after this state. Their disks may remember later erasures.
+    #[n(13)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub later_nodes: Vec<NodeId>,
 }
 
 impl RestorePlan {

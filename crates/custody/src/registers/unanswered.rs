@@ -20,6 +20,8 @@ use crate::{
 };
 
 const AWAITED: Subtable<DiskId, AwaitedDisk> = Subtable::new(Number::DisksAwaited, "disks_awaited");
+/// Nodes that joined after the restored state. Which disks they have is known only once they are readmitted.
+const LATER_NODES: Subtable<NodeId, NodeId> = Subtable::new(Number::NodesAwaited, "nodes_awaited");
 /// The restore after which each disk has answered last.
 const ANSWERED: Subtable<DiskId, RecordSeq> = Subtable::new(Number::DisksAnswered, "disks_answered");
 
@@ -42,10 +44,23 @@ pub fn disks(rows: &(impl Rows + ?Sized)) -> Result<Vec<AwaitedDisk>, RowError> 
     AWAITED.values(rows, &())
 }
 
+/// The nodes that are waited for, and have yet to be readmitted.
+pub fn later_nodes(rows: &(impl Rows + ?Sized)) -> Result<Vec<NodeId>, RowError> {
+    if freeze::in_force(rows)?.is_none() {
+        return Ok(Vec::new());
+    }
+    LATER_NODES.values(rows, &())
+}
+
+/// All nodes that are waited for, readmitted or not.
+pub fn nodes(rows: &(impl Rows + ?Sized)) -> Result<BTreeSet<NodeId>, RowError> {
+    Ok(disks(rows)?.iter().map(|awaited| awaited.node).chain(later_nodes(rows)?).collect())
+}
+
 /// Why nothing is known yet of an item that was sealed in this record. None if it is known.
 pub fn doubt(rows: &(impl Rows + ?Sized), sealed: RecordSeq) -> Result<Option<Refusal>, RowError> {
     let Some(freeze) = freeze::in_force(rows)?.filter(|freeze| sealed < freeze.restore) else { return Ok(None) };
-    let nodes: BTreeSet<_> = AWAITED.values(rows, &())?.iter().map(|awaited| awaited.node).collect();
+    let nodes = nodes(rows)?;
     Ok((!nodes.is_empty()).then(|| {
         let nodes = Joint::Comma.of(nodes.iter().take(NAMED_MAX).map(ToString::to_string));
         let message = msg!("item-may-be-erased", record = freeze.restore, nodes);
@@ -65,6 +80,15 @@ pub fn set(rows: &mut dyn Rows, disks: &[AwaitedDisk]) -> Result<(), RowError> {
         AWAITED.remove(rows, awaited.disk);
     }
     disks.iter().for_each(|awaited| AWAITED.write(rows, awaited.disk, awaited));
+    Ok(())
+}
+
+/// Waits for the readmission of exactly these nodes from now on.
+pub fn set_later_nodes(rows: &mut dyn Rows, nodes: &[NodeId]) -> Result<(), RowError> {
+    for node in LATER_NODES.values(rows, &())? {
+        LATER_NODES.remove(rows, node);
+    }
+    nodes.iter().for_each(|node| LATER_NODES.write(rows, *node, node));
     Ok(())
 }
 

@@ -277,7 +277,7 @@ fn a_disposal_names_what_stays() {
     let executed = cluster.records.iter().rfind(|record| record.act == Act::DisposalExecute).expect("a record");
     assert_eq!(
         executed.text(Fact::Form),
-        Some(format!("stays.{}=not-proposed\nerasure.scope=placed", item(3)).as_str())
+        Some(format!("stays.{}=not-proposed\nerasure.scope=placed\nerasure.removed=awaited", item(3)).as_str())
     );
     let (stay, is_cut) = staying::of(&cluster.rows, &[item(1)]).expect("reads");
     let stay: Vec<_> = stay.into_iter().map(|it| (number(it.item), it.tie, it.why.map(|why| why.reason))).collect();

@@ -722,6 +722,7 @@ pub(crate) fn restore_order() -> RestoreOrder {
     RestoreOrder {
         plan: RestorePlan {
             machines: Vec::new(),
+            later_nodes: Vec::new(),
             key: id("plan-1"),
             node: NodeId(1),
             term: 4,

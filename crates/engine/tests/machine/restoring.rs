@@ -35,6 +35,7 @@ fn plan(cluster: &Cluster) -> RestoreOrder {
     let TreeHead { size, root } = cluster.head();
     let plan = RestorePlan {
         machines: Vec::new(),
+        later_nodes: Vec::new(),
         key: id("plan-1"),
         node: LEFT,
         term: 4,

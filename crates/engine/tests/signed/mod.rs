@@ -268,6 +268,7 @@ fn plan() -> RestorePlan {
         reason: "火灾".to_owned(),
         next_term: 6,
         machines: Vec::new(),
+        later_nodes: Vec::new(),
     }
 }
 

@@ -304,7 +304,7 @@ fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result
     for _ in 0..plan.lost_histories() {
         topology::apply(rows, &topology::Command::RestoreCluster)?.map_err(corrupt)?;
     }
-    media::await_answers(rows, !plan.machines.is_empty())?;
+    media::await_answers(rows, plan)?;
     media::follow(rows)
 }
 
@@ -318,6 +318,7 @@ fn take_in(rows: &mut dyn Rows, approved: &ApproveNode) -> Result<(), RowError> 
     })?;
     let registration = registration_of(&*rows, row.node, &row.request)?.map_err(corrupt)?;
     topology::apply(rows, &taking_in(registration, row.renews))?.map_err(corrupt)?;
+    media::await_readmitted(rows, row.node)?;
     media::follow(rows)
 }
 

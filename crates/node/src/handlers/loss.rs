@@ -1,6 +1,6 @@
 //! Lost items and their write-off, the freeze after a restore, and the transfer of a disk.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use strongroom_custody::{
     archive::copies,
@@ -135,7 +135,7 @@ fn message(row: &LossRow, item: &ItemRow) -> Loss {
 }
 
 fn frozen(look: &ReadContext<'_>, _: ShowFreezeRequest) -> Result<ShowFreezeResponse, Stop> {
-    let awaited_node_ids = awaited_nodes(look.rows)?.iter().map(|node| node.0).collect();
+    let awaited_node_ids = unanswered::nodes(look.rows)?.iter().map(|node| node.0).collect();
     Ok(freeze::in_force(look.rows)?.map_or_else(ShowFreezeResponse::default, |row| ShowFreezeResponse {
         frozen: true,
         restore_record_seq: row.restore.0,
@@ -158,9 +158,6 @@ pub(super) fn concerns(rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
     }
     let awaited =
         awaited.into_iter().map(|(node, disks)| msg!("restore-awaits-disks", node, disks = Joint::Comma.of(disks)));
-    Ok(lost.into_iter().chain(awaited).chain(freeze::in_force(rows)?.map(|row| row.concern())).collect())
-}
-
-fn awaited_nodes(rows: &dyn Rows) -> Result<BTreeSet<NodeId>, RowError> {
-    Ok(unanswered::disks(rows)?.iter().map(|awaited| awaited.node).collect())
+    let later = unanswered::later_nodes(rows)?.into_iter().map(|node| msg!("restore-awaits-readmission", node));
+    Ok(lost.into_iter().chain(awaited).chain(later).chain(freeze::in_force(rows)?.map(|row| row.concern())).collect())
 }

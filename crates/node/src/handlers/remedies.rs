@@ -18,6 +18,7 @@ fn by_id(id: &str) -> Option<(&'static str, Message)> {
     Some(match id {
         "items-lost" | "items-lost-at-least" => ("ITEMS_LOST", msg!("hint-for-items-lost")),
         "restore-awaits-disks" => ("RESTORE_AWAITS_DISKS", msg!("hint-for-restore-awaits-disks")),
+        "restore-awaits-readmission" => ("RESTORE_AWAITS_DISKS", msg!("hint-for-restore-awaits-readmission")),
         "disposal-frozen-after-restore" => ("DISPOSAL_FROZEN", msg!("hint-for-disposal-frozen")),
         "restored-slots-misplaced" => ("SLOTS_ORPHANED", msg!("hint-for-slots-orphaned")),
         "class-volumes-unreadable" => ("VOLUMES_UNREADABLE", msg!("hint-for-volumes-unreadable")),

@@ -96,7 +96,10 @@ fn erasures(node: &Node) -> Result<(), Stop> {
     let view = node.metastore.view();
     let rows = view.rows();
     let now = clock::read(&*rows)?.bounded_wall(node.system.clock.wall());
-    metrics::erasures(stuck::all(&*rows, now)?.len(), unanswered::disks(&*rows)?.len());
+    metrics::erasures(
+        stuck::all(&*rows, now)?.len(),
+        unanswered::disks(&*rows)?.len() + unanswered::later_nodes(&*rows)?.len(),
+    );
     Ok(())
 }
 

@@ -111,7 +111,7 @@ fn circumstances(node: &Node) -> Result<Circumstances, RowError> {
         silent: (seen.avoid, seen.avoid_disks),
         moves: moves::coming(&*rows)?.len(),
         orphans: orphans::slots(&*rows)?.len(),
-        restore: (!unanswered::disks(&*rows)?.is_empty(), freeze::in_force(&*rows)?.is_some()),
+        restore: (!unanswered::nodes(&*rows)?.is_empty(), freeze::in_force(&*rows)?.is_some()),
         scrub: scrub::read(&*rows)?.asked,
     })
 }

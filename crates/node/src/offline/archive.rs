@@ -112,6 +112,7 @@ pub fn plan(rows: &mut dyn Rows, newest: MetadataExtent, wanted: &RestoreInputs<
         reason: wanted.reason.to_owned(),
         next_term: newest.term.max(newest.end.term.saturating_add(known_terms)).saturating_add(TERMS_LEFT_OUT),
         machines,
+        later_nodes: Vec::new(),
     };
     Ok(PlannedRestore {
         order: RestoreOrder { plan, signatures: Vec::new(), people },

@@ -89,6 +89,16 @@ impl AwaitedSites {
     }
 }
 
+/// Whether an execution's record says that it waits for the disks and replicas that had left the cluster too.
+#[must_use]
+pub fn covers_removed_media(record: &Record) -> bool {
+    Lines::of(record).0.get("removed").copied() == Some("awaited")
+}
+
+pub(super) fn add_removed_media(facts: &mut Facts) {
+    add(facts, &["removed=awaited".to_owned()]);
+}
+
 impl JointAttestationSummary {
     /// Reads the record of a supervisor's signature; none if it says nothing of a joint attestation.
     pub fn of(record: &Record) -> Result<Option<Self>, BadLine> {

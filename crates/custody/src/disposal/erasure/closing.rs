@@ -5,7 +5,7 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    MediumFate, NodeId, RecordSeq, Rule, limits, msg,
+    BatchId, MediumFate, NodeId, RecordSeq, Rule, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -151,6 +151,18 @@ fn signed(rows: &dyn Rows, site: ErasureSite, command: &CloseLost, step: Disposa
         Some(row) if completes(&row.first, row.fate)? => LostSiteRow { second: Some(step), ..row },
         Some(_) | None => begun(step),
     })
+}
+
+/// Has an erasure's closed parts name the newest closure of their media, which may have corrected a fate.
+pub(super) fn follow_corrections(rows: &mut dyn Rows, number: BatchId) -> Result<(), RowError> {
+    for (site, part) in super::all_parts(rows, number)? {
+        let SiteErasureState::Lost { seq } = part.state else { continue };
+        if let Some(newest) = removed::last_closure(rows, site)?.filter(|newest| *newest > seq) {
+            let state = SiteErasureState::Lost { seq: newest };
+            PARTS.write(rows, &(number, site), &SiteErasureRow { state, ..part });
+        }
+    }
+    Ok(())
 }
 
 /// Closes a bounded number of the parts that wait, and returns the node of each. Said again, it goes on.

@@ -15,6 +15,7 @@ use strongroom_types::{
 use super::{
     ErasureSite, PARTS, SiteErasureRow, SiteErasureState,
     attestation::{Attestation, JointAttestationSummary, SiteCounts},
+    closing,
 };
 use crate::{
     base::{
@@ -118,7 +119,11 @@ pub(super) fn attest(
 /// Puts the attestations into the records of one supervisor's signature. The first batch's record gets them all, and
 /// the records of the other batches refer to it.
 #[derive(Default)]
-pub(crate) struct Signing(Option<JointAttestationSummary>);
+pub(crate) struct Signing {
+    summary: Option<JointAttestationSummary>,
+    /// The parts that are up to date. All batches of a series share theirs.
+    corrected: Option<BatchId>,
+}
 
 impl Signing {
     /// The facts for the next record, which signs this execution. `execution` already has that signature.
@@ -128,17 +133,23 @@ impl Signing {
         number: BatchId,
         execution: &ExecutionRow,
     ) -> Result<Facts, Stop> {
+        if decision.rules.accounts_for_removed_media() {
+            let parts = parts_number(&*decision.rows, number)?;
+            if self.corrected.replace(parts) != Some(parts) {
+                closing::follow_corrections(decision.rows, parts)?;
+            }
+        }
         if execution.joint.is_none() || execution.signatures.len() > 1 {
             return Ok(Facts::new());
         }
         let mut facts = Facts::from([(Fact::Cluster, decision.cluster()?.cluster.as_bytes().as_slice().into())]);
-        if let Some(summary) = &self.0 {
+        if let Some(summary) = &self.summary {
             summary.add_to(&mut facts);
         } else if let Some(joint) = of(&*decision.rows, number)? {
             let seq = decision.next_seq();
             let summary = take(decision.rows, joint, seq)?;
             summary.add_to(&mut facts);
-            self.0 =
+            self.summary =
                 Some(JointAttestationSummary { elsewhere: Some(number), attestations: BTreeMap::new(), ..summary });
         }
         Ok(facts)

@@ -11,6 +11,8 @@ use super::{ErasureSite, LOST};
 use crate::base::subtable::{Number, Subtable};
 
 const REMOVED: Subtable<ErasureSite, RemovedMedium> = Subtable::new(Number::RemovedMedia, "removed_media");
+/// The last closure of each medium that has come back. Executions from before its return still name it.
+const FORMER_CLOSURES: Subtable<ErasureSite, RecordSeq> = Subtable::new(Number::FormerClosures, "former_closures");
 
 /// A disk or a replica that has left the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -39,12 +41,21 @@ pub fn read(rows: &dyn Rows, site: ErasureSite) -> Result<Option<RemovedMedium>,
     REMOVED.read(rows, site)
 }
 
+/// The record that closed a medium last, also if it has come back since.
+pub(super) fn last_closure(rows: &dyn Rows, site: ErasureSite) -> Result<Option<RecordSeq>, RowError> {
+    let standing = LOST.read(rows, &site)?.and_then(|row| row.second).map(|step| step.seq);
+    Ok(standing.max(FORMER_CLOSURES.read(rows, site)?))
+}
+
 /// Makes the register hold exactly these media. Those that it knows keep their rows.
 pub fn set(rows: &mut dyn Rows, media: &[RemovedMedium]) -> Result<(), RowError> {
     let known = all(rows)?;
     for back in known.iter().filter(|known| media.iter().all(|medium| medium.site != known.site)) {
         REMOVED.remove(rows, back.site);
-        // Whatever people signed of it is no longer true: it gets footage again.
+        if let Some(second) = LOST.read(rows, &back.site)?.and_then(|row| row.second) {
+            FORMER_CLOSURES.write(rows, back.site, &second.seq);
+        }
+        // It gets footage again, so later executions wait for it.
         LOST.remove(rows, &back.site);
     }
     for new in media.iter().filter(|medium| known.iter().all(|known| known.site != medium.site)) {

@@ -56,6 +56,7 @@ pub(crate) fn restore_cluster(hand: &mut Hand<'_>) -> Option<Step> {
         reason: why(),
         next_term: 1 + TERMS_LEFT_OUT,
         machines: Vec::new(),
+        later_nodes: Vec::new(),
     };
     let text = plan.assent().text(CLUSTER, &plan.key, START);
     let signatures = RESTORERS.map(|(name, _)| {

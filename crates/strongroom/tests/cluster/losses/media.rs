@@ -96,12 +96,14 @@ pub(super) fn certify(cluster: &Cluster, number: &str) -> String {
     to
 }
 
-/// The node and the fate of each medium that a certificate names.
+/// The node and the fate of each medium that a certificate names, disks first.
 pub(super) fn named_media(cluster: &Cluster, certificate: &str) -> Vec<[String; 2]> {
     let verdict = cluster.json(&["verify", certificate]);
     let verdict = if verdict.is_array() { &verdict[0] } else { &verdict };
     let word = |medium: &Value, key: &str| medium[key].as_str().expect("a word").to_owned();
-    verdict["closed_media"].as_array().into_iter().flatten().map(|it| [word(it, "node"), word(it, "fate")]).collect()
+    let mut media: Vec<_> = verdict["closed_media"].as_array().into_iter().flatten().collect();
+    media.sort_by_key(|it| it["disk"].is_null());
+    media.into_iter().map(|it| [word(it, "node"), word(it, "fate")]).collect()
 }
 
 fn verified(cluster: &Cluster, certificate: &str) -> String {
@@ -138,13 +140,40 @@ fn c4_a_removed_node_is_awaited_and_certificates_say_what_two_people_know_of_it(
     say(&cluster, "--as archivist disposal close-lost --node n4 --destroyed --reason 已粉碎");
     assert_eq!(cluster.status()["unaccounted_media"], json!([]));
     cluster.done(&EXECUTE);
+    // A correction counts until the supervisors sign.
+    for person in ["legal", "archivist"] {
+        say(&cluster, &format!("--as {person} disposal close-lost --replica n4 --wiped --reason 实为擦除"));
+    }
     let certificate = certify(&cluster, "DSP-1");
-    assert_eq!(named_media(&cluster, &certificate), [["n4", "destroyed"], ["n4", "destroyed"]]);
+    assert_eq!(named_media(&cluster, &certificate), [["n4", "destroyed"], ["n4", "wiped"]]);
     let shown = verified(&cluster, &certificate);
-    assert!(shown.contains("Destroyed, as") && shown.contains("archivist"), "{shown}");
+    assert!(shown.contains("Destroyed, as") && shown.contains("archivist") && !shown.contains("Not known"), "{shown}");
 
     Machines::of(&cluster).done("n4", "systemctl start strongroom");
     wait_for("its word", || logs(&cluster, "n4").contains("n4 is removed for good"));
+}
+
+#[test]
+fn c4_a_disk_that_was_signed_as_destroyed_comes_back_only_after_a_correction_which_open_certificates_follow() {
+    let cluster = up(4);
+    let [due] = on_n4(&cluster, ["due"]);
+    approve_disposal(&cluster, &[&due]);
+    kill_and_remove(&cluster, "n4");
+    let media = cluster.status()["unaccounted_media"].clone();
+    let disk = media[0]["disk"].as_str().expect("the disk comes first");
+    let sign = |what: &str| {
+        for person in ["legal", "head"] {
+            say(&cluster, &format!("--as {person} disposal close-lost {what} --reason r"));
+        }
+    };
+    sign("--node n4 --destroyed");
+    cluster.done(&EXECUTE);
+
+    let transfer = |person| ["--as", person, "cluster", "transfer-disk", disk, "--to", "n1", "--reason", "found"];
+    assert!(cluster.refused(3, &transfer("ops")).contains("was wiped or destroyed"));
+    sign(&format!("--disk {disk}"));
+    ["ops", "security"].into_iter().for_each(|person| cluster.done(&transfer(person)));
+    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1")), [["n4", "unknown"], ["n4", "destroyed"]]);
 }
 
 #[test]
@@ -223,4 +252,22 @@ fn c4_after_a_restore_older_footage_waits_for_a_silent_disk_until_somebody_decid
     let shown = String::from_utf8_lossy(&cluster.run(&["cluster", "status"]).stdout).into_owned();
     assert!(shown.contains("\n  DISPOSAL_FROZEN: ") && shown.contains("\n    → enter the later decisions"), "{shown}");
     assert!(!shown.contains("RESTORE_AWAITS_DISKS") && !shown.contains("OTHER"), "{shown}");
+}
+
+#[test]
+fn c4_after_a_restore_older_footage_waits_for_a_node_that_joined_after_the_backup() {
+    let cluster = up(3);
+    let machines = Machines::of(&cluster);
+    let film = Film::ingest(&cluster, "film", 60_000);
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    super::add_node(&cluster, "d1");
+    restore_backup_on(&cluster, &machines, &["n1", "n2", "n3", "n4"]);
+
+    wait_for("the other disks", || codes(&cluster).iter().filter(|it| *it == "RESTORE_AWAITS_DISKS").count() == 1);
+    assert!(super::concerns(&cluster).contains("n4, which joined after"), "{}", super::concerns(&cluster));
+    assert!(!film.is_readable(&cluster));
+    let proposed = cluster.json(&["cluster", "admit", &text(&cluster.file("nodes/n4/node.request"))]);
+    say(&cluster, &format!("--as security cluster admission approve {}", proposed["proposal"]));
+    wait_for_answers(&cluster);
+    assert!(film.is_readable(&cluster));
 }
