@@ -39,6 +39,11 @@ pub(super) async fn status_or_views(output: Output, client: &Client) -> Result<S
     Err(error.into())
 }
 
+/// Whether any node of the context answers, with or without a leader.
+pub(super) async fn any_answers(client: &Client) -> bool {
+    Views::ask(client).await.given().next().is_some()
+}
+
 impl Views {
     async fn ask(client: &Client) -> Self {
         let ask = |one: Client| async move { (one.address(), one.ask(ShowViewRequest {}).await) };

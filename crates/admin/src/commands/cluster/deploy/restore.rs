@@ -10,6 +10,7 @@
 mod afterwards;
 mod contexts;
 mod fire;
+mod guards;
 mod machine;
 mod signatures;
 mod survivors;
@@ -22,16 +23,13 @@ use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_client::Failure;
 use strongroom_i18n::columns;
 use strongroom_terminal::parse::patience;
-use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_types::{Message, NodeId, msg};
+use strongroom_terminal::session::Globals;
+use strongroom_types::{Joint, Message, NodeId, msg};
 
 use super::install;
 use super::inventory::Inventory;
 use crate::passphrase::Passphrase;
 use machine::Machine;
-
-/// A cluster that serves answers within this.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 pub(crate) struct Run {
@@ -89,17 +87,25 @@ impl Run {
         };
         let key = known.as_ref().map(|file| file.order.plan.key.to_string());
         let is_begun = machines.iter().any(|machine| machine.has_taken(key.as_deref()));
-        if !is_begun && serves(globals).await {
-            return Err(Failure::failed(msg!("restore-not-needed")).hint(msg!("hint-restore-not-needed")));
+        let serving = guards::serving_nodes(globals, &machines, is_begun).await?;
+        if let Some(file) = known.as_ref().filter(|_| !is_begun) {
+            guards::check_sources(&self, output, file)?;
         }
-        let open: Vec<_> = machines.iter().filter(|it| !it.has_taken(key.as_deref())).collect();
-        let open: Vec<_> = open.into_iter().filter(|machine| is_fire || machine.node.is_some()).collect();
+        let is_open = |machine: &&Machine<'_>| match machine.node {
+            Some(node) => !machine.has_taken(key.as_deref()) && !serving.contains(&node),
+            None => is_fire,
+        };
+        let open: Vec<_> = machines.iter().filter(is_open).collect();
         tell_plan(globals, (&machines, &unreached), &open, is_fire);
         if is_fire && known.is_none() {
             fire::check(&self, &unreached)?;
         }
         if self.dry_run {
             return Ok(());
+        }
+        if !is_begun && !unreached.is_empty() {
+            let question = msg!("confirm-restore-unreached", machines = Joint::Comma.of(&unreached));
+            globals.agree(&output.lang.render(&question))?;
         }
         if !open.is_empty() {
             globals.agree(&output.lang.render(&msg!("confirm-restore-steps")))?;
@@ -109,6 +115,9 @@ impl Run {
             (None, true) => fire::plan(&mut self, globals, &machines).await?,
             (None, false) => survivors::plan(&self, globals, &open)?,
         };
+        if known.is_none() {
+            guards::note_sources(&self)?;
+        }
         let file = signatures::collect(globals, &inventory, &order, self.wait).await?;
         let open = match is_fire {
             true => fire::join(&self, &inventory, &file, open)?,
@@ -143,12 +152,6 @@ const ORDER: &str = "restore.order";
 
 fn text(path: &Path) -> String {
     path.display().to_string()
-}
-
-/// Whether the cluster has a leader with a majority. A restore would then only do harm.
-async fn serves(globals: &Globals) -> bool {
-    let Ok(client) = globals.client(UsualRole::Ops) else { return false };
-    matches!(tokio::time::timeout(ANSWER_TIMEOUT, client.show_status()).await, Ok(Ok(_)))
 }
 
 fn tell_plan(

@@ -40,19 +40,26 @@ pub(super) async fn finish(
     let later: Vec<_> = later.iter().map(|machine| machine.name()).collect();
     next_steps.extend((!later.is_empty()).then(|| msg!("restore-next-readmit", machines = Joint::Comma.of(later))));
 
-    declare_lost(run, &client).await?;
-    next_steps.push(compare(run, globals)?);
     let running: Vec<_> = known.iter().filter_map(|machine| machine.node).collect();
+    declare_lost(run, &client, &status, &running).await?;
+    next_steps.push(compare(run, globals)?);
     let strays = await_search(globals, &client, &running, run.wait).await?;
     next_steps.extend(adopt(run, &client, strays, &running).await?);
 
     let freeze = client.ask(ShowFreezeRequest {}).await?;
-    let silent: Vec<_> = freeze.awaited_node_ids.iter().map(|node| NodeId(*node).to_string()).collect();
+    let silent: Vec<_> = freeze
+        .awaited_node_ids
+        .iter()
+        .map(|node| NodeId(*node))
+        .filter(|node| !plan.later_nodes.contains(node))
+        .map(|node| node.to_string())
+        .collect();
     if !silent.is_empty() {
         next_steps
             .insert(0, msg!("restore-next-silent-nodes", nodes = Joint::Comma.of(&silent), list = silent.join(",")));
     }
     next_steps.extend(freeze.frozen.then(|| msg!("restore-next-end-freeze")));
+    next_steps.extend((!run.lost.is_empty() || !plan.machines.is_empty()).then(|| msg!("restore-next-remove-lost")));
     next_steps.push(msg!("restore-next-last-steps"));
 
     let (status, voters) = (client.show_status().await?, cell::list(&plan.voters, cell::text));
@@ -93,11 +100,17 @@ async fn await_leader(
     }
 }
 
-/// Declares the nodes lost that the operator has named, unless an earlier run has.
-async fn declare_lost(run: &Run, client: &Client) -> Result<(), Failure> {
+/// Declares the nodes lost that the operator has named, unless an earlier run has, or they are back or removed.
+async fn declare_lost(
+    run: &Run,
+    client: &Client,
+    status: &ShowStatusResponse,
+    running: &[NodeId],
+) -> Result<(), Failure> {
     let away = client.ask(ShowRepairRequest {}).await?.away;
     let awaited = client.ask(ShowFreezeRequest {}).await?.awaited_node_ids;
-    for node in &run.lost {
+    let is_member = |node: &NodeId| status.nodes.iter().any(|it| it.name == node.to_string() && it.state != "removed");
+    for node in run.lost.iter().filter(|node| is_member(node) && !running.contains(node)) {
         let is_lost = away.iter().any(|it| it.node == node.to_string() && it.disk_id.is_empty() && it.state == "lost");
         if !is_lost || awaited.contains(&node.0) {
             client.ask(request!(ChangeMachineRequest { node_id: *node, change: "lost", reason: &run.reason })).await?;

@@ -23,7 +23,8 @@ pub(super) const FOLDER: &str = "/var/lib/strongroom/restoring";
 
 const LOOK: &str = r#"sudo -n true
 sudo -n sed 's/^/config /' /var/lib/strongroom/node.toml 2> /dev/null || true; echo
-sudo -n sed 's/^/taken /' /var/lib/strongroom/restore.taken 2> /dev/null || true"#;
+sudo -n sed 's/^/taken /' /var/lib/strongroom/restore.taken 2> /dev/null || true
+if sudo -n systemctl is-active strongroom > /dev/null; then echo running; fi"#;
 const STOP: &str = "sudo -n systemctl stop strongroom";
 /// With a folder and the name of a file or folder in it, and a tar archive of that as its input.
 const PUT: &str =
@@ -33,9 +34,8 @@ const AS_NODE: &str = r#"cd / && sudo -n -u strongroom "$0" --yes "$@""#;
 /// The same, with the key-encryption key as its input. The key lies only in memory, and only meanwhile.
 const WITH_KEY: &str = r#"cd / && sudo -n -u strongroom sh -ec 'umask 077; at=$(mktemp -d -p /dev/shm); trap "rm -r $at" EXIT
 trap "exit 1" HUP INT TERM; cat > $at/key; "$0" --yes "$@" --key-encryption-key $at/key' "$0" "$@""#;
-/// With the folder of the restore's files, and the key of the order.
-const TAKEN: &str =
-    r#"cd / && sudo -n -u strongroom sh -ec 'rm -rf "$0"; echo "$1" > /var/lib/strongroom/restore.taken' "$1" "$2""#;
+/// With the key of the order.
+const TAKEN: &str = r#"cd / && sudo -n -u strongroom sh -ec 'echo "$0" > /var/lib/strongroom/restore.taken' "$1""#;
 
 /// A machine that `ssh` gets into.
 pub(super) struct Machine<'a> {
@@ -44,6 +44,7 @@ pub(super) struct Machine<'a> {
     pub(super) node: Option<NodeId>,
     /// Whether it has the key-encryption key.
     pub(super) has_key: bool,
+    pub(super) is_running: bool,
     /// The port on which it serves clients.
     pub(super) port: Option<u16>,
     /// The key of the last order that this command has applied there.
@@ -61,6 +62,11 @@ impl Machine<'_> {
 
     pub(super) fn stop(&self) -> Result<(), Failure> {
         self.entry.host().run(STOP, &[], None).map(drop)
+    }
+
+    /// Deletes [`FOLDER`], which may hold a backup, a bucket's credentials or a sealed key. No disposal would reach it.
+    pub(super) fn clear(&self) -> Result<(), Failure> {
+        self.entry.host().run(r#"cd / && sudo -n -u strongroom rm -rf "$1""#, &[FOLDER], None).map(drop)
     }
 
     /// Copies a file or a folder into [`FOLDER`], and returns its path there.
@@ -119,6 +125,7 @@ fn read<'a>(entry: &'a Node, said: &str) -> Result<Machine<'a>, Failure> {
         entry,
         node: config.as_ref().map(|config| NodeId(config.node_id)),
         has_key: config.as_ref().is_some_and(|config| config.keys.key_encryption_key.is_some()),
+        is_running: said.lines().any(|line| line == "running"),
         port: config.and_then(|config| config.listen.client.rsplit_once(':')?.1.parse().ok()),
         taken: lines("taken ").next().map(str::to_owned),
     })
@@ -141,8 +148,9 @@ pub(super) fn apply(
             words.extend(["--genesis".to_owned(), machine.put(&run.genesis, "genesis.cbor")?]);
         }
         words.extend(run.set_aside.then(|| "--set-aside".to_owned()));
-        machine.ask(&words.iter().map(String::as_str).collect::<Vec<_>>(), None)?;
-        machine.entry.host().run(TAKEN, &[FOLDER, plan.key.as_str()], None)?;
+        let taken = machine.ask(&words.iter().map(String::as_str).collect::<Vec<_>>(), None);
+        taken.and(machine.clear())?;
+        machine.entry.host().run(TAKEN, &[plan.key.as_str()], None)?;
         show::warn_about(output, machine.name(), &msg!("restore-order-taken"));
         Ok(())
     };

@@ -39,6 +39,12 @@ enum Source<'a> {
 
 /// Stops the machines, makes the plan where the newest state is, shows it, and returns the path of the unsigned order.
 pub(super) fn plan(run: &Run, globals: &Globals, machines: &[&Machine<'_>]) -> Result<PathBuf, Failure> {
+    let planned = survey_and_plan(run, globals, machines);
+    let cleared: Result<(), _> = on_each(machines, |machine| machine.clear()).into_iter().collect();
+    planned.and_then(|path| cleared.map(|()| path))
+}
+
+fn survey_and_plan(run: &Run, globals: &Globals, machines: &[&Machine<'_>]) -> Result<PathBuf, Failure> {
     let output = globals.output();
     let key = (!run.shares.is_empty()).then(|| key_of(&run.shares)).transpose()?;
     let sources: Vec<_> =
@@ -78,7 +84,7 @@ fn future_voters<'a>(machines: &[&'a Machine<'a>]) -> Vec<&'a Machine<'a>> {
     chosen
 }
 
-/// Has the machines load the source with the most records. Their own metadata still counts if it is newer.
+/// Has the machines load the newest source. Their own metadata still counts if it is newer.
 fn load_newest(
     run: &Run,
     output: Output,
@@ -90,9 +96,10 @@ fn load_newest(
     for source in sources {
         let records = source.load(run, first, key)?;
         show::warn_about(output, first.name(), &msg!("restore-source-loaded", source = source.name(), records));
-        loaded.push(records);
+        // A history that an earlier restore has left may have more records, and has an earlier term.
+        loaded.push((survey(first)?.end, records));
     }
-    let Some((newest, _)) = loaded.iter().enumerate().max_by_key(|(_, records)| **records) else { return Ok(()) };
+    let Some((newest, _)) = loaded.iter().enumerate().max_by_key(|(_, position)| **position) else { return Ok(()) };
     // Each load replaces the one before, so the first machine has the last source.
     let lacking = if newest + 1 == sources.len() { others } else { machines };
     on_each(lacking, |machine| sources[newest].load(run, machine, key).map(drop)).into_iter().collect()
