@@ -22,6 +22,7 @@ refused() {
     for pattern in "$@"; do grep -q "$pattern" "$town/said" || fail "nothing was said of $pattern"; done
 }
 
+rpm_machines="n3 n6"
 lay_town
 set_up office d1 100 chen wang li legal approver archivist station
 at office chown -R chen "$town/chen"

@@ -73,7 +73,7 @@ at office chown -R chen "$town/chen"
 for number in 1 2 3 4 5 6; do node "$number"; done
 block docs/operate/install.md "## With an inventory" 1 toml | sed -e '/^console/d' -e '/n[456].example.org/s/ }/, storage = true }/' \
     -e '/name = "legal"/a { name = "head", roles = ["head"], ssh = "head@office.example.org" },' \
-    -e '1a scheme = "1+2"' > "$town/chen/inventory.toml"
+    -e '1a scheme = "2+3"' > "$town/chen/inventory.toml"
 as_chen cluster deploy inventory.toml --bundle bundle
 at office install -o chen -t "$town/safe" "$town"/chen/cluster/recovery-shares/share-{1,3}.txt
 store first.mp4 5M
@@ -83,20 +83,27 @@ at chen mkdir -m 777 proofs
 as_chen backup write backup
 say "three catalogue nodes and three storage nodes hold a film, and have a backup"
 
-burn n1 n2 n3
+burn n1 n2
+at n3 systemctl kill -s KILL strongroom
+ip link set n3 down
 restore 1
 status_has 'DISPOSAL_FROZEN' || fail "disposal is not frozen"
 await "the first film" comes_out first.mp4
+if at n4 test -e /var/lib/strongroom/restoring; then fail "the backup was left on a machine"; fi
+say "the storage nodes are the cluster after one command"
+
+ip link set n3 up
 own chen "$(manual 1)"
+await "the return of n3" status_has '^n3 .* healthy'
 end_freeze
-say "the storage nodes are the cluster after one command, which can be repeated"
+say "the same command has brought back a voter that was only cut off"
 
 store second.mp4 1M
 as wang archive approve "$(as_chen --output json archive add nas /srv/archive --node n4 --every 2s --reason off-site | value proposal)"
 is_archived() { [ "$(as chen --output json archive status | value archived)" = 2 ]; }
 await "two films in the archive" is_archived
 
-burn n4 n5 n6
+burn n3 n4 n5 n6
 # Each machine of the town has an account of its own for the nodes, and a real share would map them.
 chmod -R a+rwX "$town/archive"
 for number in 1 2 3 4 5 6; do node "$number"; done

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The town of town.sh with a real sshd on every machine, for deploy.sh and restore.sh. The operator chen has the offline bundle, which is
-# the script's first argument. n3 and n6 have rpm in place of dpkg.
+# the script's first argument. The machines in `rpm_machines` have rpm in place of dpkg.
 
 sshd=$("$(dirname "$0")/../../scripts/tools.sh" sshd)/usr/sbin/sshd
 if [ $$ != 1 ]; then exec unshare --net --pid --mount-proc --kill-child "$0" "$@"; fi
@@ -28,14 +28,12 @@ own() { typed "$1" "setpriv --reuid $1 --regid $1 --clear-groups bash -ec $(prin
 set_up() {
     local account
     machine "$1" "$2" "$3"
-    case $1 in
-        office) at "$1" dpkg --install "$package" ;;
-        n3 | n6)
-            at "$1" rm /usr/bin/dpkg-query /usr/bin/apt-get
-            at "$1" sh -c 'mkdir -p /etc/rpm && echo "%_dbpath /var/lib/rpm" > /etc/rpm/macros'
-            at "$1" rpm --install "$town/base.rpm"
-            ;;
-    esac
+    if [ "$1" = office ]; then at "$1" dpkg --install "$package"; fi
+    if [[ " ${rpm_machines:-} " == *" $1 "* ]]; then
+        at "$1" rm /usr/bin/dpkg-query /usr/bin/apt-get
+        at "$1" sh -c 'mkdir -p /etc/rpm && echo "%_dbpath /var/lib/rpm" > /etc/rpm/macros'
+        at "$1" rpm --install "$town/base.rpm"
+    fi
     for account in "${@:4}"; do
         mkdir -p "$town/$account"
         at "$1" useradd --password '*' --home-dir "$town/$account" "$account"
