@@ -93,13 +93,14 @@ if at n4 test -e /var/lib/strongroom/restoring; then fail "the backup was left o
 say "the storage nodes are the cluster after one command"
 
 ip link set n3 up
-own chen "$(manual 1)"
+# It has the record of the backup, which the backup itself lacks.
+own chen "$(manual 1) --set-aside"
 await "the return of n3" status_has '^n3 .* healthy'
 end_freeze
 say "the same command has brought back a voter that was only cut off"
 
 store second.mp4 1M
-as wang archive approve "$(as_chen --output json archive add nas /srv/archive --node n4 --every 2s --reason off-site | value proposal)"
+as wang archive approve "$(as_chen --output json archive add nas /srv/archive --node n4 --every 1m --reason off-site | value record)"
 is_archived() { [ "$(as chen --output json archive status | value archived)" = 2 ]; }
 await "two films in the archive" is_archived
 
@@ -107,6 +108,8 @@ burn n3 n4 n5 n6
 # Each machine of the town has an account of its own for the nodes, and a real share would map them.
 chmod -R a+rwX "$town/archive"
 for number in 1 2 3 4 5 6; do node "$number"; done
+at office ip neighbour flush all
+at chen mv restore "$town/safe/"
 sed -i 's/, storage = true//' "$town/chen/inventory.toml"
 restore 2
 for film in first.mp4 second.mp4; do await "the film $film" comes_out "$film"; done

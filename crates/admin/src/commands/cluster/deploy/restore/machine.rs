@@ -149,7 +149,8 @@ pub(super) fn apply(
         }
         words.extend(run.set_aside.then(|| "--set-aside".to_owned()));
         let taken = machine.ask(&words.iter().map(String::as_str).collect::<Vec<_>>(), None);
-        taken.and(machine.clear())?;
+        let cleared = machine.clear();
+        taken.and(cleared)?;
         machine.entry.host().run(TAKEN, &[plan.key.as_str()], None)?;
         show::warn_about(output, machine.name(), &msg!("restore-order-taken"));
         Ok(())
