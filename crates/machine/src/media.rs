@@ -6,16 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use strongroom_custody::{
     base::{clock, rules::Rules},
     disposal::erasure::{
-        ErasureSite,
+        ErasureSite, closing,
         removed::{self, RemovedMedium},
     },
     organisation::restore::RestorePlan,
     registers::unanswered::{self, AwaitedDisk},
 };
 use strongroom_ledger::tree;
-use strongroom_topology::{NodeOrDisk, NodeRow, NodeState, read};
+use strongroom_topology::{DiskRow, NodeOrDisk, NodeRow, NodeState, read};
 use strongroom_types::{
-    DiskId, NodeId, RecordSeq,
+    DiskId, NodeId, Reason, RecordSeq, Refusal,
     rows::{RowError, Rows},
 };
 
@@ -40,7 +40,14 @@ pub(crate) fn await_answers(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<(
     if !Rules::read(rows)?.asks_disks_after_restore() {
         return Ok(());
     }
-    unanswered::set_later_nodes(rows, &plan.later_nodes)?;
+    unanswered::set_later_nodes(rows, &plan.later_nodes.iter().map(|(node, _)| *node).collect::<Vec<_>>())?;
+    // Until such a node is readmitted, it is a machine outside the cluster that may hold shards and keys.
+    let (mut outside, before, at) = (removed::all(rows)?, RecordSeq(tree::size(rows)?), clock::read(rows)?.wall);
+    for (node, disks) in &plan.later_nodes {
+        let sites = disks.iter().copied().map(ErasureSite::Disk).chain([ErasureSite::Replica(*node)]);
+        outside.extend(sites.map(|site| RemovedMedium { site, node: *node, left_with_node: true, before, at }));
+    }
+    removed::set(rows, &outside)?;
     let owners = owners(&read::nodes(rows)?).into_iter().filter(|_| plan.machines.is_empty());
     unanswered::set(rows, &owners.map(|(disk, node)| AwaitedDisk { disk, node }).collect::<Vec<_>>())
 }
@@ -69,6 +76,17 @@ pub(crate) fn await_new_disks(rows: &mut dyn Rows, before: &NodeRow) -> Result<(
         }
     }
     unanswered::set(rows, &awaited)
+}
+
+/// Refuses a node's new disk if two people have signed that it was wiped or destroyed.
+pub(crate) fn refusal_of_disks(rows: &dyn Rows, disks: &[DiskRow]) -> Result<Option<Refusal>, RowError> {
+    for disk in disks {
+        if let Some(refusal) = closing::refusal_of_return(rows, disk.id)? {
+            // For this reason a node waits a minute before it asks again.
+            return Ok(Some(Refusal { reason: Reason::AlreadyExists, ..refusal }));
+        }
+    }
+    Ok(None)
 }
 
 /// Stops waiting for what an operator has declared lost. A timeout alone is nobody's decision.
@@ -105,5 +123,11 @@ fn gone(rows: &dyn Rows, nodes: &[NodeRow], owners: &BTreeMap<DiskId, NodeId>) -
             gone.push(RemovedMedium { site, node, left_with_node: false, before, at });
         }
     }
+    // The topology does not know the machines that joined after a restored state.
+    let is_unknown = |medium: &RemovedMedium| match medium.site {
+        ErasureSite::Disk(disk) => !owners.contains_key(&disk) && !seen.contains(&medium.site),
+        ErasureSite::Replica(node) => nodes.iter().all(|row| row.id != node),
+    };
+    gone.extend(removed::all(rows)?.into_iter().filter(is_unknown));
     Ok(gone)
 }

@@ -36,7 +36,7 @@ use strongroom_metastore::{
 use strongroom_shardstore::{Disk, DiskTrust};
 use strongroom_topology::{NodeRow, NodeState, read};
 use strongroom_types::{
-    ClusterId, IdempotencyKey, ItemId, Joint, Message, NodeId, Refusal, TreeHash, msg,
+    ClusterId, DiskId, IdempotencyKey, ItemId, Joint, Message, NodeId, Refusal, TreeHash, msg,
     rows::{Rows, encode},
 };
 
@@ -69,6 +69,10 @@ pub struct Survey {
     /// The newest term in the node's guard, which may belong to a group whose metadata is gone.
     #[n(6)]
     pub term: u64,
+    /// The disks that could be read.
+    #[n(7)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub disks: Vec<DiskId>,
 }
 
 /// The extent of a node's metadata.
@@ -114,10 +118,13 @@ pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey,
     let genesis = run::read_genesis(&config.genesis)?;
     let registration = config.registration.as_deref().map(run::read_registration).transpose()?;
     let own = run::own_row(config, &genesis, registration.as_ref())?;
-    let mut known = Vec::new();
+    let (mut known, mut disks) = (Vec::new(), Vec::new());
     for disk in &config.disks {
         match Disk::read_trust(&disk.path) {
-            Ok(Some(trust)) => known.push(ledger(format!("disk {}", trust.disk), trust.newest)),
+            Ok(Some(trust)) => {
+                disks.push(trust.disk);
+                known.push(ledger(format!("disk {}", trust.disk), trust.newest));
+            }
             Ok(None) => {}
             Err(error) => {
                 tracing::warn!(path = %disk.path.display(), %error, "a disk does not say what it has verified")
@@ -137,7 +144,7 @@ pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey,
         known.push(ledger(config.node.to_string(), TreeHead { size, root: TreeHash::new(root) }));
     }
     let cluster = genesis.create.cluster.cluster;
-    let survey = Survey { cluster, node: config.node, metadata, trouble, known, sealing_key, term };
+    let survey = Survey { cluster, node: config.node, metadata, trouble, known, sealing_key, term, disks };
     let form = encode(&survey);
     let signature = run::open_clock_key(config, &own)?.sign(&message(&form));
     Ok((survey, encode(&Signed { survey: form.into(), signature: signature.into() })))
@@ -273,6 +280,7 @@ fn planned(
         .max()
         .unwrap_or(0);
     let known_nodes: Vec<_> = read::nodes(rows)?.iter().map(|row| row.id).collect();
+    let later = surveys.iter().filter(|survey| !known_nodes.contains(&survey.node));
     let plan = RestorePlan {
         key: wanted.key,
         node: own.node,
@@ -287,7 +295,7 @@ fn planned(
         reason: wanted.reason,
         next_term: latest.saturating_add(rules::TERMS_LEFT_OUT),
         machines: Vec::new(),
-        later_nodes: surveys.iter().map(|survey| survey.node).filter(|node| !known_nodes.contains(node)).collect(),
+        later_nodes: later.map(|survey| (survey.node, survey.disks.clone())).collect(),
     };
     let people = restore::people(rows).map_err(refused)?;
     let sealing = |voter: &NodeId| surveys.iter().find(|survey| survey.node == *voter).map(|survey| survey.sealing_key);
@@ -519,6 +527,7 @@ mod tests {
             known: vec![KnownLedger { by: "n2".to_owned(), size: 8, root: TreeHash::new([0xaa; 32]) }],
             sealing_key: [0x22; 32],
             term: 9,
+            disks: Vec::new(),
         };
         let (cluster, root, key) = ("c1".repeat(16), "aa".repeat(32), "22".repeat(32));
         let cbor = hex::decode(format!("8750{cluster}0284820304050607608183626e32085820{root}5820{key}09"));

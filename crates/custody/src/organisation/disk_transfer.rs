@@ -1,11 +1,11 @@
 //! Two people give a disk of a lost node to another node, with the shards that are on it (rule C3).
 
 use strongroom_profile::act::Act;
-use strongroom_types::{DiskId, MediumFate, NodeId, RecordSeq, Refusal, Rule, msg};
+use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, Rule};
 
 use crate::{
     base::{record::Fact, step::Stop},
-    disposal::erasure::{ErasureSite, closing},
+    disposal::erasure::closing,
     organisation::orphans,
     registers::decision::Decision,
 };
@@ -29,11 +29,7 @@ pub(crate) fn transfer(decision: &mut Decision<'_>, command: &TransferDisk) -> R
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
-    // Certificates that are not signed yet rest on that fate, so those who vouched for it must correct it first.
-    if closing::signed_fate(&*decision.rows, ErasureSite::Disk(command.disk))?.is_some_and(MediumFate::is_known) {
-        let disk = command.disk;
-        refuse!(WrongState, Rule::C4, msg!("disk-signed-as-gone", disk), msg!("hint-correct-fate-first", disk));
-    }
+    closing::refusal_of_return(&*decision.rows, command.disk)?.map_or(Ok(()), Err)?;
     facts.insert(Fact::Disk, command.disk.as_bytes().as_slice().into());
     facts.insert(Fact::Node, command.to.to_string().into());
     Ok(decision.record(Act::DiskTransfer, Rule::C3, Vec::new(), facts))

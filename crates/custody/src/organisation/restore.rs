@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ClusterId, DecisionText, IdempotencyKey, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal,
+    ClusterId, DecisionText, DiskId, IdempotencyKey, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal,
     RestoreTerms, Role, Rule, TreeHash, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
@@ -91,10 +91,10 @@ pub struct RestorePlan {
     #[n(12)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub machines: Vec<(NodeId, ByteVec)>,
-    /// Surveyed nodes that joined after this state. Their disks may remember later erasures.
+    /// Surveyed nodes that joined after this state, with their disks. Those may hold its items, or remember their erasure.
     #[n(13)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
-    pub later_nodes: Vec<NodeId>,
+    pub later_nodes: Vec<(NodeId, Vec<DiskId>)>,
 }
 
 impl RestorePlan {

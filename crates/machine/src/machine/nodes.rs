@@ -99,6 +99,12 @@ pub(super) fn node_says(
         Err(refusal) => return refuse(rows, envelope, refusal),
     };
     let (node, before) = (update.node, topology::read::node(rows, update.node)?);
+    // The node's own removed disk stays removed, and keeps no other change from being taken.
+    let own = topology::read::removed_disks(rows)?;
+    let new: Vec<_> = update.disks.iter().filter(|disk| !own.contains(&(node, disk.id))).cloned().collect();
+    if let Some(refusal) = media::refusal_of_disks(rows, &new)? {
+        return refuse(rows, envelope, refusal);
+    }
     let outcome = change_topology(rows, envelope, by, &topology::Command::UpdateNode(update))?;
     if let Outcome::Done(_) = outcome {
         registrations::TURNS.write(rows, &node, &turn);

@@ -5,7 +5,7 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, MediumFate, NodeId, RecordSeq, Rule, limits, msg,
+    BatchId, DiskId, MediumFate, NodeId, Reason, RecordSeq, Refusal, Rule, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -43,6 +43,13 @@ pub fn node_in(record: &Record) -> Option<NodeId> {
 /// The fate that two people have signed for a medium. None while it is not closed.
 pub fn signed_fate(rows: &dyn Rows, site: ErasureSite) -> Result<Option<MediumFate>, RowError> {
     Ok(LOST.read(rows, &site)?.filter(|row| row.second.is_some()).map(|row| row.fate))
+}
+
+/// Why a disk cannot come back into the cluster. Open certificates rest on its fate, so people must correct that first.
+pub fn refusal_of_return(rows: &dyn Rows, disk: DiskId) -> Result<Option<Refusal>, RowError> {
+    let is_gone = signed_fate(rows, ErasureSite::Disk(disk))?.is_some_and(MediumFate::is_known);
+    let (message, remedy) = (msg!("disk-signed-as-gone", disk), msg!("hint-correct-fate-first", disk));
+    Ok(is_gone.then(|| Refusal::new(Reason::WrongState, Rule::C4, message, remedy)))
 }
 
 /// Whether what a command says has got its second signature.

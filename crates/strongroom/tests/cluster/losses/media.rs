@@ -271,3 +271,51 @@ fn c4_after_a_restore_older_footage_waits_for_a_node_that_joined_after_the_backu
     wait_for_answers(&cluster);
     assert!(film.is_readable(&cluster));
 }
+
+#[test]
+fn c4_a_node_that_joined_after_the_backup_and_is_never_readmitted_is_named_in_certificates() {
+    let cluster = up(3);
+    let machines = Machines::of(&cluster);
+    let film = Film::ingest(&cluster, "film", 60_000);
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    super::add_node(&cluster, "d1");
+    say(&cluster, "cluster drain n1 --reason r");
+    wait_for("the move", || holders(&cluster, &film).iter().any(|node| node == "n4"));
+    restore_backup_on(&cluster, &machines, &["n1", "n2", "n3", "n4"]);
+    for person in ["legal", "head"] {
+        say(&cluster, &format!("--as {person} disposal resume --reason r"));
+    }
+    assert_eq!(cluster.status()["unaccounted_media"].as_array().map(Vec::len), Some(2));
+
+    pass_days(&cluster, "200");
+    let propose = ["--as", "archivist", "disposal", "propose", "--basis", "due", "--item", &film.item];
+    wait_for("a trusted clock", || cluster.run(&propose).status.success());
+    pass_days(&cluster, "8");
+    for person in ["legal", "head"] {
+        say(&cluster, &format!("--as {person} disposal approve DSP-1000001"));
+    }
+    cluster.done(&EXECUTE.map(|word| if word == "DSP-1" { "DSP-1000001" } else { word }));
+    wait_for_concern(&cluster, "ERASURE_AWAITS_REMOVED");
+    for person in ["legal", "head"] {
+        say(&cluster, &format!("--as {person} disposal close-lost --node n4 --reason r"));
+    }
+    assert_eq!(named_media(&cluster, &certify(&cluster, "DSP-1000001")), [["n4", "unknown"], ["n4", "unknown"]]);
+}
+
+#[test]
+fn c4_no_node_takes_in_a_disk_that_was_signed_as_destroyed() {
+    let cluster = up(3);
+    let [n2, n3, folder] = ["nodes/n2/node.toml", "nodes/n3/node.toml", "disk1"].map(|name| text(&cluster.file(name)));
+    let added = cluster.json(&["node", "add-disk", &folder, "--config", &n2]);
+    let disk = added["disk"].as_str().expect("an id");
+    for verb in ["drain", "remove"] {
+        wait_for(verb, || cluster.run(&["cluster", verb, "n2", "--disk", disk, "--reason", "r"]).status.success());
+    }
+    cluster.done(&["node", "remove-disk", &folder, "--config", &n2]);
+    for person in ["legal", "head"] {
+        say(&cluster, &format!("--as {person} disposal close-lost --disk {disk} --destroyed --reason r"));
+    }
+    let add = ["node", "add-disk", &folder, "--config", &n3, "--from", "n2"];
+    wait_for("its release", || cluster.run(&add).status.success());
+    wait_for("the refusal", || logs(&cluster, "n3").contains("was wiped or destroyed"));
+}

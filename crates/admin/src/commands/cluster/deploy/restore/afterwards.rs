@@ -51,7 +51,7 @@ pub(super) async fn finish(
         .awaited_node_ids
         .iter()
         .map(|node| NodeId(*node))
-        .filter(|node| !plan.later_nodes.contains(node))
+        .filter(|node| plan.later_nodes.iter().all(|(later, _)| later != node))
         .map(|node| node.to_string())
         .collect();
     if !silent.is_empty() {
