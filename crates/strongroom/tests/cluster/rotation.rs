@@ -123,6 +123,8 @@ fn c3_keys_are_rotated_twice_while_a_voter_is_away_and_the_newest_shares_restore
 
     cluster.on("kill", &["n2", "n3", "n4"]);
     restore_by_shares(&cluster, &key);
+    ["n1", "n2", "n3"].into_iter().for_each(|node| crate::losses::declare_lost(&cluster, node));
+    crate::losses::media::wait_for_answers(&cluster);
     check(&cluster, &stored[..2], "restored");
 }
 

@@ -32,6 +32,7 @@ fn c4_certificates_and_restores_are_true_of_every_disk_that_ever_existed() {
     play_seeds(erasures::round);
 }
 
+#[expect(clippy::print_stderr, reason = "a run of many seeds shows its progress")]
 fn play_seeds(round: fn(u64)) {
     let seeds = std::env::var("DISASTERS").unwrap_or_else(|_| "7..8".to_owned());
     let (first, end) = seeds.split_once("..").expect("a range");

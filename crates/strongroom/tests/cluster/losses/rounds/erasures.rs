@@ -30,6 +30,7 @@ struct Round {
     removed: Option<String>,
 }
 
+#[expect(clippy::print_stderr, reason = "a failure is understood from the order of its steps")]
 pub(super) fn round(seed: u64) {
     let [has_archive, has_storage_nodes, removes_node] = [1, 2, 4].map(|bit| seed & bit != 0);
     let mut random = Random::new(seed);
