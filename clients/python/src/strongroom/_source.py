@@ -4,12 +4,21 @@ import os
 import stat
 import threading
 from pathlib import Path
+from typing import NamedTuple
 
 from blake3 import blake3
 
 from ._errors import KeepCard
 
 PIECE_BYTES_MAX = 1 << 20
+
+
+class Look(NamedTuple):
+    device: int
+    inode: int
+    size_bytes: int
+    modified_ns: int
+    changed_ns: int
 
 
 class Source:
@@ -44,12 +53,30 @@ class Source:
         return self._hash.digest()
 
     def check_unchanged(self) -> None:
-        if look(self.path.lstat()) != self._look:
+        """Call it after `digest`. Another inode or ctime alone proves nothing, so then the bytes decide.
+
+        FAT and exFAT store no inode numbers, and Linux gives a file a new one whenever it has left the cache.
+        """
+        status = self.path.lstat()
+        now = look(status)
+        if now == self._look:
+            return
+        is_alike = (now.size_bytes, now.modified_ns) == (self._look.size_bytes, self._look.modified_ns)
+        if not (is_alike and stat.S_ISREG(status.st_mode) and self._has_same_bytes(now)):
             raise self._changed()
+        self._look = now
+
+    def _has_same_bytes(self, before: Look) -> bool:
+        again = blake3()
+        with self.path.open("rb") as file:
+            while piece := file.read(PIECE_BYTES_MAX):
+                again.update(piece)
+            # A file keeps its number while it is open, so any difference now is a change during the reading.
+            return look(self.path.lstat()) == before and again.digest() == self._hash.digest()
 
     def _changed(self) -> KeepCard:
         return KeepCard(f"{self.path} has changed since it was first read: dock the camera again")
 
 
-def look(status: os.stat_result) -> tuple[int, ...]:
-    return status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+def look(status: os.stat_result) -> Look:
+    return Look(status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns)

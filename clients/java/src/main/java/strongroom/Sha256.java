@@ -20,12 +20,16 @@ final class Sha256 {
     }
 
     static byte[] of(Path file) throws IOException {
+        try (InputStream bytes = Files.newInputStream(file)) {
+            return of(bytes);
+        }
+    }
+
+    static byte[] of(InputStream bytes) throws IOException {
         MessageDigest digest = digest();
         byte[] piece = new byte[1 << 16];
-        try (InputStream bytes = Files.newInputStream(file)) {
-            for (int count; (count = bytes.read(piece)) >= 0; ) {
-                digest.update(piece, 0, count);
-            }
+        for (int count; (count = bytes.read(piece)) >= 0; ) {
+            digest.update(piece, 0, count);
         }
         return digest.digest();
     }
