@@ -32,13 +32,59 @@ SPEECH_LIBRARIES = RUNTIME | {
 FACE_LIBRARIES = RUNTIME | {"opencv-python-headless==4.14.0.94": "Apache-2.0, with FFmpeg under LGPL-2.1"}
 HUB_CLIENT, ONNX_EDITOR = "huggingface-hub==2.9.0", "onnx==1.19.1"
 WHISPER = "openai/whisper-large-v3-turbo"
+# Each with its commit on the hub, and the SHA-256 of every file that is read.
+WHISPERS = {
+    WHISPER: (
+        "41f01f3fe87f28c78e2fbf8b568835947dd65ed9",
+        {
+            "config.json": "c5b526b3e3cd64cd8940dabb45e8ba726629e22d8ed389c29b552f9140daf04a",
+            "generation_config.json": "cce11bfe3aaa6ae9e072ea2637caaec8795e68d9b67e655a5af16ee509681a4c",
+            "model.safetensors": "542566a422ae4f3fd23f1ba11add198fca01bbf82e66e6a2857b3f608b1eb9d1",
+            "preprocessor_config.json": "7ccc62c6f2765af1f3b46c00c9b5894426835a05021c8b9c01eecb6dfb542711",
+            "tokenizer.json": "297b13372ac43916285644fb9687add3cc62ee2a1adb60da3dc25cc94c1871fd",
+        },
+    ),
+    "openai/whisper-small": (
+        "973afd24965f72e36ca33b3055d56a652f456b4d",
+        {
+            "config.json": "e6a2b489da1b5aed65a8eb8d1e7466fa867ad5643a8bc138ba708bd56b2875c4",
+            "generation_config.json": "71565b8ef50d0bf7a1193ed4bbed195b94e70c18894d81bba2f1233dcec3ab53",
+            "model.safetensors": "1d7734884874f1a1513ed9aa760a4f8e97aaa02fd6d93a3a85d27b2ae9ca596b",
+            "preprocessor_config.json": "9b5cd03a36fbb8a627c64d98a5b5b126ead95a77720723944487311f0110b666",
+            "tokenizer.json": "27fc476bfe7f17299480be2273fc0608e4d5a99aba2ab5dec5374b4482d1a566",
+        },
+    ),
+    "openai/whisper-base": (
+        "e37978b90ca9030d5170a5c07aadb050351a65bb",
+        {
+            "config.json": "a153c53883a6799b6f056b4a8d1a515c9926d03994682ba88a7616618d7da0c1",
+            "generation_config.json": "444b3f636d2fff89dd9ecf549e2a085b61f7ff0fa0246d4628bac6a3b8cc9ba4",
+            "model.safetensors": "07cadb9f25677c8d50df603e66a98fbd842cce45047139baeb16e6219a1e807b",
+            "preprocessor_config.json": "9b5cd03a36fbb8a627c64d98a5b5b126ead95a77720723944487311f0110b666",
+            "tokenizer.json": "27fc476bfe7f17299480be2273fc0608e4d5a99aba2ab5dec5374b4482d1a566",
+        },
+    ),
+    "openai/whisper-tiny": (
+        "169d4a4341b33bc18d8881c4b69c2e104e1cc0af",
+        {
+            "config.json": "ffdccec4f3211f4c63310f2b7098f309fe70f3952cedc5e4d11e43f5b2379b98",
+            "generation_config.json": "a5d5325911f16e74001a72fa13d6e208eee51548f994646de1f4b4cc8b35b512",
+            "model.safetensors": "7ebd0e69e78190ffe1438491fa05cc1f5c1aa3a4c4db3bc1723adbb551ea2395",
+            "preprocessor_config.json": "9b5cd03a36fbb8a627c64d98a5b5b126ead95a77720723944487311f0110b666",
+            "tokenizer.json": "27fc476bfe7f17299480be2273fc0608e4d5a99aba2ab5dec5374b4482d1a566",
+        },
+    ),
+}
 YUNET = "opencv/face_detection_yunet", "face_detection_yunet_2023mar.onnx"
 YUNET_SHA256 = "8f2383e4dd3cfbb4553ea8718107fc0423210dc964f9f4280604804ed2552fa4"
 # The recogniser reads these beside the weights.
 WHISPER_SETTINGS = ["tokenizer.json", "preprocessor_config.json"]
 # These run in processes of their own, so that their libraries never mix with the pack's.
 BRIEF_ERRORS = "import sys; sys.excepthook = lambda _, error, __: print(error, file=sys.stderr)\n"
-FETCH = "import huggingface_hub as hub; print(hub.snapshot_download(sys.argv[1], allow_patterns=sys.argv[2:]))"
+FETCH = """
+import huggingface_hub as hub
+print(hub.snapshot_download(sys.argv[1], revision=sys.argv[2], allow_patterns=sys.argv[3:]))
+"""
 # YuNet works at any size of picture, but its file declares one.
 ANY_SIZE = """
 import onnx
@@ -111,13 +157,19 @@ def make(half: Path, program: str, fill: Callable[[Path, Any], dict[str, str]], 
 
 def speech(half: Path, name: str) -> dict[str, str]:
     source, model = Path(name), half / "model"
-    if not source.is_dir():
+    # The hub takes a name in any case.
+    is_pinned = not source.is_dir() and name.lower() in WHISPERS
+    if is_pinned:
+        source = download_pinned(name.lower(), half.parent)
+    elif not source.is_dir():
+        say(f"no digest is pinned for {name}, so the hub or its mirror is trusted for what it sends")
         files = ["config.json", "generation_config.json", "model.safetensors", "model.bin", "vocabulary.*"]
-        source = download(name, files + WHISPER_SETTINGS, half.parent, "--speech FOLDER")
+        source = download(name, "main", files + WHISPER_SETTINGS, half.parent, "--speech FOLDER")
     if not any((source / weights).is_file() for weights in ["model.bin", "model.safetensors"]):
         raise ValueError(f"{name} has neither model.safetensors nor model.bin: name a Whisper model with --speech")
     install(half / "lib", "--no-deps", *SPEECH_LIBRARIES)
-    if (source / "model.bin").is_file():
+    # The hub's cache may hold more files than those that were compared.
+    if not is_pinned and (source / "model.bin").is_file():
         shutil.copytree(source, model, copy_function=shutil.copyfile, ignore=shutil.ignore_patterns(".*"))
         model.chmod(0o755)
     else:
@@ -129,7 +181,10 @@ def speech(half: Path, name: str) -> dict[str, str]:
 
 
 def faces(half: Path, file: str | None) -> dict[str, str]:
-    source = Path(file) if file else download(YUNET[0], [YUNET[1]], half.parent, "--only faces --faces FILE") / YUNET[1]
+    if file:
+        source = Path(file)
+    else:
+        source = download(YUNET[0], "main", [YUNET[1]], half.parent, "--only faces --faces FILE") / YUNET[1]
     is_known = digest(source) == YUNET_SHA256
     if not file and not is_known:
         raise ValueError(f"{source} is not the file that was tested; if you trust it, name it with --faces")
@@ -208,13 +263,25 @@ def convert(source: Path, model: Path) -> None:
         shutil.copyfile(source / name, model / name)
 
 
-def download(name: str, files: list[str], scratch: Path, option: str) -> Path:
+def download_pinned(name: str, scratch: Path) -> Path:
+    revision, digests = WHISPERS[name]
+    source = download(name, revision, list(digests), scratch, "--speech FOLDER")
+    for file, pinned in digests.items():
+        if (found := digest(source / file)) != pinned:
+            raise ValueError(
+                f"{source / file} is not the file that was pinned: its SHA-256 is {found}, not {pinned}. "
+                f"Delete {source.parent.parent} and try another mirror; if you trust it, name its folder with --speech"
+            )
+    return source
+
+
+def download(name: str, revision: str, files: list[str], scratch: Path, option: str) -> Path:
     """Fetches into the hub's usual cache, so that a second try need not fetch again."""
     install(scratch / "hub", HUB_CLIENT)
     say(f"downloading {name}")
     environment = os.environ | {"PYTHONPATH": str(scratch / "hub")}
     try:
-        return Path(run(PYTHON, "-Sc", BRIEF_ERRORS + FETCH, name, *files, env=environment))
+        return Path(run(PYTHON, "-Sc", BRIEF_ERRORS + FETCH, name, revision, *files, env=environment))
     except ChildProcessError as error:
         remedy = f"check the name, set HF_ENDPOINT to a mirror, or fetch the model elsewhere and pass {option}"
         raise OSError(f"the model hub did not give {name}, for the reason above: {remedy}") from error

@@ -16,7 +16,7 @@ from liar import GrpcLiar, HttpLiar  # noqa: E402
 from library import LANGUAGE, Camera, Library  # noqa: E402
 from network import Network  # noqa: E402
 
-collect_ignore = [] if LANGUAGE == "python" else ["test_python.py"]
+collect_ignore = [] if LANGUAGE == "python" else ["test_model_pack.py", "test_python.py"]
 numbers = itertools.count(1)
 
 
