@@ -45,7 +45,10 @@ public final class Driver {
     }
 
     private static Object run() throws IOException {
-        Client client = new Client(path("context"), text("who"), seconds("silence_s"), seconds("patience_s"));
+        Duration silence = seconds("silence_s"), patience = seconds("patience_s");
+        Client client = job.has("passphrase")
+                ? new Client(path("context"), text("who"), text("passphrase"), silence, patience)
+                : new Client(path("context"), text("who"), silence, patience);
         ObjectNode release = Client.command().put("holdId", text("hold")).put("reason", text("reason"));
         switch (text("job")) {
             case "take":
@@ -57,6 +60,15 @@ public final class Driver {
                 return docking.clear().size();
             case "verify":
                 return Receipt.verify(text("receipt").getBytes(UTF_8), text("policies"), path("file")).item.toString();
+            case "reissue":
+                byte[] saved = job.path("receipt").binaryValue();
+                return new String(Receipt.verify(saved, text("policies"), path("file")).content(), UTF_8);
+            case "nodes":
+                List<JsonNode> nodes = new ArrayList<>();
+                while (nodes.size() < 3) {
+                    nodes.add(client.call("identity.v1.IdentityService/WhoAmI", Client.message()).path("node"));
+                }
+                return nodes;
             case "request":
                 List<Id> items = texts("items").stream().map(Id::of).collect(Collectors.toList());
                 return client.requestCopy(items, Collections.singletonMap("reason", text("reason"))).path("requestId");

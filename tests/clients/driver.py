@@ -2,17 +2,20 @@
 
 import json
 import sys
+from base64 import b64decode
 from datetime import datetime
 from types import SimpleNamespace
 
 import strongroom
 from strongroom.hold.v1.hold_service_pb2 import ReleaseHoldRequest, ReleaseHoldResponse
+from strongroom.identity.v1.identity_service_pb2 import WhoAmIRequest, WhoAmIResponse
 
 dockings: list[strongroom.Docking] = []
 
 
 def run(job: SimpleNamespace) -> object:
-    client = strongroom.Client(job.context, job.who, silence_s=job.silence_s, patience_s=job.patience_s)
+    options = {name: value for name, value in vars(job).items() if name in ("silence_s", "patience_s", "passphrase")}
+    client = strongroom.Client(job.context, job.who, **options)
     match job.job:
         case "take":
             times = [time and datetime.fromisoformat(time) for time in (job.start, job.end)]
@@ -23,6 +26,10 @@ def run(job: SimpleNamespace) -> object:
             return len(dockings[0].clear())
         case "verify":
             return strongroom.verify_receipt(job.receipt.encode(), job.policies, job.file).item
+        case "reissue":
+            return strongroom.verify_receipt(b64decode(job.receipt), job.policies, job.file).content.decode()
+        case "nodes":
+            return [client.call(WhoAmIRequest(), WhoAmIResponse).node for _ in range(3)]
         case "request":
             return client.request_copy(job.items, {"reason": job.reason}).request_id
         case "approve":

@@ -23,13 +23,20 @@ class Client:
     """Calls the cluster of a context file as one of its identities. Threads may share it.
 
     After `silence_s` without a sign of life it turns to another node. After `patience_s` without progress at any node
-    it raises `Unavailable`.
+    it raises `Unavailable`. A protected key opens with `passphrase`, or else with the first line of the file that the
+    variable STRONGROOM_KEY_PASSPHRASE_FILE names.
     """
 
     def __init__(
-        self, context: str | PathLike[str], identity: str, *, silence_s: float = 30, patience_s: float = 600
+        self,
+        context: str | PathLike[str],
+        identity: str,
+        *,
+        silence_s: float = 30,
+        patience_s: float = 600,
+        passphrase: str | None = None,
     ) -> None:
-        self._nodes = Nodes(Context(Path(context), identity), silence_s, patience_s)
+        self._nodes = Nodes(Context(Path(context), identity, passphrase), silence_s, patience_s)
 
     def call(self, request: Message, answer: type[M]) -> M:
         """Makes any unsigned call that is no stream. An empty idempotency key is filled in."""

@@ -30,7 +30,15 @@ public final class Client {
     final Nodes nodes;
 
     public Client(Path context, String identity) throws IOException {
-        this(context, identity, Duration.ofSeconds(30), Duration.ofSeconds(600));
+        this(context, identity, null);
+    }
+
+    /**
+     * A protected key opens with {@code passphrase}. If that is null, it opens with the first line of the file that the
+     * variable STRONGROOM_KEY_PASSPHRASE_FILE names.
+     */
+    public Client(Path context, String identity, String passphrase) throws IOException {
+        this(context, identity, passphrase, Duration.ofSeconds(30), Duration.ofSeconds(600));
     }
 
     /**
@@ -38,7 +46,12 @@ public final class Client {
      * any node it throws {@link UnavailableException}.
      */
     public Client(Path context, String identity, Duration silence, Duration patience) throws IOException {
-        nodes = new Nodes(new Context(context, identity), silence, patience);
+        this(context, identity, null, silence, patience);
+    }
+
+    public Client(Path context, String identity, String passphrase, Duration silence, Duration patience)
+            throws IOException {
+        nodes = new Nodes(new Context(context, identity, passphrase), silence, patience);
     }
 
     /** An empty message, for a call that only reads. */

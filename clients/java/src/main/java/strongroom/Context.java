@@ -1,11 +1,10 @@
 package strongroom;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.fasterxml.jackson.core.JsonProcessingException;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
@@ -19,10 +18,10 @@ import javax.net.ssl.SSLContext;
 
 /** Reads the context file. It knows the TOML that Strongroom writes there: tables, strings and lists of strings. */
 final class Context {
-    private static final String STRING = "\"(?:[^\"\\\\\n]|\\\\.)*+\"|'[^'\n]*'";
-    private static final Pattern STRING_OR_COMMENT = Pattern.compile("(" + STRING + ")|#.*");
+    private static final Pattern STRING = Pattern.compile(Pasted.STRING);
+    private static final Pattern SPACE = Pattern.compile("\\s*");
     private static final Pattern ENTRY = Pattern.compile(
-            "\\s*(?:\\[(.+)]|([\\w-]+)\\s*=\\s*(" + STRING + "|\\[(?:[\\s,]|" + STRING + ")*+]))");
+            "(?:\\[(.+)]|([\\w-]+)\\s*=\\s*(" + Pasted.STRING + "|\\[(?:[\\s,]|" + Pasted.STRING + ")*+]))\\s*");
     private static final String KEYS =
             "cluster|endpoints|ca|policy|default-identity|server-name|district|identities\\..+\\.(certificate|key)";
 
@@ -30,14 +29,19 @@ final class Context {
     final List<String> endpoints;
     /** The name in the nodes' certificates, or null if that is each endpoint's host. */
     final String serverName;
+    /** The district whose nodes are asked first, or null. */
+    final String district;
     final String policies;
     final Identity identity;
     final SSLContext tls;
     private final Map<String, List<String>> settings = new HashMap<>();
 
-    Context(Path file, String name) throws IOException {
+    Context(Path file, String name, String passphrase) throws IOException {
+        String unusable = "the context file " + file + " cannot be used as " + name + ": ";
+        String text = "";
         try {
-            parse(text(file));
+            text = Text.decode(Files.readAllBytes(file));
+            parse(Pasted.mended(text));
             cluster = Id.of(required("cluster").get(0)).toString();
             endpoints = required("endpoints");
             for (String endpoint : endpoints) {
@@ -45,26 +49,33 @@ final class Context {
                     throw new IllegalArgumentException("endpoints must be a list of HOST:PORT");
                 }
             }
-            serverName = optional("server-name", null);
-            policies = text(file.resolveSibling(required("policy").get(0)));
+            serverName = optionalName("server-name");
+            district = optionalName("district");
+            policies = Text.read(file.resolveSibling(required("policy").get(0)));
             identity = Identity.read(
                     file.resolveSibling(optional("identities." + name + ".certificate", "identities/" + name + ".pem")),
-                    file.resolveSibling(optional("identities." + name + ".key", "identities/" + name + ".key")));
+                    file.resolveSibling(optional("identities." + name + ".key", "identities/" + name + ".key")),
+                    passphrase);
             tls = identity.tls(file.resolveSibling(required("ca").get(0)));
         } catch (GeneralSecurityException | IllegalArgumentException | JsonProcessingException wrong) {
-            throw new IllegalArgumentException(
-                    "the context file " + file + " cannot be used as " + name + ": " + wrong.getMessage(), wrong);
+            throw new IllegalArgumentException(unusable + wrong.getMessage() + Pasted.invisibleInQuotes(text), wrong);
+        } catch (NoSuchFileException missing) {
+            String remark = Pasted.invisibleInQuotes(text);
+            if (!remark.isEmpty() && Pasted.INVISIBLE.matcher(missing.getFile()).find()) {
+                throw new IllegalArgumentException(unusable + missing.getFile() + " is missing" + remark, missing);
+            }
+            throw missing;
         }
     }
 
-    private void parse(String toml) throws IOException {
-        String text = STRING_OR_COMMENT.matcher(toml).replaceAll("$1").trim();
+    private void parse(String text) throws IOException {
+        Matcher space = SPACE.matcher(text);
         Matcher entry = ENTRY.matcher(text);
         String table = "";
-        for (int at = 0; at < text.length(); at = entry.end()) {
+        for (int at = space.lookingAt() ? space.end() : 0; at < text.length(); at = entry.end()) {
             if (!entry.region(at, text.length()).lookingAt()) {
-                String line = text.substring(at).trim().split("\n")[0];
-                throw new IllegalArgumentException("expected [table] or key = \"value\", found " + line);
+                throw new IllegalArgumentException("line " + Text.lineAt(text, at)
+                        + ": expected [table] or key = \"value\", found " + text.substring(at).split("\n")[0]);
             }
             if (entry.group(1) != null) {
                 table = entry.group(1).replaceAll("[\"']", "").trim() + ".";
@@ -78,7 +89,7 @@ final class Context {
 
     private static List<String> strings(String value) throws IOException {
         List<String> strings = new ArrayList<>();
-        for (Matcher found = STRING_OR_COMMENT.matcher(value); found.find(); ) {
+        for (Matcher found = STRING.matcher(value); found.find(); ) {
             String quoted = found.group();
             strings.add(quoted.startsWith("'") ? quoted.replace("'", "") : Nodes.JSON.readTree(quoted).asText());
         }
@@ -96,7 +107,12 @@ final class Context {
         return settings.containsKey(key) ? required(key).get(0) : otherwise;
     }
 
-    private static String text(Path file) throws IOException {
-        return new String(Files.readAllBytes(file), UTF_8).replace("\uFEFF", "");
+    private String optionalName(String key) {
+        String name = optional(key, null);
+        // It would match no node, and nothing would say why.
+        if (name != null && Pasted.INVISIBLE.matcher(name).find()) {
+            throw new IllegalArgumentException(key + " is no name");
+        }
+        return name;
     }
 }

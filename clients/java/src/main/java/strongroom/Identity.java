@@ -1,7 +1,5 @@
 package strongroom;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -16,20 +14,14 @@ import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.interfaces.ECKey;
 import java.security.spec.InvalidKeySpecException;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
 /** A certificate and its key. The one key opens connections and signs decisions. */
 final class Identity {
-    private static final Pattern PKCS8 = Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END");
-
     private final List<Certificate> chain;
     private final PrivateKey key;
 
@@ -38,15 +30,11 @@ final class Identity {
         this.key = key;
     }
 
-    static Identity read(Path certificateFile, Path keyFile) throws IOException, GeneralSecurityException {
+    static Identity read(Path certificateFile, Path keyFile, String passphrase)
+            throws IOException, GeneralSecurityException {
         List<Certificate> chain = certificates(certificateFile);
-        Matcher pem = PKCS8.matcher(new String(Files.readAllBytes(keyFile), UTF_8));
-        if (!pem.find()) {
-            throw new InvalidKeySpecException(keyFile + " holds no key in unencrypted PKCS #8");
-        }
-        PKCS8EncodedKeySpec encoded = new PKCS8EncodedKeySpec(Base64.getMimeDecoder().decode(pem.group(1)));
-        String algorithm = chain.get(0).getPublicKey().getAlgorithm();
-        Identity identity = new Identity(chain, KeyFactory.getInstance(algorithm).generatePrivate(encoded));
+        KeyFactory keys = KeyFactory.getInstance(chain.get(0).getPublicKey().getAlgorithm());
+        Identity identity = new Identity(chain, KeyFile.read(keyFile, keys, passphrase));
         // TLS would report this mistake as a node that does not answer.
         Signature probe = identity.signature();
         probe.initVerify(chain.get(0).getPublicKey());
