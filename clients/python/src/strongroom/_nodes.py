@@ -13,7 +13,9 @@ import grpc
 from google.protobuf.message import Message
 from google.rpc import error_details_pb2, status_pb2
 
+from . import _district
 from ._context import Context
+from ._district import District
 from ._errors import Error, Refused, Unavailable
 
 T = TypeVar("T")
@@ -51,20 +53,29 @@ class Course:
 
     channel: grpc.Channel
 
-    def __init__(self, silence_s: float) -> None:
-        self.silence_s = silence_s
+    def __init__(self, district: District, silence_s: float) -> None:
+        self._district, self.silence_s = district, silence_s
         self.farthest = 0
         self.heard_at = self.advanced_at = time.monotonic()
 
     def moved(self, position: int = 0) -> None:
         """Bytes that are sent again show that the node lives, but they are no progress."""
-        self.heard_at = time.monotonic()
+        now = time.monotonic()
+        self.heard_at = max(self.heard_at, now)
         if position > self.farthest:
-            self.farthest, self.advanced_at = position, self.heard_at
+            self.farthest, self.advanced_at = position, now
+
+    def allow_second_silence(self) -> None:
+        """A sign of life in between does not shorten it."""
+        self.heard_at = time.monotonic() + self.silence_s
 
     def call(self, request: Message, answer: type[M], metadata: Metadata = ()) -> M:
         method = self.channel.unary_unary(path_of(request), type(request).SerializeToString, answer.FromString)
-        answered: M = method(request, timeout=self.silence_s, metadata=metadata)
+        answered: M
+        answered, call = method.with_call(request, timeout=self.silence_s, metadata=metadata)
+        headers: Any = call.initial_metadata() or ()
+        if told := dict(headers).get(_district.HEADER):
+            self._district.note_told(told)
         self.moved()
         return answered
 
@@ -93,7 +104,7 @@ class Nodes:
             raise ValueError("silence_s and patience_s must be positive numbers of seconds")
         self.context, self._silence_s, self._patience_s = context, silence_s, patience_s
         self._channels: dict[str, grpc.Channel] = {}
-        self._turn = 0
+        self._turn, self._district = 0, District(context)
         self.closed = threading.Event()
 
     def call(self, request: Message, answer: type[M], metadata: Metadata = ()) -> M:
@@ -106,7 +117,9 @@ class Nodes:
         return self.retry(lambda course: course.call(request, answer, metadata))
 
     def retry(self, attempt: Callable[[Course], T]) -> T:
-        course, turn, pause_s = Course(self._silence_s), self._turn, 0.05
+        course, pause_s = Course(self._district, self._silence_s), 0.05
+        self._turn = turn = self._district.nearest(self._turn)
+        tried: set[int] = set()
         while not self.closed.is_set():
             endpoint, before = self.context.endpoints[turn], course.farthest
             course.channel = self._channel(endpoint)
@@ -130,7 +143,10 @@ class Nodes:
                 course.silence_s = max(self._silence_s, min(2 * course.silence_s, self._patience_s))
             # A node that took bytes holds a partial chunk, and one that reads an item back is still at it.
             if is_silent or (course.farthest == before and reason != "RECEIPT_PENDING"):
-                self._turn = turn = (turn + 1) % len(self.context.endpoints)
+                tried.add(turn)
+                if reason is None:
+                    self._district.note_silence(turn)
+                self._turn = turn = self._district.nearest((turn + 1) % len(self.context.endpoints), tried)
             left_s = course.advanced_at + self._patience_s - time.monotonic()
             if left_s <= 0:
                 told = f"no progress for {self._patience_s:g} s, so try again later; last at {endpoint}: {failure}"

@@ -20,6 +20,8 @@ from ._source import PIECE_BYTES_MAX, Source
 from .ingest.v1 import ingest_service_pb2 as ingest
 
 PIECE_BYTES_MIN = 64 << 10
+# A node lets so much of a stream be on its way, and makes room for more in halves.
+WINDOW_BYTES = 1 << 20
 # The upload under a key is gone, or has bytes that the file no longer has.
 STALE = {"UPLOAD_EXPIRED", "NOT_FOUND", "IDEMPOTENCY_KEY_REUSED", "DIGEST_MISMATCH", "ORIGINAL_IMMUTABLE"}
 
@@ -124,7 +126,7 @@ class Upload:
                 raise unreadable[0] from None
 
     def _pieces(self, course: Course, offset: int) -> Iterator[ingest.UploadRequest]:
-        piece_bytes = PIECE_BYTES_MIN
+        start, piece_bytes = offset, PIECE_BYTES_MIN
         while offset < self.source.size_bytes:
             piece, began = self.source.read(offset, piece_bytes), time.monotonic()
             # Passing the data to the constructors would copy it twice.
@@ -134,7 +136,12 @@ class Upload:
             offset += len(piece)
             course.moved(offset)
             # Large pieces are cheaper, but only small ones show that a slow line moves.
-            piece_bytes = min(2 * piece_bytes, PIECE_BYTES_MAX) if time.monotonic() - began < 0.5 else PIECE_BYTES_MIN
+            # The first window is taken at once on any line, so it says nothing of the speed.
+            is_fast = offset - start > WINDOW_BYTES and time.monotonic() - began < 0.5
+            piece_bytes = min(2 * piece_bytes, PIECE_BYTES_MAX) if is_fast else PIECE_BYTES_MIN
+        if offset - start > WINDOW_BYTES // 2:
+            # Both halves of the last window drain without a sign.
+            course.allow_second_silence()
 
 
 def read_back(nodes: Nodes, item: bytes) -> Receipt | None:

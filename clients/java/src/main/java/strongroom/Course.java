@@ -7,19 +7,21 @@ import java.time.Duration;
 /** The attempts at one job: the current node, and how far the job has come. */
 final class Course {
     final Context context;
+    final District district;
     String endpoint;
     long silenceNs;
     long farthest;
     long advancedAtNs = System.nanoTime();
     private volatile long heardAtNs = advancedAtNs;
 
-    Course(Context context, Duration silence) {
+    Course(Context context, District district, Duration silence) {
         this.context = context;
+        this.district = district;
         silenceNs = silence.toNanos();
     }
 
     /** Bytes that are sent again show that the node lives, but they are no progress. */
-    void moved(long position) {
+    synchronized void moved(long position) {
         heardAtNs = System.nanoTime();
         if (position > farthest) {
             farthest = position;

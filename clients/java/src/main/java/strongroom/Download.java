@@ -82,7 +82,7 @@ final class Download implements AutoCloseable {
             String path = "/sessions/" + session + "/items/" + receipt.item;
             try (Exchange exchange = new Exchange(course, "GET", path, "Range", "bytes=" + at + "-")) {
                 InputStream body = exchange.body();
-                byte[] piece = new byte[Exchange.PIECE_BYTES];
+                byte[] piece = new byte[Line.PIECE_BYTES];
                 while (at < receipt.sizeBytes) {
                     int count = exchange.read(body, piece);
                     if (count < 0) {

@@ -5,6 +5,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.UUID;
 import java.util.logging.Logger;
 
@@ -14,6 +16,7 @@ final class Nodes {
     private static final long PAUSE_MS_MAX = 15_000;
 
     final Context context;
+    private final District district;
     private final Duration silence;
     private final Duration patience;
     private volatile int lastTurn;
@@ -27,6 +30,7 @@ final class Nodes {
             throw new IllegalArgumentException("silence and patience must be positive");
         }
         this.context = context;
+        this.district = new District(context);
         this.silence = silence;
         this.patience = patience;
     }
@@ -36,8 +40,10 @@ final class Nodes {
     }
 
     <T> T retry(Attempt<T> attempt) throws IOException {
-        Course course = new Course(context, silence);
-        int turn = lastTurn;
+        Course course = new Course(context, district, silence);
+        Set<Integer> tried = new HashSet<>();
+        int turn = district.nearest(lastTurn, tried);
+        lastTurn = turn;
         for (long pauseMs = 50; ; ) {
             long before = course.farthest;
             course.endpoint = context.endpoints.get(turn);
@@ -54,7 +60,11 @@ final class Nodes {
                 }
                 // A node that took bytes holds a partial chunk, and one that reads an item back is still at it.
                 if (isSilent || course.farthest == before && !RefusedException.is(failure, "RECEIPT_PENDING")) {
-                    lastTurn = turn = (turn + 1) % context.endpoints.size();
+                    tried.add(turn);
+                    if (failure instanceof UnavailableException) {
+                        district.noteSilence(turn);
+                    }
+                    lastTurn = turn = district.nearest((turn + 1) % context.endpoints.size(), tried);
                 }
                 String cause = course.endpoint + ": " + failure.getMessage();
                 long leftMs = patience.minusNanos(System.nanoTime() - course.advancedAtNs).toMillis();

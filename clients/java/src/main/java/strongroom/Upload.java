@@ -121,9 +121,7 @@ final class Upload {
         if (!opened.path("sealed").asBoolean()) {
             // A range cannot be empty, and the node passes over what it has already.
             long start = Math.max(0, Math.min(opened.path("committedBytes").asLong(), source.sizeBytes - 1));
-            try (Exchange exchange = new Exchange(course, "PUT", "/uploads/" + item)) {
-                exchange.put(source, start);
-            }
+            Put.send(course, item, source, start);
         }
         return item;
     }
