@@ -5,10 +5,11 @@ import json
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from os import PathLike
+from typing import Any
 
 import cbor2
 
-from . import _ledger
+from . import _ledger, _text
 from ._context import Context
 from ._errors import Unverified, require
 
@@ -23,7 +24,10 @@ EPOCH_IN_BEIJING = datetime.fromtimestamp(0, timezone(timedelta(hours=8)))
 
 @dataclass(frozen=True)
 class Receipt:
-    """What a verified receipt proves. Ids and digests are hex. The register of devices decides `unit`."""
+    """What a verified receipt proves. Ids and digests are hex. The register of devices decides `unit`.
+
+    `content` is the receipt file as it was issued, however it was saved since.
+    """
 
     cluster: str
     trial: bool
@@ -65,26 +69,34 @@ def sha256_of(path: str | PathLike[str]) -> str:
 
 
 def read(content: bytes, policies: str) -> Receipt:
-    form = json.loads(content)
+    form = json.loads(_text.decode(content), object_pairs_hook=without_repeats)
     require(form["format"] == "strongroom-receipt/1", "this is no receipt of a known format")
-    _, _, items, facts = _ledger.trusted_seal(form, policies)
+    seal = _ledger.trusted_seal(form, _text.plain(policies))
+    facts = seal.facts
     sealed = {name: facts[number] for name, number in FACTS.items()}
-    sealed |= {"item": items[0], "trial": facts.get(TRIAL, False)}
+    sealed |= {"item": seal.items[0], "trial": facts.get(TRIAL, False)}
     sealed = {name: value.hex() if isinstance(value, bytes) else value for name, value in sealed.items()}
     sealed_at = EPOCH_IN_BEIJING + timedelta(milliseconds=facts[SEALED_AT])
     issued = form | sealed | {"sealed_at": sealed_at.isoformat(timespec="milliseconds")}
     # Nothing signs the fields that people read, so each must say what the record says.
     for name in READABLE:
         require(form[name] == issued[name], f"{name} differs from the record")
-    # `strongroom verify` takes a receipt in one spelling only.
     issued = {name: issued[name] for name in ("format", *READABLE, *EVIDENCE)}
     issued["voter_changes"] = [{name: change[name] for name in EVIDENCE} for change in form["voter_changes"]]
-    text = json.dumps(issued, indent=2, ensure_ascii=False) + "\n"
-    require(text.encode() == content, "the receipt is not byte for byte as it was issued")
+    # As text, 1 differs from true and from 1.0, which Python takes for equal.
+    is_same = json.dumps(form, sort_keys=True) == json.dumps(issued, sort_keys=True)
+    require(is_same, "the receipt has other fields than it was issued with")
     return Receipt(
         **sealed,
         sealed_at=sealed_at,
         quarantined=facts.get(QUARANTINED, False),
         findings=tuple(facts.get(FINDINGS, "").split()),
-        content=content,
+        content=(json.dumps(issued, indent=2, ensure_ascii=False) + "\n").encode(),
     )
+
+
+def without_repeats(fields: list[tuple[str, Any]]) -> dict[str, Any]:
+    """A person would read the first of two values, and a program the last."""
+    form = dict(fields)
+    require(len(form) == len(fields), "the receipt has a field twice")
+    return form

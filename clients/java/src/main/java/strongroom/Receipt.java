@@ -2,7 +2,10 @@ package strongroom;
 
 import static strongroom.UnverifiedException.require;
 
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.DateTimeException;
@@ -17,6 +20,10 @@ import org.bouncycastle.util.encoders.Hex;
 /** What a verified receipt proves. Digests are hex. Verifying needs no cluster. */
 public final class Receipt {
     private static final int BYTES_MAX = 4 << 20;
+    /** A person would read the first of two values, and a program the last. */
+    private static final ObjectMapper STRICT = new ObjectMapper()
+            .enable(JsonParser.Feature.STRICT_DUPLICATE_DETECTION)
+            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
     private static final DateTimeFormatter IN_BEIJING =
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSxxx").withZone(ZoneOffset.ofHours(8));
     /** The numbers of a record's facts. */
@@ -38,10 +45,10 @@ public final class Receipt {
     public final List<String> findings;
     private final byte[] content;
 
-    private Receipt(byte[] content, String policies) throws IOException {
-        this.content = content.clone();
-        JsonNode form = Nodes.JSON.readValue(content, JsonNode.class);
-        require(form.path("format").asText().equals("strongroom-receipt/1"), "this is no receipt of a known format");
+    private Receipt(byte[] saved, String policies) throws IOException {
+        JsonNode form = STRICT.readValue(Text.decode(saved), JsonNode.class);
+        require(form != null && form.path("format").asText().equals("strongroom-receipt/1"),
+                "this is no receipt of a known format");
         JsonNode record = Ledger.trustedSeal(form, policies);
         cluster = agreed(form, "cluster", Ledger.fact(record, CLUSTER));
         item = Id.of(agreed(form, "item", record.path(5).path(0)));
@@ -56,7 +63,8 @@ public final class Receipt {
         sealedAt = Instant.ofEpochMilli(Ledger.fact(record, SEALED_AT).asLong());
         require(form.path("sealed_at").asText().equals(IN_BEIJING.format(sealedAt)),
                 "sealed_at differs from the record");
-        require(Arrays.equals(Spelling.receipt(form), content), "the receipt is not byte for byte as it was issued");
+        content = Spelling.receipt(form);
+        require(STRICT.readTree(content).equals(form), "the receipt has other fields than it was issued with");
         quarantined = Ledger.fact(record, QUARANTINED).asBoolean();
         String found = Ledger.fact(record, FINDINGS).asText();
         findings = Collections.unmodifiableList(Arrays.asList(found.isEmpty() ? new String[0] : found.split(" ")));
@@ -81,7 +89,7 @@ public final class Receipt {
         return receipt;
     }
 
-    /** The receipt file, byte for byte. */
+    /** The receipt file as it was issued, however it was saved since. */
     public byte[] content() {
         return content.clone();
     }

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Base64;
 import java.util.StringJoiner;
 
-/** JSON and base64 have many spellings of one value. {@code strongroom verify} takes a receipt in only this one. */
+/** JSON and base64 have many spellings of one value. A cluster issues receipts in this one. */
 final class Spelling {
     private static final String READABLE =
             "format cluster trial item file_name size_bytes blake3 sha256 sealed_at device unit";
