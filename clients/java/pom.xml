@@ -12,7 +12,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <maven.compiler.source>8</maven.compiler.source>
     <maven.compiler.target>8</maven.compiler.target>
-    <!-- scripts/clients.sh replaces these with the versions that Debian has. -->
+    <!-- scripts/clients.sh replaces these with the versions that Debian has. Do not name those here: with Debian's
+         CBOR module, a crafted receipt can exhaust the memory (CVE-2020-28491). -->
     <bouncycastle.artifact>bcprov-jdk18on</bouncycastle.artifact>
     <bouncycastle.version>1.79</bouncycastle.version>
     <jackson.version>2.18.2</jackson.version>
