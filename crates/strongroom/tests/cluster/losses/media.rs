@@ -280,7 +280,7 @@ fn c4_a_node_that_joined_after_the_backup_and_is_never_readmitted_is_named_in_ce
     machines.done("desk", "strongroom backup write \"$STICK/backup\"");
     super::add_node(&cluster, "d1");
     say(&cluster, "cluster drain n1 --reason r");
-    wait_for("the move", || holders(&cluster, &film).iter().any(|node| node == "n4"));
+    wait_for("the move", || logs(&cluster, "n4").contains("a slot of a volume has come to this node"));
     restore_backup_on(&cluster, &machines, &["n1", "n2", "n3", "n4"]);
     for person in ["legal", "head"] {
         say(&cluster, &format!("--as {person} disposal resume --reason r"));
