@@ -123,7 +123,8 @@ class Forger:
         self.genuine_order = cbor2.loads(self.record[6][ORDER][1][0])
         self.at_ms = self.genuine_order[1][0][2]
         self.origin = self.genuine["tlog_policy"].removeprefix("log ").split("+")[0]
-        self.voter, self.key = f"{self.origin}/n1", ed25519.Ed25519PrivateKey.generate()
+        self.voter = f"{self.origin}/n1"
+        self.keys = {name: ed25519.Ed25519PrivateKey.generate() for name in (self.origin, self.voter)}
         self.policy = (
             f"log {self.verifier_key(self.origin, 1)}\n"
             f"witness {self.voter} {self.verifier_key(self.voter, 4)}\n"
@@ -180,17 +181,20 @@ class Forger:
         if seq:
             root, path = sha256(b"\1", bytes(32), root), f"{b64(bytes(32))}\n"
         body = f"{self.origin}\n{seq + 1}\n{b64(root)}\n"
-        signed = self.key_id(self.origin, 1) + self.key.sign(body.encode())
-        cosignature = self.key.sign(f"cosignature/v1\ntime 1\n{body}".encode())
+        signed = self.key_id(self.origin, 1) + self.keys[self.origin].sign(body.encode())
+        cosignature = self.keys[self.voter].sign(f"cosignature/v1\ntime 1\n{body}".encode())
         cosigned = self.key_id(self.voter, 4) + (1).to_bytes(8) + cosignature
         signatures = f"— {self.origin} {b64(signed)}\n— {self.voter} {b64(cosigned)}\n"
         return [record, salt, leaf, f"c2sp.org/tlog-proof@v1\nindex {seq}\n{path}\n{body}\n{signatures}"]
 
     def verifier_key(self, name, kind):
-        return f"{name}+{self.key_id(name, kind).hex()}+{b64(bytes([kind]) + self.key.public_key().public_bytes_raw())}"
+        return f"{name}+{self.key_id(name, kind).hex()}+{b64(self.public_key(name, kind))}"
 
     def key_id(self, name, kind):
-        return sha256(f"{name}\n".encode(), bytes([kind]), self.key.public_key().public_bytes_raw())[:4]
+        return sha256(f"{name}\n".encode(), self.public_key(name, kind))[:4]
+
+    def public_key(self, name, kind):
+        return bytes([kind]) + self.keys[name].public_key().public_bytes_raw()
 
 
 def public_der(key):
