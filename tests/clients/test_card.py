@@ -1,5 +1,6 @@
 """Linux gives the files of a FAT or exFAT card new inode numbers at any time. Only other bytes may keep the card."""
 
+import mmap
 import os
 
 import pytest
@@ -41,6 +42,18 @@ def test_other_bytes_of_the_same_size_and_time_keep_the_whole_card(change, libra
         with pytest.raises(Failure, match="KeepCard: .* has changed"):
             library.do("clear")
     assert set(camera.card.iterdir()) == set(camera.films)
+
+
+def test_a_change_that_leaves_no_trace_in_the_times_keeps_the_card(library, camera):
+    # FAT keeps no ctime. Elsewhere, a second write to a mapped page changes no time either.
+    film = camera.record(1000)
+    with film.open("r+b") as file, mmap.mmap(file.fileno(), 0) as mapped:
+        mapped[0] = 0
+        camera.take()
+        mapped[0] = 1
+        with pytest.raises(Failure, match="KeepCard: .* has changed"):
+            library.do("clear")
+    assert film.exists()
 
 
 def test_a_file_that_is_replaced_during_the_permit_is_not_deleted(library, camera, liar_to):

@@ -115,7 +115,7 @@ class Docking:
             if _upload.read_back(self._nodes, item) is None:
                 raise KeepCard(f"the cluster has lost {path}: dock the camera again, which sends it again")
         for source, _ in self._stored:
-            source.check_unchanged()
+            source.compare_again()
         for first in range(0, len(paths), BATCH_ITEMS_MAX):
             items = list(paths)[first : first + BATCH_ITEMS_MAX]
             clearing = station.ClearDeviceRequest(device_id=self._device, docking_id=self._id, item_ids=items)

@@ -57,10 +57,13 @@ class Source:
 
         FAT and exFAT store no inode numbers, and Linux gives a file a new one whenever it has left the cache.
         """
+        if look(self.path.lstat()) != self._look:
+            self.compare_again()
+
+    def compare_again(self) -> None:
+        """Reads the file once more. FAT and exFAT keep no ctime, so only its bytes show that nobody wrote to it."""
         status = self.path.lstat()
         now = look(status)
-        if now == self._look:
-            return
         is_alike = (now.size_bytes, now.modified_ns) == (self._look.size_bytes, self._look.modified_ns)
         if not (is_alike and stat.S_ISREG(status.st_mode) and self._has_same_bytes(now)):
             raise self._changed()

@@ -69,7 +69,7 @@ public final class Docking {
             }
         }
         for (Source source : stored.keySet()) {
-            source.checkUnchanged();
+            source.compareAgain();
         }
         for (int first = 0; first < paths.size(); first += BATCH_ITEMS_MAX) {
             ObjectNode clearing = command();

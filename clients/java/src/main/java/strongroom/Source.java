@@ -28,10 +28,14 @@ final class Source {
      * Linux gives a file a new one whenever it has left the cache.
      */
     void checkUnchanged() throws IOException {
-        Look now = new Look(path);
-        if (now.isSameAs(look)) {
-            return;
+        if (!new Look(path).isSameAs(look)) {
+            compareAgain();
         }
+    }
+
+    /** Reads the file once more. FAT and exFAT keep no ctime, so only its bytes show that nobody wrote to it. */
+    void compareAgain() throws IOException {
+        Look now = new Look(path);
         if (!now.sizeAndTime.equals(look.sizeAndTime) || !Arrays.equals(digest(now), sha256)) {
             throw changed();
         }
