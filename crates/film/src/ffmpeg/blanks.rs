@@ -1,39 +1,34 @@
 //! Finds the **blanks** of a recording: stretches in which its picture is dark, or its sound is silent.
 //!
-//! It says only what it saw. A track that cannot be decoded, or a file with several tracks of a kind, is "not checked", and a
-//! stretch reaches no further than its samples. `docs/use/station.md` has the thresholds for users.
+//! It says only what it saw. A track that cannot be decoded, or a file with several tracks of a kind, is "not checked". A
+//! stretch reaches no further than its samples, and "none found" needs samples of the whole film. `docs/use/station.md` has
+//! the thresholds for users.
+
+mod pictures;
 
 use std::cmp::Reverse;
-use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
 use strongroom_client::Failure;
 use strongroom_types::media_facts::{BLANKS_MAX, MediaFacts, Pause};
 use strongroom_types::{MediaType, msg};
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
-use tokio::time::timeout;
+use tokio::io::AsyncReadExt as _;
 
-use super::run::{Micros, not_run};
-use super::viewing::{self, Conversion, Options, ProbedFile, Running};
-use super::{InstalledFfmpeg, Offset, Track, Tracks, confine, tracks};
+use super::run::not_run;
+use super::viewing::{Conversion, ProbedFile, Running};
+use super::{Offset, Track, Tracks, tracks};
 use crate::player::LocalFile;
 
 /// A shorter stretch is none, as a shorter pause is no gap.
 const STRETCH_MIN_MS: u32 = 10_000;
 /// Nothing is said of the time between two samples that lie further apart.
-const SAMPLES_APART_MAX_MS: u32 = 15_000;
-/// One key frame in so many seconds is decoded, since that is nearly all of the cost.
-const PICTURES_APART_S: u32 = 3;
-/// Prints each picture's share of pixels below 32 of 255. Shrinking it first evens out a sensor's noise.
-const DARKNESS: &str = "-v error -threads 1 -skip_frame nokey -skip_loop_filter all -copyts -f nut -i pipe:0 -vf \
-    settb=AVTB,scale=320:180:flags=area,format=gray,blackframe=0:32,metadata=print:file=- -f null -";
-/// The rest of a dark picture is for the time and the number that a camera writes into it.
-const DARK_PERCENT_MIN: u32 = 95;
-const SAMPLES_PER_SECOND: usize = 8000;
+const SAMPLES_APART_MAX_MS: u32 = 7_000;
+/// A lower rate would filter out high tones, and leave silence.
+const SAMPLES_PER_SECOND: usize = 48_000;
 /// From the lowest to the highest sample of a silent second, of 65,536: -60 dBFS, which is below a quiet room.
 const SILENT_SWING_MAX: i32 = 64;
-/// A check may take this long, and a tenth of the recording's length.
+/// A check may take this long, and half the recording's length.
 const TIMEOUT_MIN: Duration = Duration::from_secs(120);
 /// Two days of sound.
 const SAMPLES_MAX: usize = 48 * 3600;
@@ -43,6 +38,13 @@ const SAMPLES_MAX: usize = 48 * 3600;
 struct Sample {
     at_ms: u32,
     is_blank: bool,
+}
+
+/// What a file says of its time.
+#[derive(Clone, Copy)]
+struct Timeline<'a> {
+    length_ms: Option<u32>,
+    pauses: &'a [Pause],
 }
 
 /// Whether a file is worth a check: film or sound of a known format that is long enough for a stretch, or of unknown length.
@@ -60,80 +62,82 @@ pub async fn detect(file: LocalFile, facts: &mut MediaFacts) -> Result<(), Failu
     let json = Running::on_local(&file, "ffprobe", ProbedFile::options()).await?.output().await?;
     let head = Arc::clone(&file).read(0, tracks::HEAD_BYTES).await.map_err(not_run)?;
     let probed = ProbedFile::of(Tracks::of(&json, &head, &[]));
-    let (tracks, length_ms) = (&probed.tracks, probed.tracks.length.map(|length| Offset::of(length).0));
-    let limit = TIMEOUT_MIN + Duration::from_millis(length_ms.unwrap_or(0).into()) / 10;
-    let mut failure = None;
-    let mut outcome = |checked: Result<Result<Vec<Sample>, Failure>, _>| {
-        let checked = checked.unwrap_or_else(|_| Err(Failure::failed(msg!("viewing-timed-out", duration = limit))));
-        checked.map_err(|why| failure = Some(why)).ok()
-    };
-    // A film that was cut short still has its whole length in its header, so the last picture must bear that out.
+    let tracks = &probed.tracks;
+    let film = Timeline { length_ms: tracks.length.map(|length| Offset::of(length).0), pauses: &facts.pauses };
+
     let mut film_end_ms = None;
-    if let [picture @ Track { is_playable: true, .. }] = &tracks.pictures[..]
-        && let Some(samples) = outcome(timeout(limit, pictures(&file, picture, tracks.zero, &facts.pauses)).await)
-    {
-        let last_ms = samples.last().map_or(0, |last| last.at_ms);
-        let apart_ms = samples.windows(2).map(|two| two[1].at_ms - two[0].at_ms).max().unwrap_or(SAMPLES_APART_MAX_MS);
-        film_end_ms = Some(end_after(last_ms, apart_ms.min(SAMPLES_APART_MAX_MS), length_ms));
-        facts.dark = Some(stretches(&samples, film_end_ms, &facts.pauses));
-    }
-    let samples = match &tracks.sounds[..] {
-        [Track { is_playable: true, .. }] => outcome(timeout(limit, sound(&file, &probed)).await),
-        // A track of an unknown kind may be sound, and so may one that begins after the part that was probed.
-        [] if tracks.others == 0 && !tracks.is_stream() && film_end_ms.is_some() => Some(Vec::new()),
+    let dark = match &tracks.pictures[..] {
+        [picture @ Track { is_playable: true, .. }] => {
+            Some(film.in_time(pictures::sample(&file, (tracks, picture), film)).await.and_then(|samples| {
+                film_end_ms = Some(film.end_after_pictures(&samples));
+                film.conclude(&samples, film_end_ms)
+            }))
+        }
         _ => None,
     };
-    facts.silent = samples.map(|mut samples| {
-        // Where the film goes on after its sound has ended, it is silent.
-        let rest = (samples.last().map_or(0, |last| last.at_ms + 1000)..film_end_ms.unwrap_or(0)).step_by(1000);
-        samples.extend(rest.take(SAMPLES_MAX).map(|at_ms| Sample { at_ms, is_blank: true }));
-        let sound_end_ms = samples.last().map(|last| end_after(last.at_ms + 1000, 0, length_ms));
-        stretches(&samples, film_end_ms.or(sound_end_ms), &facts.pauses)
-    });
-    failure.map_or(Ok(()), Err)
+    let heard = match &tracks.sounds[..] {
+        [Track { is_playable: true, .. }] => Some(film.in_time(sound(&file, &probed)).await),
+        // A track of an unknown kind may be sound, and so may one that begins after the part that was probed.
+        [] if tracks.others == 0 && !tracks.is_stream() && film_end_ms.is_some() => Some(Ok(Vec::new())),
+        _ => None,
+    };
+    let silent = heard.map(|samples| silences(samples?, film, film_end_ms));
+
+    let (dark, silent) = (dark.transpose(), silent.transpose());
+    facts.dark = dark.as_ref().ok().cloned().flatten();
+    facts.silent = silent.as_ref().ok().cloned().flatten();
+    dark.and(silent).map(drop)
 }
 
-/// One ffmpeg chooses the pictures and another decodes them, because no release before 7.0 can drop packets before a decoder.
-async fn pictures(
-    file: &Arc<LocalFile>,
-    track: &Track,
-    zero: Micros,
-    pauses: &[Pause],
-) -> Result<Vec<Sample>, Failure> {
-    let rate = track.rate().map_or(25, |(count, seconds)| (count / seconds).clamp(1, 120));
-    let thinning = InstalledFfmpeg::find().await?.thinning(PICTURES_APART_S * rate);
-    let input = "-fflags +genpts -copyts".to_owned();
-    let output = format!("-map 0:{} -c copy {thinning} -f nut pipe:1", track.index);
-    let mut chooser = Running::on_local(file, "ffmpeg", Options { input, output }).await?.in_background();
-    let chosen: Stdio = chooser.take_output().try_into().map_err(not_run)?;
-    let decoder = viewing::spawn(confine::command("ffmpeg").args(DARKNESS.split_whitespace()).stdin(chosen), None);
-    let mut decoder = Running::of(decoder.map_err(not_run)?).in_background();
-    let (mut lines, mut at_ms, mut samples) =
-        (BufReader::new(decoder.take_output().take(64 << 20)).lines(), None, Vec::new());
-    while let Some(line) = lines.next_line().await.map_err(not_run)? {
-        if let Some(percent) = line.strip_prefix("lavfi.blackframe.pblack=") {
-            let is_blank = percent.parse().is_ok_and(|percent: u32| percent >= DARK_PERCENT_MIN);
-            samples.extend(at_ms.take().map(|at_ms| Sample { at_ms, is_blank }));
-        } else {
-            let timestamp = line.split_whitespace().find_map(|word| word.strip_prefix("pts:")?.parse().ok());
-            at_ms = timestamp.map(|timestamp| Offset::of(Micros(timestamp) - zero).0);
+impl Timeline<'_> {
+    async fn in_time<T>(self, check: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+        let duration = TIMEOUT_MIN + Duration::from_millis(self.length_ms.unwrap_or(0).into()) / 2;
+        let checked = tokio::time::timeout(duration, Box::pin(check)).await;
+        checked.unwrap_or_else(|_| Err(Failure::failed(msg!("viewing-timed-out", duration))))
+    }
+
+    /// The stretches that the samples show. That there is none is said only if they leave no time out.
+    fn conclude(self, samples: &[Sample], end_ms: Option<u32>) -> Result<Vec<Pause>, Failure> {
+        let found = stretches(samples, end_ms, self.pauses);
+        if found.is_empty() && !self.is_covered_by(samples) {
+            return Err(Failure::failed(msg!("blanks-part-not-seen")));
         }
+        Ok(found)
     }
-    let is_whole = chooser.has_succeeded().await.map_err(not_run)? && decoder.has_succeeded().await.map_err(not_run)?;
-    // Where timestamps jump back, a position is ambiguous. ffmpeg then gives the later pictures one and the same.
-    if !is_whole || samples.is_empty() || !samples.is_sorted_by(|one, next| one.at_ms < next.at_ms) {
-        return Err(unreadable());
+
+    /// Whether all that the film has recorded is near a sample.
+    fn is_covered_by(self, samples: &[Sample]) -> bool {
+        let positions: Vec<_> =
+            [0].into_iter().chain(samples.iter().map(|one| one.at_ms)).chain(self.length_ms).collect();
+        !samples.is_empty() && positions.windows(2).all(|two| self.recorded_ms(two[0], two[1]) <= SAMPLES_APART_MAX_MS)
     }
-    // Some cameras write few key frames while nothing moves, as behind a covered lens. "None found" would then be a guess.
-    let hides = |two: &[Sample]| {
-        let (from_ms, to_ms) = (two[0].at_ms, two[1].at_ms);
-        (two[0].is_blank || two[1].is_blank) && !goes_on(from_ms, to_ms, &[]) && !is_paused(from_ms, to_ms, pauses)
-    };
-    let is_doubtful = samples.windows(2).any(hides) || matches!(samples[..], [Sample { is_blank: true, .. }]);
-    if is_doubtful && stretches(&samples, None, pauses).is_empty() {
-        return Err(Failure::failed(msg!("blanks-too-few-key-frames")));
+
+    /// The time between two positions, without the pauses.
+    fn recorded_ms(self, from_ms: u32, to_ms: u32) -> u32 {
+        let paused = self.pauses.iter().map(|pause| pause.to_ms.min(to_ms).saturating_sub(pause.from_ms.max(from_ms)));
+        paused.fold(to_ms.saturating_sub(from_ms), u32::saturating_sub)
     }
-    Ok(samples)
+
+    /// A film that was cut short still has its whole length in its header, so the last picture must bear that out.
+    fn end_after_pictures(self, samples: &[Sample]) -> u32 {
+        let apart_ms = samples.windows(2).map(|two| two[1].at_ms - two[0].at_ms).max().unwrap_or(SAMPLES_APART_MAX_MS);
+        self.end_after(samples.last().map_or(0, |last| last.at_ms), apart_ms.min(SAMPLES_APART_MAX_MS))
+    }
+
+    /// The stated length if no further sample was due before it, and else the last position that was seen.
+    fn end_after(self, last_ms: u32, apart_ms: u32) -> u32 {
+        self.length_ms.filter(|length_ms| length_ms.abs_diff(last_ms) <= apart_ms + 1000).unwrap_or(last_ms)
+    }
+}
+
+/// Where the film goes on after its sound has ended, it is silent.
+fn silences(mut samples: Vec<Sample>, film: Timeline<'_>, film_end_ms: Option<u32>) -> Result<Vec<Pause>, Failure> {
+    let rest = (samples.last().map_or(0, |last| last.at_ms + 1000)..film_end_ms.unwrap_or(0)).step_by(1000);
+    samples.extend(rest.take(SAMPLES_MAX).map(|at_ms| Sample { at_ms, is_blank: true }));
+    // The sound may also go on after the last picture.
+    let sound_end_ms = samples.last().map(|last| film.end_after(last.at_ms + 1000, 0));
+    let goes_on = sound_end_ms > film_end_ms.map(|end_ms| end_ms + 1000);
+    film.conclude(&samples, if goes_on { sound_end_ms } else { film_end_ms })
 }
 
 /// A sample for each second. Two channels stay apart, since one can cancel the other.
@@ -172,11 +176,6 @@ fn stretches(samples: &[Sample], length_ms: Option<u32>, pauses: &[Pause]) -> Ve
     found.truncate(BLANKS_MAX);
     found.sort_by_key(|one| one.from_ms);
     found
-}
-
-/// The file's stated length if no further sample was due before it, and else the last position that was seen.
-fn end_after(last_ms: u32, apart_ms: u32, length_ms: Option<u32>) -> u32 {
-    length_ms.filter(|length_ms| length_ms.abs_diff(last_ms) <= apart_ms + 1000).unwrap_or(last_ms)
 }
 
 /// Whether a sample can speak for the time up to a later position.
